@@ -18,7 +18,7 @@ type address struct {
 
 // parseAddress never quotes the text in an error, because a mistyped one may contain a secret.
 func parseAddress(text string) (address, error) {
-	const form = "name the replicas of idgen serve, as in https://ids-1:7474,ids-2:7474"
+	const form = "list the replicas of idgen serve, as in https://ids-1:7474,ids-2:7474"
 	var a address
 	hosts, options, _ := strings.Cut(strings.TrimSpace(text), "?")
 	if hosts == "" {
@@ -36,7 +36,7 @@ func parseAddress(text string) (address, error) {
 			return a, invalidAddress("must " + form + "; Go cannot use a store directly")
 		}
 		if strings.ContainsAny(host, "@#") {
-			return a, invalidAddress("cannot contain @ or #; put the token into IDGEN_TOKEN")
+			return a, invalidAddress("cannot contain @ or #; put the token in IDGEN_TOKEN")
 		}
 		scheme = replica.Scheme
 		isPlain = isPlain || scheme == "http"
@@ -62,7 +62,7 @@ func (a *address) set(option string) error {
 	case err == nil && file != "" && name == "password-file":
 		a.tokenFile = file
 	default:
-		return invalidAddress("takes only the options ssl-ca=FILE and password-file=FILE; give a store's options to idgen serve")
+		return invalidAddress("accepts only the options ssl-ca=FILE and password-file=FILE; pass a store's options to idgen serve")
 	}
 	return nil
 }
@@ -76,18 +76,18 @@ func (a *address) trust(config *tls.Config) (*tls.Config, error) {
 	}
 	certificates, err := readText(a.authorityFile)
 	if err != nil {
-		return nil, fmt.Errorf("%w: cannot read the file of ssl-ca=: %w", ErrInvalid, err)
+		return nil, fmt.Errorf("%w: cannot read the ssl-ca= file: %w", ErrInvalid, err)
 	}
 	if config == nil {
 		config = &tls.Config{}
 	}
 	config.RootCAs = x509.NewCertPool()
 	if !config.RootCAs.AppendCertsFromPEM([]byte(certificates)) {
-		return nil, fmt.Errorf("%w: %s has no certificate in PEM", ErrInvalid, a.authorityFile)
+		return nil, fmt.Errorf("%w: %s contains no PEM certificate", ErrInvalid, a.authorityFile)
 	}
 	return config, nil
 }
 
 func invalidAddress(problem string) error {
-	return fmt.Errorf("%w: the address of the store %s", ErrInvalid, problem)
+	return fmt.Errorf("%w: the store address %s", ErrInvalid, problem)
 }

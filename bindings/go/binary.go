@@ -99,7 +99,7 @@ func (id *BinaryUUID) Scan(source any) error {
 
 func readBinary(id *[16]byte, data []byte) error {
 	if len(data) != len(id) {
-		return fmt.Errorf("%w: a binary id has 16 bytes, not %d", ErrInvalid, len(data))
+		return fmt.Errorf("%w: expected 16 bytes for a binary id, found %d", ErrInvalid, len(data))
 	}
 	*id = [16]byte(data)
 	return nil

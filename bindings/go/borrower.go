@@ -293,8 +293,8 @@ func (b *borrower) health(now clock.Instant) Health {
 }
 
 var (
-	errNoWindow   = errors.New("the lender has granted no window for the present time")
-	errOtherNonce = errors.New("the answer is for another request; no proxy may cache the answers")
+	errNoWindow   = errors.New("the lender has granted no window for the current time")
+	errOtherNonce = errors.New("the response is for another request; check that no proxy caches responses")
 )
 
 // stop ends the ids and the requests. An answer that is on its way still replaces the ticket.

@@ -156,7 +156,7 @@ func (b *buffer) deliver(pending chan<- batch, count int, pause time.Duration) {
 	// A log handler may itself take a number, and wait for this batch.
 	pending <- arrived
 	if isNewProblem && life.Err() == nil && !arrived.isRefused() {
-		b.logger.Warn("idgen: no replica gives numbers; retrying", "error", all)
+		b.logger.Warn("idgen: cannot get numbers from any replica; retrying", "error", all)
 	}
 }
 

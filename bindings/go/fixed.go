@@ -32,14 +32,14 @@ func OpenFixedAs[T Integer](layout Layout, node uint64, options ...Option) (*Gen
 		return nil, err
 	}
 	if !time.Unix(0, layout.Epoch.UnixNano()).Equal(layout.Epoch) {
-		return nil, fmt.Errorf("%w: the epoch %v is not in the years 1678 to 2261", ErrInvalid, layout.Epoch)
+		return nil, fmt.Errorf("%w: the epoch %v is outside the years 1678 to 2261", ErrInvalid, layout.Epoch)
 	}
 	if most := greatest(layout.NodeMask); node > most {
-		return nil, fmt.Errorf("%w: the node id %d is not in 0 to %d for this layout", ErrInvalid, node, most)
+		return nil, fmt.Errorf("%w: node id %d is too large for this layout; choose one from 0 to %d", ErrInvalid, node, most)
 	}
 	s := newSettings(options)
 	if s.layout != nil && !s.layout.Equal(layout) {
-		return nil, fmt.Errorf("%w: WithLayout names another layout; pass yours to OpenFixedAs", ErrInvalid)
+		return nil, fmt.Errorf("%w: WithLayout specifies a different layout; pass your layout to OpenFixedAs instead", ErrInvalid)
 	}
 	spread, err := newSpread(s, layout)
 	if err != nil {

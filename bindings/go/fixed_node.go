@@ -26,7 +26,7 @@ type fixedNode struct {
 }
 
 var errRestored = fmt.Errorf("%w: the process was restored from a snapshot, and other copies have the same fixed node id; "+
-	"close the generator, and open one with a node id of its own", ErrRefused)
+	"close the generator, and open one with a unique node id", ErrRefused)
 
 // newFixedNode begins after the given position, and after the present tick, which an earlier process
 // may have used.
@@ -114,5 +114,5 @@ func (f *fixedNode) refusal(now clock.Instant) error {
 
 func layoutEnded(layout Layout) error {
 	end := layout.Time(AnyID(layout.TickMask))
-	return fmt.Errorf("%w: the layout has no tick after %s", ErrRefused, end.Format(time.RFC3339))
+	return fmt.Errorf("%w: the layout has expired: it has no tick after %s", ErrRefused, end.Format(time.RFC3339))
 }

@@ -65,11 +65,11 @@ func OpenAs[T Integer](ctx context.Context, namespace string, options ...Option)
 		return nil, fmt.Errorf("%w: the namespace is empty; the usual one is \"snowflake\"", ErrInvalid)
 	}
 	if !isVisibleASCII(s.holder) || len(s.holder) > 100 {
-		return nil, fmt.Errorf("%w: the holder %q is not 1 to 100 ASCII characters without a space", ErrInvalid, s.holder)
+		return nil, fmt.Errorf("%w: invalid holder name %q; use 1 to 100 ASCII characters without spaces", ErrInvalid, s.holder)
 	}
 	if strings.TrimSpace(s.store) == "" {
 		return nil, fmt.Errorf("%w: IDGEN_STORE is not set; to borrow a node id, set it to the replicas of idgen serve, "+
-			"as in https://ids-1:7474,ids-2:7474; to make ids without a server, call OpenFixed with a node id of your own", ErrInvalid)
+			"as in https://ids-1:7474,ids-2:7474; to generate ids without a server, call OpenFixed with a unique node id", ErrInvalid)
 	}
 	lenders, err := newReplicas(s)
 	if err != nil {
@@ -175,10 +175,10 @@ func isID[T Integer]() bool {
 // checkLayout keeps ID.Time from ever reading an id of another layout.
 func checkLayout[T Integer](layout Layout) error {
 	if !layout.isValid() {
-		return fmt.Errorf("%w: a layout needs a tick, and masks that do not overlap: %v", ErrInvalid, layout)
+		return fmt.Errorf("%w: a layout must have a tick, and its masks must not overlap: %v", ErrInvalid, layout)
 	}
 	if isID[T]() && !layout.Equal(snowflake) {
-		return fmt.Errorf("%w: the type ID is only for the layout Snowflake; use AnyID", ErrInvalid)
+		return fmt.Errorf("%w: the ID type is only for the Snowflake layout; use AnyID", ErrInvalid)
 	}
 	return nil
 }

@@ -82,7 +82,7 @@ var errWideLayout = errors.New("the namespace has ids of more than 64 bits")
 
 func (g *grant) check() error {
 	if !g.layout.isValid() {
-		return fmt.Errorf("its layout is impossible: %v", g.layout)
+		return fmt.Errorf("its layout is invalid: %v", g.layout)
 	}
 	var end uint64
 	for _, w := range g.windows {

@@ -174,7 +174,7 @@ func scanDecimal(source any, most uint64, target string) (uint64, error) {
 	default:
 		return 0, invalidColumn(source, target)
 	}
-	return 0, fmt.Errorf("%w: %d is not in 0 to %d, so it is no idgen.%s", ErrInvalid, source, most, target)
+	return 0, fmt.Errorf("%w: %d is out of range for idgen.%s, which is from 0 to %d", ErrInvalid, source, target, most)
 }
 
 func unquote(data []byte) []byte {

@@ -154,7 +154,7 @@ func (k *keeper) log(state report) {
 		k.say(slog.LevelWarn, "idgen: no replica grants a window; retrying", "error", state.problem)
 	}
 	if state.problem == nil && before.problem != nil {
-		k.say(slog.LevelInfo, "idgen: the lender answers again")
+		k.say(slog.LevelInfo, "idgen: the lender is reachable again")
 	}
 	if state.hasNode && (!before.hasNode || state.node != before.node) {
 		k.say(slog.LevelInfo, "idgen: borrowed a node id", "node", state.node)

@@ -65,7 +65,7 @@ func (r *randomSource) refresh(wall time.Duration) {
 		return
 	}
 	if _, err := cryptorand.Read(r.seed[:]); err != nil {
-		panic("idgen: the operating system gives no random bytes: " + err.Error())
+		panic("idgen: cannot get random bytes from the operating system: " + err.Error())
 	}
 	// The kernel's generator may be cloned too, so the seed also depends on the time.
 	binary.LittleEndian.PutUint64(r.seed[:], binary.LittleEndian.Uint64(r.seed[:])^uint64(wall))

@@ -40,7 +40,7 @@ func (l Layout) Range(from, to time.Time) (first, last AnyID, err error) {
 	belowTick := l.TickMask&-l.TickMask - 1
 	switch {
 	case !l.isValid() || (l.NodeMask|l.SequenceMask)&^belowTick != 0:
-		return 1, 0, fmt.Errorf("%w: ids do not sort by time if their layout has %v", ErrInvalid, l)
+		return 1, 0, fmt.Errorf("%w: ids do not sort by time in this layout: %v", ErrInvalid, l)
 	case to.Before(from):
 		return 1, 0, fmt.Errorf("%w: the range ends at %v, before its start at %v", ErrInvalid, to, from)
 	}

@@ -171,7 +171,7 @@ func (r *replicas) exchange(ctx context.Context, method, address, token string, 
 func explained(err error) error {
 	switch {
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return fmt.Errorf("%w: %w; if your own authority has signed it, add ?ssl-ca=FILE to the address", errUntrusted, err)
+		return fmt.Errorf("%w: %w; if your own certificate authority signed it, add ?ssl-ca=FILE to the address", errUntrusted, err)
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return fmt.Errorf("%w: %w", errUntrusted, err)
 	}
@@ -193,7 +193,7 @@ func interpret(status int, body []byte, read reader) *failure {
 		}
 	}
 	if json.Unmarshal(body, &refusal) != nil || refusal.Error.Code == "" {
-		return &failure{status: status, cause: fmt.Errorf("status %d without an error of idgen", status)}
+		return &failure{status: status, cause: fmt.Errorf("status %d with a body that is not an idgen error", status)}
 	}
 	return &failure{
 		status: status,

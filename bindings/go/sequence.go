@@ -79,7 +79,7 @@ func (s *Sequence) TakeBatch(ctx context.Context, count int) (numbers []int64, e
 		return nil, fmt.Errorf("%w: the numbers of the dated sequence %q repeat; use TakeText", ErrInvalid, s.name)
 	}
 	if count < 1 {
-		return nil, fmt.Errorf("%w: the count %d is not at least 1", ErrInvalid, count)
+		return nil, fmt.Errorf("%w: the count must be at least 1, but is %d", ErrInvalid, count)
 	}
 	err = s.persist(ctx, callWait, func(ctx context.Context) (all failures) {
 		numbers, all = fetch(ctx, s, count, parseNumber)

@@ -203,7 +203,7 @@ func invalidText(text []byte, expected string) error {
 // invalidColumn is the error of Scan for a value of the wrong type.
 func invalidColumn(source any, target string) error {
 	if source == nil {
-		return fmt.Errorf("%w: cannot scan NULL into idgen.%s; give the field the type *idgen.%[2]s", ErrInvalid, target)
+		return fmt.Errorf("%w: cannot scan NULL into idgen.%s; declare the field as *idgen.%[2]s", ErrInvalid, target)
 	}
 	return fmt.Errorf("%w: cannot scan %T into idgen.%s", ErrInvalid, source, target)
 }

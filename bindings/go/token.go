@@ -53,7 +53,7 @@ func (t *token) reload() error {
 	text, err := readText(t.file)
 	if err != nil {
 		// Leave out the path, in case the variable has the token itself.
-		return fmt.Errorf("%w: cannot read the token's file: %w", ErrInvalid, errors.Unwrap(err))
+		return fmt.Errorf("%w: cannot read the token file: %w", ErrInvalid, errors.Unwrap(err))
 	}
 	return t.set(text)
 }

@@ -161,7 +161,7 @@ func leadingMillis(id [16]byte) time.Time {
 // randomAt returns 48 bits with the milliseconds since 1970, and 80 random bits.
 func randomAt(at time.Time) (high, low uint64, err error) {
 	if at.Before(time.UnixMilli(0)) || !at.Before(time.UnixMilli(1<<48)) {
-		return 0, 0, fmt.Errorf("%w: the time %v is not in the years 1970 to 10889", ErrInvalid, at)
+		return 0, 0, fmt.Errorf("%w: the time %v is outside the years 1970 to 10889", ErrInvalid, at)
 	}
 	high, low = entropy.words()
 	return uint64(at.UnixMilli())<<16 | high>>48, low, nil

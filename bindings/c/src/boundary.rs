@@ -98,7 +98,7 @@ impl Text {
     pub(crate) fn optional(&self, name: &str) -> Result<Option<&str>, Error> {
         // SAFETY: the header asks for null, or for a text with a zero byte that lasts for the call.
         let text = (!self.0.is_null()).then(|| unsafe { CStr::from_ptr(self.0) }.to_str());
-        text.transpose().map_err(|_| Error::invalid(format_args!("{name} is not UTF-8")))
+        text.transpose().map_err(|_| Error::invalid(format_args!("{name} is not valid UTF-8")))
     }
 
     pub(crate) fn required(&self, name: &str) -> Result<&str, Error> {
@@ -117,7 +117,7 @@ impl<T> Array<T> {
             return Ok(std::ptr::dangling_mut());
         }
         if std::alloc::Layout::array::<T>(count).is_err() {
-            return Err(Error::invalid(format_args!("{name} cannot have {count} items")));
+            return Err(Error::invalid(format_args!("count {count} is too large for {name}")));
         }
         required((!self.0.is_null()).then_some(self.0), name)
     }

@@ -23,8 +23,8 @@ extern "C" fn idgen_version() -> *const c_char {
 extern "C" fn idgen_status_text(status: c_int) -> *const c_char {
     match status {
         0 => c"success",
-        1 => c"an argument or a setting is wrong",
-        2 => c"there is no id at the moment",
+        1 => c"an argument or a setting is invalid",
+        2 => c"no id is available at the moment",
         3 => c"an operator must act",
         4 => c"the handle is closed",
         5 => c"idgen has a bug",

@@ -29,7 +29,9 @@ impl Time {
     fn nanos(&self) -> Result<i128, Error> {
         match i128::from(self.nanoseconds) {
             part @ ..NANOS => Ok(i128::from(self.seconds) * NANOS + part),
-            part => Err(Error::invalid(format_args!("{part} nanoseconds are a second or more"))),
+            part => Err(Error::invalid(format_args!(
+                "nanoseconds is {part}, but must be less than one second"
+            ))),
         }
     }
 }

@@ -46,13 +46,13 @@ static void wrong_arguments_are_errors(void) {
     FAILS(IDGEN_INVALID, "is not a scheme", idgen_open("snowfake", NULL, &none, &error));
     CHECK(none == NULL);
     FAILS(IDGEN_INVALID, "scheme is NULL", idgen_open(NULL, NULL, &none, &error));
-    FAILS(IDGEN_INVALID, "not UTF-8", idgen_open("\xff", NULL, &none, &error));
+    FAILS(IDGEN_INVALID, "not valid UTF-8", idgen_open("\xff", NULL, &none, &error));
     FAILS(IDGEN_INVALID, "is NULL", idgen_open("ulid", NULL, NULL, &error));
     FAILS(IDGEN_INVALID, "ids is NULL", idgen_generate64(NULL, &id, &error));
     FAILS(IDGEN_INVALID, "128 bits", idgen_generate64(ids, &id, &error));
     FAILS(IDGEN_INVALID, "128 bits", idgen_fill64(ids, &id, 1, &error));
     FAILS(IDGEN_INVALID, "out is NULL", idgen_fill(ids, NULL, 1, &error));
-    FAILS(IDGEN_INVALID, "cannot have", idgen_fill(ids, &(idgen_id){0, 0}, SIZE_MAX, &error));
+    FAILS(IDGEN_INVALID, "is too large for out", idgen_fill(ids, &(idgen_id){0, 0}, SIZE_MAX, &error));
     OK(idgen_fill(ids, NULL, 0, &error));
     CHECK(idgen_generate(ids, NULL, NULL) == IDGEN_INVALID && !idgen_try_generate(NULL, NULL));
     char name[3000] = {0};

@@ -81,7 +81,7 @@ export function count(name: string, value: number): number {
   if (Number.isInteger(value) && value >= 0 && value < 2 ** 32) {
     return value;
   }
-  throw invalid(`${name} is negative, far too large, or no whole number`);
+  throw invalid(`${name} must be an integer from 0 to 2^32 - 1`);
 }
 
 export function text(name: string, value: string): string {
@@ -106,7 +106,7 @@ export function optional<T, R>(
 export function checkOptions(options: BigIntOption, ...others: string[]): boolean {
   const known = [...others, "bigint"];
   if (typeof options !== "object" || options === null) {
-    throw invalid(`the options must be an object, which may have ${known.join(", ")}`);
+    throw invalid(`the options must be an object; its keys can be ${known.join(", ")}`);
   }
   const unknown = Object.keys(options).find((key) => !known.includes(key));
   if (unknown !== undefined) {

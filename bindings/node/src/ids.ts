@@ -73,7 +73,7 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
   private constructor(ids: NativeIds, isBigint: boolean) {
     // Plain JavaScript does not know that the constructor is private.
     if (typeof ids?.generateFunction !== "function") {
-      throw invalid("a handle has no public constructor; use `await Ids.open(scheme)`");
+      throw invalid("Ids has no public constructor; use `await Ids.open(scheme)`");
     }
     this.generate = ids.generateFunction() as () => T;
     this.scheme = new Scheme(ids.scheme(), isBigint);
@@ -123,7 +123,7 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
 
   /** Returns up to 10,000,000 ids. It treats the store as `generate` does. */
   generateBatch(size: number): T[] {
-    return this.#native.generateBatch(count("the size of a batch", size)) as T[];
+    return this.#native.generateBatch(count("the batch size", size)) as T[];
   }
 
   /** Returns the next id. If there is none, waits for up to `maxWait` without blocking. */
@@ -133,7 +133,7 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
 
   /** Returns up to 10,000,000 ids. It waits as `generateAsync` does. */
   async generateBatchAsync(size: number): Promise<T[]> {
-    return (await this.#native.generateBatchAsync(count("the size of a batch", size))) as T[];
+    return (await this.#native.generateBatchAsync(count("the batch size", size))) as T[];
   }
 
   /** Returns the next id for this shard. Like `generate`, it never waits for the store. */

@@ -45,8 +45,8 @@ export function load(): unknown {
     failures.push(cause);
   }
   throw new Error(
-    `idgen has no library that loads on this machine; install the package ${optional} in the same ` +
-      "version, or install idgen from git, which compiles the library. That package is missing after " +
+    `idgen has no native library that loads on this machine; install the same version of ${optional}, ` +
+      "or install idgen from git, which compiles the library. That package is missing after " +
       "--omit=optional, or if node_modules or the lock file comes from another system",
     { cause: failures[0] },
   );

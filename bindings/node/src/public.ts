@@ -33,6 +33,6 @@ export class PublicIds<IsBigint extends boolean = false> {
   /** The id in a text. Any wrong text throws the same `ERR_IDGEN_INVALID`. */
   decode(shown: string): IsBigint extends true ? bigint : string;
   decode(shown: string): bigint | string {
-    return this.#native.decode(text("the text", shown), this.#isBigint);
+    return this.#native.decode(text("the public id", shown), this.#isBigint);
   }
 }

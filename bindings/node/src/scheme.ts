@@ -107,12 +107,12 @@ export class Scheme<T extends string | bigint = string> {
 
   /** The shard of a key, which is the same in every language. A string means its UTF-8 bytes. */
   shardOfKey(key: string | Uint8Array): number {
-    if (!isUint8Array(key) && /\p{Surrogate}/u.test(text("a key that is no Uint8Array", key))) {
-      throw invalid("the key has half of a surrogate pair, and so has no UTF-8 bytes");
+    if (!isUint8Array(key) && /\p{Surrogate}/u.test(text("a key other than a Uint8Array", key))) {
+      throw invalid("the key contains an unpaired surrogate, so it cannot be encoded as UTF-8");
     }
     const shard = Number(this.#native.shardOfKey(isUint8Array(key) ? key : Buffer.from(key)));
     if (!Number.isSafeInteger(shard)) {
-      throw invalid(`the shards of ${this.name} have more than the 53 bits of a number`);
+      throw invalid(`this shard of ${this.name} needs more than the 53 bits of a number`);
     }
     return shard;
   }

@@ -61,7 +61,7 @@ export class Sequence<T extends string | bigint = string> implements AsyncDispos
 
   /** Returns from 1 to 10,000,000 neighbouring numbers. */
   async nextBatch(size: number): Promise<T[]> {
-    count("the size of a batch", size);
+    count("the batch size", size);
     return ((this.#last ? null : this.#fromMemory(size)) ?? (await this.#enqueue(size))) as T[];
   }
 

@@ -10,7 +10,7 @@ const ULID_LENGTH = 26;
 /** The version of a UUID. */
 export function uuidVersion(id: string): number {
   if (!isUuid(id)) {
-    throw invalid("the text is no UUID");
+    throw invalid("the value is not a UUID");
   }
   return Number.parseInt(id.charAt(14), 16);
 }
@@ -28,7 +28,7 @@ export function schemeOf(id: string | bigint): string {
   if (typeof id === "string" && id.length === ULID_LENGTH) {
     return "ulid";
   }
-  throw invalid('the id is no UUID or ULID; pass its scheme too, such as "snowflake"');
+  throw invalid('the id is not a UUID or ULID; pass its scheme too, such as "snowflake"');
 }
 
 /** @internal `map` passes an index in the place of the scheme. */

@@ -41,14 +41,14 @@ export function refuseBytes(options: unknown, buffer: unknown): void {
   const hasOwnBits =
     isUint8Array(random) || typeof rng === "function" || (msecs && seq !== undefined);
   if (isUint8Array(buffer) || (hasOwnBits && typeof buffer !== "number")) {
-    throw invalid("idgen takes no random bits and no buffer; for bytes, pass the id to toBytes");
+    throw invalid("random bits and buffers are not supported; to get bytes, pass the id to toBytes");
   }
 }
 
 /** @internal */
 export function milliseconds(time: Date): number {
   if (!isDate(time) || Number.isNaN(time.getTime())) {
-    throw invalid("a time must be a valid Date");
+    throw invalid("the time must be a valid Date");
   }
   return time.getTime();
 }
@@ -68,7 +68,7 @@ function warnOfTime(warn: (message: string) => void): void {
   if (!hasWarned) {
     hasWarned = true;
     warn(
-      "idgen ignores this argument; for an id with a given time, call it with one Date or number",
+      "idgen ignores this argument; to generate an id for a given time, pass only a Date or a number",
     );
   }
 }

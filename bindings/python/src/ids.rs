@@ -50,7 +50,11 @@ fn options(
     spread: bool,
 ) -> Result<Options> {
     let node = node.map(|node| {
-        u64::try_from(node).map_err(|_| invalid(format_args!("{node} is not a node id")))
+        u64::try_from(node).map_err(|_| {
+            invalid(format_args!(
+                "{node} is not a node id; pass a non-negative integer that fits the scheme"
+            ))
+        })
     });
     let max_wait = max_wait.map(|seconds| {
         let wrong =
@@ -75,7 +79,7 @@ impl Ids {
 
     fn check_can_travel(&self) -> Result<()> {
         if self.source == Source::ForTest {
-            let why = "cannot pickle a handle from for_test: each copy would make the same ids";
+            let why = "cannot pickle a handle from for_test, because each copy would generate the same ids";
             return Err(PyTypeError::new_err(why).into());
         }
         if self.closed() { Err(shared::Error::closed().into()) } else { Ok(()) }

@@ -134,7 +134,7 @@ impl Scheme {
         }
         let bytes = key.extract::<PyBackedBytes>().map_err(|_| {
             PyTypeError::new_err(
-                "a key is a str or bytes; for a number, pass number.to_bytes(8, 'big')",
+                "the key must be a str or bytes; for a number, pass number.to_bytes(8, 'big')",
             )
         })?;
         Ok(self.scheme.shard_of_key(&bytes)?)

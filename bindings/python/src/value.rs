@@ -82,11 +82,13 @@ pub(crate) fn read(id: &Bound<'_, PyAny>, scheme: &Scheme) -> Result<u128> {
     // NumPy's integers have `__index__`. A float has lost digits.
     if id.is_instance_of::<PyBool>() || !id.hasattr("__index__")? {
         let found = id.get_type().name()?;
-        let message = format!("an id is an int, a str or a uuid.UUID, not {found}");
+        let message = format!("an id must be an int, a str or a uuid.UUID, not {found}");
         return Err(PyTypeError::new_err(message).into());
     }
     let number = id.call_method0("__index__")?;
-    number.extract().map_err(|_| invalid("an id is not negative, and has at most 128 bits"))
+    number
+        .extract()
+        .map_err(|_| invalid("expected an id that is not negative and has at most 128 bits"))
 }
 
 /// Reads the value for a data field.

@@ -183,10 +183,10 @@ impl From<OpenError> for Error {
             OpenError::Lease(LeaseError::Drift { drift, longest }) => Self::new(
                 failed.kind,
                 format_args!(
-                    "a drift of {drift:?} leaves too little of the longest window, {longest:?}: a \
-                     window must be at least twice as long as the drift, and at least two ticks \
-                     longer; lower the file's key max-drift, or use a server, and give all its \
-                     holders an address with a longer window="
+                    "a drift of {drift:?} is too large for the longest window, {longest:?}, which \
+                     must be at least twice the drift and at least two ticks longer; lower the \
+                     file's key max-drift, or use a server with a longer window= in the address of \
+                     every process"
                 ),
             ),
             _ => failed,

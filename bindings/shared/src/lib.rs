@@ -87,6 +87,6 @@ pub const MAX_BATCH: usize = 10_000_000;
 /// If `count` is negative or above [`MAX_BATCH`].
 pub fn batch_size(count: i64) -> Result<usize, Error> {
     usize::try_from(count).ok().filter(|&count| count <= MAX_BATCH).ok_or_else(|| {
-        Error::invalid(format!("the size of a batch, {count}, is not in 0..={MAX_BATCH}"))
+        Error::invalid(format!("the size of a batch must be from 0 to {MAX_BATCH}, but is {count}"))
     })
 }

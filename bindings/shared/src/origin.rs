@@ -191,7 +191,9 @@ impl Origin {
 pub(crate) fn store_of(origin: &str) -> Result<Option<String>, Error> {
     let origin = serde_json::from_str(origin).ok().filter(|it: &Origin| it.format == FORMAT);
     let origin = origin.ok_or_else(|| {
-        Error::invalid("this handle was copied by a later version of idgen; upgrade the package")
+        Error::invalid(
+            "this handle was serialised by a later version of idgen; upgrade the package",
+        )
     })?;
     // The process's own address has the password that the origin lacks.
     if passwords(&origin.store).is_empty()
@@ -205,9 +207,9 @@ pub(crate) fn store_of(origin: &str) -> Result<Option<String>, Error> {
         return Ok(Some(origin.store));
     }
     let way_out = match home.path() {
-        Some(_) => "open it on a server that all workers reach, for example with IDGEN_STORE",
+        Some(_) => "open it on a server that all workers can reach, for example with IDGEN_STORE",
         None if home.place.is_lender() => {
-            "open it with a name of the lender that all workers reach"
+            "open it with a host name of the lender that all workers can reach"
         }
         None => "open it with the address that `idgen store setup` prints, which names the fleet",
     };
@@ -215,8 +217,8 @@ pub(crate) fn store_of(origin: &str) -> Result<Option<String>, Error> {
     Err(Error::new(
         Kind::Refused,
         format_args!(
-            "this handle is a copy from {place}, but here that is not the same store, so ids could \
-             repeat; {way_out}"
+            "this handle was copied from one on {place}, but in this process that is not the same \
+             store, so ids could repeat; {way_out}"
         ),
     ))
 }

@@ -101,7 +101,7 @@ impl<T: Send + 'static> Future for Pending<T> {
         let mut future = match std::mem::replace(&mut self.0, Work::Done) {
             Work::Future(future) => future,
             Work::Job(job) => Box::pin(on_thread(job)),
-            Work::Done => return Poll::Ready(Err(Error::invalid("the call has ended already"))),
+            Work::Done => return Poll::Ready(Err(Error::invalid("the call has already finished"))),
         };
         let polled = guard(|| Ok(future.as_mut().poll(context)));
         let polled = polled.unwrap_or_else(|panic| Poll::Ready(Err(panic)));

@@ -1,8 +1,8 @@
 //! `PublicIds`: encrypted texts of the ids of one entity.
 
-use idgen::public::{self, Numbers};
+use idgen::public::{self, KEYS_VARIABLE, Numbers};
 
-use crate::{Error, Scheme};
+use crate::{Environment, Error, Scheme};
 
 /// [`idgen::public::PublicIds`] for a scheme that is chosen at run time.
 #[derive(Debug)]
@@ -22,7 +22,14 @@ impl PublicIds {
             || public::PublicIds::from_env(prefix),
             |keys| public::PublicIds::new(prefix, keys),
         );
-        let ids = ids.map_err(Error::invalid)?;
+        let ids = ids.map_err(|error| match error {
+            public::Error::Key(_) if keys.is_none() && !has_keys_variable() => {
+                Error::invalid(format_args!(
+                    "{KEYS_VARIABLE} is not set; set it to the output of `idgen public key`"
+                ))
+            }
+            _ => Error::invalid(error),
+        })?;
         let scheme = match scheme {
             "number" => Scheme::new(Numbers::SCHEME, None),
             "uuid" => Scheme::new(idgen::Scheme::of::<idgen::uuid::AnyUuid>(), None),
@@ -56,4 +63,8 @@ impl PublicIds {
             .filter(|&id| self.scheme.of(id).is_ok())
             .ok_or_else(|| Error::invalid(public::Error::Text))
     }
+}
+
+fn has_keys_variable() -> bool {
+    Environment::current().text(KEYS_VARIABLE).is_some()
 }

@@ -101,7 +101,7 @@ impl Scheme {
         found.map_or_else(|| read(&self.scheme), Ok).map_err(|error| {
             // Java keeps every id of 128 bits in a `UUID`, and its libraries write that as one.
             if self.bits() == 128 && self.scheme.parse_as(text, Form::Uuid).is_ok() {
-                Error::invalid(format_args!("{error}, but the text has the form of a UUID"))
+                Error::invalid(format_args!("{error}, but the string looks like a UUID"))
                     .advising(Advice::ParseUuid)
             } else {
                 Error::invalid(error)
@@ -127,7 +127,8 @@ impl Scheme {
         let unknown = self.succession.filter(|both| both.scheme_of(id).is_none());
         if let Some(since) = unknown.and_then(|both| both.predecessor().since) {
             return Err(Error::invalid(format_args!(
-                "{id} is not an id of {} from {since} on; for an older id, use the earlier file",
+                "{id} is not an id of {} from {since} onwards; to inspect an older id, use the earlier \
+                 configuration file",
                 self.scheme.name
             )));
         }
@@ -161,8 +162,8 @@ impl Scheme {
         }
         if found.len() > 1 && !both.keeps_order() {
             return Err(Error::invalid(format_args!(
-                "the layout changed at {}, and the later ids are not greater; ask for the times \
-                 before and after the change separately",
+                "the layout changed at {}, and later ids do not sort after earlier ones; query the \
+                 times before and after the change separately",
                 both.change()
             )));
         }
@@ -184,7 +185,9 @@ impl Scheme {
     pub fn read_bytes(&self, bytes: &[u8]) -> Result<u128, Error> {
         let (name, width, found) = (self.name(), usize::from(self.bits() / 8), bytes.len());
         if found != width {
-            return Err(Error::invalid(format!("an id of {name} has {width} bytes, not {found}")));
+            return Err(Error::invalid(format!(
+                "expected {width} bytes for an id of {name}, found {found}"
+            )));
         }
         let id = bytes.iter().fold(0, |id, &byte| id << 8 | u128::from(byte));
         self.of(id).map(|_| id)
@@ -239,7 +242,7 @@ pub fn uuid_of_name(version: u32, namespace: &str, name: &[u8]) -> Result<u128, 
         5 => Ok(UuidV5::of_name(namespace, name).into()),
         8 => Ok(UuidV8::of_name(namespace, name).into()),
         _ => Err(Error::invalid(format_args!(
-            "UUIDs of version {version} are not made from names; use 3, 5 or 8"
+            "UUID version {version} is not name-based; use version 3, 5 or 8"
         ))),
     }
 }
@@ -259,7 +262,9 @@ pub fn typeid(prefix: &str, uuid: u128) -> Result<String, Error> {
 pub fn parse_typeid<'a>(text: &'a str, expected: Option<&str>) -> Result<(&'a str, u128), Error> {
     let (prefix, uuid) = typed::decode(text).map_err(Error::invalid)?;
     match expected.filter(|&expected| expected != prefix.as_str()) {
-        Some(other) => Err(Error::invalid(format_args!("{text} lacks the prefix {other:?}"))),
+        Some(other) => {
+            Err(Error::invalid(format_args!("{text} does not have the prefix {other:?}")))
+        }
         None => Ok((prefix.as_str(), uuid)),
     }
 }

@@ -146,8 +146,8 @@ impl Sequence {
             sequence.take(count).map_err(|error| match (&error, sequence.kind()) {
                 (sequence::Error::BadValue { .. }, sequence::Kind::Dated { period, .. }) => {
                     Error::invalid(format_args!(
-                        "the numbers of the sequence '{}' repeat each {period}, and only its texts \
-                         are unique",
+                        "the numbers of the sequence '{}' restart each {period}, so only its \
+                         formatted strings are unique",
                         sequence.name()
                     ))
                     .advising(Advice::TakeTexts)

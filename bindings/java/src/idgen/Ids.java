@@ -330,7 +330,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         /** Sets how long a call may wait for an id. The default is 1 s. */
         public Builder maxWait(Duration maxWait) {
             if (maxWait.isNegative()) {
-                throw new IllegalArgumentException("the longest wait, " + maxWait + ", is negative");
+                throw new IllegalArgumentException("maxWait must not be negative, but is " + maxWait);
             }
             this.maxWaitNanos = TimeUnit.NANOSECONDS.convert(maxWait);
             return this;
@@ -366,7 +366,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
          */
         public Builder blockBits(int bits) {
             if (bits < 0) {
-                throw new IllegalArgumentException("the number of bits, " + bits + ", is negative");
+                throw new IllegalArgumentException("blockBits must not be negative, but is " + bits);
             }
             this.blockBits = bits;
             return this;

@@ -49,7 +49,7 @@ final class Library {
             }
         } catch (IOException | UnsatisfiedLinkError cause) {
             var error = new UnsatisfiedLinkError("cannot load " + resource() + ": " + cause.getMessage()
-                + "; set java.io.tmpdir to a folder from which programs may run, or " + PROPERTY
+                + "; set java.io.tmpdir to a folder that allows executables, or " + PROPERTY
                 + " to the path of a library that was built for this machine");
             error.initCause(cause);
             throw error;

@@ -112,7 +112,7 @@ public final class Scheme {
     /** Returns the shard of a key's UTF-8 bytes, which is the same in every language. */
     public long shardOfKey(String key) {
         if (!StandardCharsets.UTF_8.newEncoder().canEncode(key)) {
-            throw new IllegalArgumentException("the key has half of a surrogate pair, and so has no UTF-8 bytes");
+            throw new IllegalArgumentException("the key has an unpaired surrogate, so it cannot be encoded as UTF-8");
         }
         return shardOfKey(key.getBytes(StandardCharsets.UTF_8));
     }
@@ -127,7 +127,7 @@ public final class Scheme {
         if (bits != width) {
             String type = bits == Long.SIZE ? "long" : "UUID";
             throw new UnsupportedOperationException(
-                "the ids of " + name() + " have " + bits + " bits; ask for a " + type + " or a String");
+                name() + " ids have " + bits + " bits; use the method for a " + type + " or a String");
         }
     }
 

@@ -178,7 +178,7 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
          */
         public Builder createAt(long first) {
             if (first < 0) {
-                throw new IllegalArgumentException("the first number, " + first + ", is negative");
+                throw new IllegalArgumentException("createAt must not be negative, but is " + first);
             }
             this.createAt = first;
             return this;

@@ -46,7 +46,7 @@ final class Shared {
     /** Returns the serialised form of a handle that was opened. */
     static Settings serialised(Ids original, Settings settings, Handle handle) throws NotSerializableException {
         if (settings == null) {
-            throw new NotSerializableException("each copy of a handle for tests would make the same ids");
+            throw new NotSerializableException("each copy of a test handle would generate the same ids");
         }
         if (settings.origin() != null) {
             return settings;

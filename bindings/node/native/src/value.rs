@@ -47,10 +47,12 @@ pub(crate) fn rejection(env: Env, error: Error) -> napi::Error {
 /// Reads a `bigint` argument. A number that `T` cannot hold is an error.
 pub(crate) fn unsigned<T: TryFrom<u128>>(what: &str, number: &BigInt) -> Result<T, Error> {
     let (is_negative, value, is_exact) = number.get_u128();
-    T::try_from(value)
-        .ok()
-        .filter(|_| is_exact && !is_negative)
-        .ok_or_else(|| Error::invalid(format_args!("{what} is not in 0..2^{}", size_of::<T>() * 8)))
+    T::try_from(value).ok().filter(|_| is_exact && !is_negative).ok_or_else(|| {
+        Error::invalid(format_args!(
+            "{what} must be at least 0 and less than 2^{}",
+            size_of::<T>() * 8
+        ))
+    })
 }
 
 /// An id as a string or as a `bigint`. napi's own types for these allocate, which doubles the cost.

@@ -72,7 +72,7 @@ function join(high: bigint, low: bigint, bits: number): bigint {
 function checked(time: Time): bigint {
   const millis = typeof time === "number" ? Math.trunc(time) : milliseconds(time);
   if (!(millis >= 0 && millis < 2 ** 48)) {
-    throw invalid(`the time of an id must be from 1970 to 10889, and ${millis} ms is not`);
+    throw invalid(`the time must be between the years 1970 and 10889, but is ${millis} ms`);
   }
   return BigInt(millis);
 }

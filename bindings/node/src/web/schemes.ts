@@ -59,7 +59,7 @@ const SCHEMES: Record<string, Scheme> = {
 export function named(name: string): Scheme {
   const names = Object.keys(SCHEMES);
   if (!names.includes(text("the scheme", name))) {
-    throw invalid(`${JSON.stringify(name)} is no built-in scheme; use ${names.join(", ")}`);
+    throw invalid(`${JSON.stringify(name)} is not a built-in scheme; use ${names.join(", ")}`);
   }
   return SCHEMES[name] as Scheme;
 }

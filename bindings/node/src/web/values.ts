@@ -53,12 +53,12 @@ export function fromBytes(bytes: Uint8Array, scheme?: string): string {
 /** The TypeID of this UUID, or of a new one: `order_01h455vb4pex5vsknk084sn02q`. */
 export function typeid(prefix: string, uuid: string = uuid7()): string {
   if (!forms.uuid.pattern.test(text("the UUID", uuid))) {
-    throw invalid("the text is no UUID");
+    throw invalid("the value is not a UUID");
   }
   const digits = forms.base32.write(forms.uuid.read(uuid)).toLowerCase();
   const id = text("the prefix", prefix) === "" ? digits : `${prefix}_${digits}`;
   if (!TYPEID.test(id)) {
-    throw invalid("a prefix has 0 to 63 characters of a-z and '_', with a letter at both ends");
+    throw invalid("invalid prefix; use up to 63 characters of a-z and '_', with a letter at both ends");
   }
   return id;
 }
@@ -67,10 +67,10 @@ export function typeid(prefix: string, uuid: string = uuid7()): string {
 export function parseTypeid(id: string, prefix?: string): { prefix: string; uuid: string } {
   const [, found = "", digits] = TYPEID.exec(text("the id", id)) ?? [];
   if (digits === undefined) {
-    throw invalid("the text is no TypeID");
+    throw invalid("the value is not a TypeID");
   }
   if (found !== (optional(text, "the prefix", prefix) ?? found)) {
-    throw invalid(`${id} lacks the prefix ${JSON.stringify(prefix)}`);
+    throw invalid(`${id} does not have the prefix ${JSON.stringify(prefix)}`);
   }
   return { prefix: found, uuid: forms.uuid.write(forms.base32.read(digits)) };
 }
@@ -81,7 +81,7 @@ function parse(id: string | bigint, name: string): bigint {
   }
   const number = read(named(name), id);
   if (number === undefined) {
-    throw invalid(`the value is no id of ${name}`);
+    throw invalid(`the value is not a valid ${name} id`);
   }
   return number;
 }

@@ -5,7 +5,7 @@ import warnings
 
 if type(globals().get("__loader__")).__name__ == "zipimporter":
     raise ImportError(
-        "Python cannot load idgen's native module from a zip file; install idgen beside the archive, "
+        "Python cannot load idgen's native module from a zip file; install idgen next to the archive, "
         "or use a tool that unpacks it, such as shiv, pex or PyInstaller"
     )
 
@@ -14,7 +14,7 @@ from idgen._native import Scheme
 # A process has one native module, which keeps the classes of the interpreter that has loaded it first.
 if Scheme("uuid-v4").id_type is not uuid.UUID:
     warnings.warn(
-        "another interpreter of this process has imported idgen, so its UUIDs are no uuid.UUID here; "
+        "another interpreter in this process has imported idgen, so its UUIDs are not uuid.UUID objects here; "
         "use one interpreter, with --single-interpreter in uWSGI, or WSGIApplicationGroup %{GLOBAL} in mod_wsgi",
         RuntimeWarning,
         stacklevel=1,

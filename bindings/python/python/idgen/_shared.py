@@ -60,7 +60,7 @@ def install(ids: Ids[Any]) -> None:
     A handle from `for_test` also supplies `uuid4`, `uuid7` or `ulid`, if that is its scheme.
     """
     if ids.scheme.id_type is not Scheme(ids._source).id_type:
-        raise InvalidError("a shared handle must have its scheme's usual type of ids; leave out id_type")
+        raise InvalidError("a shared handle must return its scheme's default type; omit id_type")
     handles[ids._source] = ids
     ids._install()
 

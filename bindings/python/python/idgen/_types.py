@@ -141,7 +141,7 @@ def inspection(
 
 def unix_ns(time: datetime) -> int:
     if not isinstance(time, datetime):
-        raise TypeError(f"a time must be a datetime, not {type(time).__name__}")
+        raise TypeError(f"expected a datetime, not {type(time).__name__}")
     if time.utcoffset() is None:
         raise InvalidError(f"{time} has no time zone; add one, such as tzinfo=timezone.utc")
     return (time - EPOCH) // MICROSECOND * 1000
@@ -153,12 +153,12 @@ def memory_of(array: Any, bits: int) -> tuple[object, int, int, bool]:
 
     view = memoryview(array)
     if view.readonly or not view.c_contiguous:
-        raise InvalidError("the array must be writable, and contiguous in C order")
+        raise InvalidError("the array must be writable and C-contiguous")
     item = view.format.lstrip("@=<" if sys.byteorder == "little" else "@=>!")
     if bits == 64 and (item not in ("Q", "L", "q", "l") or view.itemsize != 8):
-        raise InvalidError(f"64-bit ids need an array of uint64 or int64, not of the format {view.format!r}")
+        raise InvalidError(f"64-bit ids need an array of uint64 or int64, but its format is {view.format!r}")
     if bits == 128 and (item not in ("B", "16s", "16x") or view.nbytes % 16):
-        raise InvalidError("128-bit ids need 16 bytes each: an array of V16, or bytes in a multiple of 16")
+        raise InvalidError("128-bit ids need 16 bytes each; pass an array of V16, or a multiple of 16 bytes")
     if view.nbytes == 0:
         return view, 0, 0, False
     first = ctypes.c_char.from_buffer(view)

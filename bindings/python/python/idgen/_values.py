@@ -52,14 +52,14 @@ def time_of(id: int | str | UUID, scheme: str | None = None) -> datetime:
         elif isinstance(id, str) and len(id) == ULID_LENGTH:
             scheme = "ulid"
         else:
-            raise InvalidError('the id is no UUID, ULID or TypeID; name its scheme, as in time_of(id, "snowflake")')
+            raise InvalidError('the id is not a UUID, ULID or TypeID; pass its scheme, as in time_of(id, "snowflake")')
     found = named(scheme).inspect(id)
     if found.unix_ns is None:
         raise InvalidError(f"this id of {scheme} has no time")
     if found.time is None:
         raise InvalidError(
-            f"the time of this id lies beyond the year 9999, which is the last that a datetime holds; "
-            f'for its nanoseconds, use Scheme("{scheme}").inspect(id).unix_ns'
+            f"the time of this id lies beyond the year 9999, so a datetime cannot hold it; "
+            f'to get it in nanoseconds, use Scheme("{scheme}").inspect(id).unix_ns'
         )
     return found.time
 

@@ -84,7 +84,7 @@ OURS: dict[type, Any] = {serializers.SlugRelatedField: IdSlugField, serializers.
 def warn_if_rounded(field_name: str | None, data: Any) -> None:
     # JavaScript writes the shortest digits of the nearest float. A few exact ids look the same.
     if id(data) in sent.get({}) and data <= LARGEST and Decimal(repr(float(data))) == data:
-        logging.getLogger("idgen").warning("the field %s has got %d: %s", field_name, data, ROUNDED)
+        logging.getLogger("idgen").warning("the field %s received %d: %s", field_name, data, ROUNDED)
 
 
 def is_plain_relation(field: Any) -> bool:

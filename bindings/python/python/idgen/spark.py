@@ -43,13 +43,13 @@ def with_ids(
     are those of `idgen.Ids`. The default of `block_bits` depends on the number of cores.
     """
     if frame.isStreaming:
-        raise idgen.InvalidError("a stream cannot keep ids in a checkpoint; call with_ids in foreachBatch")
+        raise idgen.InvalidError("cannot add stable ids to a streaming DataFrame; call with_ids in foreachBatch")
     context = context_of(frame)
     is_cluster = not re.fullmatch(r"local(\[.*\])?", frame.sparkSession.conf.get("spark.master", None) or "")
     lacks_folder = context is not None and context.getCheckpointDir() is None
     if is_cluster and lacks_folder:
         raise idgen.InvalidError(
-            "without a checkpoint, rows would get other ids in each action and after a lost executor; "
+            "without a checkpoint, rows would get different ids in each action and after an executor is lost; "
             "call spark.sparkContext.setCheckpointDir with a folder that all executors share"
         )
     is_number = idgen.Scheme(scheme).bits == 64
@@ -65,7 +65,7 @@ def with_ids(
         if is_cluster and ids._is_local:
             raise idgen.InvalidError(
                 "the machines of a cluster cannot share a state folder or an SQLite file, so ids would repeat; "
-                "set IDGEN_STORE, or pass store=, to a server that all executors reach"
+                "set IDGEN_STORE or store= to a server that all executors can reach"
             )
         pickled = pickle.dumps(ids)
     numbered = frame.withColumn(column, new_ids(pickled, is_number))

@@ -19,7 +19,7 @@ __all__ = ["default", "id_column"]
 LONGEST_TEXT = 39
 ONE_ID = (
     "SQLAlchemy computes a default only once for insert().from_select(), so all its rows get the same id; "
-    "fetch the rows and insert them as a list, or let the database make the ids (see `idgen sql`)"
+    "fetch the rows and insert them as a list, or let the database generate the ids (see `idgen sql`)"
 )
 
 # The executions of INSERT ... SELECT that have taken an id.

@@ -39,7 +39,9 @@ fn a_successor_reads_the_ids_of_its_predecessor() {
         first-id = '0'\nlast-id = '937497408307199999'\nchange = '2027-01-01'";
     std::fs::write(file, format!("{text}\nsince = '2025-01-01'")).unwrap();
     let scheme = Scheme::find(file).unwrap();
-    assert!(scheme.inspect(1 << 22).unwrap_err().to_string().contains("the earlier file"));
+    assert!(
+        scheme.inspect(1 << 22).unwrap_err().to_string().contains("the earlier configuration file")
+    );
 
     // 2026-01-01 and 2028-01-01.
     let (before, after) = (1_767_225_600_000_000_000, 1_830_297_600_000_000_000);

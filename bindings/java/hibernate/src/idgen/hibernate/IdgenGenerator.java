@@ -51,7 +51,7 @@ public class IdgenGenerator implements BeforeExecutionGenerator, AnnotationBased
             return source.next(ids);
         }
         throw new MappingException("@GeneratedId has no generator; add idgen-spring-boot-starter, or set "
-            + Handles.SETTING + " to an Ids, or for names to a " + Handles.class.getName());
+            + Handles.SETTING + " to an Ids (for named generators, to a " + Handles.class.getName() + ")");
     }
 
     @Override

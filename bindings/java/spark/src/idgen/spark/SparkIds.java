@@ -51,8 +51,8 @@ public final class SparkIds {
         check(frame, column);
         SparkContext context = frame.sparkSession().sparkContext();
         if (!context.isLocal() && ids.isLocal()) {
-            throw new IllegalArgumentException("the node ids come from a folder or a file of this machine, so the "
-                + "executors of a cluster would repeat ids; set IDGEN_STORE to a server that all of them reach");
+            throw new IllegalArgumentException("the store is a folder or a file on this machine, so the executors "
+                + "of a cluster would repeat ids; set IDGEN_STORE to a server that all of them can reach");
         }
         Dataset<Row> keyed = frame.withColumn(column, function(ids).apply());
         // Without executors that can be lost, Spark's own storage is enough.
@@ -93,12 +93,12 @@ public final class SparkIds {
         Objects.requireNonNull(column, "column");
         if (frame.isStreaming()) {
             throw new IllegalArgumentException(
-                "a stream has no checkpoint that keeps ids; add them to each batch in foreachBatch");
+                "cannot add stable ids to a streaming Dataset; add them to each batch in foreachBatch");
         }
         SparkContext context = frame.sparkSession().sparkContext();
         if (!context.isLocal() && context.getCheckpointDir().isEmpty()) {
-            throw new IllegalStateException("without a checkpoint, the rows of a lost executor would get other ids; "
-                + "call sparkContext().setCheckpointDir with a directory that all executors reach");
+            throw new IllegalStateException("without a checkpoint, rows would get new ids after an executor is lost; "
+                + "call sparkContext().setCheckpointDir with a directory that all executors can reach");
         }
     }
 

@@ -24,7 +24,7 @@ public final class Generators implements Handles, AutoCloseable {
     Generators(IdgenProperties properties, Opener opener, Ids usual) {
         this.opener = opener;
         if (properties.generators().containsKey(DEFAULT)) {
-            throw new IllegalArgumentException("the generator 'default' takes its scheme from idgen.scheme");
+            throw new IllegalArgumentException("the generator name 'default' is reserved; set idgen.scheme instead");
         }
         // An application with several beans of its own has no default.
         Optional.ofNullable(usual).ifPresent(ids -> generators.put(DEFAULT, ids));

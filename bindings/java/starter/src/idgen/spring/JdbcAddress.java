@@ -61,8 +61,8 @@ final class JdbcAddress {
     static String convert(String url, String user, String password) {
         Matcher parts = SERVER.matcher(url);
         if (!parts.matches()) {
-            throw new IllegalArgumentException("idgen.store needs a jdbc: address of PostgreSQL, MySQL or MariaDB; "
-                + "for another database, name a store such as redis://cache");
+            throw new IllegalArgumentException("idgen.store supports only the JDBC URLs of PostgreSQL, MySQL and "
+                + "MariaDB; with another database, use a separate store such as redis://cache");
         }
         Map<String, String> given = new TreeMap<>(Map.of("user", user, "password", password));
         for (String option : parts.group(3).split("&")) {

@@ -27,7 +27,7 @@ final class Opener implements AutoCloseable {
             temporary = Files.createTempDirectory("idgen").toAbsolutePath();
             store = Optional.of(temporary.toString());
             System.getLogger("idgen").log(System.Logger.Level.WARNING,
-                "the data source is a database in memory, so ids and sequences are unique only until it ends");
+                "the data source is an in-memory database, so ids and sequences are unique only within this run");
             return;
         }
         temporary = null;

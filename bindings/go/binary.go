@@ -8,10 +8,10 @@ import (
 
 // UUID and ULID must not get MarshalBinary: gob would then refuse what it has written for them.
 
-// BinaryULID is a [ULID] that is 16 bytes in SQL, and for gob, go-redis and other users of
-// [encoding.BinaryMarshaler]. In JSON it is a text. It writes what the type of oklog/ulid writes.
+// BinaryULID is a [ULID] that is stored as 16 bytes in SQL, and by gob, go-redis and other users of
+// [encoding.BinaryMarshaler]. In JSON it is a string. Its encodings match those of oklog/ulid.
 //
-// The two types convert to each other, as in BinaryULID(NewULID()).
+// You can convert between the two types, as in BinaryULID(NewULID()).
 type BinaryULID [16]byte
 
 // Time is [ULID.Time].
@@ -44,7 +44,7 @@ func (id *BinaryULID) UnmarshalBinary(data []byte) error { return readBinary((*[
 // Value returns the 16 bytes, for database/sql.
 func (id BinaryULID) Value() (driver.Value, error) { return id[:], nil }
 
-// Scan reads 16 bytes or a text. If the column may be NULL, give the field the type *BinaryULID.
+// Scan reads 16 bytes or a string. For a nullable column, use *BinaryULID.
 func (id *BinaryULID) Scan(source any) error {
 	if source == nil {
 		return invalidColumn(nil, "BinaryULID")
@@ -52,11 +52,11 @@ func (id *BinaryULID) Scan(source any) error {
 	return (*ULID)(id).Scan(source)
 }
 
-// BinaryUUID is a [UUID] that is 16 bytes in SQL, and for gob, go-redis and other users of
-// [encoding.BinaryMarshaler]. In JSON it is a text. Its binary encoding is that of google/uuid, but in SQL
-// that package writes a text, as UUID does.
+// BinaryUUID is a [UUID] that is stored as 16 bytes in SQL, and by gob, go-redis and other users of
+// [encoding.BinaryMarshaler]. In JSON it is a string. Its binary encoding matches that of
+// google/uuid, but in SQL that package writes a string, as UUID does.
 //
-// The two types convert to each other, as in BinaryUUID(NewUUIDv7()).
+// You can convert between the two types, as in BinaryUUID(NewUUIDv7()).
 type BinaryUUID [16]byte
 
 // Time is [UUID.Time].
@@ -89,7 +89,7 @@ func (id *BinaryUUID) UnmarshalBinary(data []byte) error { return readBinary((*[
 // Value returns the 16 bytes, for database/sql.
 func (id BinaryUUID) Value() (driver.Value, error) { return id[:], nil }
 
-// Scan reads 16 bytes or a text. If the column may be NULL, give the field the type *BinaryUUID.
+// Scan reads 16 bytes or a string. For a nullable column, use *BinaryUUID.
 func (id *BinaryUUID) Scan(source any) error {
 	if source == nil {
 		return invalidColumn(nil, "BinaryUUID")

@@ -7,15 +7,15 @@ import (
 	"time"
 )
 
-// Each error of this package wraps one of these. Test for them with [errors.Is].
+// Every error from this package wraps one of these. Test for them with [errors.Is].
 var (
-	// ErrInvalid means that an argument, a text or a variable is wrong.
+	// ErrInvalid means that an argument, a string or an environment variable is invalid.
 	ErrInvalid = errors.New("idgen: invalid input")
-	// ErrUnavailable means that the call has waited in vain. A retry may help, unless the error also
-	// wraps ErrRefused.
+	// ErrUnavailable means that the call timed out or was cancelled while it waited. A retry may help,
+	// unless the error also wraps ErrRefused.
 	ErrUnavailable = errors.New("idgen: unavailable")
-	// ErrRefused means that an operator must act: the servers refuse the token or the name, the
-	// layout has changed, or the sequence is stopped.
+	// ErrRefused means that an operator must act: the servers reject the token or the name, the layout
+	// has changed, or the sequence is stopped.
 	ErrRefused = errors.New("idgen: refused")
 	// ErrClosed means that the generator or sequence was closed.
 	ErrClosed = errors.New("idgen: closed")

@@ -9,22 +9,23 @@ import (
 	"idgen.invalid/idgen/internal/clock"
 )
 
-// OpenFixed returns a generator of the layout [Snowflake] that needs no server. The node id is from 0
-// to 1023, and you must ensure that no other process uses it at the same time.
+// OpenFixed returns a generator for the [Snowflake] layout that needs no server. The node id must
+// be from 0 to 1023, and you must ensure that no other process uses it at the same time.
 //
-// The generator repeats no id within the process, whatever the clock does. Its first id is from the
-// tick after the call, and no id is ahead of the clock unless the clock has stepped back. So a restart
-// is safe if the clock was not set back, and the old process has ended before the new one opens.
-// [Open] needs neither condition.
+// The generator never repeats an id within the process, whatever the clock does. It starts at the
+// tick after the call, and never runs ahead of the clock unless the clock steps back. A restart is
+// therefore safe if the clock was not set back, and the old process exited before the new one
+// opens. [Open] needs neither condition.
 //
-// The error wraps [ErrRefused] if this process has an open generator with the same layout and node id,
-// or if the clock is outside the layout's time. After [Generator.Close], a new generator continues
-// after the last id of the old one. Of the options, [WithSpread] and [WithLogger] apply.
+// The error wraps [ErrRefused] if this process already has an open generator with the same layout
+// and node id, or if the current time is outside the layout's lifetime. After [Generator.Close], a
+// new generator continues after the old one's last id. Only the options [WithSpread] and
+// [WithLogger] have an effect.
 func OpenFixed(node uint64, options ...Option) (*Generator[ID], error) {
 	return OpenFixedAs[ID](snowflake, node, options...)
 }
 
-// OpenFixedAs is [OpenFixed] for any 64-bit layout, and for ids of any type:
+// OpenFixedAs is like [OpenFixed], for any 64-bit layout and any id type:
 //
 //	ids, err := idgen.OpenFixedAs[int64](idgen.Twitter, node)
 func OpenFixedAs[T Integer](layout Layout, node uint64, options ...Option) (*Generator[T], error) {

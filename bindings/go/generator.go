@@ -13,7 +13,8 @@ import (
 // Integer is a type that can hold a 64-bit id: [ID], [AnyID], int64, uint64, or your own.
 type Integer interface{ ~int64 | ~uint64 }
 
-// Generator makes 64-bit ids. Get one from [OpenFixed] or [Open], and share it among all goroutines.
+// Generator generates 64-bit ids. Get one from [OpenFixed] or [Open], and share it among all
+// goroutines.
 type Generator[T Integer] struct {
 	layout Layout
 	*front // a copy of the generator must share the run
@@ -28,27 +29,27 @@ type source interface {
 
 // Health is the state of a generator.
 type Health struct {
-	// Left is how long ids can go on if the lender never answers again. If it is 0, calls wait or fail.
-	// A generator without a lender has the greatest Duration here.
+	// Left is how long generation can continue if the lender never responds again. If it is 0, calls
+	// wait or fail. Without a lender, it is the maximum Duration.
 	Left time.Duration
 	// Node is the node id in use. It has no meaning if Left is 0.
 	Node uint64
-	// Err is nil if all is well. Otherwise it says why there is no window, or why the lender grants
-	// no further one. If it wraps [ErrRefused], an operator must act.
+	// Err is nil if the generator is healthy. Otherwise it explains why there is no window, or why the
+	// lender does not grant the next one. If it wraps [ErrRefused], an operator must act.
 	Err error
 }
 
-// Open borrows a node id in a namespace that has the layout [Snowflake], such as "snowflake". For
-// other layouts, use [OpenAs]. Without a lender, use [OpenFixed].
+// Open borrows a node id from the lender in IDGEN_STORE, in a namespace that has the [Snowflake]
+// layout, such as "snowflake". For other layouts, use [OpenAs]. Without a lender, use [OpenFixed].
 //
-// It waits until ids can be made, or until the context ends. If the context has no deadline, it waits
-// for 30 s, for 60 s if the lender is busy, and for a window longer after a failover of the store. The
-// context has no effect after Open has returned.
+// It waits until ids can be generated, or until the context is done. If the context has no
+// deadline, it waits for 30 s, or 60 s if the lender is busy, and one window longer after a store
+// failover. The context has no effect after Open has returned.
 func Open(ctx context.Context, namespace string, options ...Option) (*Generator[ID], error) {
 	return OpenAs[ID](ctx, namespace, options...)
 }
 
-// OpenAs is [Open] for a namespace of any 64-bit layout, and for ids of any type:
+// OpenAs is like [Open], for a namespace with any 64-bit layout and any id type:
 //
 //	ids, err := idgen.OpenAs[idgen.AnyID](ctx, "sonyflake")
 func OpenAs[T Integer](ctx context.Context, namespace string, options ...Option) (*Generator[T], error) {
@@ -120,12 +121,13 @@ func OpenAs[T Integer](ctx context.Context, namespace string, options ...Option)
 	return exported(g, namespace), nil
 }
 
-// Generate returns an id that is greater than all earlier ones of this generator, if the layout has
-// the time in its highest bits.
+// Generate returns the next id. If the layout starts with the timestamp, the id is greater than all
+// earlier ones from this generator.
 //
-// It waits only if the ids of this tick are used up, or if the lender has been away for longer than
-// the window lasts. If the context ends during that wait, the error wraps [ErrUnavailable] and the
-// context's error. If the context has no deadline, the wait ends after 10 s.
+// It waits only if the current tick's ids are used up, or if the lender has been unreachable for
+// longer than the window lasts. If the context is done during that wait, the error wraps
+// [ErrUnavailable] and the context's error. If the context has no deadline, the wait times out
+// after 10 s.
 func (g *Generator[T]) Generate(ctx context.Context) (T, error) {
 	id, err := g.next(ctx)
 	return T(id), err
@@ -134,16 +136,16 @@ func (g *Generator[T]) Generate(ctx context.Context) (T, error) {
 // Layout returns the layout of the generator's ids.
 func (g *Generator[T]) Layout() Layout { return g.layout }
 
-// Time returns when an id of this generator's layout was made.
+// Time returns the timestamp of an id that has this generator's layout.
 func (g *Generator[T]) Time(id T) time.Time { return g.layout.Time(AnyID(id)) }
 
-// Health returns the state of the generator, without asking the lender.
+// Health returns the state of the generator, without contacting the lender.
 func (g *Generator[T]) Health() Health { return g.source.health() }
 
-// Close stops the ids, and gives the node id back. Waiting and later calls get [ErrClosed].
+// Close stops the generator and releases its node id. Waiting and later calls return [ErrClosed].
 //
-// With a lender, it waits for up to 2 s for an open request, and as long for each replica. An error
-// means only that the node id stays taken until it expires.
+// With a lender, it waits up to 2 s for a request in flight, and up to 2 s for each replica. An
+// error means only that the node id stays reserved until it expires.
 func (g *Generator[T]) Close() error {
 	if g.endMetrics != nil {
 		g.endMetrics()

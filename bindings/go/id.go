@@ -10,26 +10,26 @@ import (
 	"time"
 )
 
-// ID is an id of the layout [Snowflake]. It is a string in JSON, because JavaScript rounds numbers
-// above 2^53, and a BIGINT in SQL. For ids of other layouts, use [AnyID].
+// ID is an id with the [Snowflake] layout. It is a BIGINT in SQL, and a string in JSON, because
+// JavaScript rounds numbers above 2^53. For other layouts, use [AnyID].
 //
-// A type that is defined as `type OrderID idgen.ID` has none of these methods, and is a number in JSON.
-// Give it the three methods of the example IntegerType.
+// A type defined as `type OrderID idgen.ID` has none of these methods, and is a number in JSON. Add
+// the three methods from the IntegerType example.
 type ID int64
 
-// ParseID reads the decimal text of an id.
+// ParseID parses a decimal id.
 func ParseID(text string) (id ID, err error) {
 	err = id.UnmarshalText([]byte(text))
 	return id, err
 }
 
-// MustParseID is [ParseID] for constants. It panics if the text is invalid.
+// MustParseID is like [ParseID], but panics if the string is invalid.
 func MustParseID(text string) ID { return mustParse(ParseID(text)) }
 
-// Time returns when the id was made, to the millisecond and in UTC.
+// Time returns the id's timestamp in UTC, with millisecond precision.
 func (id ID) Time() time.Time { return snowflake.Time(AnyID(id)) }
 
-// Node returns the node id with which the id was made.
+// Node returns the node id that generated the id.
 func (id ID) Node() uint64 { return snowflake.Node(AnyID(id)) }
 
 // Int64 returns the id as a plain integer.
@@ -72,7 +72,7 @@ func (id *ID) UnmarshalJSON(data []byte) error {
 // Value returns the id as an int64, for database/sql.
 func (id ID) Value() (driver.Value, error) { return int64(id), nil }
 
-// Scan reads an integer or a decimal text. If the column may be NULL, give the field the type *ID.
+// Scan reads an integer or a decimal string. For a nullable column, use *ID.
 func (id *ID) Scan(source any) error {
 	number, err := scanDecimal(source, math.MaxInt64, "ID")
 	if err == nil {
@@ -81,17 +81,17 @@ func (id *ID) Scan(source any) error {
 	return err
 }
 
-// AnyID is a 64-bit id of any layout. It has the same forms as [ID]. It does not know its layout, so
-// ask [Layout.Time] for its time.
+// AnyID is a 64-bit id with any layout. It has the same encodings as [ID]. It does not know its
+// layout, so use [Layout.Time] to get its timestamp.
 type AnyID uint64
 
-// ParseAnyID reads the decimal text of an id.
+// ParseAnyID parses a decimal id.
 func ParseAnyID(text string) (id AnyID, err error) {
 	err = id.UnmarshalText([]byte(text))
 	return id, err
 }
 
-// MustParseAnyID is [ParseAnyID] for constants. It panics if the text is invalid.
+// MustParseAnyID is like [ParseAnyID], but panics if the string is invalid.
 func MustParseAnyID(text string) AnyID { return mustParse(ParseAnyID(text)) }
 
 // Uint64 returns the id as a plain integer.
@@ -131,8 +131,9 @@ func (id *AnyID) UnmarshalJSON(data []byte) error {
 	return id.UnmarshalText(unquote(data))
 }
 
-// Value returns the id as an int64, for database/sql. An id of 2^63 or more becomes a decimal text,
-// which an unsigned or numeric column accepts. SQLite would round it there, and needs a TEXT column.
+// Value returns the id as an int64, for database/sql. An id of 2^63 or more becomes a decimal
+// string, which an unsigned or numeric column accepts. SQLite would round it, so use a TEXT column
+// there.
 func (id AnyID) Value() (driver.Value, error) {
 	if id > math.MaxInt64 {
 		return id.String(), nil
@@ -140,7 +141,7 @@ func (id AnyID) Value() (driver.Value, error) {
 	return int64(id), nil
 }
 
-// Scan reads an integer or a decimal text. If the column may be NULL, give the field the type *AnyID.
+// Scan reads an integer or a decimal string. For a nullable column, use *AnyID.
 func (id *AnyID) Scan(source any) error {
 	number, err := scanDecimal(source, math.MaxUint64, "AnyID")
 	if err == nil {

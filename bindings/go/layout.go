@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Layout says what the bits of a 64-bit id mean. Each mask has the bits of one field.
+// Layout describes the fields of a 64-bit id. Each mask selects the bits of one field.
 type Layout struct {
 	Epoch        time.Time     // the start of tick 0
 	Tick         time.Duration // the length of a tick
@@ -19,13 +19,13 @@ type Layout struct {
 
 // The layouts of some built-in schemes. [Generator.Layout] returns the layout of any other.
 var (
-	// Snowflake is the layout of the scheme snowflake, and of the type [ID].
+	// Snowflake is the layout of the snowflake scheme, and of the [ID] type.
 	Snowflake = snowflake
-	// Twitter is the layout of the scheme twitter, and the default of bwmarrin/snowflake.
+	// Twitter is the layout of the twitter scheme, and the default of bwmarrin/snowflake.
 	Twitter = snowflakeFrom(time.UnixMilli(1288834974657).UTC())
-	// Sonyflake is the layout of the scheme sonyflake, and the default of sony/sonyflake.
+	// Sonyflake is the layout of the sonyflake scheme, and the default of sony/sonyflake.
 	Sonyflake = sonyflakeFrom(time.Date(2014, 9, 1, 0, 0, 0, 0, time.UTC))
-	// SonyflakeV2 is the layout of the scheme sonyflake-v2, and the default of sony/sonyflake/v2.
+	// SonyflakeV2 is the layout of the sonyflake-v2 scheme, and the default of sony/sonyflake/v2.
 	SonyflakeV2 = sonyflakeFrom(time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC))
 )
 
@@ -40,7 +40,7 @@ func sonyflakeFrom(epoch time.Time) Layout {
 	return Layout{Epoch: epoch, Tick: 10 * time.Millisecond, TickMask: (1<<39 - 1) << 24, NodeMask: 0xffff, SequenceMask: 0xff0000}
 }
 
-// Time returns the start of the tick in which an id of this layout was made, in UTC.
+// Time returns the timestamp of an id with this layout: the start of its tick, in UTC.
 func (l Layout) Time(id AnyID) time.Time {
 	// A Duration ends after 292 years, and some layouts last longer.
 	high, low := bits.Mul64(extract(uint64(id), l.TickMask), uint64(l.Tick))
@@ -51,7 +51,7 @@ func (l Layout) Time(id AnyID) time.Time {
 // Node returns the node id in an id of this layout.
 func (l Layout) Node(id AnyID) uint64 { return extract(uint64(id), l.NodeMask) }
 
-// Sequence returns the count of an id of this layout within its tick.
+// Sequence returns the sequence number of an id with this layout.
 func (l Layout) Sequence(id AnyID) uint64 { return extract(uint64(id), l.SequenceMask) }
 
 // Equal reports whether two layouts give each id the same meaning.
@@ -61,7 +61,7 @@ func (l Layout) Equal(other Layout) bool {
 	return sameEpoch && l == other
 }
 
-// String describes the layout for a message.
+// String returns a human-readable description of the layout.
 func (l Layout) String() string {
 	return fmt.Sprintf("ticks of %v since %s in the bits %#x, node id %#x, sequence %#x, constant %#x",
 		l.Tick, l.Epoch.UTC().Format(time.RFC3339Nano), l.TickMask, l.NodeMask, l.SequenceMask, l.Constant)

@@ -12,11 +12,12 @@ import (
 // Option is a setting for [Open], [OpenFixed], [OpenSequence] and their variants.
 type Option func(*settings)
 
-// WithStore names the replicas of the server, in place of the variable IDGEN_STORE. An example is
-// "https://ids-1:7474,ids-2:7474". An address without a scheme has the scheme of the one before it.
+// WithStore sets the addresses of the server's replicas, overriding IDGEN_STORE. An example is
+// "https://ids-1:7474,ids-2:7474". An address without http:// or https:// inherits it from the one
+// before.
 func WithStore(addresses string) Option { return func(s *settings) { s.store = addresses } }
 
-// WithToken sets the token, in place of the variables IDGEN_TOKEN and IDGEN_TOKEN_FILE.
+// WithToken sets the token, overriding IDGEN_TOKEN and IDGEN_TOKEN_FILE.
 func WithToken(token string) Option { return func(s *settings) { s.token = token } }
 
 // WithTLS sets the TLS configuration, for example to trust your own certificate authority. It cannot
@@ -31,14 +32,15 @@ func WithHTTPClient(client *http.Client) Option { return func(s *settings) { s.c
 func WithLogger(logger *slog.Logger) Option { return func(s *settings) { s.logger = logger } }
 
 // WithHolder sets the name under which operators see a generator: 1 to 100 ASCII characters without
-// a space. The default is HOST:PROCESS_ID.
+// spaces. The default is HOST:PROCESS_ID.
 func WithHolder(name string) Option { return func(s *settings) { s.holder = name } }
 
 // WithLayout makes [OpenAs] fail unless the namespace has this layout.
 func WithLayout(layout Layout) Option { return func(s *settings) { s.layout = &layout } }
 
-// WithSpread makes id % n even for every n up to 64, so that you can choose shards by it. Without it,
-// rare ids all have the sequence number 0. Ids stay in order, and a busy generator keeps its capacity.
+// WithSpread distributes id % n evenly for every n up to 64, so that you can shard by it. Without
+// it, ids generated at low rates all have sequence number 0. Ids stay in order, and a busy
+// generator keeps its capacity.
 //
 // Opening fails unless the ids end in a sequence of at least 7 bits.
 func WithSpread() Option { return func(s *settings) { s.isSpread = true } }

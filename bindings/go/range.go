@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// IDRange returns the least and the greatest [ID] whose time is from `from` up to, but not including,
-// `to`. They are bounds for a query such as `WHERE id BETWEEN $1 AND $2`, and no new ids.
+// IDRange returns the smallest and the largest [ID] with from <= time < to. Use them as bounds in a
+// query such as `WHERE id BETWEEN $1 AND $2`, and never as new ids.
 //
 // If no id has such a time, first is greater than last, so the query finds nothing. The error wraps
 // [ErrInvalid] if `to` is before `from`.
@@ -17,7 +17,7 @@ func IDRange(from, to time.Time) (first, last ID, err error) {
 	return ID(least), ID(most), err
 }
 
-// ULIDRange is [IDRange] for ULIDs.
+// ULIDRange is like [IDRange], for ULIDs.
 func ULIDRange(from, to time.Time) (first, last ULID, err error) {
 	least, most, err := millisFirst.Range(from, to)
 	if err != nil || least > most {
@@ -26,7 +26,7 @@ func ULIDRange(from, to time.Time) (first, last ULID, err error) {
 	return fromWords(uint64(least), 0), fromWords(uint64(most), math.MaxUint64), nil
 }
 
-// UUIDv7Range is [IDRange] for UUIDs of version 7.
+// UUIDv7Range is like [IDRange], for UUIDv7s.
 func UUIDv7Range(from, to time.Time) (first, last UUID, err error) {
 	least, most, err := millisFirst.Range(from, to)
 	if err != nil || least > most {
@@ -35,7 +35,7 @@ func UUIDv7Range(from, to time.Time) (first, last UUID, err error) {
 	return withVersion(7, uint64(least), 0), withVersion(7, uint64(most), math.MaxUint64), nil
 }
 
-// Range is [IDRange] for ids of this layout. It also fails if they do not sort by time.
+// Range is like [IDRange], for ids with this layout. It also fails if they do not sort by time.
 func (l Layout) Range(from, to time.Time) (first, last AnyID, err error) {
 	belowTick := l.TickMask&-l.TickMask - 1
 	switch {

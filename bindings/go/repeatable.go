@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// ForTest returns a generator that needs no server, and makes the same ids in every run. Its time
-// begins on 1 January 2026, and advances only when a tick is full. The seed chooses the node id.
-// Never use it for real ids.
+// ForTest returns a deterministic generator that needs no server, and produces the same ids in
+// every run. Its time starts on 1 January 2026, and advances only when a tick is full. The seed
+// selects the node id. Never use it in production.
 func ForTest(seed uint64) *Generator[ID] { return ForTestAs[ID](snowflake, seed) }
 
-// ForTestAs is [ForTest] for any layout and type. It panics if the layout is impossible, or if T is
-// [ID] and the layout is not [Snowflake].
+// ForTestAs is like [ForTest], for any layout and id type. It panics if the layout is invalid, or
+// if T is [ID] and the layout is not [Snowflake].
 func ForTestAs[T Integer](layout Layout, seed uint64) *Generator[T] {
 	if err := checkLayout[T](layout); err != nil {
 		panic(err)

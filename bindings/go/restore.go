@@ -11,12 +11,12 @@ import (
 var restores atomic.Uint64
 
 // AfterRestore tells the package that the process was restored from a snapshot, and may be one of
-// several copies. Generators then borrow another node id, or stop if theirs is fixed. Sequences drop
-// their numbers, and UUIDs get a new seed. Call it from the platform's restore hook, before the program
-// makes ids.
+// several copies. Generators then borrow a new node id, or stop if theirs is fixed. Sequences
+// discard their buffered numbers, and UUIDs get a new seed. Call it from the platform's restore
+// hook, before the program generates ids.
 //
-// Without the call, the package notices a restore if wall time gains 0.5 s on monotonic time. A
-// generator with a fixed node id then only warns.
+// Without this call, the package detects a restore if wall time jumps 0.5 s ahead of monotonic
+// time. A generator with a fixed node id then only logs a warning.
 func AfterRestore() { restores.Add(1) }
 
 const restoreGain = 500 * time.Millisecond

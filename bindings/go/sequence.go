@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// Sequence takes numbers from a named sequence of the server. Open it once, and share it among all
+// Sequence takes numbers from a named sequence on the server. Open it once, and share it among all
 // goroutines.
 //
-// A plain sequence fetches batches ahead of need, and its unused numbers become a gap when the program
-// ends. Ordered sequences, cycles and dated sequences would break their promise with a buffer, so each
-// of their calls asks the server.
+// A plain sequence prefetches batches, and its unused numbers become a gap when the program exits.
+// Buffering would break the guarantees of ordered, cyclic and dated sequences, so each call on
+// those makes a request.
 //
-// A call waits until its context ends, or for 10 s if the context has no deadline.
+// A call waits until its context is done, or for 10 s if the context has no deadline.
 type Sequence struct {
 	replicas *replicas
 	name     string
@@ -30,7 +30,7 @@ type Sequence struct {
 	end  context.CancelFunc
 }
 
-// OpenSequence opens a sequence that exists. To create one, run `idgen sequence create NAME`.
+// OpenSequence opens an existing sequence. To create one, run `idgen sequence create NAME`.
 func OpenSequence(ctx context.Context, name string, options ...Option) (*Sequence, error) {
 	if name == "" {
 		return nil, fmt.Errorf("%w: the name of the sequence is empty", ErrInvalid)
@@ -60,7 +60,7 @@ func OpenSequence(ctx context.Context, name string, options ...Option) (*Sequenc
 	return s, nil
 }
 
-// Take returns the next number. A dated sequence has only texts.
+// Take returns the next number. For a dated sequence, use [Sequence.TakeText] instead.
 func (s *Sequence) Take(ctx context.Context) (int64, error) {
 	if s.buffer != nil {
 		return s.buffer.take(ctx)
@@ -89,8 +89,8 @@ func (s *Sequence) TakeBatch(ctx context.Context, count int) (numbers []int64, e
 	return numbers, err
 }
 
-// TakeText returns the next text of a dated sequence, such as INV-20261231-00001. For other kinds, it
-// returns the next number in decimal.
+// TakeText returns the next value of a dated sequence, such as INV-20261231-00001. For other kinds,
+// it returns the next number in decimal.
 func (s *Sequence) TakeText(ctx context.Context) (string, error) {
 	if !s.isDated {
 		number, err := s.Take(ctx)
@@ -111,7 +111,7 @@ func (s *Sequence) TakeText(ctx context.Context) (string, error) {
 	return texts[0], nil
 }
 
-// Close ends the requests. Waiting and later calls get [ErrClosed]. The error is always nil.
+// Close cancels any requests. Waiting and later calls return [ErrClosed]. The error is always nil.
 func (s *Sequence) Close() error {
 	s.end()
 	s.meter.close()

@@ -6,42 +6,43 @@ import (
 	"time"
 )
 
-// ULID is an id of 128 bits whose text has 26 characters and sorts by time. In SQL it is a text. For
-// binary columns and encodings, such as those of oklog/ulid, use [BinaryULID].
+// ULID is a 128-bit id whose 26-character string sorts by time. In SQL it is a string. For binary
+// columns and encodings, such as those of oklog/ulid, use [BinaryULID].
 type ULID [16]byte
 
-// NewULID returns a ULID that is greater than all earlier ones of this process. It has the
-// millisecond, a counter with a random start, and 54 random bits.
+// NewULID returns a ULID that is greater than all earlier ones from this process. It consists of
+// the millisecond, a counter with a random start, and 54 random bits.
 func NewULID() ULID {
 	millis, counter, random := entropy.rising()
 	return fromWords(millis<<16|counter>>10, counter<<54|random>>10)
 }
 
-// NewULIDAt returns a ULID with the given time, such as for an old row. Its other 80 bits are random,
-// so ULIDs of one millisecond have no order. The time must be in the years 1970 to 10889.
+// NewULIDAt returns a ULID with the given time, for example for an existing row. Its other 80 bits
+// are random, so ULIDs within one millisecond are unordered. The time must be in the years 1970 to
+// 10889.
 func NewULIDAt(at time.Time) (ULID, error) {
 	high, low, err := randomAt(at)
 	return fromWords(high, low), err
 }
 
-// ParseULID reads the 26 characters of a ULID, in either case. It takes O for 0, and I and L for 1.
-// It also reads the same 128 bits in each text that [ParseUUID] reads.
+// ParseULID parses a 26-character ULID, ignoring case. It reads O as 0, and I and L as 1. It also
+// accepts every format that [ParseUUID] does.
 func ParseULID(text string) (id ULID, err error) {
 	err = id.UnmarshalText([]byte(text))
 	return id, err
 }
 
-// MustParseULID is [ParseULID] for constants. It panics if the text is invalid.
+// MustParseULID is like [ParseULID], but panics if the string is invalid.
 func MustParseULID(text string) ULID { return mustParse(ParseULID(text)) }
 
-// Time returns when the ULID was made, to the millisecond and in UTC.
+// Time returns the ULID's timestamp in UTC, with millisecond precision.
 func (id ULID) Time() time.Time { return leadingMillis(id) }
 
 // IsZero reports whether the ULID is the zero value.
 func (id ULID) IsZero() bool { return id == ULID{} }
 
-// Compare returns -1, 0 or +1 if the ULID is less than, equal to or greater than the other. The order
-// is that of their bytes, and of their texts.
+// Compare returns -1, 0 or +1 if the ULID is less than, equal to or greater than the other. The
+// order matches that of their bytes and their strings.
 func (id ULID) Compare(other ULID) int { return bytes.Compare(id[:], other[:]) }
 
 // String returns the 26 characters, in upper case.
@@ -51,7 +52,7 @@ func (id ULID) String() string {
 	return string(text[:])
 }
 
-// Set reads the same texts as [ParseULID], so that *ULID is a [flag.Value].
+// Set parses a string like [ParseULID], so that *ULID is a [flag.Value].
 func (id *ULID) Set(text string) error { return id.UnmarshalText([]byte(text)) }
 
 // MarshalText returns the same text as String.
@@ -61,7 +62,7 @@ func (id ULID) MarshalText() ([]byte, error) {
 	return text[:], nil
 }
 
-// UnmarshalText reads the same texts as [ParseULID].
+// UnmarshalText accepts the same formats as [ParseULID].
 func (id *ULID) UnmarshalText(text []byte) error {
 	if !readULID((*[16]byte)(id), text) {
 		return invalidText(text, "a ULID")
@@ -69,12 +70,11 @@ func (id *ULID) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Value returns the text, for database/sql. For a binary column use [BinaryULID], and for a uuid
-// column UUID(id).
+// Value returns the ULID as a string, for database/sql. For a binary column use [BinaryULID], and
+// for a uuid column use UUID(id).
 func (id ULID) Value() (driver.Value, error) { return id.String(), nil }
 
-// Scan reads the text of a ULID or of a UUID, or 16 bytes. If the column may be NULL, give the field
-// the type *ULID.
+// Scan reads a ULID string, a UUID string or 16 bytes. For a nullable column, use *ULID.
 func (id *ULID) Scan(source any) error {
 	switch source := source.(type) {
 	case string:

@@ -20,16 +20,17 @@ var (
 	NamespaceX500 = MustParseUUID("6ba7b814-9dad-11d1-80b4-00c04fd430c8")
 )
 
-// NewUUIDv7 returns a UUID that sorts by time. Each one is greater than all earlier ones of this
-// process. It has the millisecond, a counter with a random start, and 48 random bits.
+// NewUUIDv7 returns a UUID that sorts by time, and is greater than all earlier ones from this
+// process. It consists of the millisecond, a counter with a random start, and 48 random bits.
 func NewUUIDv7() UUID {
 	millis, counter, random := entropy.rising()
 	// The variant splits the counter into 12 and 14 bits.
 	return fromWords(millis<<16|0x7<<12|counter>>14, 0b10<<62|counter&0x3fff<<48|random>>16)
 }
 
-// NewUUIDv7At returns a UUID of version 7 with the given time, such as for an old row. Its other 74
-// bits are random, so UUIDs of one millisecond have no order. The time must be in the years 1970 to 10889.
+// NewUUIDv7At returns a UUIDv7 with the given time, for example for an existing row. Its other 74
+// bits are random, so UUIDs within one millisecond are unordered. The time must be in the years
+// 1970 to 10889.
 func NewUUIDv7At(at time.Time) (UUID, error) {
 	high, low, err := randomAt(at)
 	if err != nil {
@@ -44,22 +45,22 @@ func NewUUIDv4() UUID {
 	return withVersion(4, high, low)
 }
 
-// NewUUIDv5 returns the UUID of a name. The same namespace and name always give the same UUID. The
-// namespace is any UUID, such as [NamespaceDNS].
+// NewUUIDv5 returns a name-based UUID. The same namespace and name always give the same result. The
+// namespace can be any UUID, such as [NamespaceDNS].
 func NewUUIDv5(namespace UUID, name string) UUID {
 	hash := sha1.Sum(append(namespace[:], name...))
 	high, low := toWords((*[16]byte)(hash[:]))
 	return withVersion(5, high, low)
 }
 
-// ParseUUID reads 32 hexadecimal digits in either case, with or without the usual four hyphens. They
-// may be in braces, or follow urn:uuid:. Without hyphens, they may also follow 0x or \x.
+// ParseUUID parses 32 hexadecimal digits, ignoring case, with or without the usual four hyphens.
+// They may be in braces, or follow urn:uuid:. Without hyphens, they may also follow 0x or \x.
 func ParseUUID(text string) (id UUID, err error) {
 	err = id.UnmarshalText([]byte(text))
 	return id, err
 }
 
-// MustParseUUID is [ParseUUID] for constants. It panics if the text is invalid.
+// MustParseUUID is like [ParseUUID], but panics if the string is invalid.
 func MustParseUUID(text string) UUID { return mustParse(ParseUUID(text)) }
 
 // Version returns the version of the UUID, or 0 if its variant is not that of RFC 9562.
@@ -70,8 +71,8 @@ func (id UUID) Version() int {
 	return int(id[6] >> 4)
 }
 
-// Time returns when a UUID of version 7 was made, to the millisecond and in UTC. For any other
-// version, ok is false. [UUID.Timestamp] also reads versions 1 and 6.
+// Time returns the timestamp of a UUIDv7 in UTC, with millisecond precision. For any other version,
+// ok is false. [UUID.Timestamp] also supports versions 1 and 6.
 func (id UUID) Time() (made time.Time, ok bool) {
 	if id.Version() != 7 {
 		return time.Time{}, false
@@ -79,7 +80,8 @@ func (id UUID) Time() (made time.Time, ok bool) {
 	return leadingMillis(id), true
 }
 
-// Timestamp returns when a UUID of version 1, 6 or 7 was made, in UTC. For any other version, ok is false.
+// Timestamp returns the timestamp of a version 1, 6 or 7 UUID, in UTC. For any other version, ok is
+// false.
 func (id UUID) Timestamp() (made time.Time, ok bool) {
 	high, _ := toWords((*[16]byte)(&id))
 	switch id.Version() {
@@ -94,8 +96,8 @@ func (id UUID) Timestamp() (made time.Time, ok bool) {
 // IsZero reports whether the UUID is the zero value, which is the Nil UUID.
 func (id UUID) IsZero() bool { return id == UUID{} }
 
-// Compare returns -1, 0 or +1 if the UUID is less than, equal to or greater than the other. The order
-// is that of their bytes, and of their texts.
+// Compare returns -1, 0 or +1 if the UUID is less than, equal to or greater than the other. The
+// order matches that of their bytes and their strings.
 func (id UUID) Compare(other UUID) int { return bytes.Compare(id[:], other[:]) }
 
 // String returns the UUID in lower case, with hyphens.
@@ -105,7 +107,7 @@ func (id UUID) String() string {
 	return string(text[:])
 }
 
-// Set reads the same texts as [ParseUUID], so that *UUID is a [flag.Value].
+// Set parses a string like [ParseUUID], so that *UUID is a [flag.Value].
 func (id *UUID) Set(text string) error { return id.UnmarshalText([]byte(text)) }
 
 // MarshalText returns the same text as String.
@@ -115,7 +117,7 @@ func (id UUID) MarshalText() ([]byte, error) {
 	return text[:], nil
 }
 
-// UnmarshalText reads the same texts as [ParseUUID].
+// UnmarshalText accepts the same formats as [ParseUUID].
 func (id *UUID) UnmarshalText(text []byte) error {
 	if !readUUID((*[16]byte)(id), text) {
 		return invalidText(text, "a UUID")
@@ -123,10 +125,10 @@ func (id *UUID) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Value returns the text, for database/sql. For a binary column, use [BinaryUUID].
+// Value returns the UUID as a string, for database/sql. For a binary column, use [BinaryUUID].
 func (id UUID) Value() (driver.Value, error) { return id.String(), nil }
 
-// Scan reads a text or 16 bytes. If the column may be NULL, give the field the type *UUID.
+// Scan reads a string or 16 bytes. For a nullable column, use *UUID.
 func (id *UUID) Scan(source any) error {
 	switch source := source.(type) {
 	case string:

@@ -2,13 +2,13 @@
  *
  * Link with `pkg-config --cflags --libs idgen`.
  *
- * - A function that can fail returns a status. Its last argument may be NULL; otherwise a failure
- *   writes the status and a message there. Other results are valid only after IDGEN_OK.
- * - A required pointer that is NULL gives IDGEN_INVALID. Texts are UTF-8, and end with a zero byte.
- * - Any number of threads may use a handle, and one may close it meanwhile. Only `*_free` must be
- *   the last call.
- * - A forked child may use its parent's handles. It gets node ids and numbers of its own.
- * - On Unix, `exit` closes all handles. Nothing starts before the first handle is opened.
+ * - A function that can fail returns a status. If its last argument is not NULL, a failure also
+ *   writes the status and a message there. Other outputs are valid only after IDGEN_OK.
+ * - Passing NULL for a required pointer returns IDGEN_INVALID. Strings are NUL-terminated UTF-8.
+ * - Handles are thread-safe, and one thread may close a handle while others use it. `*_free` must be
+ *   the last call on a handle.
+ * - A forked child may use its parent's handles. It gets its own node ids and sequence numbers.
+ * - On Unix, `exit` closes all handles. No thread starts before the first handle is opened.
  */
 #ifndef IDGEN_H
 #define IDGEN_H
@@ -25,9 +25,9 @@ extern "C" {
 
 typedef enum idgen_status {
     IDGEN_OK = 0,
-    IDGEN_INVALID = 1,     /* an argument, a configuration file or a variable is wrong */
-    IDGEN_UNAVAILABLE = 2, /* there is no id at the moment; a retry may help */
-    IDGEN_REFUSED = 3,     /* an operator must act: a layout has ended, a sequence is stopped */
+    IDGEN_INVALID = 1,     /* an argument, configuration file or environment variable is invalid */
+    IDGEN_UNAVAILABLE = 2, /* no id is available at the moment; a retry may help */
+    IDGEN_REFUSED = 3,     /* an operator must act, for example because a sequence is stopped */
     IDGEN_CLOSED = 4,      /* the handle was closed */
     IDGEN_INTERNAL = 5     /* idgen has a bug */
 } idgen_status;
@@ -36,17 +36,17 @@ typedef enum idgen_status {
 
 typedef struct idgen_error {
     idgen_status status;
-    char message[IDGEN_MESSAGE_SIZE]; /* what is wrong, and the way out; cut if it is longer */
+    char message[IDGEN_MESSAGE_SIZE]; /* the problem and how to fix it; truncated if too long */
 } idgen_error;
 
-/* What to do about the error of a failed call. It is the status, except that it is IDGEN_REFUSED where
- * an IDGEN_UNAVAILABLE lasts until an operator acts. For NULL it is IDGEN_OK. */
+/* Returns how to react to a failed call. This equals its status, except that it is IDGEN_REFUSED if an
+ * IDGEN_UNAVAILABLE error will last until an operator acts. Returns IDGEN_OK for NULL. */
 idgen_status idgen_error_kind(const idgen_error *error);
 
-/* A short description of a status. The text is static. */
+/* Returns a short description of a status, as a static string. */
 const char *idgen_status_text(idgen_status status);
 
-/* The library's version, such as "0.1.1". The text is static. */
+/* Returns the library's version, such as "0.1.1", as a static string. */
 const char *idgen_version(void);
 
 /* ---- ids ---- */
@@ -57,12 +57,13 @@ typedef struct idgen_id {
     uint64_t low;
 } idgen_id;
 
-/* Room for any id in any text form, with its zero byte. */
+/* The buffer size for any id in any encoding, including the terminating NUL. */
 #define IDGEN_TEXT_SIZE 40
 
+/* A thread-safe id generator. Open one at startup, and keep it. */
 typedef struct idgen_ids idgen_ids;
 
-/* Zeros select the defaults. */
+/* Options for idgen_open. Fields that are zero select the defaults. */
 typedef struct idgen_options {
     /* The address of a server, or a folder whose path begins with / or a dot. The default is
      * IDGEN_STORE, or else the state folder. */
@@ -72,49 +73,58 @@ typedef struct idgen_options {
     uint32_t max_wait_ms; /* how long a call may wait for an id; the default is 1,000 */
 } idgen_options;
 
-/* Opens a handle. `scheme` is a name such as "snowflake", or the path of a configuration file.
- * `options` may be NULL. If the scheme needs a node id, the call waits for the store. */
+/* Opens a generator. `scheme` is a name such as "snowflake", or the path of a configuration file. `options` may be
+ * NULL. If the scheme needs a node id, the call blocks until the store has leased one. Several machines or
+ * containers must share a store, or they can repeat each other's ids. */
 idgen_status idgen_open(const char *scheme, const idgen_options *options, idgen_ids **ids, idgen_error *error);
 
-/* Makes `id % n` even at low rates too, for sharding. */
+/* Distributes `id % n` evenly even at low rates, for sharding. */
 #define IDGEN_SPREAD 1u
 
-/* The same as idgen_open. `flags` is 0 or IDGEN_SPREAD. */
+/* Opens a generator like idgen_open. `flags` is 0 or IDGEN_SPREAD. */
 idgen_status idgen_open_with_flags(const char *scheme, const idgen_options *options, uint32_t flags, idgen_ids **ids,
                                    idgen_error *error);
 
-/* Opens a handle that makes the same ids in every run, without a store or a clock. */
+/* Opens a deterministic generator for tests. It produces the same ids in every run, without a store or a clock. */
 idgen_status idgen_open_for_test(const char *scheme, uint64_t seed, idgen_ids **ids, idgen_error *error);
 
-/* Each makes one id, and waits for up to `max_wait_ms` if there is none. Functions with `64` in their
- * name refuse schemes of 128 bits. */
+/* Generates a 64-bit id. If none is available, waits for up to `max_wait_ms`. Like all functions with
+ * `64` in their name, it returns IDGEN_INVALID for a 128-bit scheme. */
 idgen_status idgen_generate64(const idgen_ids *ids, uint64_t *id, idgen_error *error);
+
+/* Generates an id of any scheme. If none is available, waits for up to `max_wait_ms`. */
 idgen_status idgen_generate(const idgen_ids *ids, idgen_id *id, idgen_error *error);
+
+/* Generates an id like idgen_generate, and writes it as a string. */
 idgen_status idgen_generate_text(const idgen_ids *ids, char text[IDGEN_TEXT_SIZE], idgen_error *error);
 
-/* Makes one id if there is one now, and never waits. After false, idgen_generate waits or says why. */
+/* Generates an id without waiting. If it returns false, call idgen_generate, which waits or reports the error. */
 bool idgen_try_generate(const idgen_ids *ids, idgen_id *id);
 
-/* Each makes `count` ids, in order. */
+/* Fills `out` with `count` 64-bit ids. */
 idgen_status idgen_fill64(const idgen_ids *ids, uint64_t *out, size_t count, idgen_error *error);
+
+/* Fills `out` with `count` ids of any scheme. */
 idgen_status idgen_fill(const idgen_ids *ids, idgen_id *out, size_t count, idgen_error *error);
 
-/* Each makes one id for this shard, in a scheme such as "sharded". */
+/* Generates a 64-bit id for the given shard, in a scheme such as "sharded". */
 idgen_status idgen_generate64_for(const idgen_ids *ids, uint64_t shard, uint64_t *id, idgen_error *error);
+
+/* Generates an id of any width for the given shard. */
 idgen_status idgen_generate_for(const idgen_ids *ids, uint64_t shard, idgen_id *id, idgen_error *error);
 
-/* Makes a handle on the same lease, whose ids all have this value in a data field, such as "shard". Free it with
- * idgen_free. The lease ends at idgen_close of the handle that was opened, or when all its handles are freed. */
+/* Creates a handle that shares this one's lease, and puts `value` into the data field `name` of every id. Free it
+ * with idgen_free. The lease ends when the original handle is closed, or when all handles on it are freed. */
 idgen_status idgen_with_field(const idgen_ids *ids, const char *name, uint64_t value, idgen_ids **made,
                               idgen_error *error);
 
-/* Makes all later ids of a "lamport" or "hlc" handle greater than this id of another process. The call waits only
- * if a Lamport counter is ahead of the store's clock. An id that is too far ahead gives IDGEN_REFUSED. */
+/* Advances a "lamport" or "hlc" clock past an id from another process, so that all later ids are greater. It waits
+ * only if a Lamport counter is ahead of the store's clock. Returns IDGEN_REFUSED if the id is too far ahead. */
 idgen_status idgen_observe(const idgen_ids *ids, idgen_id id, idgen_error *error);
 
 typedef enum idgen_state {
     IDGEN_GOOD = 0,     /* the store renews the lease, or the scheme needs none */
-    IDGEN_DEGRADED = 1, /* the last renewal failed, or the time in ids is wrong */
+    IDGEN_DEGRADED = 1, /* the last renewal failed, or the timestamps in ids are wrong */
     IDGEN_HOMELESS = 2  /* the process has no node id, and keeps trying to get one */
 } idgen_state;
 
@@ -123,21 +133,21 @@ typedef struct idgen_health {
     bool has_node;
     bool has_reserve;
     uint64_t node;
-    uint64_t reserve_ms; /* how long ids can go on without the store */
+    uint64_t reserve_ms; /* how long generation can continue during a store outage */
     char message[IDGEN_MESSAGE_SIZE];
 } idgen_health;
 
-/* Reads the state of the lease, without waiting. In a forked child, this and the next function make the
- * child take a node id, and their first call waits up to 0.25 s for it. */
+/* Reads the state of the lease, without waiting. In a forked child, the first call to this function or to
+ * idgen_can_generate leases a node id, and waits up to 0.25 s for it. */
 idgen_status idgen_get_health(const idgen_ids *ids, idgen_health *health, idgen_error *error);
 
-/* Whether a call would get an id now. That can be so in any state. */
+/* Returns whether a call would get an id now. This can be true even if the state is not IDGEN_GOOD. */
 bool idgen_can_generate(const idgen_ids *ids);
 
-/* Reads wall time minus the time in new ids. */
+/* Reads wall time minus the timestamp in new ids, in milliseconds. */
 idgen_status idgen_clock_gap(const idgen_ids *ids, int64_t *gap_ms, idgen_error *error);
 
-/* Gives back the node id, and waits up to 1 s for the store. Later calls return IDGEN_CLOSED. */
+/* Releases the node id, and waits up to 1 s for the store. Later calls return IDGEN_CLOSED. */
 void idgen_close(const idgen_ids *ids);
 
 /* Closes the handle, and frees it. This and the other `*_free` and `*_close` functions accept NULL. */
@@ -146,24 +156,27 @@ void idgen_free(idgen_ids *ids);
 /* Closes all handles and sequences. Call it before `_exit` or `exec`, and on Windows before any exit. */
 void idgen_close_all(void);
 
-/* ---- reading, writing and inspecting ids; no function here needs a store ---- */
+/* ---- parsing, formatting and inspecting ids; these functions need no store ---- */
 
 typedef struct idgen_scheme idgen_scheme;
 
-/* Finds a scheme by its name, or reads it from a configuration file. */
+/* Looks up a scheme by name, or reads it from a configuration file. Free it with idgen_scheme_free. */
 idgen_status idgen_scheme_find(const char *name, idgen_scheme **scheme, idgen_error *error);
 
-/* Copies the scheme of the ids that a handle makes now. */
+/* Copies the scheme of the ids that a handle currently generates. Free it with idgen_scheme_free. */
 idgen_status idgen_scheme_of(const idgen_ids *ids, idgen_scheme **scheme, idgen_error *error);
 
-/* The width of the ids: 64 or 128. For NULL it is 0. */
+/* Returns the width of the scheme's ids: 64 or 128. Returns 0 for NULL. */
 unsigned idgen_scheme_bits(const idgen_scheme *scheme);
 
+/* Frees a scheme. */
 void idgen_scheme_free(idgen_scheme *scheme);
 
-/* `form` is "decimal", "hex", "base32", "base58", "base62", "uuid", or NULL for the scheme's own. */
+/* Parses an id. `form` is "decimal", "hex", "base32", "base58", "base62", "uuid", or NULL for the scheme's default. */
 idgen_status idgen_parse(const idgen_scheme *scheme, const char *text, const char *form, idgen_id *id,
                          idgen_error *error);
+
+/* Formats an id as a string. `form` is the same as for idgen_parse. */
 idgen_status idgen_format(const idgen_scheme *scheme, idgen_id id, const char *form, char text[IDGEN_TEXT_SIZE],
                           idgen_error *error);
 
@@ -186,14 +199,14 @@ typedef struct idgen_inspection {
     bool has_time;
     bool has_node;
     bool has_sequence;
-    idgen_time time; /* when the id's tick began */
+    idgen_time time; /* the id's timestamp: the start of its tick */
     uint64_t node;
     uint64_t sequence;
     size_t field_count;
     idgen_field fields[IDGEN_MAX_FIELDS]; /* from the highest bits to the lowest */
 } idgen_inspection;
 
-/* Takes an id apart. */
+/* Decodes an id into its timestamp, node id, sequence number and other fields. */
 idgen_status idgen_inspect(const idgen_scheme *scheme, idgen_id id, idgen_inspection *inspection, idgen_error *error);
 
 typedef struct idgen_range {
@@ -202,16 +215,16 @@ typedef struct idgen_range {
     idgen_id last;
 } idgen_range;
 
-/* Finds the least and the greatest id whose time is at or after `from`, and before `to`. */
+/* Finds the smallest and the largest id whose timestamp is at or after `from`, and before `to`. */
 idgen_status idgen_between(const idgen_scheme *scheme, idgen_time from, idgen_time to, idgen_range *range,
                            idgen_error *error);
 
-/* Finds the shard of a key of `size` bytes. It is the same in every language. */
+/* Hashes a key of `size` bytes to a shard. The result is the same in every language. */
 idgen_status idgen_shard_of_key(const idgen_scheme *scheme, const void *key, size_t size, uint64_t *shard,
                                 idgen_error *error);
 
-/* Makes the UUID of a name: version 3 (MD5), 5 (SHA-1) or 8 (SHA-256). `space` is "dns", "url", "oid",
- * "x500", or the text of a UUID. */
+/* Computes a name-based UUID: version 3 (MD5), 5 (SHA-1) or 8 (SHA-256). `space` is the namespace: "dns", "url",
+ * "oid", "x500", or a UUID string. */
 idgen_status idgen_uuid_of_name(uint32_t version, const char *space, const void *name, size_t size, idgen_id *id,
                                 idgen_error *error);
 
@@ -226,64 +239,68 @@ typedef struct idgen_run {
     uint64_t step;
 } idgen_run;
 
-/* Room for any text of a sequence, with its zero byte. */
+/* The buffer size for any formatted sequence number, including the terminating NUL. */
 #define IDGEN_NUMBER_TEXT_SIZE 128
 
-/* Opens a sequence. `store` is as in idgen_options. If `create_at` is not NULL, a missing sequence is
- * created and begins at that number. That repeats numbers if the store loses all its data. */
+/* Opens a sequence. `store` is as in idgen_options. If `create_at` is not NULL and the sequence does not exist, it
+ * is created and starts at that number. Numbers then repeat if the store loses all its data. */
 idgen_status idgen_sequence_open(const char *name, const char *store, const uint64_t *create_at,
                                  idgen_sequence **sequence, idgen_error *error);
 
-/* Takes `count` neighbouring numbers; at least 1. */
+/* Takes `count` consecutive numbers. `count` must be at least 1. */
 idgen_status idgen_sequence_take(const idgen_sequence *sequence, uint64_t count, idgen_run *run, idgen_error *error);
 
-/* Takes one number as text. A sequence with a count for each day, month or year has only texts. */
+/* Takes one number as a string. This is the only way to read a sequence that restarts each day, month or year. */
 idgen_status idgen_sequence_take_text(const idgen_sequence *sequence, char text[IDGEN_NUMBER_TEXT_SIZE],
                                       idgen_error *error);
 
-/* Gives back the numbers in memory. After an error they are a gap, and the handle is closed too. */
+/* Returns the unused numbers to the store, and closes the sequence. If that fails, the numbers become a gap, and
+ * the sequence is still closed. */
 idgen_status idgen_sequence_close(const idgen_sequence *sequence, idgen_error *error);
 
 /* Closes the sequence, and frees it. */
 void idgen_sequence_free(idgen_sequence *sequence);
 
-/* ---- public ids: encrypted texts of ids, for use in URLs ---- */
+/* ---- public ids: encrypted ids for use in URLs ---- */
 
 #define IDGEN_PUBLIC_TEXT_SIZE 98
 
 typedef struct idgen_public idgen_public;
 
-/* `scheme` may also be "number" or "uuid". If `keys` is NULL, they come from IDGEN_PUBLIC_KEYS. */
+/* Creates an encoder. `scheme` may also be "number" or "uuid". If `keys` is NULL, IDGEN_PUBLIC_KEYS is used. */
 idgen_status idgen_public_open(const char *prefix, const char *scheme, const char *keys, idgen_public **ids,
                                idgen_error *error);
 
+/* Encrypts an id, and writes its public string. */
 idgen_status idgen_public_encode(const idgen_public *ids, idgen_id id, char text[IDGEN_PUBLIC_TEXT_SIZE],
                                  idgen_error *error);
 
-/* Any wrong text gives IDGEN_INVALID, with the same message. */
+/* Decrypts a public string. Any invalid string returns IDGEN_INVALID, always with the same message. */
 idgen_status idgen_public_decode(const idgen_public *ids, const char *text, idgen_id *id, idgen_error *error);
 
+/* Frees an encoder. */
 void idgen_public_free(idgen_public *ids);
 
 /* ---- metrics ---- */
 
-/* Returns the metrics of all handles and sequences in the OpenMetrics text format, without waiting for a store.
- * IDGEN_METRICS=1 adds the series about calls. Do not change the text, and free it with idgen_metrics_free. */
+/* Returns the metrics of all handles and sequences in the OpenMetrics text format, without waiting for a store. Set
+ * IDGEN_METRICS=1 to include per-call metrics. Do not modify the string, and free it with idgen_metrics_free. */
 idgen_status idgen_metrics(const char **text, idgen_error *error);
 
+/* Frees a string from idgen_metrics. */
 void idgen_metrics_free(const char *text);
 
 /* ---- logging ---- */
 
 typedef enum idgen_level { IDGEN_DEBUG = 1, IDGEN_INFO = 2, IDGEN_WARNING = 3, IDGEN_ERROR = 4 } idgen_level;
 
-/* `message` is valid only during the call. The function must not throw, jump out or call `exit`. */
+/* A log callback. `message` is valid only during the call. The callback must not throw, longjmp or call `exit`. */
 typedef void (*idgen_log_function)(idgen_level level, const char *message, void *context);
 
-/* Passes events of at least this level to `function`, one at a time, on a thread of idgen. The call
- * first waits up to 1 s until the previous function has had its events.
+/* Sends log events of level `least` or higher to `function`, one at a time, on one of idgen's threads. The call
+ * first waits up to 1 s for the previous callback to receive its pending events.
  *
- * By default, and if `function` is NULL, warnings and errors go to standard error. */
+ * By default, or if `function` is NULL, warnings and errors go to standard error. */
 void idgen_set_log(idgen_level least, idgen_log_function function, void *context);
 
 #ifdef __cplusplus

@@ -1,4 +1,4 @@
-/** Snowflakes, UUIDs, ULIDs and sequences that never repeat. Begin with {@link idgen.Ids}. */
+/** Snowflakes, UUIDs, ULIDs and sequences that never repeat. Start with {@link idgen.Ids}. */
 module idgen {
     exports idgen;
 }

@@ -2,9 +2,9 @@
 
 /** The `code` of an error from idgen. */
 export type ErrorCode =
-  /** An argument, a configuration file or an environment variable is wrong. */
+  /** An argument, configuration file or environment variable is invalid. */
   | "ERR_IDGEN_INVALID"
-  /** There is no id at the moment. A retry may help. */
+  /** No id is available at the moment. A retry may help. */
   | "ERR_IDGEN_UNAVAILABLE"
   /** An operator must act, for example because a sequence is stopped. */
   | "ERR_IDGEN_REFUSED"
@@ -21,18 +21,18 @@ export interface IdgenError extends Error {
   code: ErrorCode;
 }
 
-/** Whether a caught value is an error from idgen. */
+/** Returns whether a caught value is an error from idgen. */
 export function isIdgenError(error: unknown): error is IdgenError {
   // `instanceof` would fail in a test runner that gives each file its own `Error`.
   return String((error as IdgenError | undefined)?.code).startsWith("ERR_IDGEN_");
 }
 
 /**
- * What to do about an error. It matches the error's `code`, except that it is `refused` where an
- * `ERR_IDGEN_UNAVAILABLE` lasts until an operator acts. For an error from elsewhere, it is that error's
- * `code` in lower case, or `undefined` if there is none.
+ * Returns how to react to an error. The result matches the error's `code`, except that it is `refused` if an
+ * `ERR_IDGEN_UNAVAILABLE` will last until an operator acts. For an error from another library, it is that
+ * error's `code` in lower case, or `undefined` if there is none.
  *
- * The argument of a `catch` callback may be any error, so the result is then not an `ErrorKind`. Check it
+ * A `catch` callback can receive any error, so the result's type is then not `ErrorKind`. Check the error
  * with {@link isIdgenError} first, or write `errorKind(error as IdgenError)`.
  */
 export function errorKind(error: IdgenError): ErrorKind;
@@ -47,7 +47,7 @@ export function errorKind(error: unknown): string | undefined {
   return kind ?? code.replace("ERR_IDGEN_", "").toLowerCase();
 }
 
-/** A whole number. A `number` must be a safe integer, and a string must have only digits. */
+/** An integer. A `number` must be a safe integer, and a string must contain only digits. */
 export type Integer = number | bigint | string;
 
 /** Chooses the type of ids, and of all other numbers that can have more than 53 bits. */

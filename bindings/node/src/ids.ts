@@ -16,19 +16,20 @@ import { type Inspection, type Range, Scheme } from "./scheme.js";
 
 export interface IdsOptions extends BigIntOption {
   /**
-   * The address of a server, or a folder whose path is absolute or begins with a dot. The default is
-   * `IDGEN_STORE`, or else the state folder.
+   * The store to lease a node id from: a server address, or a folder whose path is absolute or starts with a
+   * dot. The default is `IDGEN_STORE`, or else the local state folder. Several machines or containers must
+   * share a store.
    */
   store?: string | undefined;
   /** The node id to lease. The default is any free one, or `IDGEN_NODE` if `store` is not given. */
   node?: Integer | undefined;
   /** How many milliseconds an asynchronous call may wait for an id. The default is 1,000. */
   maxWait?: number | undefined;
-  /** Makes `id % n` even at low rates too, for sharding. */
+  /** Distributes `id % n` evenly even at low rates, for sharding. */
   spread?: boolean | undefined;
   /**
-   * With `false`, the handle takes no node id of the store's reserve for outages. Use it in batch
-   * jobs, because a killed process blocks that node id for as long as the reserve lasts.
+   * Set this to `false` to take no node id from the store's outage reserve. Do so in batch jobs, because a
+   * killed process blocks that node id for as long as the reserve lasts.
    */
   reserve?: boolean | undefined;
 }
@@ -36,20 +37,20 @@ export interface IdsOptions extends BigIntOption {
 /** The state of a handle's lease. */
 export interface Health<T = string> {
   /**
-   * `degraded` means that the last renewal failed, or the time in ids is wrong. `homeless` means
-   * that the handle has no node id, and keeps trying to get one.
+   * `degraded` means that the last renewal failed, or the timestamps in ids are wrong. `homeless` means that
+   * the handle has no node id, and keeps trying to get one.
    */
   state: "good" | "degraded" | "homeless";
-  /** The same in words, with the store's error if there is one. */
+  /** A description of the state, including the store's error if there is one. */
   message: string;
   /** The node id; `null` if the scheme needs none, or the handle has none at the moment. */
   node: T | null;
-  /** For how many milliseconds ids can go on without the store; `null` without a reserve. */
+  /** How many milliseconds generation can continue during a store outage; `null` without a reserve. */
   reserve: number | null;
 }
 
 /**
- * Makes ids of one scheme. Open one handle in each process or worker, and keep it.
+ * An id generator for one scheme. Open one handle in each process or worker, and keep it.
  *
  * ```js
  * const ids = await Ids.open("snowflake");
@@ -58,13 +59,14 @@ export interface Health<T = string> {
  */
 export class Ids<T extends string | bigint = string> implements AsyncDisposable {
   /**
-   * Returns the next id. It never waits for the store: if the lease has run out, it throws
-   * `ERR_IDGEN_UNAVAILABLE`. It needs no `this`, so it can be passed as a callback.
+   * Returns the next id. It needs no `this`, so you can pass it as a callback.
    *
-   * Only a counter such as `lamport` waits for its next window, and only while `health` is good.
+   * It never waits for the store. If the lease has run out, or the clock has just stepped forward, it throws
+   * `ERR_IDGEN_UNAVAILABLE`; use `generateAsync` to wait instead. The exception is a counter such as
+   * `lamport`, which waits for its next window while `health` is good.
    */
   readonly generate: () => T;
-  /** Reads and writes this handle's ids, until the handle is closed. */
+  /** Parses and formats this handle's ids, until the handle is closed. */
   readonly scheme: Scheme<T>;
   readonly #native: NativeIds;
   readonly #isBigint: boolean;
@@ -82,8 +84,8 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
   }
 
   /**
-   * Opens a handle for the scheme with this name, or for the configuration file with this path. The
-   * promise resolves when the first id can be made.
+   * Opens a handle. `scheme` is a name such as `snowflake`, or the path of a configuration file. The promise
+   * resolves when the first id can be generated.
    */
   static open(scheme: string, options?: IdsOptions & { bigint?: false }): Promise<Ids<string>>;
   static open(scheme: string, options: IdsOptions & { bigint: true }): Promise<Ids<bigint>>;
@@ -111,7 +113,7 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
     return new Ids(ids, settings.isBigint);
   }
 
-  /** A handle that makes the same ids in every run and every language. Use it only in tests. */
+  /** Returns a deterministic handle for tests, which generates the same ids in every run. */
   static forTest(scheme: string, seed: Integer, options?: { bigint?: false }): Ids<string>;
   static forTest(scheme: string, seed: Integer, options: { bigint: true }): Ids<bigint>;
   static forTest(scheme: string, seed: Integer, options?: BigIntOption): Ids<string | bigint>;
@@ -121,17 +123,17 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
     return new Ids(ids, isBigint);
   }
 
-  /** Returns up to 10,000,000 ids. It treats the store as `generate` does. */
+  /** Returns `size` ids, up to 10,000,000. Like `generate`, it never waits for the store. */
   generateBatch(size: number): T[] {
     return this.#native.generateBatch(count("the batch size", size)) as T[];
   }
 
-  /** Returns the next id. If there is none, waits for up to `maxWait` without blocking. */
+  /** Returns the next id. If none is available, waits for up to `maxWait` without blocking. */
   async generateAsync(): Promise<T> {
     return (this.#native.tryGenerate() ?? (await this.#native.generateBatchAsync(1))[0]) as T;
   }
 
-  /** Returns up to 10,000,000 ids. It waits as `generateAsync` does. */
+  /** Returns `size` ids, up to 10,000,000. It waits like `generateAsync`. */
   async generateBatchAsync(size: number): Promise<T[]> {
     return (await this.#native.generateBatchAsync(count("the batch size", size))) as T[];
   }
@@ -141,34 +143,34 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
     return this.#native.generateFor(integer("shard", shard)) as T;
   }
 
-  /** Returns the next id for this shard. It waits as `generateAsync` does. */
+  /** Returns the next id for this shard. It waits like `generateAsync`. */
   async generateForAsync(shard: Integer): Promise<T> {
     const id = this.#native.tryGenerateFor(integer("shard", shard)) as T | null;
     return id ?? (await this.forShard(shard).generateAsync());
   }
 
   /**
-   * A handle on the same lease, whose ids all have this value in a data field. It needs no `close`,
-   * and is closed together with the handle that was opened.
+   * Returns a handle that shares this one's lease, and puts `value` into the data field `name` of every id.
+   * You do not need to close it: it is closed together with the original handle.
    */
   withField(name: string, value: Integer): Ids<T> {
     const ids = this.#native.withField(text("the field's name", name), integer(name, value));
     return new Ids(ids, this.#isBigint);
   }
 
-  /** The same as `withField("shard", shard)`. */
+  /** Returns a handle for the given shard. It is short for `withField("shard", shard)`. */
   forShard(shard: Integer): Ids<T> {
     return this.withField("shard", shard);
   }
 
-  /** The shard of a key, which is the same in every language. A string means its UTF-8 bytes. */
+  /** Hashes a key to a shard. The result is the same in every language. A string is encoded as UTF-8. */
   shardOfKey(key: string | Uint8Array): number {
     return this.scheme.shardOfKey(key);
   }
 
   /**
-   * Makes all later ids of a `lamport` or `hlc` handle greater than this id of another process. If
-   * a Lamport counter is ahead of the store's clock, the call blocks while the store checks it.
+   * Advances a `lamport` or `hlc` clock past an id from another process, so that all later ids are greater.
+   * If a Lamport counter is ahead of the store's clock, the call blocks while the store checks it.
    */
   observe(id: string | bigint): void {
     const number = this.scheme.numberOf(id);
@@ -177,7 +179,7 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
     }
   }
 
-  /** Observes an id without blocking. Await it before you make the next id. */
+  /** Observes an id without blocking. Await it before you generate the next id. */
   async observeAsync(id: string | bigint): Promise<void> {
     const number = this.scheme.numberOf(id);
     if (!this.#native.tryObserve(number)) {
@@ -185,28 +187,28 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
     }
   }
 
-  /** Takes an id apart. */
+  /** Decodes an id into its timestamp, node id, sequence number and other fields. */
   inspect(id: string | bigint): Inspection<T> {
     return this.scheme.inspect(id);
   }
 
-  /** The ids whose time is at or after `from`, and before `to`; `null` if there are none. */
+  /** Returns the range of ids with `from <= time < to`, or `null` if there are none. */
   between(from: Date, to: Date): Range<T> | null {
     return this.scheme.between(from, to);
   }
 
-  /** Tells of a failing store before ids stop. It does not wait. */
+  /** Returns the state of the lease, without waiting. It reports a failing store before generation stops. */
   health(): Health<T> {
     const { state, message, node, reserve } = this.#native.health();
     return { state, message, node: shown(node, this.#isBigint), reserve: reserve ?? null };
   }
 
-  /** Whether a call would get an id now. That can be so in any state of `health`. */
+  /** Returns whether a call would get an id now. This can be true even if `health` is not good. */
   canGenerate(): boolean {
     return this.#native.canGenerate();
   }
 
-  /** Wall time minus the time in new ids, in milliseconds. */
+  /** Returns wall time minus the timestamp in new ids, in milliseconds. */
   clockGap(): number {
     return this.#native.clockGap();
   }
@@ -216,7 +218,7 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
     return !this.#native.isOpen();
   }
 
-  /** Gives back the node id. The end of the process or worker does that too. */
+  /** Releases the node id. This also happens when the process or worker exits. */
   close(): Promise<void> {
     this.#closing ??= this.#native.close();
     return this.#closing;

@@ -6,8 +6,8 @@ import { native } from "./native.js";
 const handles = new Map<string, Promise<Ids<string | bigint>>>();
 
 /**
- * The process's handle for this scheme and these options, which the first call opens. Reloaded
- * modules, test files and worker threads all get the same node id. Closing it closes it for all.
+ * Returns the process-wide handle for this scheme and these options, opening it on the first call. Reloaded
+ * modules, test files and worker threads all share its node id, so closing it affects all of them.
  */
 export function shared(
   scheme: string,
@@ -38,14 +38,14 @@ export async function shared(
   return opening;
 }
 
-/** Tells idgen that the process was restored from a snapshot. Call it from the platform's hook. */
+/** Tells idgen that the process was restored from a snapshot. Call it from the platform's restore hook. */
 export function afterRestore(): void {
   native().afterRestore();
 }
 
 /**
- * Returns the metrics of all handles and sequences of the process, in the OpenMetrics text format.
- * `IDGEN_METRICS=1` adds the series about calls. The call never waits for a store.
+ * Returns the metrics of all handles and sequences in this process, in the OpenMetrics text format. Set
+ * `IDGEN_METRICS=1` to include per-call metrics. The call never waits for a store.
  */
 export function metrics(): string {
   return native().metrics();

@@ -4,13 +4,13 @@ import { type NativePublicIds, native, variables } from "./native.js";
 export interface PublicIdsOptions<IsBigint> {
   /** The scheme of the ids, or `uuid` for any version. The default is `number`: up to 64 bits. */
   scheme?: string | undefined;
-  /** Hexadecimal, separated by commas, the newest first. The default is `IDGEN_PUBLIC_KEYS`. */
+  /** The keys: hexadecimal, comma-separated, newest first. The default is `IDGEN_PUBLIC_KEYS`. */
   keys?: string | undefined;
   /** Makes `decode` return `bigint`s instead of strings. */
   bigint?: IsBigint;
 }
 
-/** Encrypts the ids of one entity, for use in URLs. */
+/** Encrypts the ids of one kind of entity, for use in URLs. */
 export class PublicIds<IsBigint extends boolean = false> {
   readonly #native: NativePublicIds;
   readonly #isBigint: boolean;
@@ -25,12 +25,12 @@ export class PublicIds<IsBigint extends boolean = false> {
     this.decode = this.decode.bind(this);
   }
 
-  /** The public text of an id. */
+  /** Encrypts an id, and returns its public string. */
   encode(id: Integer): string {
     return this.#native.encode(typeof id === "string" ? id : integer("the id", id));
   }
 
-  /** The id in a text. Any wrong text throws the same `ERR_IDGEN_INVALID`. */
+  /** Decrypts a public string, and returns the id. Any invalid string throws the same `ERR_IDGEN_INVALID`. */
   decode(shown: string): IsBigint extends true ? bigint : string;
   decode(shown: string): bigint | string {
     return this.#native.decode(text("the public id", shown), this.#isBigint);

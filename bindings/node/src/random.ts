@@ -11,16 +11,16 @@ let v7: Generate | undefined;
 let v4: Generate | undefined;
 let ulids: Generate | undefined;
 
-/** A UUID of version 7 with this time and 74 random bits. Those of one millisecond have no order. */
+/** Returns a UUIDv7 with the given time and 74 random bits. Ids within one millisecond are unordered. */
 export function uuid7(time: Time | { msecs?: Time | undefined } | undefined): string;
-/** A UUID of version 7. Those of one thread are in strict order. */
+/** Returns a UUIDv7. Ids from one thread are strictly increasing. */
 export function uuid7(): string;
 export function uuid7(...given: unknown[]): string {
   v7 ??= generator("uuid-v7");
   return (given.length > 0 && atTime("uuid-v7", given[0], given[1])) || v7();
 }
 
-/** A random UUID, of version 4. */
+/** Returns a random UUIDv4. */
 export function uuid4(): string;
 export function uuid4(options?: unknown, buffer?: unknown): string {
   if (options !== undefined || buffer !== undefined) {
@@ -30,9 +30,9 @@ export function uuid4(options?: unknown, buffer?: unknown): string {
   return v4();
 }
 
-/** A ULID with this time and 80 random bits. Those of one millisecond have no order. */
+/** Returns a ULID with the given time and 80 random bits. Ids within one millisecond are unordered. */
 export function ulid(time: Time | { msecs?: Time | undefined } | undefined): string;
-/** A ULID. Those of one thread are in strict order. */
+/** Returns a ULID. Ids from one thread are strictly increasing. */
 export function ulid(): string;
 export function ulid(...given: unknown[]): string {
   ulids ??= generator("ulid");
@@ -40,7 +40,7 @@ export function ulid(...given: unknown[]): string {
 }
 
 /**
- * The UUID of a name, which is the same every time.
+ * Returns a name-based UUID. The same arguments always give the same result.
  *
  * @param namespace `dns`, `url`, `oid`, `x500`, or a UUID
  * @param version 3 for MD5, 5 for SHA-1, or 8 for SHA-256

@@ -11,32 +11,32 @@ import {
 import { type NativeScheme, native } from "./native.js";
 import { milliseconds } from "./time.js";
 
-/** A way to write an id as text. */
+/** A string encoding for ids. */
 export type Form = "decimal" | "hex" | "base32" | "base58" | "base62" | "uuid";
 
-/** What an id consists of. */
+/** The decoded parts of an id. */
 export interface Inspection<T = string> {
   /** The name of the id's scheme. */
   scheme: string;
-  /** The id in the scheme's text form. */
+  /** The id in the scheme's default encoding. */
   text: string;
-  /** When the id's tick began; `null` if the scheme keeps no time. */
+  /** The id's timestamp, which is the start of its tick; `null` if the scheme has none. */
   time: Date | null;
   /** The node id; `null` if the layout has none. */
   node: T | null;
-  /** The number within the tick; `null` if the layout has none. */
+  /** The sequence number within the tick; `null` if the layout has none. */
   sequence: T | null;
   /** The fields of the layout, from the highest bits to the lowest. */
   fields: Record<string, T>;
 }
 
-/** The least and the greatest id of a range of time. Both belong to the range. */
+/** The smallest and the largest id in a time range. Both are inclusive. */
 export interface Range<T = string> {
   first: T;
   last: T;
 }
 
-/** Reads, writes and inspects the ids of one scheme. It needs no store, and never waits. */
+/** Parses, formats and inspects the ids of one scheme. It needs no store, and never waits. */
 export class Scheme<T extends string | bigint = string> {
   readonly #native: NativeScheme;
   readonly #isBigint: boolean;
@@ -47,7 +47,7 @@ export class Scheme<T extends string | bigint = string> {
     this.#isBigint = isBigint;
   }
 
-  /** The scheme with this name, or that of the configuration file with this path. */
+  /** Looks up a scheme by name, or reads it from the configuration file at this path. */
   static of(scheme: string, options?: { bigint?: false }): Scheme<string>;
   static of(scheme: string, options: { bigint: true }): Scheme<bigint>;
   static of(scheme: string, options?: BigIntOption): Scheme<string | bigint>;
@@ -55,30 +55,32 @@ export class Scheme<T extends string | bigint = string> {
     return new Scheme(native().findScheme(text("the scheme", scheme)), checkOptions(options));
   }
 
-  /** The names of the built-in schemes, except `sharded`, whose ids need a shard. */
+  /** Returns the names of the built-in schemes, except `sharded`, whose ids need a shard. */
   static names(): string[] {
     return native().schemeNames();
   }
 
+  /** The scheme's name. */
   get name(): string {
     return this.#native.name();
   }
 
+  /** The width of the scheme's ids. */
   get bits(): 64 | 128 {
     return this.#native.bits();
   }
 
-  /** Reads an id from this text form, or from the scheme's own. */
+  /** Parses an id from a string in the encoding `form`, or in the scheme's default encoding. */
   parse(id: string, form?: Form): T {
     return this.#id(this.#native.parse(text("the id", id), optional(text, "the form", form)));
   }
 
-  /** Writes an id in this text form, or in the scheme's own. */
+  /** Formats an id in the encoding `form`, or in the scheme's default encoding. */
   format(id: string | bigint, form?: Form): string {
     return this.#native.format(this.numberOf(id), optional(text, "the form", form));
   }
 
-  /** Takes an id apart. */
+  /** Decodes an id into its timestamp, node id, sequence number and other fields. */
   inspect(id: string | bigint): Inspection<T> {
     const found = this.#native.inspect(this.numberOf(id));
     const fields = found.fields.map(([name, value]) => [name, shown(value, this.#isBigint)]);
@@ -92,20 +94,20 @@ export class Scheme<T extends string | bigint = string> {
     };
   }
 
-  /** The ids whose time is at or after `from`, and before `to`; `null` if there are none. */
+  /** Returns the range of ids with `from <= time < to`, or `null` if there are none. */
   between(from: Date, to: Date): Range<T> | null {
     const ends = this.#native.between(milliseconds(from), milliseconds(to));
     return ends && { first: this.#id(ends[0]), last: this.#id(ends[1]) };
   }
 
-  /** An id with this time and random bits, for a backfill. Only uuid-v7 and ulid allow that. */
+  /** Returns an id with the given time and random bits, for a backfill. Use it with `uuid-v7` or `ulid`. */
   at(time: Date | number): T {
     return this.#id(
       this.#native.at(milliseconds(typeof time === "number" ? new Date(time) : time)),
     );
   }
 
-  /** The shard of a key, which is the same in every language. A string means its UTF-8 bytes. */
+  /** Hashes a key to a shard. The result is the same in every language. A string is encoded as UTF-8. */
   shardOfKey(key: string | Uint8Array): number {
     if (!isUint8Array(key) && /\p{Surrogate}/u.test(text("a key other than a Uint8Array", key))) {
       throw invalid("the key contains an unpaired surrogate, so it cannot be encoded as UTF-8");
@@ -117,7 +119,7 @@ export class Scheme<T extends string | bigint = string> {
     return shard;
   }
 
-  /** Whether the value is an id of this scheme. */
+  /** Returns whether the value is an id of this scheme. */
   isValid(id: unknown): boolean {
     try {
       return this.format(id as string) !== "";
@@ -129,12 +131,12 @@ export class Scheme<T extends string | bigint = string> {
     }
   }
 
-  /** The id's 8 or 16 bytes, the highest first. */
+  /** Returns the id as 8 or 16 big-endian bytes. */
   toBytes(id: string | bigint): Uint8Array {
     return Uint8Array.from(this.#native.toBytes(this.numberOf(id)));
   }
 
-  /** Reads an id from the result of `toBytes`. */
+  /** Converts the result of `toBytes` back to an id. */
   fromBytes(bytes: Uint8Array): T {
     if (!isUint8Array(bytes)) {
       throw invalid("the bytes must be a Uint8Array or a Buffer");

@@ -16,13 +16,13 @@ export interface SequenceOptions extends BigIntOption {
   /** The address of a server, or a folder. The default is `IDGEN_STORE`, or else the state folder. */
   store?: string | undefined;
   /**
-   * Create the sequence if it is missing, with this first number. Numbers then repeat if the store
-   * loses all its data, so prefer the command `idgen sequence create`.
+   * Creates the sequence with this first number if it does not exist. Numbers then repeat if the store loses
+   * all its data, so prefer the `idgen sequence create` command.
    */
   createAt?: Integer | undefined;
 }
 
-/** Issues the numbers of a named sequence: 1, 2, 3. No number comes twice, but some can be missing. */
+/** A named sequence of plain numbers: 1, 2, 3. Numbers never repeat, but there can be gaps. */
 export class Sequence<T extends string | bigint = string> implements AsyncDisposable {
   readonly name: string;
   readonly #native: NativeSequence;
@@ -37,6 +37,7 @@ export class Sequence<T extends string | bigint = string> implements AsyncDispos
     this.#isBigint = isBigint;
   }
 
+  /** Opens a sequence. It must already exist, unless you pass `createAt`. */
   static open(name: string, options?: SequenceOptions & { bigint?: false }): Promise<Sequence>;
   static open(name: string, options: SequenceOptions & { bigint: true }): Promise<Sequence<bigint>>;
   static open(name: string, options?: SequenceOptions): Promise<Sequence<string | bigint>>;
@@ -59,13 +60,13 @@ export class Sequence<T extends string | bigint = string> implements AsyncDispos
     return (await this.nextBatch(1))[0] as T;
   }
 
-  /** Returns from 1 to 10,000,000 neighbouring numbers. */
+  /** Returns `size` consecutive numbers, from 1 to 10,000,000. */
   async nextBatch(size: number): Promise<T[]> {
     count("the batch size", size);
     return ((this.#last ? null : this.#fromMemory(size)) ?? (await this.#enqueue(size))) as T[];
   }
 
-  /** Gives back the unused numbers if it can. The end of the process or worker does that too. */
+  /** Returns unused numbers to the store if possible. This also happens when the process or worker exits. */
   close(): Promise<void> {
     this.#closing ??= this.#native.close();
     return this.#closing;

@@ -7,7 +7,7 @@ const ANY_UUID =
   /^([\da-f]{8}-[\da-f]{4}-[1-8][\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}|0{8}(-0{4}){4}0{8}|f{8}(-f{4}){4}f{8})$/i;
 const ULID_LENGTH = 26;
 
-/** The version of a UUID. */
+/** Returns the version of a UUID. */
 export function uuidVersion(id: string): number {
   if (!isUuid(id)) {
     throw invalid("the value is not a UUID");

@@ -3,7 +3,7 @@
 
 import { invalid, isDate, isUint8Array } from "./arguments.js";
 
-/** A time, or its milliseconds since 1970. */
+/** A `Date`, or milliseconds since 1970. */
 export type Time = Date | number;
 
 /** Milliseconds from 2001 on. Smaller numbers in a list are more likely counts than times. */

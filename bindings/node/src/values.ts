@@ -6,7 +6,7 @@ import { uuid7 } from "./random.js";
 import { named } from "./scheme.js";
 import { isUuid, schemeOf, withoutIndex } from "./shapes.js";
 
-/** Whether the value is an id of this scheme. `uuid` allows every version. */
+/** Returns whether the value is an id of this scheme. The default, `uuid`, accepts every UUID version. */
 export function isValid(id: unknown, scheme?: string): boolean;
 export function isValid(id: unknown): boolean;
 export function isValid(id: unknown, scheme?: unknown): boolean {
@@ -15,7 +15,7 @@ export function isValid(id: unknown, scheme?: unknown): boolean {
   return isNamed ? named(scheme).isValid(id) : isUuid(id);
 }
 
-/** The time in an id. UUIDs, ULIDs and TypeIDs need no scheme. */
+/** Returns an id's timestamp. You can omit `scheme` for UUIDs, ULIDs and TypeIDs. */
 export function timeOf(id: string | bigint, scheme?: string): Date {
   const plain = typeof id === "string" && id.includes("_") ? parseTypeid(id).uuid : id;
   const found = named(withoutIndex(scheme) ?? schemeOf(plain)).inspect(plain);
@@ -25,7 +25,7 @@ export function timeOf(id: string | bigint, scheme?: string): Date {
   return found.time;
 }
 
-/** The bytes of an id, the highest first. UUIDs and ULIDs need no scheme. */
+/** Returns an id as big-endian bytes. You can omit `scheme` for UUIDs and ULIDs. */
 export function toBytes(id: string | bigint, scheme?: string): Uint8Array {
   // Any 128 bits are a ULID.
   const ulids = named("ulid");
@@ -35,7 +35,7 @@ export function toBytes(id: string | bigint, scheme?: string): Uint8Array {
     : named(name ?? schemeOf(id)).toBytes(id);
 }
 
-/** Reads the result of `toBytes`. `uuid` allows every version. */
+/** Converts the result of `toBytes` back to an id. The default scheme, `uuid`, accepts every UUID version. */
 export function fromBytes(bytes: Uint8Array, scheme?: string): string {
   const ulids = named("ulid");
   const name = withoutIndex(scheme) ?? "uuid";
@@ -44,12 +44,12 @@ export function fromBytes(bytes: Uint8Array, scheme?: string): string {
     : named(name).fromBytes(bytes);
 }
 
-/** The TypeID of this UUID, or of a new one: `order_01h455vb4pex5vsknk084sn02q`. */
+/** Returns the TypeID of this UUID, or of a new UUIDv7, such as `order_01h455vb4pex5vsknk084sn02q`. */
 export function typeid(prefix: string, uuid: string = uuid7()): string {
   return native().typeid(text("the prefix", prefix), text("the UUID", uuid));
 }
 
-/** Takes a TypeID apart. If `prefix` is given, any other one is an error. */
+/** Splits a TypeID into its prefix and UUID. If you pass `prefix`, any other prefix throws. */
 export function parseTypeid(id: string, prefix?: string): { prefix: string; uuid: string } {
   const parts = native().parseTypeid(text("the id", id), optional(text, "the prefix", prefix));
   return { prefix: parts[0], uuid: parts[1] };

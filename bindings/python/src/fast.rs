@@ -47,9 +47,17 @@ fn from_stand_in(py: Python<'_>, scheme: &str, id_type: IdType) -> Option<*mut P
 pub(crate) fn add_to(module: &Bound<'_, PyModule>) -> PyResult<()> {
     let py = module.py();
     let functions: [(_, ffi::PyCFunction, _); 3] = [
-        (c"uuid4", uuid4, c"uuid4()\n--\n\nReturns a random UUID of version 4."),
-        (c"uuid7", uuid7, c"uuid7()\n--\n\nReturns a UUID of version 7, greater than the last."),
-        (c"ulid", ulid, c"ulid()\n--\n\nReturns the text of a ULID, greater than the last."),
+        (c"uuid4", uuid4, c"uuid4()\n--\n\nReturns a random UUIDv4."),
+        (
+            c"uuid7",
+            uuid7,
+            c"uuid7()\n--\n\nReturns a UUIDv7 that is greater than the previous one.",
+        ),
+        (
+            c"ulid",
+            ulid,
+            c"ulid()\n--\n\nReturns a ULID string that is greater than the previous one.",
+        ),
     ];
     // Django writes the module's name into migrations.
     let public = pyo3::intern!(py, "idgen").as_ptr();
@@ -62,8 +70,8 @@ pub(crate) fn add_to(module: &Bound<'_, PyModule>) -> PyResult<()> {
         module.add(&*name.to_string_lossy(), function)?;
     }
     let class = py.get_type::<ids::Ids>();
-    let doc =
-        c"generate($self)\n--\n\nReturns the next id. If there is none, waits up to `max_wait`.";
+    let doc = c"generate($self)\n--\n\nReturns the next id. If none is available, waits for up to \
+        `max_wait`, and then raises UnavailableError.";
     // SAFETY: as above.
     let method = unsafe {
         let made = ffi::PyDescr_NewMethod(class.as_type_ptr(), define(c"generate", generate, doc));

@@ -16,14 +16,19 @@ use crate::{array, fast, process};
 
 type Any<'py> = Bound<'py, PyAny>;
 
-/// Makes ids of one scheme, for any number of threads and forked children.
+/// A thread-safe id generator. Open one at startup and keep it; forked children can use it too.
 ///
-/// `scheme` is a name such as "snowflake", or the path of a configuration file. `store` is the
-/// address of a server, or a folder; the default is IDGEN_STORE, or else the state folder. `node`
-/// asks for one particular node id. `max_wait` is how many seconds a call may wait for an id.
-/// `spread` makes `id % n` even at low rates too, for sharding. A batch job can decline the store's
-/// reserve with `reserve=False`, and take 2^`block_bits` node ids for a higher rate.
-/// `pickle_password` lets a pickle have the password of IDGEN_STORE.
+/// - `scheme`: a name such as "snowflake", or the path of a configuration file.
+/// - `store`: a server address or a folder, from which the node id is leased. The default is
+///   IDGEN_STORE, or else the local state folder. Several machines or containers must share a
+///   store.
+/// - `id_type`: `int`, `str` or `uuid.UUID`. The default depends on the scheme.
+/// - `node`: lease exactly this node id, instead of any free one.
+/// - `max_wait`: how many seconds a call may wait for an id. The default is 1.
+/// - `spread`: distribute `id % n` evenly even at low rates, for sharding.
+/// - `reserve`: pass `False` in batch jobs, to take no node id from the store's outage reserve.
+/// - `block_bits`: lease 2^`block_bits` node ids, for a higher rate.
+/// - `pickle_password`: include the password from IDGEN_STORE when this handle is pickled.
 #[pyclass(frozen, generic, weakref, module = "idgen")]
 pub(crate) struct Ids {
     pub(crate) ids: shared::Ids,
@@ -133,7 +138,7 @@ impl Ids {
         Ok(Self::of(ids, id_type, options, Source::Opened { pickle_password }))
     }
 
-    /// Opens a handle without blocking the event loop.
+    /// Opens a handle like `Ids(...)`, without blocking the event loop.
     #[staticmethod]
     #[pyo3(signature = (scheme, store = None, *, id_type = None, node = None, max_wait = None, spread = false, reserve = true, block_bits = 0, pickle_password = false))]
     #[expect(clippy::too_many_arguments, reason = "they are keywords in Python")]
@@ -159,7 +164,7 @@ impl Ids {
         })
     }
 
-    /// Returns a handle that makes the same ids in every run, without a store or a clock.
+    /// Returns a deterministic handle for tests, which generates the same ids in every run.
     #[staticmethod]
     #[pyo3(signature = (scheme, seed = 0, *, id_type = None))]
     fn for_test(scheme: PathBuf, seed: u64, id_type: Option<&Any<'_>>) -> Result<Self> {
@@ -173,7 +178,7 @@ impl Ids {
         Self::call_async(this, this.get().ids.generate(), Self::make)
     }
 
-    /// Returns the next id for this shard.
+    /// Returns the next id for the given shard, in a scheme such as "sharded".
     fn generate_for<'py>(&self, py: Python<'py>, shard: &Any<'_>) -> Result<Any<'py>> {
         let shard = value::of_field("shard", shard)?;
         let id = match self.ids.try_generate_for(shard) {
@@ -183,15 +188,15 @@ impl Ids {
         Ok(self.id_type.make(py, id, || self.ids.text(id))?)
     }
 
-    /// Returns the next id for this shard, without blocking the event loop.
+    /// Returns the next id for the given shard, without blocking the event loop.
     fn generate_for_async<'py>(this: &Bound<'py, Self>, shard: &Any<'_>) -> Result<Any<'py>> {
         let shard = value::of_field("shard", shard)?;
         Self::call_async(this, this.get().ids.generate_for(shard), Self::make)
     }
 
-    /// Returns a handle on the same lease, whose ids all have this value in a data field.
+    /// Returns a handle that shares this one's lease, and puts `value` into the data field `name`.
     ///
-    /// It needs no `close`, and is closed together with the handle that was opened.
+    /// You do not need to close it: it is closed together with the original handle.
     fn with_field(this: Bound<'_, Self>, name: &str, value: &Any<'_>) -> Result<Self> {
         let value = value::of_field(name, value)?;
         let Self { ids, id_type, options, source, derived } = this.get();
@@ -204,30 +209,31 @@ impl Ids {
         Ok(made)
     }
 
-    /// The same as `with_field("shard", shard)`.
+    /// Returns a handle for the given shard. It is short for `with_field("shard", shard)`.
     fn for_shard(this: Bound<'_, Self>, shard: &Any<'_>) -> Result<Self> {
         Self::with_field(this, "shard", shard)
     }
 
-    /// Returns the shard of a key, as `Scheme.shard_of_key` does.
+    /// Hashes a key to a shard, like `Scheme.shard_of_key`.
     fn shard_of_key(&self, key: &Any<'_>) -> Result<u64> {
         self.scheme().shard_of_key(key)
     }
 
-    /// Makes all later ids of a lamport or hlc handle greater than this id of another process.
+    /// Advances a "lamport" or "hlc" clock past an id from another process, so that all later ids
+    /// are greater.
     fn observe(&self, py: Python<'_>, id: &Any<'_>) -> Result<()> {
         let id = value::read(id, &self.ids.scheme())?;
         if self.ids.try_observe(id)? { Ok(()) } else { wait(py, self.ids.observe(id)) }
     }
 
-    /// Observes an id without blocking the event loop.
+    /// Observes an id like `observe`, without blocking the event loop.
     fn observe_async<'py>(this: &Bound<'py, Self>, id: &Any<'_>) -> Result<Any<'py>> {
         let ids = &this.get().ids;
         let id = value::read(id, &ids.scheme())?;
         Self::call_async(this, ids.observe(id), |_, py, ()| Ok(py.None().into_bound(py)))
     }
 
-    /// Returns a list of ids; at most 10,000,000.
+    /// Returns a list of `count` ids. The maximum is 10,000,000.
     fn generate_batch<'py>(&self, py: Python<'py>, count: i64) -> Result<Bound<'py, PyList>> {
         let count = batch_size(count)?;
         let mut batch = Vec::with_capacity(count);
@@ -241,7 +247,7 @@ impl Ids {
         Ok(PyList::new(py, batch)?)
     }
 
-    /// Returns a list of ids, without blocking the event loop while it waits.
+    /// Returns a list of `count` ids, without blocking the event loop while it waits.
     fn generate_batch_async<'py>(this: &Bound<'py, Self>, count: i64) -> Result<Any<'py>> {
         let call = this.get().ids.generate_batch(batch_size(count)?);
         Self::call_async(this, call, |this, py, made| {
@@ -252,12 +258,12 @@ impl Ids {
 
     /// Fills a NumPy array or another writable buffer with ids, and returns it.
     ///
-    /// 64-bit ids need items of uint64 or int64. Each 128-bit id takes 16 bytes, as in `UUID.bytes`.
+    /// 64-bit ids need uint64 or int64 items. Each 128-bit id takes 16 bytes, as in `UUID.bytes`.
     fn fill<'py>(&self, array: Any<'py>) -> Result<Any<'py>> {
         array::fill(&self.ids, &array).map(|()| array)
     }
 
-    /// The scheme of the ids that are made now.
+    /// The scheme of the ids that this handle currently generates.
     #[getter]
     fn scheme(&self) -> Scheme {
         Scheme { scheme: self.ids.scheme(), id_type: self.id_type }
@@ -269,24 +275,25 @@ impl Ids {
         &self.options.scheme
     }
 
-    /// Reads an id from this text form, or from the scheme's own.
+    /// Parses an id from a string in the encoding `form`, or in the scheme's default encoding.
     #[pyo3(signature = (text, form = None))]
     fn parse<'py>(&self, py: Python<'py>, text: &str, form: Option<&str>) -> Result<Any<'py>> {
         self.scheme().parse(py, text, form)
     }
 
-    /// Writes an id in this text form, or in the scheme's own.
+    /// Formats an id in the encoding `form`, or in the scheme's default encoding.
     #[pyo3(signature = (id, form = None))]
     fn format(&self, id: &Any<'_>, form: Option<&str>) -> Result<String> {
         self.scheme().format(id, form)
     }
 
-    /// Takes an id apart.
+    /// Decodes an id into its timestamp, node id, sequence number and other fields.
     fn inspect<'py>(&self, id: &Any<'py>) -> Result<Any<'py>> {
         self.scheme().inspect(id)
     }
 
-    /// Returns the least and the greatest id from `start` until before `end`, or None if there is none.
+    /// Returns the smallest and the largest id with `start <= time < end`, or None if there is
+    /// none.
     fn between<'py>(
         &self,
         start: &Any<'py>,
@@ -295,18 +302,18 @@ impl Ids {
         self.scheme().between(start, end)
     }
 
-    /// Returns the state of the lease, without waiting.
+    /// Returns the state of the lease. It reports a failing store before generation stops.
     fn health<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
         let it = self.ids.health()?;
         Ok(helper(py, "Health")?.call1((it.state.name(), it.message, it.node, it.reserve))?)
     }
 
-    /// Returns whether a call would get an id now. That can be so in any state of `health`.
+    /// Returns whether a call would get an id now. This can be true even if `health` is not good.
     fn can_generate(&self) -> bool {
         self.ids.can_generate()
     }
 
-    /// Returns wall time minus the time in new ids.
+    /// Returns wall time minus the timestamp in new ids.
     fn clock_gap<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
         Ok(helper(py, "timedelta")?.call1((0, 0, 0, self.ids.clock_gap_millis()?))?)
     }
@@ -317,7 +324,7 @@ impl Ids {
         self.ids.is_closed()
     }
 
-    /// Gives back the node id. Later calls for ids raise ClosedError.
+    /// Releases the node id. Later attempts to generate ids raise ClosedError.
     fn close(&self, py: Python<'_>) -> Result<()> {
         wait(py, self.closing(py)).map(|()| process::flush_log(py))
     }

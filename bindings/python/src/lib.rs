@@ -1,4 +1,5 @@
-//! The module `idgen._native`. `python/idgen/_native.pyi` has its types and its documentation.
+//! The module `idgen._native`. `python/idgen/_native.pyi` has its types, and a copy of its
+//! docstrings for editors.
 //!
 //! **Invariant:** a call holds the interpreter lock unless it waits, because releasing the lock costs
 //! more than an id.
@@ -18,9 +19,9 @@ use pyo3::prelude::*;
 
 use call::Result;
 
-/// Returns the UUID of a name: version 3 (MD5), 5 (SHA-1) or 8 (SHA-256).
+/// Returns a name-based UUID: version 3 (MD5), 5 (SHA-1) or 8 (SHA-256).
 ///
-/// The namespace is a UUID, or "dns", "url", "oid" or "x500".
+/// `namespace` is a UUID, or one of "dns", "url", "oid" and "x500".
 #[pyfunction]
 #[pyo3(signature = (namespace, name, *, version = 5))]
 fn uuid_of_name<'py>(

@@ -38,7 +38,8 @@ pub(crate) fn close_collected(close: impl FnOnce() -> Result<(), idgen_binding::
     Python::try_attach(|py| drop(py.detach(close)));
 }
 
-/// Tells idgen that the process was restored from a snapshot. Call it from the platform's hook.
+/// Tells idgen that the process was restored from a snapshot. Call it from the platform's restore
+/// hook.
 #[pyfunction]
 pub(crate) fn after_restore(py: Python<'_>) {
     py.detach(idgen_binding::after_restore);
@@ -46,20 +47,20 @@ pub(crate) fn after_restore(py: Python<'_>) {
 
 /// Returns the metrics of all handles and sequences, in the OpenMetrics text format.
 ///
-/// `IDGEN_METRICS=1` adds the series about calls. The call never waits for a store.
+/// Set `IDGEN_METRICS=1` to include per-call metrics. The call never waits for a store.
 #[pyfunction]
 pub(crate) fn metrics(py: Python<'_>) -> String {
     py.detach(idgen_binding::metrics)
 }
 
-/// Closes all handles of this process. Call it before `os.exec`.
+/// Closes all handles in this process. Call it before `os.exec`.
 #[pyfunction]
 pub(crate) fn close_all(py: Python<'_>) {
     py.detach(idgen_binding::close_all);
     flush_log(py);
 }
 
-/// Waits until `logging` has had all events.
+/// Waits until all pending events have been passed to `logging`.
 #[pyfunction]
 pub(crate) fn flush_log(py: Python<'_>) {
     py.detach(log::flush);

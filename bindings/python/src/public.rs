@@ -8,9 +8,9 @@ use crate::call::Result;
 use crate::scheme::path_text;
 use crate::value::{self, IdType};
 
-/// Encrypts the ids of one entity, for use in URLs. It holds keys, and so cannot be pickled.
+/// Encrypts the ids of one kind of entity, for use in URLs. It holds keys, so it cannot be pickled.
 ///
-/// `scheme` may also be "number" or "uuid". The default of `keys` is IDGEN_PUBLIC_KEYS.
+/// `scheme` may also be "number" or "uuid". `keys` defaults to IDGEN_PUBLIC_KEYS.
 #[pyclass(frozen, generic, module = "idgen")]
 pub(crate) struct PublicIds(idgen_binding::PublicIds);
 
@@ -24,12 +24,12 @@ impl PublicIds {
         Ok(Self(idgen_binding::PublicIds::open(prefix, &path_text(scheme)?, keys)?))
     }
 
-    /// Returns the public text of an id.
+    /// Encrypts an id, and returns its public string.
     fn encode(&self, id: &Bound<'_, PyAny>) -> Result<String> {
         Ok(self.0.encode(value::read(id, &self.0.scheme)?)?)
     }
 
-    /// Returns the id in a text, or raises InvalidError.
+    /// Decrypts a public string, and returns the id. Raises InvalidError if the string is invalid.
     fn decode<'py>(&self, text: &Bound<'py, pyo3::types::PyString>) -> Result<Bound<'py, PyAny>> {
         let (id, scheme) = (self.0.decode(&text.to_string_lossy())?, &self.0.scheme);
         let own_text = scheme.format(id, None)?;

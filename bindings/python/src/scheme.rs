@@ -12,7 +12,7 @@ use crate::value::{self, IdType};
 
 type Id<'py> = Bound<'py, PyAny>;
 
-/// Reads, writes and inspects the ids of a scheme. It needs no store.
+/// Parses, formats and inspects the ids of a scheme. It needs no store.
 ///
 /// `scheme` is a name such as "twitter", or the path of a configuration file.
 #[pyclass(frozen, generic, module = "idgen")]
@@ -83,7 +83,7 @@ impl Scheme {
         self.id_type.class(py).map(Bound::into_any)
     }
 
-    /// Reads an id from this text form, or from the scheme's own.
+    /// Parses an id from a string in the encoding `form`, or in the scheme's default encoding.
     #[pyo3(signature = (text, form = None))]
     pub(crate) fn parse<'py>(
         &self,
@@ -94,14 +94,14 @@ impl Scheme {
         self.make(py, self.scheme.parse(text, form.map(idgen_binding::form).transpose()?)?)
     }
 
-    /// Writes an id in this text form, or in the scheme's own.
+    /// Formats an id in the encoding `form`, or in the scheme's default encoding.
     #[pyo3(signature = (id, form = None))]
     pub(crate) fn format(&self, id: &Id<'_>, form: Option<&str>) -> Result<String> {
         let form = form.map(idgen_binding::form).transpose()?;
         Ok(self.scheme.format(value::read(id, &self.scheme)?, form)?.to_string())
     }
 
-    /// Takes an id apart.
+    /// Decodes an id into its timestamp, node id, sequence number and other fields.
     pub(crate) fn inspect<'py>(&self, id: &Id<'py>) -> Result<Bound<'py, PyAny>> {
         let number = value::read(id, &self.scheme)?;
         let it = self.scheme.inspect(number)?;
@@ -109,7 +109,8 @@ impl Scheme {
         Ok(helper(id.py(), "inspection")?.call1(parts)?)
     }
 
-    /// Returns the least and the greatest id from `start` until before `end`, or None if there is none.
+    /// Returns the smallest and the largest id with `start <= time < end`, or None if there is
+    /// none.
     pub(crate) fn between<'py>(
         &self,
         start: &Bound<'py, PyAny>,
@@ -121,13 +122,15 @@ impl Scheme {
         Ok(Some((self.make(py, *ids.start())?, self.make(py, *ids.end())?)))
     }
 
-    /// Returns an id with this time and random bits, for a backfill. Only uuid-v7 and ulid allow that.
+    /// Returns an id with the given time and random bits, for a backfill. Of the built-in schemes,
+    /// use "uuid-v7" or "ulid".
     fn at<'py>(&self, time: &Bound<'py, PyAny>) -> Result<Id<'py>> {
         let nanos = helper(time.py(), "unix_ns")?.call1((time,))?.extract()?;
         self.make(time.py(), self.scheme.at(nanos)?)
     }
 
-    /// Returns the shard of a key, which is the same in every language. A str means its UTF-8 bytes.
+    /// Hashes a key to a shard. The result is the same in every language. A str is encoded as
+    /// UTF-8.
     pub(crate) fn shard_of_key(&self, key: &Bound<'_, PyAny>) -> Result<u64> {
         if let Ok(text) = key.cast::<PyString>() {
             return Ok(self.scheme.shard_of_key(text.to_cow()?.as_bytes())?);
@@ -145,12 +148,12 @@ impl Scheme {
         self.format(id, None).is_ok()
     }
 
-    /// Returns the id's 8 or 16 bytes, the highest first.
+    /// Returns the id as 8 or 16 big-endian bytes.
     fn to_bytes(&self, id: &Id<'_>) -> Result<Vec<u8>> {
         Ok(self.scheme.to_bytes(value::read(id, &self.scheme)?)?)
     }
 
-    /// Reads an id from the result of `to_bytes`.
+    /// Converts the result of `to_bytes` back to an id.
     #[pyo3(name = "from_bytes")]
     fn read_bytes<'py>(&self, py: Python<'py>, data: Vec<u8>) -> Result<Id<'py>> {
         self.make(py, self.scheme.read_bytes(&data)?)

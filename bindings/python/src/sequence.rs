@@ -11,11 +11,11 @@ use crate::scheme::store_text;
 
 type Any<'py> = Bound<'py, PyAny>;
 
-/// Issues the plain numbers of a named sequence, for any number of threads and forked children.
+/// A thread-safe handle on a named sequence of plain numbers. Forked children can use it too.
 ///
-/// `store` is as for Ids. With `create_at`, a missing sequence is created and begins at that number.
-/// That repeats numbers if the store loses all its data; `idgen sequence create` is the safe way.
-/// `pickle_password` is as for Ids.
+/// `store` and `pickle_password` are the same as for `Ids`. With `create_at`, a missing sequence is
+/// created and starts at that number. Numbers then repeat if the store loses all its data, so
+/// prefer `idgen sequence create`.
 #[pyclass(frozen, weakref, module = "idgen")]
 pub(crate) struct Sequence {
     sequence: shared::Sequence,
@@ -119,23 +119,24 @@ impl Sequence {
         coroutine(py, self.taking(1), |py, run| run.first.into_py_any(py))
     }
 
-    /// Returns a range of neighbouring numbers; at least one.
+    /// Returns a range of `count` consecutive numbers. `count` must be at least 1.
     fn take<'py>(&self, py: Python<'py>, count: i128) -> Result<Any<'py>> {
         Ok(range(py, self.run(py, natural("count", count)?)?)?)
     }
 
-    /// Returns a range of neighbouring numbers, without blocking the event loop.
+    /// Returns a range of `count` consecutive numbers, without blocking the event loop.
     fn take_async<'py>(&self, py: Python<'py>, count: i128) -> Result<Any<'py>> {
         let taking = self.taking(natural("count", count)?);
         coroutine(py, taking, |py, run| range(py, run).map(Bound::unbind))
     }
 
-    /// Returns numbers as texts. A sequence with a count for each day, month or year has only texts.
+    /// Returns `count` numbers as strings. This is the only way to read a sequence that restarts
+    /// each day, month or year.
     fn take_texts(&self, py: Python<'_>, count: i64) -> Result<Vec<String>> {
         wait(py, self.sequence.take_texts(batch_size(count)?))
     }
 
-    /// Returns numbers as texts, without blocking the event loop.
+    /// Returns `count` numbers as strings, without blocking the event loop.
     fn take_texts_async<'py>(&self, py: Python<'py>, count: i64) -> Result<Any<'py>> {
         coroutine(py, self.sequence.take_texts(batch_size(count)?), |py, it| it.into_py_any(py))
     }
@@ -146,7 +147,8 @@ impl Sequence {
         self.sequence.is_closed()
     }
 
-    /// Gives back the numbers in memory if it can. Later calls for numbers raise ClosedError.
+    /// Returns unused numbers to the store if possible. Later attempts to take numbers raise
+    /// ClosedError.
     fn close(&self, py: Python<'_>) -> Result<()> {
         wait(py, self.closing())
     }

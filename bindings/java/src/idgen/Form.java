@@ -1,6 +1,6 @@
 package idgen;
 
-/** A way to write an id as text. */
+/** A string encoding for ids. */
 public enum Form {
     /** Digits, without a sign. */
     DECIMAL,

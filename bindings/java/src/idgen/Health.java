@@ -9,16 +9,16 @@ import java.util.OptionalLong;
  * The state of a handle's lease.
  *
  * @param state whether the store renews the lease
- * @param message the same in words, with the store's error if there is one
+ * @param message a description of the state, including the store's error if there is one
  * @param node the node id; empty if the scheme needs none, or the handle has none at the moment
- * @param reserve how long ids can go on without the store; empty if the store has no reserve
+ * @param reserve how long generation can continue during a store outage; empty if the store has no reserve
  */
 public record Health(State state, String message, OptionalLong node, Optional<Duration> reserve) {
     /** Whether the store renews a lease. */
     public enum State {
-        /** It does, or the scheme needs no lease. */
+        /** The lease is being renewed, or the scheme needs no lease. */
         GOOD,
-        /** The last renewal failed, or the time in ids is wrong. See {@link Ids#canGenerate}. */
+        /** The last renewal failed, or the timestamps in ids are wrong. See {@link Ids#canGenerate}. */
         DEGRADED,
         /** The handle has no node id, and keeps trying to get one. */
         HOMELESS

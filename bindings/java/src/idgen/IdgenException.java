@@ -1,7 +1,7 @@
 package idgen;
 
 /**
- * idgen issues no id. Unless this is an {@link UnavailableException}, a retry does not help: an
+ * Thrown if idgen cannot issue an id. Unless this is an {@link UnavailableException}, retrying does not help: an
  * operator must act, for example because a sequence is stopped. The message says how.
  */
 public class IdgenException extends RuntimeException {
@@ -11,7 +11,7 @@ public class IdgenException extends RuntimeException {
         super(message);
     }
 
-    /** Returns true if a retry does not help until an operator has acted. */
+    /** Returns true if retrying will not help until an operator has acted. */
     public boolean needsOperator() {
         return true;
     }

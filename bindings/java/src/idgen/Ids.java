@@ -14,7 +14,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Makes ids of one scheme. Open one handle when the program starts, and share it among all threads.
+ * A thread-safe id generator for one scheme. Open one handle at startup, and share it among all threads.
  *
  * <pre>{@code
  * try (Ids ids = Ids.open("snowflake")) {
@@ -22,11 +22,11 @@ import java.util.stream.Stream;
  * }
  * }</pre>
  *
- * <p>If there is no id at the moment, a call waits for up to {@link Builder#maxWait}, and then
- * throws {@link UnavailableException}. A closed handle throws {@link IllegalStateException}.
+ * <p>If no id is available, a call waits for up to {@link Builder#maxWait}, and then throws
+ * {@link UnavailableException}. A closed handle throws {@link IllegalStateException}.
  *
- * <p>A handle can be serialised. Its copy reaches the same fleet, or the deserialisation throws. All copies in
- * a JVM are one handle, which stays open as a {@link #shared} one does.
+ * <p>A handle can be serialised. Deserialising it connects to the same store, or throws if that is not possible.
+ * All copies in one JVM are the same handle, which stays open like a {@link #shared} one.
  */
 public final class Ids implements AutoCloseable, LongSupplier, Serializable {
     private static final long serialVersionUID = 1;
@@ -52,35 +52,37 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
     }
 
     /**
-     * Opens a handle for the scheme with this name, or for the configuration file with this path. The
-     * node id comes from the store in {@code IDGEN_STORE}, or else from the state folder. The call
-     * returns when the first id can be made.
+     * Opens a handle, and returns when the first id can be generated. The scheme is a name such as
+     * {@code snowflake}, or the path of a configuration file.
+     *
+     * <p>The node id is leased from the store in {@code IDGEN_STORE}, or else from the local state folder. Several
+     * machines or containers must share a store.
      */
     public static Ids open(String scheme) {
         return builder(scheme).open();
     }
 
     /**
-     * Returns this JVM's handle for the scheme, which the first call {@link #open opens}. It stays open until the
-     * JVM ends: {@link #close} does nothing.
+     * Returns the JVM-wide handle for the scheme, which the first call {@link #open opens}. It stays open until the
+     * JVM exits, so {@link #close} does nothing.
      */
     public static Ids shared(String scheme) {
         return builder(scheme).shared();
     }
 
-    /** Prepares {@link #open} with other settings than the environment's. */
+    /** Returns a builder for opening a handle with custom settings. */
     public static Builder builder(String scheme) {
         return new Builder(scheme);
     }
 
-    /** Returns a handle that makes the same ids in every run and every language. Use it only in tests. */
+    /** Returns a deterministic handle for tests, which generates the same ids in every run. */
     public static Ids forTest(String scheme, long seed) {
         return new Ids(Native.idsForTest(Objects.requireNonNull(scheme, "scheme"), seed), null, false);
     }
 
     /**
-     * Returns the next id of a scheme with 64 bits. If the layout uses all 64, the id is unsigned, and
-     * Java can show it as negative.
+     * Returns the next id of a 64-bit scheme. If the layout uses all 64 bits, the id is unsigned, so Java may show
+     * it as negative.
      */
     public long nextLong() {
         scheme.require(Long.SIZE);
@@ -97,7 +99,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         return nextLong();
     }
 
-    /** Returns the next id of a scheme with 128 bits. */
+    /** Returns the next id of a 128-bit scheme. */
     public UUID nextUuid() {
         scheme.require(2 * Long.SIZE);
         int slot = Scratch.lock();
@@ -114,7 +116,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         }
     }
 
-    /** Returns the next id in the scheme's text form. */
+    /** Returns the next id as a string, in the scheme's default encoding. */
     public String nextString() {
         int slot = Scratch.lock();
         if (slot == Scratch.NONE) {
@@ -129,7 +131,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         }
     }
 
-    /** Fills the array with ids of a scheme with 64 bits. This is the fastest way to get many. */
+    /** Fills the array with ids of a 64-bit scheme. This is the fastest way to get many ids. */
     public void fill(long[] ids) {
         scheme.require(Long.SIZE);
         try {
@@ -139,7 +141,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         }
     }
 
-    /** Returns up to 10,000,000 ids of a scheme with 64 bits. */
+    /** Returns {@code count} ids of a 64-bit scheme, up to 10,000,000. */
     public long[] nextLongs(int count) {
         Native.checkBatch(count);
         long[] ids = new long[count];
@@ -147,17 +149,17 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         return ids;
     }
 
-    /** Returns up to 10,000,000 ids of a scheme with 128 bits. */
+    /** Returns {@code count} ids of a 128-bit scheme, up to 10,000,000. */
     public List<UUID> nextUuids(int count) {
         return batch(count, this::nextUuid);
     }
 
-    /** Returns up to 10,000,000 ids in the scheme's text form. */
+    /** Returns {@code count} ids as strings, up to 10,000,000. */
     public List<String> nextStrings(int count) {
         return batch(count, this::nextString);
     }
 
-    /** Returns the next id for this shard, in a scheme with 64 bits. */
+    /** Returns the next id of a 64-bit scheme for the given shard. */
     public long nextLongFor(long shard) {
         scheme.require(Long.SIZE);
         try {
@@ -167,63 +169,64 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         }
     }
 
-    /** Returns the next id for this shard, in a scheme with 128 bits. */
+    /** Returns the next id of a 128-bit scheme for the given shard. */
     public UUID nextUuidFor(long shard) {
         scheme.require(2 * Long.SIZE);
         long[] id = handle.call(ids -> Native.nextHalvesFor(ids, shard));
         return new UUID(id[0], id[1]);
     }
 
-    /** Returns the next id for this shard, in the scheme's text form. */
+    /** Returns the next id for the given shard, as a string. */
     public String nextStringFor(long shard) {
         return scheme.bits() == Long.SIZE ? scheme.format(nextLongFor(shard)) : scheme.format(nextUuidFor(shard));
     }
 
     /**
-     * Returns a handle on the same lease, whose ids all have this value in a data field. It is closed together
-     * with the handle that was opened. Closing it earlier frees its native memory, and closes no other handle.
+     * Returns a handle that shares this one's lease, and puts the value into the named data field of every id. It
+     * is closed together with the original handle. Closing it earlier frees its native memory, and affects no other
+     * handle.
      */
     public Ids withField(String name, long value) {
         return derive(Objects.requireNonNull(name, "name"), value, false);
     }
 
-    /** The same as {@code withField("shard", shard)}. */
+    /** Returns a handle for the given shard. It is short for {@code withField("shard", shard)}. */
     public Ids forShard(long shard) {
         return withField("shard", shard);
     }
 
     /**
-     * Makes all later ids of a {@code lamport} handle greater than this id of another process. The call waits only
-     * if the id is ahead of the store's clock. An id that is too far ahead causes an {@link IdgenException}.
+     * Advances a {@code lamport} clock past an id from another process, so that all later ids are greater. The call
+     * waits only if the id is ahead of the store's clock. Throws {@link IdgenException} if the id is too far ahead.
      */
     public void observe(long id) {
         observeHalves(scheme.halves(id));
     }
 
-    /** Does for {@code hlc} what {@link #observe(long)} does for {@code lamport}. */
+    /** Advances an {@code hlc} clock past an id from another process, like {@link #observe(long)}. */
     public void observe(UUID id) {
         observeHalves(scheme.halves(id));
     }
 
-    /** Observes an id of {@code lamport} or {@code hlc} that is given in the scheme's text form. */
+    /** Advances a {@code lamport} or {@code hlc} clock past an id in the scheme's default encoding. */
     public void observe(String id) {
         observeHalves(scheme.halves(id));
     }
 
     /**
-     * Returns the scheme, which reads, writes and inspects this handle's ids until the handle is closed.
-     * It follows if the fleet changes its layout.
+     * Returns the scheme, which parses, formats and inspects this handle's ids until the handle is closed. It
+     * reflects any change of the fleet's layout.
      */
     public Scheme scheme() {
         return scheme;
     }
 
-    /** Tells of a failing store before ids stop. The call does not wait. */
+    /** Returns the state of the lease, without waiting. It reports a failing store before generation stops. */
     public Health health() {
         return Health.of(handle.call(Native::health));
     }
 
-    /** Returns whether a call would get an id now. That can be so in any state of {@link #health}. */
+    /** Returns whether a call would get an id now. This can be true even if {@link #health} is not good. */
     public boolean canGenerate() {
         return handle.call(Native::canGenerate);
     }
@@ -233,7 +236,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         return handle.call(Native::isLocal);
     }
 
-    /** Returns wall time minus the time in new ids. */
+    /** Returns wall time minus the timestamp in new ids. */
     public Duration clockGap() {
         return Duration.ofMillis(handle.call(Native::clockGapMillis));
     }
@@ -248,14 +251,14 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         return handle.call(Native::metrics);
     }
 
-    /** Tells idgen that the process was restored from a snapshot. Call it from the platform's hook. */
+    /** Tells idgen that the process was restored from a snapshot. Call it from the platform's restore hook. */
     public static void afterRestore() {
         Native.afterRestore();
     }
 
     /**
-     * Gives back the node id. The end of the process does that too, after all shutdown hooks. A second
-     * call does nothing, and neither does a call on a shared or a deserialised handle.
+     * Releases the node id. This also happens when the process exits, after all shutdown hooks. It does nothing on
+     * a second call, or on a shared or deserialised handle.
      */
     @Override
     public void close() {
@@ -296,7 +299,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         return Stream.generate(next).limit(count).toList();
     }
 
-    /** The settings of a handle. */
+    /** A builder for a handle with custom settings. */
     public static final class Builder {
         private final String scheme;
         private String store;
@@ -336,7 +339,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
             return this;
         }
 
-        /** Makes {@code id % n} even at low rates too, for sharding. The default is false. */
+        /** Distributes {@code id % n} evenly even at low rates, for sharding. The default is false. */
         public Builder spread(boolean spread) {
             this.spread = spread;
             return this;
@@ -352,8 +355,8 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         }
 
         /**
-         * With false, takes no node id of the store's reserve. A batch job should decline it, because a killed
-         * process blocks that node id for long. The default is true.
+         * Sets whether to take a node id from the store's outage reserve. The default is true. Pass false in batch
+         * jobs, because a killed process blocks that node id for as long as the reserve lasts.
          */
         public Builder reserve(boolean reserve) {
             this.reserve = reserve;
@@ -361,8 +364,9 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         }
 
         /**
-         * Asks for 2<sup>bits</sup> node ids, which give as many times the layout's ids in a tick. The handle takes
-         * one node id if that is fixed, or if the scheme or the store has no such block. The default is 0.
+         * Asks for 2<sup>bits</sup> node ids, which multiplies the maximum rate by that number. The handle takes
+         * only one if its node id is fixed, or if the scheme or the store cannot provide such a block. The default
+         * is 0.
          */
         public Builder blockBits(int bits) {
             if (bits < 0) {
@@ -373,21 +377,22 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         }
 
         /**
-         * Sets whether the serialised handle has the store's password. By default it has one that was given to
-         * {@link #store}, and none from the environment. A copy without it needs its own {@code IDGEN_STORE}.
+         * Sets whether the serialised handle includes the store's password. By default it includes a password that
+         * was passed to {@link #store}, but not one from the environment. A copy without the password needs its own
+         * {@code IDGEN_STORE}.
          */
         public Builder sendPassword(boolean sendPassword) {
             this.sendPassword = sendPassword;
             return this;
         }
 
-        /** Opens the handle. The call returns when the first id can be made. */
+        /** Opens the handle, and returns when the first id can be generated. */
         public Ids open() {
             Settings settings = settings();
             return new Ids(settings.open(), settings, false);
         }
 
-        /** Returns this JVM's handle with these settings, as {@link Ids#shared} does. */
+        /** Returns the JVM-wide handle with these settings, like {@link Ids#shared}. */
         public Ids shared() {
             return Shared.ids(settings());
         }

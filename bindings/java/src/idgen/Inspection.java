@@ -9,13 +9,13 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * What an id consists of. The numbers are unsigned.
+ * The decoded parts of an id. The numbers are unsigned.
  *
  * @param scheme the name of the id's scheme
- * @param text the id in the scheme's text form
- * @param time when the id's tick began; empty if the scheme keeps no time
+ * @param text the id in the scheme's default encoding
+ * @param time the id's timestamp, which is the start of its tick; empty if the scheme has none
  * @param node the node id; empty if the layout has none
- * @param sequence the number within the tick; empty if the layout has none
+ * @param sequence the sequence number within the tick; empty if the layout has none
  * @param fields the fields of the layout, from the highest bits to the lowest
  */
 public record Inspection(

@@ -4,8 +4,8 @@ import java.util.Objects;
 import java.util.UUID;
 
 /**
- * Encrypts the ids of one entity, for use in URLs. All threads can share it. Any wrong text causes the
- * same {@link IllegalArgumentException}.
+ * Encrypts the ids of one kind of entity, for use in URLs. It is thread-safe. Decoding any invalid string throws
+ * the same {@link IllegalArgumentException}.
  */
 public final class PublicIds {
     private final Handle handle;
@@ -16,39 +16,42 @@ public final class PublicIds {
         this.scheme = new Scheme(handle);
     }
 
-    /** Takes the keys from {@code IDGEN_PUBLIC_KEYS}. The scheme may also be {@code number} or {@code uuid}. */
+    /**
+     * Creates an encoder with the keys in {@code IDGEN_PUBLIC_KEYS}. The scheme may also be {@code number} or
+     * {@code uuid}.
+     */
     public static PublicIds fromEnv(String prefix, String scheme) {
         return new PublicIds(prefix, scheme, null);
     }
 
-    /** Takes these keys: hexadecimal, separated by commas, the newest first. */
+    /** Creates an encoder with the given keys: hexadecimal, comma-separated, newest first. */
     public static PublicIds of(String prefix, String scheme, String keys) {
         return new PublicIds(prefix, scheme, Objects.requireNonNull(keys, "keys"));
     }
 
-    /** Returns the scheme, which converts ids such as ULIDs from and to their own texts. */
+    /** Returns the scheme, which converts ids such as ULIDs to and from their usual strings. */
     public Scheme scheme() {
         return scheme;
     }
 
-    /** Returns the public text of an id with 64 bits. */
+    /** Encrypts a 64-bit id, and returns its public string. */
     public String encode(long id) {
         scheme.require(Long.SIZE);
         return handle.call(ids -> Native.encode(ids, 0, id));
     }
 
-    /** Returns the public text of an id with 128 bits. */
+    /** Encrypts a 128-bit id, and returns its public string. */
     public String encode(UUID id) {
         scheme.require(2 * Long.SIZE);
         return handle.call(ids -> Native.encode(ids, id.getMostSignificantBits(), id.getLeastSignificantBits()));
     }
 
-    /** Returns the id with 64 bits in a text. */
+    /** Decrypts a public string, and returns the 64-bit id. */
     public long decodeLong(String text) {
         return decode(Long.SIZE, text)[1];
     }
 
-    /** Returns the id with 128 bits in a text. */
+    /** Decrypts a public string, and returns the 128-bit id. */
     public UUID decodeUuid(String text) {
         long[] halves = decode(2 * Long.SIZE, text);
         return new UUID(halves[0], halves[1]);

@@ -1,11 +1,11 @@
 package idgen;
 
 /**
- * The ids of a range of time. Both ends belong to it, as for SQL's {@code BETWEEN}.
+ * The ids in a time range. Both ends are inclusive, as in SQL's {@code BETWEEN}.
  *
  * @param <T> the type of the ids
- * @param first the least id
- * @param last the greatest id
+ * @param first the smallest id
+ * @param last the largest id
  */
 public record Range<T>(T first, T last) {
 }

@@ -9,11 +9,11 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * Reads, writes and inspects the ids of one scheme. It needs no store, and never waits.
+ * Parses, formats and inspects the ids of one scheme. It needs no store, and never waits.
  *
- * <p>An id of 64 bits is a {@code long}, and an id of 128 bits is a {@link UUID}, also if it is a
- * ULID. The methods for the other width throw {@link UnsupportedOperationException}. A text or a
- * number that is no id of the scheme causes an {@link IllegalArgumentException}.
+ * <p>A 64-bit id is a {@code long}, and a 128-bit id is a {@link UUID}, even if it is a ULID. Methods for the wrong
+ * width throw {@link UnsupportedOperationException}. A string or number that is not a valid id of the scheme causes
+ * an {@link IllegalArgumentException}.
  */
 public final class Scheme {
     private final Handle handle;
@@ -24,7 +24,7 @@ public final class Scheme {
         this.bits = handle.call(Native::bits);
     }
 
-    /** Returns the scheme with this name, or that of the configuration file with this path. */
+    /** Looks up a scheme by name, or reads it from the configuration file at this path. */
     public static Scheme of(String scheme) {
         return new Scheme(new Handle(Native.findScheme(Objects.requireNonNull(scheme, "scheme"))));
     }
@@ -44,72 +44,72 @@ public final class Scheme {
         return bits;
     }
 
-    /** Reads an id from the scheme's text form. */
+    /** Parses a 64-bit id in the scheme's default encoding. */
     public long parseLong(String text) {
         return parse(Long.SIZE, text, null)[1];
     }
 
-    /** Reads an id from this text form. */
+    /** Parses a 64-bit id in the given encoding. */
     public long parseLong(String text, Form form) {
         return parse(Long.SIZE, text, nameOf(form))[1];
     }
 
-    /** Reads an id from the scheme's text form. */
+    /** Parses a 128-bit id in the scheme's default encoding. */
     public UUID parseUuid(String text) {
         return uuid(parse(2 * Long.SIZE, text, null), 0);
     }
 
-    /** Reads an id from this text form. */
+    /** Parses a 128-bit id in the given encoding. */
     public UUID parseUuid(String text, Form form) {
         return uuid(parse(2 * Long.SIZE, text, nameOf(form)), 0);
     }
 
-    /** Writes an id in the scheme's text form. */
+    /** Formats a 64-bit id in the scheme's default encoding. */
     public String format(long id) {
         return write(halves(id), null);
     }
 
-    /** Writes an id in this text form. */
+    /** Formats a 64-bit id in the given encoding. */
     public String format(long id, Form form) {
         return write(halves(id), nameOf(form));
     }
 
-    /** Writes an id in the scheme's text form. */
+    /** Formats a 128-bit id in the scheme's default encoding. */
     public String format(UUID id) {
         return write(halves(id), null);
     }
 
-    /** Writes an id in this text form. */
+    /** Formats a 128-bit id in the given encoding. */
     public String format(UUID id, Form form) {
         return write(halves(id), nameOf(form));
     }
 
-    /** Takes an id apart. */
+    /** Decodes a 64-bit id into its timestamp, node id, sequence number and other fields. */
     public Inspection inspect(long id) {
         return takeApart(halves(id));
     }
 
-    /** Takes an id apart. */
+    /** Decodes a 128-bit id into its timestamp, node id, sequence number and other fields. */
     public Inspection inspect(UUID id) {
         return takeApart(halves(id));
     }
 
-    /** Takes an id apart that is given in the scheme's text form. */
+    /** Parses an id in the scheme's default encoding, and decodes it into its fields. */
     public Inspection inspect(String text) {
         return takeApart(halves(text));
     }
 
-    /** Returns the ids whose time is at or after {@code from}, and before {@code to}, if there are any. */
+    /** Returns the range of 64-bit ids with {@code from <= time < to}, if there are any. */
     public Optional<Range<Long>> longsBetween(Instant from, Instant to) {
         return between(Long.SIZE, from, to).map(ends -> new Range<>(ends[1], ends[3]));
     }
 
-    /** Returns the ids whose time is at or after {@code from}, and before {@code to}, if there are any. */
+    /** Returns the range of 128-bit ids with {@code from <= time < to}, if there are any. */
     public Optional<Range<UUID>> uuidsBetween(Instant from, Instant to) {
         return between(2 * Long.SIZE, from, to).map(ends -> new Range<>(uuid(ends, 0), uuid(ends, 2)));
     }
 
-    /** Returns the shard of a key's UTF-8 bytes, which is the same in every language. */
+    /** Hashes a key's UTF-8 bytes to a shard. The result is the same in every language. */
     public long shardOfKey(String key) {
         if (!StandardCharsets.UTF_8.newEncoder().canEncode(key)) {
             throw new IllegalArgumentException("the key has an unpaired surrogate, so it cannot be encoded as UTF-8");
@@ -117,7 +117,7 @@ public final class Scheme {
         return shardOfKey(key.getBytes(StandardCharsets.UTF_8));
     }
 
-    /** Returns the shard of a key, which is the same in every language. */
+    /** Hashes a key to a shard. The result is the same in every language. */
     public long shardOfKey(byte[] key) {
         Objects.requireNonNull(key, "key");
         return handle.call(scheme -> Native.shardOfKey(scheme, key));

@@ -8,9 +8,8 @@ import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 
 /**
- * Issues the numbers of a named sequence: 1, 2, 3. No number comes twice, but some can be missing. All
- * threads can share one handle. It throws the same exceptions as {@link Ids}, and can be serialised
- * in the same way.
+ * A named sequence of plain numbers: 1, 2, 3. Numbers never repeat, but there can be gaps. The handle is
+ * thread-safe, throws the same exceptions as {@link Ids}, and can be serialised in the same way.
  */
 @SuppressWarnings("serial") // writeReplace keeps the fields out of streams
 public final class Sequence implements AutoCloseable, LongSupplier, Serializable {
@@ -42,12 +41,12 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
         return new Sequence(copied.name(), Native.copySequence(copied.name(), copied.origin()), false, copied);
     }
 
-    /** Opens a sequence that exists in the store of {@code IDGEN_STORE}, or else in the state folder. */
+    /** Opens an existing sequence in the store in {@code IDGEN_STORE}, or else in the state folder. */
     public static Sequence open(String name) {
         return builder(name).open();
     }
 
-    /** Prepares {@link #open} with other settings. */
+    /** Returns a builder for opening a sequence with custom settings. */
     public static Builder builder(String name) {
         return new Builder(name);
     }
@@ -73,22 +72,25 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
         return nextLong();
     }
 
-    /** Returns from 1 to 10,000,000 neighbouring numbers. */
+    /** Returns {@code count} consecutive numbers, from 1 to 10,000,000. */
     public long[] nextLongs(int count) {
         return withoutRun(sequence -> Native.nextNumbers(sequence, count));
     }
 
-    /** Returns the next number as text. A dated sequence has only texts, such as {@code INV-2026-00001}. */
+    /** Returns the next number as a string. A dated sequence has only strings, such as {@code INV-2026-00001}. */
     public String nextString() {
         return nextStrings(1).get(0);
     }
 
-    /** Returns from 1 to 10,000,000 neighbouring numbers as texts. */
+    /** Returns {@code count} consecutive numbers as strings, from 1 to 10,000,000. */
     public List<String> nextStrings(int count) {
         return List.of(withoutRun(sequence -> Native.nextTexts(sequence, count)));
     }
 
-    /** Gives back the unused numbers if it can. The end of the process does that too. A copy stays open. */
+    /**
+     * Returns unused numbers to the store if possible. This also happens when the process exits. A deserialised
+     * handle stays open.
+     */
     @Override
     public void close() {
         withoutRun(sequence -> {
@@ -155,7 +157,7 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
             : new Shared.SequenceCopy(name, handle.call(sequence -> Native.origin(sequence, sendsPassword)));
     }
 
-    /** The settings of a handle. */
+    /** A builder for a handle with custom settings. */
     public static final class Builder {
         private final String name;
         private String store;
@@ -173,8 +175,8 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
         }
 
         /**
-         * Creates the sequence if it is missing, with this first number. Numbers then repeat if the store
-         * loses all its data, so prefer the command {@code idgen sequence create}.
+         * Creates the sequence with this first number if it does not exist. Numbers then repeat if the store loses
+         * all its data, so prefer the {@code idgen sequence create} command.
          */
         public Builder createAt(long first) {
             if (first < 0) {

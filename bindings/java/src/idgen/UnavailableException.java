@@ -1,11 +1,11 @@
 package idgen;
 
 /**
- * There is no id at the moment: the store is away, no node id is free, or the clock is behind. A
- * retry may help. An interrupt ends a wait with this exception too, and stays set on the thread.
+ * Thrown if no id is available at the moment: the store is unreachable, no node id is free, or the clock is behind.
+ * A retry may help. An interrupt also ends a wait with this exception, and the thread's interrupt flag stays set.
  *
- * <p>A store that refuses, for example because it has lost its records, can cause this exception too. Then
- * {@link #needsOperator} is true.
+ * <p>It is also thrown if the store refuses this process, for example after losing its records. In that case,
+ * {@link #needsOperator} returns true.
  */
 public final class UnavailableException extends IdgenException {
     private static final long serialVersionUID = 1;

@@ -35,24 +35,24 @@ class Counter {
 const uuids = new Counter();
 const ulids = new Counter();
 
-/** A UUID of version 7 with this time and 74 random bits. Those of one millisecond have no order. */
+/** Returns a UUIDv7 with the given time and 74 random bits. Ids within one millisecond are unordered. */
 export function uuid7(time: Time | { msecs?: Time | undefined } | undefined): string;
-/** A UUID of version 7. Those of one page or worker are in strict order. */
+/** Returns a UUIDv7. Ids from one page or worker are strictly increasing. */
 export function uuid7(): string;
 export function uuid7(...given: unknown[]): string {
   return uuidOf(7n, uuids.next(74, given));
 }
 
-/** A random UUID, of version 4. */
+/** Returns a random UUIDv4. */
 export function uuid4(): string;
 export function uuid4(options?: unknown, buffer?: unknown): string {
   refuseBytes(options, buffer);
   return uuidOf(4n, BigInt.asUintN(122, randomBits()));
 }
 
-/** A ULID with this time and 80 random bits. Those of one millisecond have no order. */
+/** Returns a ULID with the given time and 80 random bits. Ids within one millisecond are unordered. */
 export function ulid(time: Time | { msecs?: Time | undefined } | undefined): string;
-/** A ULID. Those of one page or worker are in strict order. */
+/** Returns a ULID. Ids from one page or worker are strictly increasing. */
 export function ulid(): string;
 export function ulid(...given: unknown[]): string {
   return base32.write(ulids.next(80, given));

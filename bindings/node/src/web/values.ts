@@ -9,7 +9,10 @@ import { named, read } from "./schemes.js";
 /** The TypeID specification, version 0.3.0. */
 const TYPEID = /^(?:([a-z](?:[a-z_]{0,61}[a-z])?)_)?([0-7][\da-hjkmnp-tv-z]{25})$/;
 
-/** Whether the value is an id of this built-in scheme. `uuid` allows every version. */
+/**
+ * Returns whether the value is an id of this built-in scheme. The default, `uuid`, accepts every UUID
+ * version.
+ */
 export function isValid(id: unknown, scheme?: string): boolean;
 export function isValid(id: unknown): boolean;
 export function isValid(id: unknown, scheme?: unknown): boolean {
@@ -18,7 +21,7 @@ export function isValid(id: unknown, scheme?: unknown): boolean {
   return isNamed ? read(named(scheme), id) !== undefined : isUuid(id);
 }
 
-/** The time in an id. UUIDs, ULIDs and TypeIDs need no scheme. */
+/** Returns an id's timestamp. You can omit `scheme` for UUIDs, ULIDs and TypeIDs. */
 export function timeOf(id: string | bigint, scheme?: string): Date {
   const plain = typeof id === "string" && id.includes("_") ? parseTypeid(id).uuid : id;
   const name = withoutIndex(scheme) ?? schemeOf(plain);
@@ -29,7 +32,7 @@ export function timeOf(id: string | bigint, scheme?: string): Date {
   return new Date(time(parse(plain, name)));
 }
 
-/** The bytes of an id, the highest first. UUIDs and ULIDs need no scheme. */
+/** Returns an id as big-endian bytes. You can omit `scheme` for UUIDs and ULIDs. */
 export function toBytes(id: string | bigint, scheme?: string): Uint8Array {
   const given = withoutIndex(scheme);
   if (given === undefined && isUuid(id)) {
@@ -39,7 +42,7 @@ export function toBytes(id: string | bigint, scheme?: string): Uint8Array {
   return bytesOf(parse(id, name), named(name).bytes);
 }
 
-/** Reads the result of `toBytes`. `uuid` allows every version. */
+/** Converts the result of `toBytes` back to an id. The default scheme, `uuid`, accepts every UUID version. */
 export function fromBytes(bytes: Uint8Array, scheme?: string): string {
   const name = withoutIndex(scheme) ?? "uuid";
   const { form, bytes: width } = name === "uuid" ? { form: forms.uuid, bytes: 16 } : named(name);
@@ -50,7 +53,7 @@ export function fromBytes(bytes: Uint8Array, scheme?: string): string {
   return form.write(name === "uuid" ? id : parse(id, name));
 }
 
-/** The TypeID of this UUID, or of a new one: `order_01h455vb4pex5vsknk084sn02q`. */
+/** Returns the TypeID of this UUID, or of a new UUIDv7, such as `order_01h455vb4pex5vsknk084sn02q`. */
 export function typeid(prefix: string, uuid: string = uuid7()): string {
   if (!forms.uuid.pattern.test(text("the UUID", uuid))) {
     throw invalid("the value is not a UUID");
@@ -63,7 +66,7 @@ export function typeid(prefix: string, uuid: string = uuid7()): string {
   return id;
 }
 
-/** Takes a TypeID apart. If `prefix` is given, any other one is an error. */
+/** Splits a TypeID into its prefix and UUID. If you pass `prefix`, any other prefix throws. */
 export function parseTypeid(id: string, prefix?: string): { prefix: string; uuid: string } {
   const [, found = "", digits] = TYPEID.exec(text("the id", id)) ?? [];
   if (digits === undefined) {

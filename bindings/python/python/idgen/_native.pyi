@@ -1,4 +1,4 @@
-# The types of the native module. `help()` shows the documentation of each name.
+# The types of the native module. Editors read the docstrings here, and `help()` shows those in `src/`.
 
 from datetime import datetime, timedelta
 from os import PathLike
@@ -75,6 +75,20 @@ _StrScheme: TypeAlias = Literal[
 
 @final
 class Ids(Generic[_T]):
+    """A thread-safe id generator. Open one at startup and keep it; forked children can use it too.
+
+    - `scheme`: a name such as "snowflake", or the path of a configuration file.
+    - `store`: a server address or a folder, from which the node id is leased. The default is IDGEN_STORE, or else
+      the local state folder. Several machines or containers must share a store.
+    - `id_type`: `int`, `str` or `uuid.UUID`. The default depends on the scheme.
+    - `node`: lease exactly this node id, instead of any free one.
+    - `max_wait`: how many seconds a call may wait for an id. The default is 1.
+    - `spread`: distribute `id % n` evenly even at low rates, for sharding.
+    - `reserve`: pass `False` in batch jobs, to take no node id from the store's outage reserve.
+    - `block_bits`: lease 2^`block_bits` node ids, for a higher rate.
+    - `pickle_password`: include the password from IDGEN_STORE when this handle is pickled.
+    """
+
     @overload
     def __new__(
         cls,
@@ -158,7 +172,8 @@ class Ids(Generic[_T]):
         reserve: bool = True,
         block_bits: int = 0,
         pickle_password: bool = False,
-    ) -> Ids[_U]: ...
+    ) -> Ids[_U]:
+        """Opens a handle like `Ids(...)`, without blocking the event loop."""
     @overload
     @staticmethod
     async def open_async(
@@ -217,7 +232,8 @@ class Ids(Generic[_T]):
     ) -> Ids[Any]: ...
     @overload
     @staticmethod
-    def for_test(scheme: _Source, seed: int = 0, *, id_type: type[_U]) -> Ids[_U]: ...
+    def for_test(scheme: _Source, seed: int = 0, *, id_type: type[_U]) -> Ids[_U]:
+        """Returns a deterministic handle for tests, which generates the same ids in every run."""
     @overload
     @staticmethod
     def for_test(scheme: _IntScheme, seed: int = 0, *, id_type: None = None) -> Ids[int]: ...
@@ -230,34 +246,63 @@ class Ids(Generic[_T]):
     @overload
     @staticmethod
     def for_test(scheme: _Source, seed: int = 0, *, id_type: None = None) -> Ids[Any]: ...
-    def generate(self) -> _T: ...
-    async def generate_async(self) -> _T: ...
-    def generate_for(self, shard: SupportsIndex) -> _T: ...
-    async def generate_for_async(self, shard: SupportsIndex) -> _T: ...
-    def with_field(self, name: str, value: SupportsIndex) -> Ids[_T]: ...
-    def for_shard(self, shard: SupportsIndex) -> Ids[_T]: ...
-    def shard_of_key(self, key: str | bytes | bytearray) -> int: ...
-    def observe(self, id: _AnyId) -> None: ...
-    async def observe_async(self, id: _AnyId) -> None: ...
-    def generate_batch(self, count: int) -> list[_T]: ...
-    async def generate_batch_async(self, count: int) -> list[_T]: ...
-    def fill(self, array: _Array) -> _Array: ...
+    def generate(self) -> _T:
+        """Returns the next id. If none is available, waits for up to `max_wait`, and then raises UnavailableError."""
+    async def generate_async(self) -> _T:
+        """Returns the next id, without blocking the event loop."""
+    def generate_for(self, shard: SupportsIndex) -> _T:
+        """Returns the next id for the given shard, in a scheme such as "sharded"."""
+    async def generate_for_async(self, shard: SupportsIndex) -> _T:
+        """Returns the next id for the given shard, without blocking the event loop."""
+    def with_field(self, name: str, value: SupportsIndex) -> Ids[_T]:
+        """Returns a handle that shares this one's lease, and puts `value` into the data field `name`.
+
+        You do not need to close it: it is closed together with the original handle.
+        """
+    def for_shard(self, shard: SupportsIndex) -> Ids[_T]:
+        """Returns a handle for the given shard. It is short for `with_field("shard", shard)`."""
+    def shard_of_key(self, key: str | bytes | bytearray) -> int:
+        """Hashes a key to a shard, like `Scheme.shard_of_key`."""
+    def observe(self, id: _AnyId) -> None:
+        """Advances a "lamport" or "hlc" clock past an id from another process, so that all later ids are greater."""
+    async def observe_async(self, id: _AnyId) -> None:
+        """Observes an id like `observe`, without blocking the event loop."""
+    def generate_batch(self, count: int) -> list[_T]:
+        """Returns a list of `count` ids. The maximum is 10,000,000."""
+    async def generate_batch_async(self, count: int) -> list[_T]:
+        """Returns a list of `count` ids, without blocking the event loop while it waits."""
+    def fill(self, array: _Array) -> _Array:
+        """Fills a NumPy array or another writable buffer with ids, and returns it.
+
+        64-bit ids need uint64 or int64 items. Each 128-bit id takes 16 bytes, as in `UUID.bytes`.
+        """
     @property
-    def scheme(self) -> Scheme[_T]: ...
+    def scheme(self) -> Scheme[_T]:
+        """The scheme of the ids that this handle currently generates."""
     @property
     def _source(self) -> str: ...
     def __class_getitem__(cls, key: Any) -> GenericAlias: ...
-    def parse(self, text: str, form: _Form | None = None) -> _T: ...
-    def format(self, id: _AnyId, form: _Form | None = None) -> str: ...
-    def inspect(self, id: _AnyId) -> Inspection: ...
-    def between(self, start: datetime, end: datetime) -> tuple[_T, _T] | None: ...
-    def health(self) -> Health: ...
-    def can_generate(self) -> bool: ...
-    def clock_gap(self) -> timedelta: ...
+    def parse(self, text: str, form: _Form | None = None) -> _T:
+        """Parses an id from a string in the encoding `form`, or in the scheme's default encoding."""
+    def format(self, id: _AnyId, form: _Form | None = None) -> str:
+        """Formats an id in the encoding `form`, or in the scheme's default encoding."""
+    def inspect(self, id: _AnyId) -> Inspection:
+        """Decodes an id into its timestamp, node id, sequence number and other fields."""
+    def between(self, start: datetime, end: datetime) -> tuple[_T, _T] | None:
+        """Returns the smallest and the largest id with `start <= time < end`, or None if there is none."""
+    def health(self) -> Health:
+        """Returns the state of the lease. It reports a failing store before generation stops."""
+    def can_generate(self) -> bool:
+        """Returns whether a call would get an id now. This can be true even if `health` is not good."""
+    def clock_gap(self) -> timedelta:
+        """Returns wall time minus the timestamp in new ids."""
     @property
-    def closed(self) -> bool: ...
-    def close(self) -> None: ...
-    async def aclose(self) -> None: ...
+    def closed(self) -> bool:
+        """Whether the handle was closed."""
+    def close(self) -> None:
+        """Releases the node id. Later attempts to generate ids raise ClosedError."""
+    async def aclose(self) -> None:
+        """Closes the handle without blocking the event loop."""
     def __enter__(self) -> Self: ...
     def __exit__(self, *_exception: object) -> None: ...
     async def __aenter__(self) -> Self: ...
@@ -275,6 +320,11 @@ class Ids(Generic[_T]):
 
 @final
 class Scheme(Generic[_T]):
+    """Parses, formats and inspects the ids of a scheme. It needs no store.
+
+    `scheme` is a name such as "twitter", or the path of a configuration file.
+    """
+
     @overload
     def __new__(cls, scheme: _Source, *, id_type: type[_U]) -> Scheme[_U]: ...
     @overload
@@ -286,47 +336,81 @@ class Scheme(Generic[_T]):
     @overload
     def __new__(cls, scheme: _Source, *, id_type: None = None) -> Scheme[Any]: ...
     @staticmethod
-    def names() -> list[str]: ...
+    def names() -> list[str]:
+        """Returns the names of the built-in schemes, except `sharded`, whose ids need a shard."""
     @property
-    def name(self) -> str: ...
+    def name(self) -> str:
+        """The scheme's name."""
     @property
-    def bits(self) -> Literal[64, 128]: ...
+    def bits(self) -> Literal[64, 128]:
+        """The width of the ids: 64 or 128."""
     @property
     def _needs_data(self) -> bool: ...
     @property
-    def id_type(self) -> type[_T]: ...
+    def id_type(self) -> type[_T]:
+        """The type of the ids that the methods return."""
     def __class_getitem__(cls, key: Any) -> GenericAlias: ...
-    def parse(self, text: str, form: _Form | None = None) -> _T: ...
-    def format(self, id: _AnyId, form: _Form | None = None) -> str: ...
-    def inspect(self, id: _AnyId) -> Inspection: ...
-    def between(self, start: datetime, end: datetime) -> tuple[_T, _T] | None: ...
-    def at(self, time: datetime) -> _T: ...
-    def shard_of_key(self, key: str | bytes | bytearray) -> int: ...
-    def is_valid(self, id: object) -> bool: ...
-    def to_bytes(self, id: _AnyId) -> bytes: ...
-    def from_bytes(self, data: bytes | bytearray | memoryview) -> _T: ...
+    def parse(self, text: str, form: _Form | None = None) -> _T:
+        """Parses an id from a string in the encoding `form`, or in the scheme's default encoding."""
+    def format(self, id: _AnyId, form: _Form | None = None) -> str:
+        """Formats an id in the encoding `form`, or in the scheme's default encoding."""
+    def inspect(self, id: _AnyId) -> Inspection:
+        """Decodes an id into its timestamp, node id, sequence number and other fields."""
+    def between(self, start: datetime, end: datetime) -> tuple[_T, _T] | None:
+        """Returns the smallest and the largest id with `start <= time < end`, or None if there is none."""
+    def at(self, time: datetime) -> _T:
+        """Returns an id with the given time and random bits, for a backfill. Of the built-in schemes, use "uuid-v7"
+        or "ulid".
+        """
+    def shard_of_key(self, key: str | bytes | bytearray) -> int:
+        """Hashes a key to a shard. The result is the same in every language. A str is encoded as UTF-8."""
+    def is_valid(self, id: object) -> bool:
+        """Returns whether the value is an id of this scheme."""
+    def to_bytes(self, id: _AnyId) -> bytes:
+        """Returns the id as 8 or 16 big-endian bytes."""
+    def from_bytes(self, data: bytes | bytearray | memoryview) -> _T:
+        """Converts the result of `to_bytes` back to an id."""
 
 @final
 class Sequence:
+    """A thread-safe handle on a named sequence of plain numbers. Forked children can use it too.
+
+    `store` and `pickle_password` are the same as for `Ids`. With `create_at`, a missing sequence is created and
+    starts at that number. Numbers then repeat if the store loses all its data, so prefer `idgen sequence create`.
+    """
+
     def __new__(
         cls, name: str, store: _Source | None = None, *, create_at: int | None = None, pickle_password: bool = False
     ) -> Self: ...
     @staticmethod
     async def open_async(
         name: str, store: _Source | None = None, *, create_at: int | None = None, pickle_password: bool = False
-    ) -> Sequence: ...
+    ) -> Sequence:
+        """Opens a sequence without blocking the event loop."""
     @property
-    def name(self) -> str: ...
-    def next(self) -> int: ...
-    async def next_async(self) -> int: ...
-    def take(self, count: int) -> range: ...
-    async def take_async(self, count: int) -> range: ...
-    def take_texts(self, count: int) -> list[str]: ...
-    async def take_texts_async(self, count: int) -> list[str]: ...
+    def name(self) -> str:
+        """The sequence's name."""
+    def next(self) -> int:
+        """Returns the next number."""
+    async def next_async(self) -> int:
+        """Returns the next number, without blocking the event loop."""
+    def take(self, count: int) -> range:
+        """Returns a range of `count` consecutive numbers. `count` must be at least 1."""
+    async def take_async(self, count: int) -> range:
+        """Returns a range of `count` consecutive numbers, without blocking the event loop."""
+    def take_texts(self, count: int) -> list[str]:
+        """Returns `count` numbers as strings. This is the only way to read a sequence that restarts each day, month
+        or year.
+        """
+    async def take_texts_async(self, count: int) -> list[str]:
+        """Returns `count` numbers as strings, without blocking the event loop."""
     @property
-    def closed(self) -> bool: ...
-    def close(self) -> None: ...
-    async def aclose(self) -> None: ...
+    def closed(self) -> bool:
+        """Whether the handle was closed."""
+    def close(self) -> None:
+        """Returns unused numbers to the store if possible. Later attempts to take numbers raise ClosedError."""
+    async def aclose(self) -> None:
+        """Closes the handle without blocking the event loop."""
     def __enter__(self) -> Self: ...
     def __exit__(self, *_exception: object) -> None: ...
     async def __aenter__(self) -> Self: ...
@@ -341,6 +425,11 @@ class Sequence:
 
 @final
 class PublicIds(Generic[_Decoded]):
+    """Encrypts the ids of one kind of entity, for use in URLs. It holds keys, so it cannot be pickled.
+
+    `scheme` may also be "number" or "uuid". `keys` defaults to IDGEN_PUBLIC_KEYS.
+    """
+
     @overload
     def __new__(
         cls, prefix: str, scheme: Literal["number"] | _IntScheme = ..., *, keys: str | None = None
@@ -354,22 +443,44 @@ class PublicIds(Generic[_Decoded]):
     @overload
     def __new__(cls, prefix: str, scheme: _Source, *, keys: str | None = None) -> PublicIds[Any]: ...
     def __class_getitem__(cls, key: Any) -> GenericAlias: ...
-    def encode(self, id: _AnyId) -> str: ...
-    def decode(self, text: str) -> _Decoded: ...
+    def encode(self, id: _AnyId) -> str:
+        """Encrypts an id, and returns its public string."""
+    def decode(self, text: str) -> _Decoded:
+        """Decrypts a public string, and returns the id. Raises InvalidError if the string is invalid."""
 
 @final
 class Call:
     def poll(self) -> tuple[Any] | None: ...
     def cancel(self) -> None: ...
 
-def uuid4() -> UUID: ...
-def uuid7() -> UUID: ...
-def ulid() -> str: ...
-def uuid_of_name(namespace: UUID | str, name: str | bytes, *, version: Literal[3, 5, 8] = 5) -> UUID: ...
-def close_all() -> None: ...
-def metrics() -> str: ...
+def uuid4() -> UUID:
+    """Returns a random UUIDv4."""
+
+def uuid7() -> UUID:
+    """Returns a UUIDv7 that is greater than the previous one."""
+
+def ulid() -> str:
+    """Returns a ULID string that is greater than the previous one."""
+
+def uuid_of_name(namespace: UUID | str, name: str | bytes, *, version: Literal[3, 5, 8] = 5) -> UUID:
+    """Returns a name-based UUID: version 3 (MD5), 5 (SHA-1) or 8 (SHA-256).
+
+    `namespace` is a UUID, or one of "dns", "url", "oid" and "x500".
+    """
+
+def close_all() -> None:
+    """Closes all handles in this process. Call it before `os.exec`."""
+
+def metrics() -> str:
+    """Returns the metrics of all handles and sequences, in the OpenMetrics text format.
+
+    Set `IDGEN_METRICS=1` to include per-call metrics. The call never waits for a store.
+    """
+
 def flush_log() -> None: ...
 def end_log() -> None: ...
-def after_restore() -> None: ...
+def after_restore() -> None:
+    """Tells idgen that the process was restored from a snapshot. Call it from the platform's restore hook."""
+
 def read_typeid(text: str, prefix: str | None) -> tuple[str, int]: ...
 def write_typeid(prefix: str, uuid: int) -> str: ...

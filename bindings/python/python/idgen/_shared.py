@@ -44,7 +44,7 @@ def shared(scheme: "_StrScheme") -> Ids[str]: ...
 @overload
 def shared(scheme: str) -> Ids[Any]: ...
 def shared(scheme: str) -> Ids[Any]:
-    """Returns the process's handle for this scheme. The first call opens it, as `Ids(scheme)` does."""
+    """Returns the process-wide handle for this scheme. The first call opens it, like `Ids(scheme)`."""
     ids = handles.get(scheme)
     if ids is None or ids.closed:
         with opening():

@@ -23,25 +23,25 @@ ROUNDED = "JavaScript may have rounded this number; send the id as a string"
 
 
 class Error(Exception):
-    """The base of idgen's exceptions."""
+    """The base class of idgen's exceptions."""
 
     __module__ = "idgen"
 
 
 class InvalidError(Error, ValueError):
-    """An argument, a configuration file or an environment variable is wrong."""
+    """An argument, configuration file or environment variable is invalid."""
 
     __module__ = "idgen"
 
 
 class UnavailableError(Error):
-    """There is no id at the moment, for example because the store is away. A retry may help."""
+    """No id is available at the moment, for example because the store is unreachable. A retry may help."""
 
     __module__ = "idgen"
 
 
 class RefusedError(Error):
-    """An operator must act, for example because the layout has ended or a sequence is stopped."""
+    """An operator must act, for example because the layout has expired or a sequence is stopped."""
 
     __module__ = "idgen"
 
@@ -97,13 +97,13 @@ def allows_json_numbers() -> bool:
 
 
 class Inspection(NamedTuple):
-    """What an id consists of. A part that the scheme lacks is None."""
+    """The decoded parts of an id. Any part that the scheme lacks is None."""
 
     scheme: str
     number: int
     text: str
     time: datetime | None
-    """When the id's tick began, in UTC. Also None after the year 9999."""
+    """The id's timestamp in UTC: the start of its tick. Also None if that is after the year 9999."""
     unix_ns: int | None
     """The same time in nanoseconds since 1970."""
     node: int | None
@@ -116,11 +116,11 @@ class Health(NamedTuple):
     """The state of a lease."""
 
     state: Literal["good", "degraded", "homeless"]
-    """If degraded, a renewal failed or the time in ids is wrong. If homeless, there is no node id."""
+    """"degraded" means that a renewal failed or timestamps are wrong. "homeless" means that there is no node id."""
     message: str
     node: int | None
     reserve: timedelta | None
-    """How long ids can go on without the store, if the store has a reserve."""
+    """How long generation can continue during a store outage, or None if the store has no reserve."""
 
 
 def inspection(

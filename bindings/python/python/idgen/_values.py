@@ -1,4 +1,4 @@
-"""Calls on single ids that need no handle."""
+"""Functions on single ids that need no handle."""
 
 import re
 from datetime import datetime
@@ -24,17 +24,17 @@ def named(scheme: str) -> Scheme[Any]:
 
 
 def uuid7_at(time: datetime) -> UUID:
-    """Returns a UUID with this time and 74 random bits. Those of one millisecond have no order."""
+    """Returns a UUIDv7 with the given time and 74 random bits. Ids within one millisecond are unordered."""
     return V7.at(time)
 
 
 def ulid_at(time: datetime) -> str:
-    """Returns a ULID with this time and 80 random bits. Those of one millisecond have no order."""
+    """Returns a ULID with the given time and 80 random bits. Ids within one millisecond are unordered."""
     return ULID.at(time)
 
 
 def is_valid(id: object, scheme: str = "uuid") -> bool:
-    """Returns whether the value is an id of this scheme. "uuid" allows every version."""
+    """Returns whether the value is an id of this scheme. "uuid" accepts versions 1 to 8, and the nil and max UUIDs."""
     if scheme == "uuid":
         # The UUIDs of other libraries are no `uuid.UUID`, but have its attributes.
         return (isinstance(id, str) or hasattr(id, "urn")) and bool(ANY_UUID.fullmatch(str(id)))
@@ -42,7 +42,7 @@ def is_valid(id: object, scheme: str = "uuid") -> bool:
 
 
 def time_of(id: int | str | UUID, scheme: str | None = None) -> datetime:
-    """Returns the time in an id, in UTC. UUIDs, ULIDs and TypeIDs need no scheme."""
+    """Returns an id's timestamp, in UTC. You can omit `scheme` for UUIDs, ULIDs and TypeIDs."""
     if scheme is None:
         id = str(id)  # also the types of other libraries
         if "_" in id:
@@ -65,11 +65,11 @@ def time_of(id: int | str | UUID, scheme: str | None = None) -> datetime:
 
 
 def typeid(prefix: str, id: UUID | str | None = None) -> str:
-    """Returns the TypeID of this UUID, or of a new one: "order_01h455vb4pex5vsknk084sn02q"."""
+    """Returns the TypeID of this UUID, or of a new UUIDv7, such as "order_01h455vb4pex5vsknk084sn02q"."""
     return write_typeid(prefix, (uuid7() if id is None else UUID(str(id))).int)
 
 
 def parse_typeid(text: str, prefix: str | None = None) -> tuple[str, UUID]:
-    """Returns the prefix and the UUID. If `prefix` is given, any other one is an error."""
+    """Splits a TypeID into its prefix and UUID. If you pass `prefix`, any other prefix raises InvalidError."""
     found, number = read_typeid(text, prefix)
     return found, UUID(int=number)

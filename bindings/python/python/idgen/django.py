@@ -65,9 +65,9 @@ class IdAttribute(DeferredAttribute):
 
 
 class IdField(Base):
-    """A bigint that gets its id from `idgen.shared(scheme)` when the model instance is made.
+    """A bigint field that gets its id from `idgen.shared(scheme)` when the model instance is created.
 
-    If each id needs data, such as a shard, the field is `None` until the application sets it.
+    If the scheme's ids need data, such as a shard, the field is `None` until the application sets it.
     """
 
     descriptor_class = IdAttribute

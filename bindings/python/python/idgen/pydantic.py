@@ -1,4 +1,4 @@
-"""Types of Pydantic 2 for 64-bit ids. They also work in FastAPI, Django Ninja and SQLModel."""
+"""Pydantic 2 types for 64-bit ids. They also work in FastAPI, Django Ninja and SQLModel."""
 
 import re
 import sys
@@ -114,4 +114,4 @@ Id64 = Annotated[int, Bits(63), SCHEMA]
 """An int in Python and a string in JSON, because JavaScript rounds numbers above 2^53. It fits a bigint."""
 
 UnsignedId64 = Annotated[int, Bits(64), SCHEMA]
-"""The same for a layout that uses all 64 bits."""
+"""Like `Id64`, for a layout that uses all 64 bits."""

@@ -1,4 +1,4 @@
-"""Makes Django REST framework write 64-bit ids as strings. A model with an `IdField` imports this."""
+"""Makes Django REST framework serialise 64-bit ids as strings. A model with an `IdField` imports this module."""
 
 import logging
 import sys

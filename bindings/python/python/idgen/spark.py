@@ -1,4 +1,4 @@
-"""Gives the rows of a PySpark frame ids that they keep. The executors need this package and PyArrow."""
+"""Adds stable ids to the rows of a PySpark DataFrame. The executors need this package and PyArrow."""
 
 import pickle
 import re
@@ -36,11 +36,13 @@ def with_ids(
     block_bits: int | None = None,
     pickle_password: bool = False,
 ) -> "DataFrame":
-    """Returns the frame with a new id in each row. As `withColumn` does, it replaces a column of that name.
+    """Returns the DataFrame with a new id in each row. Like `withColumn`, it replaces any column with that name.
 
-    Spark computes a column again for each action and after each failure, so the call computes the frame
-    now and takes a checkpoint. 64-bit ids are a `bigint`, and the others a `string`. The other arguments
-    are those of `idgen.Ids`. The default of `block_bits` depends on the number of cores.
+    Spark recomputes a column for each action and after each failure, which would change the ids. So this function
+    computes the DataFrame immediately, and checkpoints it.
+
+    64-bit ids become a `bigint` column, and all others a `string` column. The remaining arguments are the same as
+    for `idgen.Ids`. The default of `block_bits` depends on the number of cores.
     """
     if frame.isStreaming:
         raise idgen.InvalidError("cannot add stable ids to a streaming DataFrame; call with_ids in foreachBatch")

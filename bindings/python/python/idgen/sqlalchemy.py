@@ -1,4 +1,4 @@
-"""Columns of SQLAlchemy 2 that get their ids from `idgen.shared`."""
+"""SQLAlchemy 2 columns that get their ids from `idgen.shared`."""
 
 import sys
 import uuid
@@ -27,7 +27,7 @@ selects: WeakSet[Any] = WeakSet()
 
 
 def default(scheme: str = "snowflake") -> Callable[[], Any]:
-    """Returns a function for `Column(default=...)`. Its first call opens the process's handle."""
+    """Returns a callable for `Column(default=...)`. Its first call opens the process-wide handle."""
     idgen.Scheme(scheme)  # A wrong name fails here, not at the first insert.
 
     def generate() -> Any:
@@ -56,7 +56,7 @@ def refuse_many_rows(*, cursor: Any, context: Any, **_others: object) -> None:
 
 
 def id_column(scheme: str = "snowflake", **kwargs: Any) -> MappedColumn[Any]:
-    """Returns a primary key of the type that fits the scheme. Keywords go to `mapped_column`."""
+    """Returns a primary key column whose type fits the scheme. Keyword arguments are passed to `mapped_column`."""
     types: dict[type, TypeEngine[Any]] = {int: BigInteger(), uuid.UUID: Uuid(), str: String(LONGEST_TEXT)}
     # As a keyword, our default would exclude the `default=None` of a dataclass.
     has_own = "insert_default" in kwargs or kwargs.get("default") is not None

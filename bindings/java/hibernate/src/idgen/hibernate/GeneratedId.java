@@ -10,12 +10,12 @@ import org.hibernate.annotations.IdGeneratorType;
 import org.hibernate.annotations.ValueGenerationType;
 
 /**
- * Gives a field an id when its entity is stored, unless it has one. The field is the key, a part of the key,
- * or another column. Jackson writes the id as a string. This works in Hibernate and, with the starter for
- * Spring Boot, in Spring Data JDBC.
+ * Generates an id for this field when its entity is inserted, unless the field already has one. The field can be
+ * the key, a part of the key, or any other column. Jackson writes the id as a string. This works in Hibernate, and
+ * with the Spring Boot starter also in Spring Data JDBC.
  *
- * <p>The id is a {@code Long}, a {@code String} or a {@code UUID}. If the default generator has 64 bits,
- * a {@code UUID} gets version 7. The handles come from {@link Handles}.
+ * <p>The field must be a {@code Long}, a {@code String} or a {@code UUID}. If the default generator is a 64-bit
+ * one, a {@code UUID} field gets a UUIDv7. Generators are looked up through {@link Handles}.
  */
 @IdGeneratorType(IdgenGenerator.class)
 @ValueGenerationType(generatedBy = IdgenGenerator.BesideKey.class)

@@ -4,10 +4,11 @@ import idgen.Ids;
 import idgen.Sequence;
 
 /**
- * Finds generators and sequences by their names.
+ * Looks up generators and sequences by name.
  *
- * <p>Hibernate's setting {@value #SETTING} holds one of these, or a single {@link Ids}. The starter for
- * Spring Boot sets it. There is no default, because a handle that misses the fleet's store repeats ids.
+ * <p>The Hibernate setting {@value #SETTING} holds either an implementation of this interface, or a single
+ * {@link Ids}. The Spring Boot starter sets it. There is no default, because a handle that does not use your shared
+ * store could repeat ids.
  */
 public interface Handles {
     /** The name of Hibernate's setting. */

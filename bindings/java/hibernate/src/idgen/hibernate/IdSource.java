@@ -7,7 +7,7 @@ import java.io.Serializable;
 import java.util.UUID;
 
 /**
- * Makes the values of one field that has {@link GeneratedId}. It works without Hibernate.
+ * Generates the values of one {@link GeneratedId} field. It does not need Hibernate.
  *
  * @param generator the name of a generator; empty for the default one
  * @param sequence the name of a sequence, or empty

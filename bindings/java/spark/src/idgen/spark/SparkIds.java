@@ -14,15 +14,15 @@ import org.apache.spark.sql.functions;
 import org.apache.spark.sql.types.DataTypes;
 
 /**
- * Gives each row of a frame an id that it keeps.
+ * Adds a stable id to each row of a Dataset.
  *
  * <pre>{@code
  * spark.sparkContext().setCheckpointDir("hdfs:///checkpoints");
  * Dataset<Row> orders = SparkIds.withIds(frame, "id");
  * }</pre>
  *
- * <p>Spark computes a frame again for each action and each lost partition, so a plain UDF would give a row
- * another id each time.
+ * <p>Spark recomputes a Dataset for each action and each lost partition, so a plain UDF would give a row a
+ * different id each time.
  */
 public final class SparkIds {
     private static final int MAX_BLOCK_BITS = 3;
@@ -32,20 +32,20 @@ public final class SparkIds {
     private SparkIds() {
     }
 
-    /** Adds a column of snowflakes from the store in {@code IDGEN_STORE}, as the other method does. */
+    /** Adds a column of snowflakes, using the store in {@code IDGEN_STORE}. See the other overload for details. */
     public static Dataset<Row> withIds(Dataset<?> frame, String column) {
         check(frame, column);
         return withIds(frame, column, builder(frame.sparkSession(), "snowflake").shared());
     }
 
     /**
-     * Adds a column of ids, which the executors make with copies of this handle. The call computes the frame,
-     * and returns a checkpoint of it. Ids of 64 bits are longs, and those of 128 bits are strings. As
-     * {@code withColumn} does, it replaces a column with this name.
+     * Adds a column of ids, which the executors generate with copies of this handle. The call computes the Dataset,
+     * and returns a checkpoint of it. 64-bit ids become longs, and 128-bit ids become strings. Like
+     * {@code withColumn}, it replaces any column with this name.
      *
-     * @throws IllegalArgumentException if the frame is a stream, or if a cluster is to use a store that only
-     *     this machine has
-     * @throws IllegalStateException if a cluster has no checkpoint directory
+     * @throws IllegalArgumentException if the Dataset is streaming, or if it runs on a cluster but the store is
+     *     local to this machine
+     * @throws IllegalStateException if it runs on a cluster without a checkpoint directory
      */
     public static Dataset<Row> withIds(Dataset<?> frame, String column, Ids ids) {
         check(frame, column);
@@ -60,8 +60,9 @@ public final class SparkIds {
     }
 
     /**
-     * Prepares a handle for this session's executors. It takes no reserve, and waits for up to a minute. It asks
-     * for eight node ids, so that the layout does not limit an executor, or for fewer on a large cluster.
+     * Returns a builder with suitable settings for this session's executors. The handle uses no reserve, and waits
+     * up to a minute for an id. It asks for eight node ids so that the layout does not limit an executor's rate, or
+     * for fewer on a large cluster.
      */
     public static Ids.Builder builder(SparkSession spark, String scheme) {
         long executors = mostExecutors(spark.sparkContext());

@@ -12,7 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
 
-/** The application's generators and sequences, by name. It closes them when the application ends. */
+/** The application's generators and sequences, by name. They are closed when the application shuts down. */
 public final class Generators implements Handles, AutoCloseable {
     private static final String DEFAULT = "default";
 
@@ -37,7 +37,7 @@ public final class Generators implements Handles, AutoCloseable {
         }
     }
 
-    /** Returns the generator below {@code idgen.generators} with this name. */
+    /** Returns the generator that is configured under {@code idgen.generators} with this name. */
     @Override
     public Ids ids(String name) {
         Ids ids = generators.get(name.isEmpty() ? DEFAULT : name);

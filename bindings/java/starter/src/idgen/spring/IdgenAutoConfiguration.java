@@ -18,7 +18,7 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.data.jdbc.core.mapping.JdbcMappingContext;
 import org.springframework.orm.jpa.AbstractEntityManagerFactoryBean;
 
-/** Opens the application's handles, and passes them to the frameworks that it has. */
+/** Opens the application's handles, and integrates them with the frameworks on the classpath. */
 @AutoConfiguration(beforeName = "com.baomidou.mybatisplus.autoconfigure.IdentifierGeneratorAutoConfiguration")
 @EnableConfigurationProperties(IdgenProperties.class)
 public class IdgenAutoConfiguration {

@@ -6,16 +6,16 @@ import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
- * The settings. An unknown one is an error: a misspelt store would put each replica on its own folder.
+ * The starter's settings. An unknown one is an error: a misspelt store would put each replica on its own folder.
  *
  * @param store Address of the server that all replicas share, a folder, a jdbc: address, or "datasource".
  * @param scheme Scheme of the default generator: a name, a file's path, or a classpath: resource.
  * @param node Node id of the default generator. The default is any free one.
- * @param spread Whether the default generator makes id % n even at low rates.
+ * @param spread Whether the default generator distributes id % n evenly at low rates.
  * @param maxWait How long a call may wait for an id.
  * @param metrics Whether generators are measured, if Micrometer is present.
- * @param generators Further generators, by name.
- * @param sequences Sequences that are opened at the start, by name.
+ * @param generators Additional generators, by name.
+ * @param sequences Sequences to open at startup, by name.
  */
 @ConfigurationProperties(prefix = "idgen", ignoreUnknownFields = false)
 public record IdgenProperties(
@@ -33,7 +33,7 @@ public record IdgenProperties(
      *
      * @param scheme A name, a file's path, or a classpath: resource.
      * @param node Node id. The default is any free one.
-     * @param spread Whether to make id % n even at low rates.
+     * @param spread Whether to distribute id % n evenly at low rates.
      */
     public record Generator(@DefaultValue("snowflake") String scheme, Long node, boolean spread) {
     }

@@ -38,6 +38,13 @@ def test_reference_times_validity_and_bytes():
         idgen.Scheme("ulid").from_bytes(b"short")
 
 
+def test_the_uuids_of_another_library_are_valid_for_their_version():
+    uuid_utils = pytest.importorskip("uuid_utils")
+    theirs = uuid_utils.uuid7()
+    assert idgen.is_valid(theirs) and idgen.is_valid(theirs, "uuid-v7")
+    assert not (idgen.is_valid(theirs, "uuid-v4") or idgen.is_valid(theirs, "snowflake"))
+
+
 def test_a_time_beyond_a_datetime_is_told_from_none():
     with pytest.raises(idgen.InvalidError, match="beyond the year 9999"):
         idgen.time_of("7ZZZZZZZZZZZZZZZZZZZZZZZZZ")

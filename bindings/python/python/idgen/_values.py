@@ -35,9 +35,13 @@ def ulid_at(time: datetime) -> str:
 
 def is_valid(id: object, scheme: str = "uuid") -> bool:
     """Returns whether the value is an id of this scheme. "uuid" accepts versions 1 to 8, and the nil and max UUIDs."""
+    # Other libraries' UUIDs, such as those of uuid-utils, are not `uuid.UUID` objects, but have its attributes.
+    is_uuid_object = hasattr(id, "urn")
     if scheme == "uuid":
-        # The UUIDs of other libraries are no `uuid.UUID`, but have its attributes.
-        return (isinstance(id, str) or hasattr(id, "urn")) and bool(ANY_UUID.fullmatch(str(id)))
+        return (isinstance(id, str) or is_uuid_object) and bool(ANY_UUID.fullmatch(str(id)))
+
+    if is_uuid_object and not isinstance(id, UUID) and ANY_UUID.fullmatch(str(id)):
+        id = UUID(str(id))
     return named(scheme).is_valid(id)
 
 

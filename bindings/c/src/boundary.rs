@@ -8,7 +8,7 @@ use idgen_binding::{Error, Kind, Language, TextBuf, guard};
 /// `idgen_status`.
 pub(crate) type Status = c_int;
 
-/// A pointer to a result. C need not have initialised the memory.
+/// A pointer to an output. The caller may leave the memory uninitialised.
 pub(crate) type Out<'a, T> = Option<&'a mut MaybeUninit<T>>;
 
 /// `IDGEN_MESSAGE_SIZE`.
@@ -23,8 +23,8 @@ pub(crate) type IdText = Chars<40>;
 #[repr(C)]
 pub(crate) struct Failure {
     status: Status,
-    /// Programs allocate this struct, so it cannot grow. If the kind differs from the status, the
-    /// message's last byte holds it, after the zero byte.
+    /// C programs allocate this struct, so it cannot grow. If the error's kind differs from its
+    /// status, the kind is stored in the message's last byte, after the NUL.
     message: Message,
 }
 
@@ -64,7 +64,7 @@ pub(crate) const fn low_half(id: u128) -> u64 {
     id as u64
 }
 
-/// An array of `char` that ends with a zero byte.
+/// A NUL-terminated array of `char`.
 #[repr(transparent)]
 pub(crate) struct Chars<const SIZE: usize>([u8; SIZE]);
 
@@ -90,15 +90,19 @@ impl From<TextBuf> for IdText {
     }
 }
 
-/// A `const char *` from the caller. Only C can make one.
+/// A `const char *` from the caller. Rust code cannot construct one.
 #[repr(transparent)]
 pub(crate) struct Text(*const c_char);
 
 impl Text {
     pub(crate) fn optional(&self, name: &str) -> Result<Option<&str>, Error> {
-        // SAFETY: the header asks for null, or for a text with a zero byte that lasts for the call.
-        let text = (!self.0.is_null()).then(|| unsafe { CStr::from_ptr(self.0) }.to_str());
-        text.transpose().map_err(|_| Error::invalid(format_args!("{name} is not valid UTF-8")))
+        if self.0.is_null() {
+            return Ok(None);
+        }
+
+        // SAFETY: the header requires a NUL-terminated string that stays valid during the call.
+        let text = unsafe { CStr::from_ptr(self.0) }.to_str();
+        text.map(Some).map_err(|_| Error::invalid(format_args!("{name} is not valid UTF-8")))
     }
 
     pub(crate) fn required(&self, name: &str) -> Result<&str, Error> {
@@ -106,12 +110,13 @@ impl Text {
     }
 }
 
-/// A pointer from the caller to as many items as another argument says. Only C can make one.
+/// A pointer from the caller to an array whose length is another argument. Rust code cannot
+/// construct one.
 #[repr(transparent)]
 pub(crate) struct Array<T>(*mut T);
 
 impl<T> Array<T> {
-    /// The start of the array, after the checks that a slice needs.
+    /// Returns the start of the array, after checking that it can be used as a slice.
     pub(crate) fn start(&self, count: usize, name: &str) -> Result<*mut T, Error> {
         if count == 0 {
             return Ok(std::ptr::dangling_mut());
@@ -133,8 +138,8 @@ fn null(name: &str) -> Error {
     Error::invalid(format_args!("{name} is NULL"))
 }
 
-/// Runs a call that reads a file or asks a store. If the thread's stack is small, as with musl, the
-/// call gets another one.
+/// Runs a call that needs a large stack, because it reads a file or queries a store. If the
+/// thread's stack is small, as with musl, the call runs on a new one.
 pub(crate) fn deep<T>(call: impl FnOnce() -> T) -> T {
     const ENOUGH: usize = 1 << 20;
     stacker::maybe_grow(ENOUGH, 2 * ENOUGH, call)
@@ -159,7 +164,7 @@ pub(crate) fn answer<T>(
     })
 }
 
-/// Like [`answer`], for a call that makes a handle. After a failure the handle is null.
+/// Like [`answer`], for a call that creates a handle. After a failure, the handle is null.
 pub(crate) fn handle<T>(
     mut out: Out<'_, Option<Box<T>>>,
     error: Out<'_, Failure>,

@@ -56,6 +56,7 @@ extern "C" fn idgen_open_with_flags(
         if flags & !SPREAD != 0 {
             return Err(Error::invalid(format_args!("flags is {flags}; use 0 or IDGEN_SPREAD")));
         }
+
         let mut all = idgen_binding::Options::of(scheme.required("scheme")?);
         all.spread = flags & SPREAD != 0;
         if let Some(options) = options {
@@ -64,6 +65,7 @@ extern "C" fn idgen_open_with_flags(
             let max_wait = Duration::from_millis(options.max_wait_ms.into());
             all.max_wait = (!max_wait.is_zero()).then_some(max_wait);
         }
+
         Ids::open(all).block()
     })
 }
@@ -218,7 +220,7 @@ extern "C" fn idgen_free(ids: Option<Box<Ids>>) {
     free(ids);
 }
 
-/// Makes one id, and converts it.
+/// Generates one id, converts it, and writes it to `out`. `is_narrow` requires a 64-bit scheme.
 #[inline(always)]
 fn one<T>(
     ids: Option<&Ids>,
@@ -228,7 +230,9 @@ fn one<T>(
     convert: impl FnOnce(&Ids, u128) -> T,
 ) -> Status {
     status(error, || {
-        let (ids, out) = (checked(ids, is_narrow)?, required(out, "the pointer for the result")?);
+        let ids = checked(ids, is_narrow)?;
+        let out = required(out, "the pointer for the result")?;
+
         match ids.try_generate() {
             Some(id) => out.write(convert(ids, id)),
             None => out.write(convert(ids, wait(ids)?)),
@@ -270,6 +274,7 @@ fn fill<T>(
 ) -> Result<(), Error> {
     // SAFETY: the header asks for room for `count` items, which no other thread uses meanwhile.
     let out = unsafe { std::slice::from_raw_parts_mut(out.start(count, "out")?, count) };
+
     let mut filled = 0;
     let write = |made: &[u128]| {
         for (place, &id) in out[filled..].iter_mut().zip(made) {

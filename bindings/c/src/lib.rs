@@ -1,8 +1,9 @@
-//! idgen's library for C. `include/idgen.h` is its documentation, and has the types of this crate.
+//! idgen's C library. `include/idgen.h` documents it, and declares the types that this crate
+//! mirrors.
 //!
-//! **Invariant:** no function is `unsafe` by itself. An argument's type says what the header asks of
-//! the caller: `Option<&T>` for a pointer that is null or valid, and the types of `boundary` for
-//! texts, results and errors.
+//! **Invariant:** no function is declared `unsafe`. Instead, each argument's type states what the
+//! header requires of the caller: `Option<&T>` for a pointer that is null or valid, and the types
+//! in `boundary` for strings, outputs and errors.
 
 mod boundary;
 mod ids;

@@ -11,8 +11,8 @@ use crate::boundary::status;
 /// `idgen_log_function`.
 type Function = unsafe extern "C" fn(c_int, *const c_char, *mut c_void);
 
-/// The function and its context. A pair is never freed, so reading it needs no lock that a forked
-/// child could inherit. The store releases the pair to the load in `deliver`.
+/// The callback and its context. A pair is never freed, so reading it needs no lock that a forked
+/// child could inherit. The release store pairs with the acquire load in `deliver`.
 static TARGET: AtomicPtr<(Function, *mut c_void)> = AtomicPtr::new(ptr::null_mut());
 
 #[unsafe(no_mangle)]
@@ -24,6 +24,7 @@ extern "C" fn idgen_set_log(least: c_int, function: Option<Function>, context: *
             return Ok(());
         };
         TARGET.store(Box::into_raw(Box::new((function, context))), Ordering::Release);
+
         let levels = [Level::Debug, Level::Info, Level::Warning];
         let least = levels.into_iter().find(|&level| level as c_int >= least);
         log::connect(least.unwrap_or(Level::Error), deliver);

@@ -41,7 +41,7 @@ extern "C" fn idgen_public_decode(
     id: Out<'_, Id>,
     error: Out<'_, Failure>,
 ) -> Status {
-    // Bytes that are no text get the same error as any other forgery.
+    // Invalid UTF-8 gets the same error as any other invalid public id.
     answer(id, error, || {
         Ok(required(ids, "ids")?.decode(text.required("text").unwrap_or(""))?.into())
     })

@@ -6,8 +6,8 @@ use crate::boundary::{
     Chars, Failure, Out, Status, Text, answer, deep, free, handle, required, status,
 };
 
-/// `IDGEN_NUMBER_TEXT_SIZE` bytes. A format has at most 64 bytes; its count adds at most 16, and each
-/// `{date}` 2.
+/// `IDGEN_NUMBER_TEXT_SIZE` bytes. A format has at most 64 bytes. The number adds at most 16, and
+/// each `{date}` adds 2.
 type NumberText = Chars<128>;
 
 /// `idgen_run`.
@@ -27,7 +27,8 @@ extern "C" fn idgen_sequence_open(
     error: Out<'_, Failure>,
 ) -> Status {
     handle(sequence, error, || {
-        let (name, store) = (name.required("name")?, store.optional("store")?);
+        let name = name.required("name")?;
+        let store = store.optional("store")?;
         Sequence::open(name.into(), store.map(String::from), create_at.copied()).block()
     })
 }
@@ -41,8 +42,10 @@ extern "C" fn idgen_sequence_take(
 ) -> Status {
     answer(run, error, || {
         let sequence = required(sequence, "sequence")?;
-        let run =
-            sequence.try_take(count).map_or_else(|| deep(|| sequence.take(count).block()), Ok)?;
+        let run = match sequence.try_take(count) {
+            Some(run) => run,
+            None => deep(|| sequence.take(count).block())?,
+        };
         Ok(Run { first: run.first, count: run.count, step: run.step })
     })
 }

@@ -7,9 +7,10 @@ use crate::call::{Result, helper, invalid, wait};
 
 pub(crate) fn fill(ids: &Ids, array: &Bound<'_, PyAny>) -> Result<()> {
     let py = array.py();
-    // The stable ABI of Python 3.10 lacks the buffer protocol, so `memory_of` uses ctypes.
+    // Python 3.10's stable ABI lacks the buffer protocol, so `memory_of` uses ctypes.
     let (_export, address, count, is_signed): (Bound<'_, PyAny>, usize, usize, bool) =
         helper(py, "memory_of")?.call1((array, ids.bits()))?.extract()?;
+
     let mut next = std::ptr::with_exposed_provenance_mut::<u8>(address);
     let write = |made: &[u128]| -> Result<()> {
         // SAFETY: the buffer is writable and has room for `count` ids, and `fill` passes exactly
@@ -30,7 +31,9 @@ pub(crate) fn fill(ids: &Ids, array: &Bound<'_, PyAny>) -> Result<()> {
 /// `next` must point to room for the ids. It need not be aligned.
 #[expect(clippy::cast_possible_truncation, reason = "the upper half of a 64-bit id is 0")]
 unsafe fn write(ids: &[u128], bits: u8, next: &mut *mut u8) -> u64 {
-    let (start, mut all_bits) = (*next, 0);
+    let start = *next;
+    let mut all_bits = 0;
+
     // SAFETY: the caller promises the room.
     unsafe {
         if bits == 64 {

@@ -15,7 +15,7 @@ pub(crate) type Arguments<'a, 'py> = ((&'a str, Option<&'a str>), Bound<'py, PyD
 /// The result of `__reduce__`: the function that loads a pickle, and its arguments.
 pub(crate) type Reduced<'py> = (Bound<'py, PyAny>, Bound<'py, PyTuple>);
 
-/// An exception. It is boxed, so that the result of the usual call fits into registers.
+/// An exception. It is boxed, so that a successful call's result fits in registers.
 pub(crate) struct Error(Box<PyErr>);
 
 impl Error {
@@ -63,11 +63,12 @@ pub(crate) fn helper<'py>(py: Python<'py>, name: &str) -> PyResult<Bound<'py, Py
 /// Waits without the interpreter lock. An exception from a signal handler cancels the call.
 #[cold]
 pub(crate) fn wait<T: Send + 'static>(py: Python<'_>, mut pending: Pending<T>) -> Result<T> {
-    // An interpreter that is ending can import nothing.
+    // `green_sleep` is unavailable during interpreter shutdown, when nothing can be imported.
     let sleep = helper(py, "green_sleep").ok().map(|find| find.call0()).transpose()?;
     if let Some(sleep) = sleep.filter(|sleep| !sleep.is_none()) {
         return wait_in_greenlet(&sleep, pending);
     }
+
     loop {
         if let Some(result) = py.detach(|| pending.wait(SLICE)) {
             return Ok(result?);
@@ -113,11 +114,14 @@ pub(crate) struct Call(Mutex<Option<Pending<Outcome>>>);
 
 #[pymethods]
 impl Call {
-    /// Returns the result in a tuple, or `None` if the call goes on.
+    /// Returns the result in a tuple, or `None` if the call is still running.
     fn poll(&self, py: Python<'_>) -> Result<Option<(Py<PyAny>,)>> {
         let polled =
             self.0.try_lock().ok().and_then(|mut call| call.as_mut()?.wait(Duration::ZERO));
-        Ok(polled.transpose()?.map(|outcome| outcome(py)).transpose()?.map(|value| (value,)))
+        let Some(result) = polled else { return Ok(None) };
+
+        let outcome = result?;
+        Ok(Some((outcome(py)?,)))
     }
 
     /// Cancels the call, unless it has ended.

@@ -1,4 +1,4 @@
-//! What a handle from `with_field` consists of: the opened handle, and a set of values.
+//! The state of a handle from `with_field`: the original handle, and its field values.
 //!
 //! **Invariant:** it never refers to another derived handle. A chain of parents would grow with each
 //! call, and Python would free it by recursion.

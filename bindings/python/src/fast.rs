@@ -1,7 +1,8 @@
 //! The calls that return one id: `Ids.generate`, `uuid4`, `uuid7` and `ulid`.
 //!
-//! Python calls these directly. PyO3's wrapper counts each entry in thread-local memory, which costs
-//! a library as much as the id. A call enters PyO3 only if it must wait, or has failed.
+//! Python calls these directly. PyO3's wrapper counts each entry in thread-local storage, which in
+//! a shared library costs as much as the id. A call enters PyO3 only if it must wait, or has
+//! failed.
 
 use std::collections::BTreeMap;
 use std::ffi::CStr;
@@ -18,17 +19,18 @@ use crate::call::{self, wait};
 use crate::ids;
 use crate::value::IdType;
 
-/// The installed handles for tests, by their schemes.
+/// The installed test handles, by scheme.
 static STAND_INS: Mutex<BTreeMap<String, Ids>> = Mutex::new(BTreeMap::new());
 
-/// Whether `STAND_INS` has any. It only spares other programs the lock.
+/// Whether `STAND_INS` has any entries. It lets programs without test handles skip the lock.
 static HAS_STAND_INS: AtomicBool = AtomicBool::new(false);
 
 fn stand_ins() -> MutexGuard<'static, BTreeMap<String, Ids>> {
     STAND_INS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Makes the function of this scheme take its ids from a handle while that is open, or from its own.
+/// Makes this scheme's function take its ids from `ids` while that is open. With `None`, it uses
+/// its own generator again.
 pub(crate) fn stand_in(scheme: &str, ids: Option<&Ids>) {
     let mut all = stand_ins();
     all.retain(|name, ids| name != scheme && !ids.is_closed());
@@ -59,6 +61,7 @@ pub(crate) fn add_to(module: &Bound<'_, PyModule>) -> PyResult<()> {
             c"ulid()\n--\n\nReturns a ULID string that is greater than the previous one.",
         ),
     ];
+
     // Django writes the module's name into migrations.
     let public = pyo3::intern!(py, "idgen").as_ptr();
     for (name, function, doc) in functions {
@@ -69,6 +72,7 @@ pub(crate) fn add_to(module: &Bound<'_, PyModule>) -> PyResult<()> {
         };
         module.add(&*name.to_string_lossy(), function)?;
     }
+
     let class = py.get_type::<ids::Ids>();
     let doc = c"generate($self)\n--\n\nReturns the next id. If none is available, waits for up to \
         `max_wait`, and then raises UnavailableError.";

@@ -66,7 +66,9 @@ fn options(
             |_| invalid(format_args!("max_wait is {seconds}; it must be 0 or more seconds"));
         Duration::try_from_secs_f64(seconds).map_err(wrong)
     });
-    let (scheme, store) = (path_text(scheme)?, store_text(store)?);
+    let scheme = path_text(scheme)?;
+    let store = store_text(store)?;
+
     Ok(Options {
         store,
         node: node.transpose()?,
@@ -90,8 +92,8 @@ impl Ids {
         if self.closed() { Err(shared::Error::closed().into()) } else { Ok(()) }
     }
 
-    /// A coroutine that keeps its handle's object alive. Otherwise another handle on the lease could
-    /// count as the last one, and closing that would fail this call.
+    /// Returns a coroutine that keeps this handle's object alive. Otherwise another handle on the
+    /// lease could count as the last one, and closing it would fail this call.
     fn call_async<'py, T: Send + 'static>(
         this: &Bound<'py, Self>,
         call: Pending<T>,
@@ -304,8 +306,9 @@ impl Ids {
 
     /// Returns the state of the lease. It reports a failing store before generation stops.
     fn health<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
-        let it = self.ids.health()?;
-        Ok(helper(py, "Health")?.call1((it.state.name(), it.message, it.node, it.reserve))?)
+        let health = self.ids.health()?;
+        let fields = (health.state.name(), health.message, health.node, health.reserve);
+        Ok(helper(py, "Health")?.call1(fields)?)
     }
 
     /// Returns whether a call would get an id now. This can be true even if `health` is not good.
@@ -364,37 +367,43 @@ impl Ids {
         self.ids.is_local()
     }
 
-    /// Makes a handle for tests supply `uuid4`, `uuid7` or `ulid`. Any other handle ends that.
+    /// If this is a test handle, makes it supply `uuid4`, `uuid7` or `ulid`. Any other handle
+    /// undoes that.
     fn _install(&self) {
         fast::stand_in(&self.options.scheme, (self.source == Source::ForTest).then_some(&self.ids));
     }
 
-    /// A pickle has the arguments and the origin, and nothing of the lease.
+    /// A pickle contains the arguments and the origin, but no lease state.
     fn __reduce__<'py>(&self, py: Python<'py>) -> Result<Reduced<'py>> {
-        let it = &self.options;
+        let options = &self.options;
         self.check_can_travel()?;
         if let Some(derived) = &self.derived {
             return derived.reduce(py);
         }
+
         let origin = match self.source {
-            Source::Pickle | Source::ForTest => it.origin.clone(),
+            Source::Pickle | Source::ForTest => options.origin.clone(),
             Source::Opened { pickle_password } => {
-                wait(py, self.ids.origin(pickle_password || it.store.is_some()))?
+                wait(py, self.ids.origin(pickle_password || options.store.is_some()))?
             }
         };
-        let max_wait = it.max_wait.map(|it| it.as_secs_f64());
-        let settings = (it.node, max_wait, it.spread, !it.declines_reserve, it.block_bits);
-        let arguments = (self.id_type.class(py)?, &it.scheme, origin, settings);
+
+        let Options { node, spread, declines_reserve, block_bits, .. } = *options;
+        let max_wait = options.max_wait.map(|wait| wait.as_secs_f64());
+        let settings = (node, max_wait, spread, !declines_reserve, block_bits);
+        let arguments = (self.id_type.class(py)?, &options.scheme, origin, settings);
         Ok((py.import("idgen._shared")?.getattr("load_ids")?, arguments.into_pyobject(py)?))
     }
 
     /// Deprecated: these arguments may lead to another fleet. `pickle` uses `__reduce__`.
     fn __getnewargs_ex__<'py>(&self, py: Python<'py>) -> Result<Arguments<'_, 'py>> {
         self.check_can_travel()?;
-        let (options, keywords) = (&self.options, PyDict::new(py));
+
+        let options = &self.options;
+        let keywords = PyDict::new(py);
         keywords.set_item("id_type", self.id_type.class(py)?)?;
         keywords.set_item("node", options.node)?;
-        keywords.set_item("max_wait", options.max_wait.map(|it| it.as_secs_f64()))?;
+        keywords.set_item("max_wait", options.max_wait.map(|wait| wait.as_secs_f64()))?;
         if options.spread {
             keywords.set_item("spread", true)?;
         }
@@ -443,11 +452,12 @@ impl Ids {
 
 impl Drop for Ids {
     fn drop(&mut self) {
-        // The next task will load the same pickle, so its lease stays. A fixed node id is given back,
-        // because the next task may run in another process.
+        // The next task will load the same pickle, so keep its lease. Release a fixed node id,
+        // though, because the next task may run in another process.
         if self.source == Source::Pickle && self.options.node.is_none() {
             return;
         }
+
         // If another handle on the lease outlives this object, the last one closes the opened handle.
         let opened = self.ids.owner();
         if !opened.is_closed() && opened.is_last() {

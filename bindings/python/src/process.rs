@@ -1,4 +1,4 @@
-//! What concerns the whole process: logging, and the exit.
+//! Process-wide concerns: logging and exit.
 
 use idgen_binding::Environment;
 use idgen_binding::log::{self, Level};
@@ -23,9 +23,13 @@ fn to_logging(level: Level, message: &str) {
         Level::Warning => 30,
         Level::Error => 40,
     };
+
     Python::try_attach(|py| {
-        let logger = py.import("logging").and_then(|it| it.call_method1("getLogger", ("idgen",)));
-        if let Err(error) = logger.and_then(|it| it.call_method1("log", (level, "%s", message))) {
+        let log = || {
+            let logger = py.import("logging")?.call_method1("getLogger", ("idgen",))?;
+            logger.call_method1("log", (level, "%s", message))
+        };
+        if let Err(error) = log() {
             error.write_unraisable(py, None);
         }
     });
@@ -33,8 +37,8 @@ fn to_logging(level: Level, message: &str) {
 
 /// Closes a handle that Python has collected, without the interpreter lock.
 pub(crate) fn close_collected(close: impl FnOnce() -> Result<(), idgen_binding::Error> + Send) {
-    // If the interpreter is ending, the handle closes itself when it is dropped. What is not given
-    // back expires, or becomes a gap.
+    // During interpreter shutdown, the handle closes itself when it is dropped. If closing fails, a
+    // node id expires and unused numbers become a gap.
     Python::try_attach(|py| drop(py.detach(close)));
 }
 

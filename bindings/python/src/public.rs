@@ -31,7 +31,8 @@ impl PublicIds {
 
     /// Decrypts a public string, and returns the id. Raises InvalidError if the string is invalid.
     fn decode<'py>(&self, text: &Bound<'py, pyo3::types::PyString>) -> Result<Bound<'py, PyAny>> {
-        let (id, scheme) = (self.0.decode(&text.to_string_lossy())?, &self.0.scheme);
+        let id = self.0.decode(&text.to_string_lossy())?;
+        let scheme = &self.0.scheme;
         let own_text = scheme.format(id, None)?;
         Ok(IdType::default_of(scheme).make(text.py(), id, || own_text)?)
     }

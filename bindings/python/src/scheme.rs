@@ -104,8 +104,9 @@ impl Scheme {
     /// Decodes an id into its timestamp, node id, sequence number and other fields.
     pub(crate) fn inspect<'py>(&self, id: &Id<'py>) -> Result<Bound<'py, PyAny>> {
         let number = value::read(id, &self.scheme)?;
-        let it = self.scheme.inspect(number)?;
-        let parts = (it.scheme, number, it.text, it.time, it.node, it.sequence, it.fields);
+        let idgen_binding::Inspection { scheme, text, time, node, sequence, fields } =
+            self.scheme.inspect(number)?;
+        let parts = (scheme, number, text, time, node, sequence, fields);
         Ok(helper(id.py(), "inspection")?.call1(parts)?)
     }
 

@@ -20,7 +20,8 @@ type Any<'py> = Bound<'py, PyAny>;
 pub(crate) struct Sequence {
     sequence: shared::Sequence,
     store: Option<String>,
-    /// Whether a pickle may have the password: the program gave the address, or has asked for that.
+    /// Whether a pickle may include the password: the program passed the address itself, or asked
+    /// for it.
     pickle_password: bool,
     /// The origin in the pickle that this handle was loaded from.
     origin: Option<String>,
@@ -96,11 +97,8 @@ impl Sequence {
         create_at: Option<i128>,
         pickle_password: bool,
     ) -> Result<Any<'py>> {
-        coroutine(
-            py,
-            opening(py, name, store_text(store)?, create_at, pickle_password)?,
-            |py, it| it.into_py_any(py),
-        )
+        let call = opening(py, name, store_text(store)?, create_at, pickle_password)?;
+        coroutine(py, call, |py, sequence| sequence.into_py_any(py))
     }
 
     /// The sequence's name.
@@ -138,7 +136,8 @@ impl Sequence {
 
     /// Returns `count` numbers as strings, without blocking the event loop.
     fn take_texts_async<'py>(&self, py: Python<'py>, count: i64) -> Result<Any<'py>> {
-        coroutine(py, self.sequence.take_texts(batch_size(count)?), |py, it| it.into_py_any(py))
+        let call = self.sequence.take_texts(batch_size(count)?);
+        coroutine(py, call, |py, texts| texts.into_py_any(py))
     }
 
     /// Whether the handle was closed.

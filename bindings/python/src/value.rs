@@ -79,12 +79,14 @@ pub(crate) fn read(id: &Bound<'_, PyAny>, scheme: &Scheme) -> Result<u128> {
     if id.is_instance(uuid_class(id.py())?.class.bind(id.py()))? {
         return Ok(id.getattr("int")?.extract()?);
     }
+
     // NumPy's integers have `__index__`. A float has lost digits.
     if id.is_instance_of::<PyBool>() || !id.hasattr("__index__")? {
         let found = id.get_type().name()?;
         let message = format!("an id must be an int, a str or a uuid.UUID, not {found}");
         return Err(PyTypeError::new_err(message).into());
     }
+
     let number = id.call_method0("__index__")?;
     number
         .extract()
@@ -123,21 +125,25 @@ struct Aligned(TextBuf);
 #[inline(always)]
 fn string<'py>(py: Python<'py>, text: &Aligned) -> Option<Bound<'py, PyAny>> {
     let bytes = text.0.as_bytes();
-    let (start, len) = (bytes.as_ptr().cast(), bytes.len().cast_signed());
+    let start = bytes.as_ptr().cast();
+    let len = bytes.len().cast_signed();
     // SAFETY: the thread is attached, and the function reads `len` bytes. It returns a new reference
     // or null.
     unsafe { Bound::from_owned_ptr_or_opt(py, ffi::PyUnicode_FromStringAndSize(start, len)) }
 }
 
-/// Makes a `uuid.UUID` as unpickling does, without `__init__`, which is written in Python.
+/// Creates a `uuid.UUID` the way unpickling does. This skips `__init__`, which is slow Python code.
 #[inline(never)]
 fn uuid(py: Python<'_>, id: u128) -> Option<Bound<'_, PyAny>> {
-    let (found, number) = (UUID.get(py)?, int(py, id)?);
+    let found = UUID.get(py)?;
+    let number = int(py, id)?;
+
     // SAFETY: the class is written in Python, so its instances begin as zeros. The function returns a
     // new reference or null.
     let uuid = unsafe {
         Bound::from_owned_ptr_or_opt(py, ffi::PyType_GenericAlloc(found.class.as_ptr().cast(), 0))?
     };
+
     for (name, value) in [(&found.int, number.as_ptr()), (&found.is_safe, found.unknown.as_ptr())] {
         // SAFETY: all three are live objects, and the name is a string.
         if unsafe { ffi::PyObject_GenericSetAttr(uuid.as_ptr(), name.as_ptr(), value) } != 0 {
@@ -155,7 +161,7 @@ struct UuidClass {
     unknown: Py<PyAny>,
 }
 
-/// It is set at import, so no forked child can find it half set.
+/// It is set at import, so a forked child can never find it half initialised.
 static UUID: PyOnceLock<UuidClass> = PyOnceLock::new();
 
 pub(crate) fn find_uuid_class(py: Python<'_>) -> PyResult<()> {

@@ -1,7 +1,7 @@
-//! The ways out of an error that each language spells differently.
+//! Remedies for errors, which name different calls in each language.
 //!
-//! **Invariant:** an error names only calls and options that the caller's language has. If the
-//! library's message names one of Rust or of the command, `error.rs` writes its own.
+//! **Invariant:** an error names only calls and options that exist in the caller's language. If the
+//! library's message names a Rust method or a CLI flag, `error.rs` writes its own message.
 
 use idgen::Name;
 
@@ -18,18 +18,18 @@ pub enum Language {
     C,
 }
 
-/// A way out.
+/// A remedy whose wording depends on the language.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Advice {
-    /// Give a shard. `is_wide` means that the ids have 128 bits.
+    /// Pass a shard. `is_wide` means that the ids have 128 bits.
     GiveShard { is_wide: bool },
-    /// Give a value for this data field, which is not the shard.
+    /// Pass a value for this data field, which is not the shard.
     GiveValue(Name),
     /// Lease the shard as the node id. The number is the shard, if the layout has it.
     LeaseShard(Option<u64>),
-    /// Read the text in the form of a UUID.
+    /// Parse the string as a UUID.
     ParseUuid,
-    /// Take the texts of a sequence, and not its numbers.
+    /// Take a sequence's formatted strings instead of its numbers.
     TakeTexts,
 }
 
@@ -37,7 +37,8 @@ impl Advice {
     pub(crate) fn text(&self, language: Language) -> String {
         match *self {
             Self::GiveShard { is_wide } => {
-                let (one, many) = (language.generate_for(is_wide), language.with_field("shard"));
+                let one = language.generate_for(is_wide);
+                let many = language.with_field("shard");
                 format!("call {one}, or use the handle from {many}")
             }
             Self::GiveValue(field) => {

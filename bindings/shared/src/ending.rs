@@ -1,7 +1,7 @@
-//! `Ending`: ends a lease, without waiting again for a store that has just failed to answer.
+//! `Ending`: closes a lease, without waiting again for a store that has just timed out.
 //!
-//! A runtime that ends drops its handles one after another. If each waited its second for the same
-//! store, a process with many handles would take that many seconds to exit.
+//! A runtime that shuts down drops its handles one after another. If each waited a second for the
+//! same unreachable store, a process with many handles would take that many seconds to exit.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -12,11 +12,13 @@ use idgen::lease::PerProcess;
 use idgen::metrics::Meter;
 
 /// How long a lease waits for its store when it is closed.
-const GIVES_UP_AFTER: Duration = Duration::from_secs(1);
-const SILENCE_LASTS: Duration = Duration::from_secs(2);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Each store that has not answered a release, and the monotonic time until which that counts.
-static SILENT: PerProcess<Mutex<Vec<(String, Duration)>>> = PerProcess::new();
+/// How long a store counts as unreachable after a timeout.
+const REMEMBER_TIMEOUT_FOR: Duration = Duration::from_secs(2);
+
+/// Each store that has timed out, and the monotonic time until which it counts as unreachable.
+static UNREACHABLE: PerProcess<Mutex<Vec<(String, Duration)>>> = PerProcess::new();
 
 /// Closes the lease when it is dropped. It must be dropped after all other clones of `ids`, because
 /// the last clone would close the lease itself.
@@ -37,18 +39,22 @@ impl Ending {
 
         let begun = SystemClock.monotonic();
         let Some(place) = &self.place else { return self.ids.close() };
-        if silent().iter().any(|(known, until)| known == place && begun < *until) {
+
+        // If the store has just timed out, close in the background instead of waiting again.
+        if unreachable_stores().iter().any(|(known, until)| known == place && begun < *until) {
             let ids = self.ids.clone();
             if idgen_fork::spawn("idgen-close", move || ids.close()).is_ok() {
                 return;
             }
         }
+
         self.ids.close();
+
         let now = SystemClock.monotonic();
-        if now - begun >= GIVES_UP_AFTER {
-            let mut silent = silent();
-            silent.retain(|(_, until)| now < *until);
-            silent.push((place.clone(), now + SILENCE_LASTS));
+        if now - begun >= CLOSE_TIMEOUT {
+            let mut stores = unreachable_stores();
+            stores.retain(|(_, until)| now < *until);
+            stores.push((place.clone(), now + REMEMBER_TIMEOUT_FOR));
         }
     }
 }
@@ -59,6 +65,6 @@ impl Drop for Ending {
     }
 }
 
-fn silent() -> MutexGuard<'static, Vec<(String, Duration)>> {
-    SILENT.here().lock().unwrap_or_else(PoisonError::into_inner)
+fn unreachable_stores() -> MutexGuard<'static, Vec<(String, Duration)>> {
+    UNREACHABLE.here().lock().unwrap_or_else(PoisonError::into_inner)
 }

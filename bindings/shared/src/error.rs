@@ -1,4 +1,4 @@
-//! The one error of all packages, and the guard that turns a panic into it.
+//! The error type that all packages share, and the guard that converts a panic into it.
 
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -13,13 +13,13 @@ use crate::advice::{Advice, Language};
 /// What the caller can do about an [`Error`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// An argument, a configuration file or an environment variable is wrong.
+    /// An argument, configuration file or environment variable is invalid.
     Invalid,
-    /// There is no id at the moment: the store is away, no node id is free, or the clock is behind.
-    /// A retry may help.
+    /// No id is available at the moment: the store is unreachable, no node id is free, or the clock
+    /// is behind. A retry may help.
     Unavailable,
-    /// An operator must act: the layout has ended, a sequence is stopped or used up, or the store
-    /// has other records than this process expects.
+    /// An operator must act: the layout has expired, a sequence is stopped or exhausted, or the
+    /// store's records differ from what this process expects.
     Refused,
     /// The handle was closed.
     Closed,
@@ -41,41 +41,41 @@ impl Kind {
     }
 }
 
-/// Why a call has failed. It has 32 bytes, so that the result of a call is copied without `memcpy`.
+/// The error from a call. It is only 32 bytes, so that a call's result is copied without `memcpy`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Error {
     /// What the caller can do.
     pub kind: Kind,
-    /// What is wrong, and the way out if that is the same in every language.
+    /// The problem, and its remedy if that is the same in every language.
     pub message: Box<str>,
-    /// The way out if each language spells it differently.
+    /// The remedy, if its wording depends on the language.
     advice: Option<Box<Advice>>,
-    /// A second kind: the one that an earlier release gave this error, or that other calls give it.
-    /// Programs have handlers for either.
+    /// A second kind that this error had in an earlier release, or has in other calls. Programs may
+    /// handle either one.
     pub former: Option<Kind>,
-    /// The code in Node and in C. An error has only one code there, so it stays as it was released,
-    /// even if `kind` tells more.
+    /// The error code in Node and C. Those have only one code per error, so it stays as released,
+    /// even if `kind` is more precise.
     pub code: Kind,
 }
 
 impl Error {
-    /// An error of this kind.
+    /// Creates an error of this kind.
     pub fn new(kind: Kind, message: impl fmt::Display) -> Self {
         Self { kind, message: message.to_string().into(), advice: None, former: None, code: kind }
     }
 
-    /// The error for a wrong argument.
+    /// Creates the error for an invalid argument.
     pub fn invalid(message: impl fmt::Display) -> Self {
         Self::new(Kind::Invalid, message)
     }
 
-    /// The error for a handle that was closed.
+    /// Creates the error for a closed handle.
     #[must_use]
     pub fn closed() -> Self {
         Self::new(Kind::Closed, "the handle is closed; open a new one")
     }
 
-    /// What is wrong, and the way out for a caller in this language.
+    /// Returns the message, with the remedy worded for this language.
     #[must_use]
     pub fn message_in(&self, language: Language) -> String {
         match &self.advice {
@@ -88,17 +88,17 @@ impl Error {
         Self { advice: Some(Box::new(advice)), ..self }
     }
 
-    /// The error of a call on a handle of this scheme.
+    /// Converts the error from a call on a handle for this scheme.
     pub(crate) fn of_call(error: GenerateError, scheme: &Scheme) -> Self {
         match error {
-            GenerateError::NoShard(it) => match (it.shard, it.last) {
+            GenerateError::NoShard(cause) => match (cause.shard, cause.last) {
                 (None, _) => missing_value(scheme, "shard")
                     .advising(Advice::GiveShard { is_wide: scheme.layout.width() > 64 }),
                 (Some(shard), None) => no_field_for_shard(scheme, shard),
-                (Some(_), Some(_)) => Self::invalid(it),
+                (Some(_), Some(_)) => Self::invalid(cause),
             },
             // `with_field` reports a wrong name or value itself.
-            GenerateError::Field(it) => match it.field {
+            GenerateError::Field(cause) => match cause.field {
                 Some(field) => {
                     missing_value(scheme, field.as_str()).advising(Advice::GiveValue(field))
                 }
@@ -107,7 +107,7 @@ impl Error {
             _ => match error.kind() {
                 ErrorKind::Refused if error.is_layout_ended() => Self::new(Kind::Refused, error),
                 ErrorKind::Refused => Self::new(Kind::Refused, error).released_as_unavailable(),
-                // The handles report themselves that they are closed.
+                // `Invalid` cannot mean a closed handle here, because handles check that first.
                 ErrorKind::Unavailable | ErrorKind::Invalid => Self::new(Kind::Unavailable, error),
             },
         }
@@ -117,8 +117,8 @@ impl Error {
         Self { former: (kind != self.kind).then_some(kind), ..self }
     }
 
-    /// The error of a handle that cannot open. If a lender rejects a setting, such as the token,
-    /// running handles and sequences call that a refusal.
+    /// Converts the error from opening a handle. If a lender rejects a setting such as the token,
+    /// running handles and sequences report `Refused`, so this error gets that kind too.
     pub(crate) fn of_opening(error: OpenError, is_lender: bool) -> Self {
         let is_rejected = is_lender
             && matches!(&error, OpenError::Lease(LeaseError::Store(cause))
@@ -126,12 +126,12 @@ impl Error {
         if is_rejected { Self::from(error).formerly(Kind::Refused) } else { error.into() }
     }
 
-    /// An error that all releases have called `Unavailable`, whatever its kind is.
+    /// Marks an error that earlier releases reported as `Unavailable`, whatever its kind is now.
     fn released_as_unavailable(self) -> Self {
         Self { code: Kind::Unavailable, ..self.formerly(Kind::Unavailable) }
     }
 
-    /// Adds the ways out for a folder that cannot be used.
+    /// Adds the remedies for a folder that cannot be used.
     pub(crate) fn of_folder(mut self, remedy: Option<&str>) -> Self {
         if let Some(remedy) = remedy {
             let others =
@@ -150,8 +150,8 @@ impl Error {
 /// The call's own error, or its panic.
 #[inline(always)]
 pub fn guard<T, E: From<Error>>(call: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
-    // A panic leaves no state behind that could repeat an id: a position is used up before its id
-    // is made.
+    // A panic cannot leave state behind that repeats an id, because a position is consumed before
+    // its id is built.
     catch_unwind(AssertUnwindSafe(call)).unwrap_or_else(|panic| Err(of_panic(&*panic).into()))
 }
 
@@ -226,13 +226,15 @@ fn missing_value(scheme: &Scheme, field: &str) -> Error {
     Error::invalid(format_args!("{}: each id needs a value for the field '{field}'", scheme.name))
 }
 
-/// The error for a shard that no data field takes. A call without it would make an id of another shard.
+/// Returns the error for a shard when the layout has no data field for it. Ignoring the shard would
+/// generate an id for a different one.
 fn no_field_for_shard(scheme: &Scheme, shard: u64) -> Error {
     let problem = format!("{} ids have no field for the caller's shard {shard}", scheme.name);
     let is_node_id = |field: &&Field| {
         matches!(field.kind(), layout::Kind::Node | layout::Kind::Shard)
             && u32::from(field.bits()) == scheme.layout.node_bits()
     };
+
     match scheme.layout.field("shard").filter(is_node_id) {
         Some(field) => {
             Error::invalid(format_args!("{problem}, because their shard is the node id"))

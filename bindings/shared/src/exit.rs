@@ -20,10 +20,10 @@ pub(crate) trait Close: Send + Sync + 'static {
 /// A forked child begins with an empty list, and adds each inherited handle that it uses.
 static OPEN: PerProcess<Mutex<Vec<Weak<dyn Close>>>> = PerProcess::new();
 
-/// Whether `exit` calls us. A forked child inherits both the flag and the registration.
+/// Whether the exit hook is registered. A forked child inherits both the flag and the hook.
 static IS_HOOKED: AtomicBool = AtomicBool::new(false);
 
-/// Remembers which process has a handle in its list: its fork generation plus 1.
+/// Records which process has listed a handle in `OPEN`: that process's fork generation plus 1.
 #[derive(Debug, Default)]
 pub(crate) struct Listed(AtomicU64);
 
@@ -44,10 +44,12 @@ impl Listed {
         if self.is_here() || self.0.swap(here(), Ordering::Relaxed) == here() {
             return;
         }
+
         if !IS_HOOKED.swap(true, Ordering::Relaxed) {
             // Without the hook, a node id stays taken until it expires, as after a crash.
             idgen_fork::at_exit(at_exit);
         }
+
         let mut open = open();
         if open.len() == open.capacity() {
             open.retain(|handle| handle.strong_count() > 0);
@@ -58,11 +60,12 @@ impl Listed {
 
 /// Closes all handles that this process has opened or used, and waits at most 5 s for their stores.
 ///
-/// On Unix, `exit` does this by itself. Call it on Windows, and before the process ends in another
-/// way, such as `_exit`.
+/// On Unix, `exit` does this automatically. Call it on Windows, and before the process ends in any
+/// other way, such as `_exit`.
 pub fn close_all() {
     let handles = std::mem::take(&mut *open());
-    let (count, handles) = (handles.len(), Arc::new(Mutex::new(handles)));
+    let count = handles.len();
+    let handles = Arc::new(Mutex::new(handles));
 
     // The last thread to finish drops the guard.
     let ended = Wakeup::new();
@@ -71,17 +74,22 @@ pub fn close_all() {
         let _running = running;
         let next = || handles.lock().unwrap_or_else(PoisonError::into_inner).pop();
         for handle in std::iter::from_fn(next).filter_map(|handle| handle.upgrade()) {
-            // What is not given back expires, or becomes a gap.
+            // If closing fails, a node id expires and unused numbers become a gap.
             let _ = guard(move || handle.close());
         }
     };
-    let threads = 0..count.min(THREADS);
-    let started = threads.filter(|_| idgen_fork::spawn("idgen-close", work.clone()).is_ok());
-    if started.count() == 0 {
-        work()
-    } else {
-        drop(work)
+
+    // Close in parallel, so that one slow store does not delay the others.
+    let mut has_thread = false;
+    for _ in 0..count.min(THREADS) {
+        has_thread |= idgen_fork::spawn("idgen-close", work.clone()).is_ok();
     }
+    if has_thread {
+        drop(work);
+    } else {
+        work();
+    }
+
     ended.wait_timeout(CLOSE_WITHIN);
 }
 

@@ -21,10 +21,10 @@ use crate::origin::{self, Home};
 use crate::sharers::Sharers;
 use crate::{Error, Health, Options, Pending, Scheme, TextBuf, log, metrics};
 
-/// How many ids [`Ids::fill`] makes at a time. They fit into the processor's first cache.
+/// How many ids [`Ids::fill`] generates at a time. They fit in the CPU's L1 cache.
 const CHUNK: usize = 1_024;
 
-/// Makes ids of one scheme.
+/// A handle that generates ids of one scheme.
 #[derive(Clone, Debug)]
 pub struct Ids(Arc<Shared>);
 
@@ -68,11 +68,14 @@ impl Ids {
             log::subscribe();
             let mut recipe = Recipe::load_with_data(&options.scheme)?;
             recipe.settings = recipe.settings.overridden_by(options.overrides());
+
+            // A deserialised handle must find the store that its original used.
             if let Some(origin) = options.origin.take() {
                 let environment = crate::Environment::current();
                 let finding = Pending::blocking(move || origin::store_of(&origin));
                 options.store = finding.within(environment).await?;
             }
+
             let home = recipe.needs_node().then(|| Home::new(options.store.as_deref()));
             if matches!(&home, Some(Ok(home)) if home.may_grant_block()) {
                 recipe = widened(recipe, options.block_bits);
@@ -83,6 +86,7 @@ impl Ids {
                 (None, Some(_)) => Some(Place::from_env()?),
                 (None, None) => None,
             };
+
             let adjusted = |lease: lease::Lease| {
                 if options.declines_reserve { lease.without_reserve() } else { lease }
             };
@@ -104,10 +108,11 @@ impl Ids {
         })
     }
 
-    /// A handle that makes the same ids in every run and in every language, without store or clock.
+    /// Creates a deterministic handle for tests, which generates the same ids in every run and in
+    /// every language.
     ///
     /// # Errors
-    /// If the scheme is unknown.
+    /// Returns an error if the scheme is unknown.
     pub fn for_test(scheme: &str, seed: u64) -> Result<Self, Error> {
         let ending = Ending { ids: AnyIds::for_test(scheme, seed)?, place: None, meter: None };
         Ok(Self::new(ending, None, None, None))
@@ -141,10 +146,12 @@ impl Ids {
         Self(shared)
     }
 
-    /// A text for [`Options::origin`], with which another process reaches the same fleet or refuses.
-    /// `None` if the scheme needs no store. The first call may ask a server on this machine.
+    /// Returns a string for [`Options::origin`], with which another process can open a handle on
+    /// the same fleet, or `None` if the scheme needs no store. The first call may query a local
+    /// server.
     ///
-    /// Without the password, the other process uses its own `IDGEN_STORE` if that is the same fleet.
+    /// If the string omits the password, the other process uses its own `IDGEN_STORE`, provided
+    /// that it refers to the same fleet.
     pub fn origin(&self, with_password: bool) -> Pending<Option<String>> {
         let home = self.0.home.clone();
         Pending::blocking(move || home.map(|home| home.origin(with_password)).transpose())
@@ -156,8 +163,8 @@ impl Ids {
         self.0.home.as_ref().is_some_and(|home| home.path().is_some())
     }
 
-    /// Another handle on the same lease and meter. Each is closed by itself, and the last
-    /// [`close`](Self::close) gives back the node id. After that, the call returns `None`.
+    /// Returns another handle on the same lease and meter. Each is closed separately, and the last
+    /// [`close`](Self::close) releases the node id. After that, this returns `None`.
     #[must_use]
     pub fn share(&self) -> Option<Self> {
         // The new handle may be gone when a forked child exits.
@@ -306,9 +313,9 @@ impl Ids {
         Ok(if gap.seconds() < 0.0 { -millis } else { millis })
     }
 
-    /// Gives back the node id, and waits up to 1 s for the store. Later calls, and those that are
-    /// waiting for the store, fail. A second call does nothing. To close without blocking, put this
-    /// into [`Pending::blocking`].
+    /// Releases the node id, and waits up to 1 s for the store. Later calls fail, and so do calls
+    /// that are waiting for the store. Closing twice does nothing. To close without blocking, wrap
+    /// this in [`Pending::blocking`].
     ///
     /// # Errors
     /// Only after a panic.

@@ -78,7 +78,7 @@ pub use sequence::Sequence;
 /// The version of the packages.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The most ids or numbers in a batch for which a package allocates the memory.
+/// The largest batch of ids or numbers for which a package allocates memory.
 pub const MAX_BATCH: usize = 10_000_000;
 
 /// Checks the size of a batch, before a package allocates memory for it.

@@ -1,9 +1,11 @@
-//! Passes idgen's events to the logging of another language.
+//! Forwards idgen's events to another language's logging system.
 //!
-//! Until [`connect`] is called, and after [`disconnect`], warnings and errors go to standard error.
+//! Before [`connect`] is called, and after [`disconnect`], warnings and errors go to standard
+//! error.
 //!
-//! **Invariant:** a thread that renews a lease or makes an id never calls the language, because the
-//! language may hold a lock for long. A thread named `idgen-log` does, and ends when it has no event.
+//! **Invariant:** a thread that renews a lease or generates an id never calls into the language,
+//! because the language may hold a lock for a long time. Only the `idgen-log` thread does, and it
+//! exits when the queue is empty.
 
 use std::collections::VecDeque;
 use std::fmt::{self, Write as _};
@@ -24,12 +26,12 @@ const MAX_WAITING: usize = 1_000;
 /// The value of [`LEAST`] without a sink.
 const DISCONNECTED: u8 = 0;
 
-/// How much an event matters.
+/// The severity of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
     /// A detail, such as that calls are waiting.
     Debug = 1,
-    /// A usual step, such as that a node id was taken.
+    /// A routine step, such as taking a node id.
     Info,
     /// Ids may stop, or are at risk.
     Warning,
@@ -37,12 +39,12 @@ pub enum Level {
     Error,
 }
 
-/// The function that gets the events. Each message is one line, followed by its fields as
+/// The function that receives the events. Each message is one line, followed by its fields as
 /// `name=value`.
 pub type Sink = fn(Level, &str);
 
 static SINK: OnceBox<Sink> = OnceBox::new();
-/// The least level that the sink gets. The flags here guard no other memory.
+/// The lowest level that the sink receives. These atomics guard no other memory.
 static LEAST: AtomicU8 = AtomicU8::new(DISCONNECTED);
 static IS_SUBSCRIBED: AtomicBool = AtomicBool::new(false);
 /// The condition variable is notified when the thread ends.
@@ -62,12 +64,12 @@ pub fn connect(least: Level, sink: Sink) {
     LEAST.store(least as u8, Ordering::Relaxed);
 }
 
-/// Waits up to 1 s until the sink has had all events so far. Hold no lock that the sink needs.
+/// Waits up to 1 s until the sink has received all pending events. Do not hold a lock that the sink
+/// needs.
 pub fn flush() {
-    let waited = QUEUE
-        .here()
-        .1
-        .wait_timeout_while(queue(), Duration::from_secs(1), |queue| queue.has_thread);
+    let (_, thread_ended) = QUEUE.here();
+    let waited =
+        thread_ended.wait_timeout_while(queue(), Duration::from_secs(1), |queue| queue.has_thread);
     drop(waited);
 }
 
@@ -78,7 +80,7 @@ pub fn disconnect() {
     flush();
 }
 
-/// Begins to listen to idgen. A library of ours has its own copy of `tracing`, so this does not
+/// Subscribes to idgen's events. Each package links its own copy of `tracing`, so this does not
 /// affect other Rust code in the process.
 pub(crate) fn subscribe() {
     if !IS_SUBSCRIBED.swap(true, Ordering::Relaxed) {
@@ -94,11 +96,13 @@ fn send(level: Level, message: String) {
     if LEAST.load(Ordering::Relaxed) == DISCONNECTED {
         return to_stderr(level, &message);
     }
+
     let mut queue = queue();
     if queue.events.len() == MAX_WAITING {
         queue.events.pop_front();
     }
     queue.events.push_back((level, message));
+
     if !queue.has_thread {
         // If no thread starts, the next event tries again.
         queue.has_thread = idgen_fork::spawn("idgen-log", deliver).is_ok();
@@ -107,13 +111,16 @@ fn send(level: Level, message: String) {
 
 fn deliver() {
     while let Some((level, message)) = next() {
-        let sink = SINK.get().filter(|_| LEAST.load(Ordering::Relaxed) != DISCONNECTED);
-        let sink = sink.copied().unwrap_or(to_stderr);
+        let is_connected = LEAST.load(Ordering::Relaxed) != DISCONNECTED;
+        let sink = match SINK.get() {
+            Some(&sink) if is_connected => sink,
+            _ => to_stderr,
+        };
         let _ = std::panic::catch_unwind(|| sink(level, &message));
     }
 }
 
-/// The next event; `None` if the thread must end.
+/// Returns the next event, or `None` if the thread must exit.
 fn next() -> Option<(Level, String)> {
     let mut queue = queue();
     let event = queue.events.pop_front();
@@ -132,7 +139,8 @@ fn to_stderr(level: Level, message: &str) {
 
 struct Subscriber;
 
-/// The level of an event of idgen. `None` for those of other crates, which can contain passwords.
+/// Returns the level of one of idgen's events. Returns `None` for other crates' events, which can
+/// contain passwords.
 fn level_of(metadata: &Metadata<'_>) -> Option<Level> {
     let level = match *metadata.level() {
         tracing::Level::ERROR => Level::Error,
@@ -155,7 +163,9 @@ impl tracing::Subscriber for Subscriber {
 
     fn event(&self, event: &tracing::Event<'_>) {
         let Some(level) = level_of(event.metadata()) else { return };
-        let (mut message, mut fields) = (String::new(), String::new());
+
+        let mut message = String::new();
+        let mut fields = String::new();
         event.record(&mut |field: &Field, value: &dyn fmt::Debug| {
             let _ = match field.name() {
                 "message" => write!(message, "{value:?}"),

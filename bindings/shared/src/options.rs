@@ -1,11 +1,11 @@
-//! `Options`: what a handle for ids is opened with.
+//! `Options`: the settings for opening a handle.
 
 use std::time::Duration;
 
 use idgen::Recipe;
 use idgen::catalog::Overrides;
 
-/// What to open.
+/// The settings for opening a handle.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Options {
     /// The name of a scheme, or the path of a configuration file.
@@ -17,11 +17,12 @@ pub struct Options {
     pub node: Option<u64>,
     /// How long a call may wait for an id. The default is 1 s.
     pub max_wait: Option<Duration>,
-    /// Whether to make `id % n` even at low rates.
+    /// Whether to distribute `id % n` evenly at low rates.
     pub spread: bool,
-    /// Whether to take no node id of the store's reserve, which a killed process would block for long.
+    /// Whether to take no node id from the store's reserve. A killed process blocks that node id
+    /// for a long time.
     pub declines_reserve: bool,
-    /// Asks for 2^`block_bits` node ids, which give as many times the layout's ids in a tick. It has
+    /// Asks for 2^`block_bits` node ids, which multiplies the maximum rate by that number. It has
     /// no effect if the node id is fixed, or if the scheme allows no such block.
     pub block_bits: u32,
     /// The [origin](crate::Ids::origin) of the handle that this one is a copy of. It replaces `store`.
@@ -29,7 +30,7 @@ pub struct Options {
 }
 
 impl Options {
-    /// This scheme, with the defaults.
+    /// Returns the default options for this scheme.
     pub fn of(scheme: impl Into<String>) -> Self {
         Self { scheme: scheme.into(), ..Self::default() }
     }
@@ -38,7 +39,7 @@ impl Options {
     pub(crate) fn overrides(&self) -> Overrides {
         Overrides {
             node: self.node,
-            block_bits: None, // only a wish: see `widened`
+            block_bits: None, // only a request: see `widened`
             max_drift: None,
             max_wait: self.max_wait,
             spread: self.spread.then_some(true),
@@ -46,10 +47,11 @@ impl Options {
     }
 }
 
-/// The recipe with a block of node ids, if it allows one.
+/// Returns the recipe with a block of node ids, or unchanged if it does not allow one.
 pub(crate) fn widened(recipe: Recipe, block_bits: u32) -> Recipe {
     let mut wide = recipe;
     wide.settings.block_bits = block_bits;
+
     let is_wanted = block_bits > recipe.settings.block_bits && recipe.settings.node.is_none();
     // At least 16 processes must fit into the fleet.
     let has_room = block_bits.saturating_add(4) <= recipe.scheme.layout.node_bits();

@@ -1,7 +1,7 @@
-//! The origin of a handle: a text with which a copy in another process reaches the same fleet.
+//! A handle's origin: a string with which a copy in another process finds the same fleet.
 //!
-//! An address with a host's name, or with `fleet=`, means the same records everywhere. A path or a
-//! loopback address does not, so the origin also says what the first handle found there.
+//! An address with a host name, or with `fleet=`, refers to the same records everywhere. A path or
+//! a loopback address does not, so the origin also identifies what the original handle found there.
 
 use std::path::Path;
 use std::time::UNIX_EPOCH;
@@ -14,10 +14,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Error, Kind};
 
-/// Origins wait in queues and files, so a change of their meaning needs a new number.
+/// Origins are stored in task queues and files, so any change in their meaning needs a new number.
 const FORMAT: u32 = 1;
 
-/// Where a handle was opened.
+/// The store on which a handle was opened.
 pub(crate) struct Home {
     /// The absolute path of a folder, or an address with its password.
     store: String,
@@ -30,7 +30,7 @@ pub(crate) struct Home {
 }
 
 impl Home {
-    /// The home for this argument `store`, in the current environment. It contacts no server.
+    /// Resolves the `store` argument in the current environment. It contacts no server.
     pub(crate) fn new(store: Option<&str>) -> Result<Self, Error> {
         let environment = Environment::current();
         let place = store.map_or_else(Place::from_env, Place::at)?;
@@ -44,17 +44,23 @@ impl Home {
                 .or_else(|| environment.text(STORE_VARIABLE))
                 .unwrap_or_default(),
         };
+
+        // `IDGEN_NODE` applies only if the store comes from the environment too.
+        let is_from_environment = store.is_none();
+        let assigned = if is_from_environment { environment.text(NODE_VARIABLE) } else { None };
+
         Ok(Self {
             store: text,
             place,
-            is_from_environment: store.is_none(),
-            assigned: environment.text(NODE_VARIABLE).filter(|_| store.is_none()),
+            is_from_environment,
+            assigned,
             witness: OnceBox::new(),
             lenders_fleet: OnceBox::new(),
         })
     }
 
-    /// Whether the handle can get a block: `IDGEN_NODE` chooses one node id, and a lender lends one.
+    /// Returns whether the handle can get a block of node ids. `IDGEN_NODE` selects a single one,
+    /// and a lender lends only one.
     pub(crate) const fn may_grant_block(&self) -> bool {
         self.assigned.is_none() && !self.place.is_lender()
     }
@@ -68,7 +74,7 @@ impl Home {
         self.place.to_string()
     }
 
-    /// The folder or the file of SQLite, if the records are in one.
+    /// Returns the path of the folder or SQLite file, if the records are in one.
     pub(crate) fn path(&self) -> Option<&Path> {
         if self.place.folder().is_some() {
             return Some(Path::new(&self.store));
@@ -102,7 +108,8 @@ impl Home {
         self.place.remote()?.fleet_id().map(|id| id.to_string())
     }
 
-    /// What tells these records from others at the same address, if the address cannot.
+    /// Returns a value that distinguishes these records from others at the same address, or `None`
+    /// if the address is enough.
     fn witness(&self) -> Result<Option<String>, Error> {
         if let Some(known) = self.witness.get() {
             return Ok(known.clone());
@@ -115,16 +122,20 @@ impl Home {
         Ok(self.witness.get_or_init(|| Box::new(found)).clone())
     }
 
-    /// The identity of the fleet behind a lender on this machine. It is `None` if the lender is away,
-    /// or too old to tell.
+    /// Returns the identity of the fleet behind a local lender. Returns `None` if the lender is
+    /// unreachable, or too old to report it.
     fn lenders_fleet(&self) -> Option<String> {
-        let lender = self.place.lender().filter(|_| is_loopback(&self.label()))?;
+        let lender = self.place.lender()?;
+        if !is_loopback(&self.label()) {
+            return None;
+        }
+
         let ask = || lender.fleet_identity().map(Box::new).ok_or(());
         self.lenders_fleet.get_or_try_init(ask).ok().cloned()
     }
 
-    /// What tells this server from one at the same loopback address elsewhere. For a lender, that is
-    /// the name of this machine.
+    /// Returns a value that distinguishes this server from one at the same loopback address on
+    /// another machine. For a lender, that is this machine's host name.
     fn identity(&self) -> Result<String, Error> {
         if self.place.is_lender() {
             return Ok(idgen::lease::remote::host_name());
@@ -155,7 +166,8 @@ struct Origin {
 impl Origin {
     /// Whether this process's own settings lead to the same fleet.
     fn is_served_by(&self, own: &Home) -> Result<bool, Error> {
-        // The operator assigns the node ids of this fleet, and each machine has its own folder.
+        // If the operator has assigned each machine a different node id, each may use its own
+        // folder.
         if let (Some(theirs), Some(ours)) = (&self.assigned, &own.assigned)
             && own.place.folder().is_some()
             && Path::new(&self.store).is_absolute()
@@ -163,10 +175,12 @@ impl Origin {
         {
             return Ok(true);
         }
+
         // A fleet keeps its identity when it moves, and a worker may know it by another address.
         if self.fleet.is_some() && self.witness.is_none() {
             return Ok(own.fleet() == self.fleet);
         }
+
         Ok(own.place.labels().contains(&self.label) && self.is_found_at(own)?)
     }
 
@@ -186,26 +200,30 @@ impl Origin {
     }
 }
 
-/// Returns the argument `store` with which this process reaches the fleet of an origin. The call may
-/// ask a server on this machine.
+/// Returns the `store` argument with which this process reaches an origin's fleet. The call may
+/// query a local server.
 pub(crate) fn store_of(origin: &str) -> Result<Option<String>, Error> {
-    let origin = serde_json::from_str(origin).ok().filter(|it: &Origin| it.format == FORMAT);
+    let origin = serde_json::from_str::<Origin>(origin).ok();
+    let origin = origin.filter(|origin| origin.format == FORMAT);
     let origin = origin.ok_or_else(|| {
         Error::invalid(
             "this handle was serialised by a later version of idgen; upgrade the package",
         )
     })?;
-    // The process's own address has the password that the origin lacks.
+
+    // Prefer this process's own address, which has the password that the origin lacks.
     if passwords(&origin.store).is_empty()
         && let Ok(own) = Home::new(None)
         && origin.is_served_by(&own)?
     {
         return Ok((!origin.is_from_environment).then_some(own.store));
     }
+
     let home = Home::new(Some(&origin.store))?;
     if origin.is_found_at(&home)? {
         return Ok(Some(origin.store));
     }
+
     let way_out = match home.path() {
         Some(_) => "open it on a server that all workers can reach, for example with IDGEN_STORE",
         None if home.place.is_lender() => {
@@ -223,7 +241,8 @@ pub(crate) fn store_of(origin: &str) -> Result<Option<String>, Error> {
     ))
 }
 
-/// Tells a file or a folder from one with the same path on another machine.
+/// Returns a value that distinguishes a file or folder from one with the same path on another
+/// machine.
 fn stamp(path: &Path) -> Option<String> {
     let metadata = std::fs::metadata(path).ok()?;
     let created = metadata.created().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
@@ -234,7 +253,8 @@ fn stamp(path: &Path) -> Option<String> {
     Some(format!("{inode}-{}", created.unwrap_or_default().as_nanos()))
 }
 
-/// Whether the host in this label is another one on each machine. A socket's address has no host.
+/// Returns whether this label's host means a different machine depending on where it is used. A
+/// socket address has no host, and counts too.
 fn is_loopback(label: &str) -> bool {
     let rest = label.split_once("://").map_or("", |(_, rest)| rest).to_ascii_lowercase();
     let host = rest.split(['/', '?']).next().unwrap_or_default();
@@ -242,7 +262,7 @@ fn is_loopback(label: &str) -> bool {
         || rest.contains("socket=")
         || ["localhost", "127.", "[::1]", "0.0.0.0", "%2f", ":"]
             .iter()
-            .any(|it| host.starts_with(it))
+            .any(|prefix| host.starts_with(prefix))
 }
 
 #[cfg(test)]

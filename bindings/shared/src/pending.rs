@@ -12,7 +12,7 @@ use idgen_fork::Wakeup;
 
 use crate::{Environment, Error, Kind, guard};
 
-/// How long a package should wait at a time, before it looks for an interrupt.
+/// How long a package should wait at a time, before it checks for an interrupt.
 pub const SLICE: Duration = Duration::from_millis(20);
 
 type Job<T> = Box<dyn FnOnce() -> Result<T, Error> + Send>;
@@ -23,8 +23,8 @@ type Job<T> = Box<dyn FnOnce() -> Result<T, Error> + Send>;
 /// - [`wait`](Self::wait) waits for one slice, so that the caller can look for an interrupt.
 /// - As a [`Future`], it needs no runtime and never blocks. Any thread may call the waker.
 ///
-/// Dropping it cancels the call, and never blocks. Ids that it had made become a gap. A panic in the
-/// call becomes its error. Each call has a time limit of its own.
+/// Dropping it cancels the call, and never blocks. Any ids that it had generated become a gap. A
+/// panic in the call becomes its error. Each call has its own timeout.
 #[must_use = "the call does nothing until it is driven"]
 pub struct Pending<T>(Work<T>);
 
@@ -36,12 +36,12 @@ enum Work<T> {
 }
 
 impl<T: Send + 'static> Pending<T> {
-    /// A call that is a future. The future must not block.
+    /// Wraps a future, which must not block.
     pub fn new(future: impl Future<Output = Result<T, Error>> + Send + 'static) -> Self {
         Self(Work::Future(Box::pin(future)))
     }
 
-    /// A call that is a function which blocks.
+    /// Wraps a blocking function.
     pub fn blocking(job: impl FnOnce() -> Result<T, Error> + Send + 'static) -> Self {
         Self(Work::Job(Box::new(job)))
     }
@@ -73,7 +73,8 @@ impl<T: Send + 'static> Pending<T> {
         }
     }
 
-    /// Waits for at most this long. Returns `None` if the call goes on; then call this again.
+    /// Waits for at most this long. Returns `None` if the call is still running, in which case you
+    /// should call this again.
     pub fn wait(&mut self, at_most: Duration) -> Option<Result<T, Error>> {
         let end = SystemClock.monotonic().saturating_add(at_most);
         let wakeup = Wakeup::new();
@@ -103,6 +104,7 @@ impl<T: Send + 'static> Future for Pending<T> {
             Work::Job(job) => Box::pin(on_thread(job)),
             Work::Done => return Poll::Ready(Err(Error::invalid("the call has already finished"))),
         };
+
         let polled = guard(|| Ok(future.as_mut().poll(context)));
         let polled = polled.unwrap_or_else(|panic| Poll::Ready(Err(panic)));
         if polled.is_pending() {
@@ -115,18 +117,20 @@ impl<T: Send + 'static> Future for Pending<T> {
 async fn on_thread<T: Send + 'static>(job: Job<T>) -> Result<T, Error> {
     let (sender, receiver) = mpsc::channel();
     let waker = Arc::new(Mutex::new(Waker::noop().clone()));
-    let theirs = Arc::clone(&waker);
+    let waker_of_thread = Arc::clone(&waker);
     let run = move || {
         if sender.send(guard(job)).is_ok() {
-            let waker = theirs.lock().unwrap_or_else(PoisonError::into_inner).clone();
+            let waker = waker_of_thread.lock().unwrap_or_else(PoisonError::into_inner).clone();
             waker.wake();
         }
     };
     idgen_fork::spawn("idgen-call", run).map_err(|error| {
         Error::new(Kind::Unavailable, format_args!("cannot start a thread: {error}"))
     })?;
+
     let poll = move |context: &mut Context<'_>| {
-        // The waker is stored first, so a result that comes after the look below finds it.
+        // Store the waker first. If the result arrives after the check below, the thread then wakes
+        // this task.
         waker.lock().unwrap_or_else(PoisonError::into_inner).clone_from(context.waker());
         match receiver.try_recv() {
             Ok(result) => Poll::Ready(result),

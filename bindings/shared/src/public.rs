@@ -1,4 +1,4 @@
-//! `PublicIds`: encrypted texts of the ids of one entity.
+//! `PublicIds`: encrypts the ids of one kind of entity.
 
 use idgen::public::{self, KEYS_VARIABLE, Numbers};
 
@@ -42,18 +42,18 @@ impl PublicIds {
         Ok(Self { ids, scheme })
     }
 
-    /// The text of an id.
+    /// Encrypts an id, and returns its public string.
     ///
     /// # Errors
-    /// If the number is no id of the scheme.
+    /// Returns an error if the number is not a valid id of the scheme.
     pub fn encode(&self, id: u128) -> Result<String, Error> {
         Ok(self.ids.encode_as(&self.scheme.of(id)?, id))
     }
 
-    /// The id in a text. It may be one of the scheme's predecessor.
+    /// Decrypts a public string. The id may belong to the scheme's predecessor.
     ///
     /// # Errors
-    /// Always the same one.
+    /// Returns the same error for every invalid string.
     pub fn decode(&self, text: &str) -> Result<u128, Error> {
         let id = match self.scheme.bits() {
             64 => self.ids.decode::<u64>(text).map(u128::from),

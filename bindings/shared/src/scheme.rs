@@ -1,4 +1,4 @@
-//! `Scheme`: reads, writes and inspects ids, without a generator.
+//! `Scheme`: parses, formats and inspects ids, without a generator.
 
 use std::ops::RangeInclusive;
 
@@ -18,7 +18,7 @@ pub struct Scheme {
     succession: Option<Succession>,
 }
 
-/// What an id consists of.
+/// The decoded parts of an id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Inspection {
     /// The name of the id's scheme.
@@ -52,7 +52,7 @@ impl Scheme {
     /// loop over these names and make ids without any.
     pub fn names() -> impl Iterator<Item = &'static str> {
         let schemes = idgen::catalog().iter().chain(idgen::presets()).map(|entry| &entry.scheme);
-        schemes.filter(|it| it.refuse_data().is_ok()).map(|it| it.name.as_str())
+        schemes.filter(|scheme| scheme.refuse_data().is_ok()).map(|scheme| scheme.name.as_str())
     }
 
     pub(crate) const fn new(scheme: idgen::Scheme, succession: Option<Succession>) -> Self {
@@ -89,17 +89,23 @@ impl Scheme {
         self.scheme.text
     }
 
-    /// Reads an id from this text form, or from the default one.
+    /// Parses an id from a string in this encoding, or in the default one.
     ///
     /// # Errors
     /// If the text is not an id of the scheme.
     pub fn parse(&self, text: &str, form: Option<Form>) -> Result<u128, Error> {
         let read = |scheme: &idgen::Scheme| scheme.parse_as(text, form.unwrap_or(scheme.text));
+
+        // After a layout change, each scheme owns a range of ids.
         let mut parts = self.succession.iter().flat_map(Succession::parts);
         let found =
             parts.find_map(|(scheme, ids)| read(&scheme).ok().filter(|id| ids.contains(id)));
-        found.map_or_else(|| read(&self.scheme), Ok).map_err(|error| {
-            // Java keeps every id of 128 bits in a `UUID`, and its libraries write that as one.
+        if let Some(id) = found {
+            return Ok(id);
+        }
+
+        read(&self.scheme).map_err(|error| {
+            // Java keeps every 128-bit id in a `UUID`, so its libraries may format a ULID as one.
             if self.bits() == 128 && self.scheme.parse_as(text, Form::Uuid).is_ok() {
                 Error::invalid(format_args!("{error}, but the string looks like a UUID"))
                     .advising(Advice::ParseUuid)
@@ -109,7 +115,7 @@ impl Scheme {
         })
     }
 
-    /// Writes an id in this text form, or in the default one.
+    /// Formats an id in this encoding, or in the default one.
     ///
     /// # Errors
     /// If the number is not an id of the scheme.
@@ -118,21 +124,27 @@ impl Scheme {
         Ok(scheme.format_as(id, form.unwrap_or(scheme.text)))
     }
 
-    /// Takes an id apart.
+    /// Decodes an id into its fields.
     ///
     /// # Errors
     /// If the number is not an id of the scheme, or of the one that it has replaced.
     pub fn inspect(&self, id: u128) -> Result<Inspection, Error> {
         let scheme = self.of(id)?;
-        let unknown = self.succession.filter(|both| both.scheme_of(id).is_none());
-        if let Some(since) = unknown.and_then(|both| both.predecessor().since) {
+
+        // An id outside both ranges may be from a scheme that came before the predecessor.
+        if let Some(succession) = self.succession
+            && succession.scheme_of(id).is_none()
+            && let Some(since) = succession.predecessor().since
+        {
             return Err(Error::invalid(format_args!(
                 "{id} is not an id of {} from {since} onwards; to inspect an older id, use the earlier \
                  configuration file",
                 self.scheme.name
             )));
         }
-        let (layout, parts) = (&scheme.layout, scheme.layout.unpack(id));
+
+        let layout = &scheme.layout;
+        let parts = layout.unpack(id);
         let fields = scheme.fields(id).filter(|(field, _)| field.kind() != Kind::Unused);
         Ok(Inspection {
             scheme: scheme.name.to_string(),
@@ -144,22 +156,26 @@ impl Scheme {
         })
     }
 
-    /// The least and the greatest id whose time is at or after `from`, and before `to`. `None` if
-    /// no id has such a time.
+    /// Returns the smallest and the largest id with `from <= time < to`, or `None` if there is
+    /// none.
     ///
     /// # Errors
     /// If `to` is before `from`, or the ids are not in the order of their time.
     pub fn between(&self, from: i128, to: i128) -> Result<Option<RangeInclusive<u128>>, Error> {
-        let (from, to) = (UnixTime::from_nanos(from), UnixTime::from_nanos(to));
+        let from = UnixTime::from_nanos(from);
+        let to = UnixTime::from_nanos(to);
         let between =
             |scheme: &idgen::Scheme| scheme.words_between(from, to).map_err(Error::invalid);
         let Some(both) = self.succession else { return between(&self.scheme) };
+
+        // After a layout change, search each scheme within its own range of ids.
         let mut found = Vec::new();
         for (scheme, ids) in both.parts() {
             let within = between(&scheme)?
                 .map(|range| *range.start().max(ids.start())..=*range.end().min(ids.end()));
             found.extend(within.filter(|range| !range.is_empty()));
         }
+
         if found.len() > 1 && !both.keeps_order() {
             return Err(Error::invalid(format_args!(
                 "the layout changed at {}, and later ids do not sort after earlier ones; query the \
@@ -183,12 +199,15 @@ impl Scheme {
     /// # Errors
     /// If the bytes are not an id of the scheme.
     pub fn read_bytes(&self, bytes: &[u8]) -> Result<u128, Error> {
-        let (name, width, found) = (self.name(), usize::from(self.bits() / 8), bytes.len());
+        let name = self.name();
+        let width = usize::from(self.bits() / 8);
+        let found = bytes.len();
         if found != width {
             return Err(Error::invalid(format!(
                 "expected {width} bytes for an id of {name}, found {found}"
             )));
         }
+
         let id = bytes.iter().fold(0, |id, &byte| id << 8 | u128::from(byte));
         self.of(id).map(|_| id)
     }
@@ -215,7 +234,7 @@ impl Scheme {
         Ok(idgen::instagram::hash_of_key(key) & field.max())
     }
 
-    /// The scheme that decodes this id.
+    /// Returns the scheme that decodes this id.
     pub(crate) fn of(&self, id: u128) -> Result<idgen::Scheme, Error> {
         let scheme = self.succession.and_then(|both| both.scheme_of(id)).unwrap_or(self.scheme);
         scheme.layout.check(id).map(|()| scheme).map_err(Error::invalid)
@@ -258,7 +277,7 @@ pub fn typeid(prefix: &str, uuid: u128) -> Result<String, Error> {
 /// The prefix and the UUID of a TypeID.
 ///
 /// # Errors
-/// If the text is no TypeID, or has another prefix than the expected one.
+/// Returns an error if the string is not a TypeID, or does not have the expected prefix.
 pub fn parse_typeid<'a>(text: &'a str, expected: Option<&str>) -> Result<(&'a str, u128), Error> {
     let (prefix, uuid) = typed::decode(text).map_err(Error::invalid)?;
     match expected.filter(|&expected| expected != prefix.as_str()) {

@@ -17,8 +17,9 @@ use crate::origin::{self, Home};
 use crate::sharers::Sharers;
 use crate::{Error, Pending, Run, guard, metrics};
 
-/// The store that has last failed to close a sequence, the monotonic time, and the error. A runtime
-/// that ends closes its handles one after another, and each would wait for the same store again.
+/// The most recent failure to close a sequence: the store, the monotonic time and the error. A
+/// runtime that shuts down closes its handles one after another, and each would otherwise wait for
+/// the same store again.
 static LAST_FAILURE: PerProcess<Mutex<Option<(String, Duration, sequence::Error)>>> =
     PerProcess::new();
 const FAILURE_LASTS: Duration = Duration::from_secs(2);
@@ -63,11 +64,16 @@ impl Sequence {
         let home = Home::new(store)?;
         let place = store.map_or_else(Place::from_env, Place::at)?;
         let place = place.following().map_err(OpenError::from)?;
-        let (store, options) = (place.sequence_store(), Options::new());
-        let all = match idgen::state_folder().filter(|_| place.folder().is_none()) {
-            Some(folder) => Sequences::after_folder(folder, store, options),
-            None => Sequences::new(store, options),
+
+        // With a server, also pass the state folder, which may hold sequences from before.
+        let store = place.sequence_store();
+        let all = match idgen::state_folder() {
+            Some(folder) if place.folder().is_none() => {
+                Sequences::after_folder(folder, store, Options::new())
+            }
+            _ => Sequences::new(store, Options::new()),
         };
+
         let sequence = match (all.open(name), create_at) {
             (Err(sequence::Error::Unknown { .. }), Some(first)) => {
                 all.create_if_new(name, first).and_then(|_| all.open(name))
@@ -79,14 +85,14 @@ impl Sequence {
                 place.folder().is_some() && matches!(error, sequence::Error::Unavailable(_));
             Error::from(error).of_folder(is_disk.then_some("make it writable"))
         })?;
-        let (listed, place) = (Listed::default(), place.to_string());
+
         let shared = Arc::new(Shared {
             watched: metrics::of_process().watch_sequence(&home.label(), name, &all),
             sequence,
             all,
-            place,
+            place: place.to_string(),
             is_closed: false.into(),
-            listed,
+            listed: Listed::default(),
             home,
             sharers: Sharers::one(),
         });
@@ -112,7 +118,7 @@ impl Sequence {
         self.0.sequence.name()
     }
 
-    /// `count` neighbouring numbers, if they are in memory. After `None`, call
+    /// Takes `count` consecutive numbers if they are in memory. After `None`, call
     /// [`take`](Self::take).
     #[must_use]
     #[inline]
@@ -125,8 +131,9 @@ impl Sequence {
         self.0.sequence.try_take(count)
     }
 
-    /// Returns the last `unused` numbers of this method's previous result, and takes up to `count`
-    /// from memory. A restored snapshot repeats those, so return them within a millisecond.
+    /// Puts back the last `unused` numbers from this method's previous result, and takes up to
+    /// `count` from memory. A restored snapshot would repeat numbers that are out, so put them back
+    /// within a millisecond.
     #[must_use]
     pub fn exchange(&self, unused: u64, count: u64) -> Option<Run> {
         if self.is_closed() { None } else { self.0.sequence.exchange(unused, count) }
@@ -140,7 +147,7 @@ impl Sequence {
         metrics.encode()
     }
 
-    /// `count` neighbouring numbers; at least 1.
+    /// Takes `count` consecutive numbers. `count` must be at least 1.
     pub fn take(&self, count: u64) -> Pending<Run> {
         self.asking(move |sequence| {
             sequence.take(count).map_err(|error| match (&error, sequence.kind()) {
@@ -157,17 +164,18 @@ impl Sequence {
         })
     }
 
-    /// `count` numbers as texts. A dated sequence has only texts, such as `INV-2026-00001`. Get
-    /// `count` from [`batch_size`](crate::batch_size).
+    /// Takes `count` numbers as strings. A dated sequence has only strings, such as
+    /// `INV-2026-00001`. Get `count` from [`batch_size`](crate::batch_size).
     pub fn take_texts(&self, count: usize) -> Pending<Vec<String>> {
         self.asking(move |sequence| Ok(sequence.take_texts(count as u64)?.iter().collect()))
     }
 
-    /// Gives back the numbers in memory if it can, and waits for the store. A second call does
-    /// nothing. To close without blocking, put this into [`Pending::blocking`].
+    /// Returns the unused numbers to the store if possible, and waits for it. Closing twice does
+    /// nothing. To close without blocking, wrap this in [`Pending::blocking`].
     ///
     /// # Errors
-    /// If the store is away. The handle is closed all the same, and its numbers become a gap.
+    /// Returns an error if the store is unreachable. The handle is still closed, and its numbers
+    /// become a gap.
     pub fn close(&self) -> Result<(), Error> {
         let is_last = !self.1.swap(true, Ordering::Relaxed) && self.0.sharers.leave();
         if is_last { guard(|| self.0.close()) } else { Ok(()) }
@@ -213,6 +221,8 @@ impl Close for Shared {
         if !self.listed.is_here() {
             return Ok(());
         }
+
+        // If this store has just failed, do not wait for it again.
         let last = || LAST_FAILURE.here().lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((place, time, error)) = &*last()
             && *place == self.place
@@ -220,6 +230,7 @@ impl Close for Shared {
         {
             return Err(error.clone().into());
         }
+
         Ok(self.sequence.close().inspect_err(|error| {
             *last() = Some((self.place.clone(), SystemClock.monotonic(), error.clone()));
         })?)

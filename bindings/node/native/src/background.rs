@@ -1,7 +1,7 @@
 //! Runs the calls that wait for a store, away from the event loop.
 //!
-//! libuv's pool has four threads, which files and DNS need too. So all calls share one thread of our
-//! own, which starts with the first of them.
+//! libuv's pool has only four threads, which file and DNS operations need too. So all calls share
+//! one dedicated thread, which starts with the first call.
 
 use std::cell::Cell;
 use std::sync::{Mutex, PoisonError};
@@ -45,7 +45,8 @@ pub(crate) fn promise<T: Send + 'static, V: ToNapiValue + 'static>(
     Ok(promise)
 }
 
-/// Drops a handle that was not closed. That can wait for the store.
+/// Drops a handle that was not closed. That can wait for the store, so it normally happens in the
+/// background.
 pub(crate) fn discard(handle: impl Send + 'static) {
     if IS_ENDING.get() {
         // The process might exit before another thread has finished.

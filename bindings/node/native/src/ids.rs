@@ -1,4 +1,4 @@
-//! The handle that makes ids.
+//! The handle that generates ids.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -59,6 +59,7 @@ pub fn open_ids(
         declines_reserve,
         ..Options::of(scheme)
     };
+
     let mut call = Ids::open(options).within(variables.into());
     if let Some(key) = key {
         call = shared(key, call);
@@ -66,11 +67,12 @@ pub fn open_ids(
     promise(env, call, move |ids| NativeIds::new(ids, is_bigint))
 }
 
-/// The process's handle with this key. It is kept here, because a reload or a test runner forgets
-/// all that JavaScript has.
+/// Returns the process-wide handle with this key. It is kept in native code, because a hot reload
+/// or a test runner discards all JavaScript state.
 fn shared(key: String, open: Pending<Ids>) -> Pending<Ids> {
     type Entry = Arc<futures::lock::Mutex<Option<Ids>>>;
     static HANDLES: Mutex<BTreeMap<String, Entry>> = Mutex::new(BTreeMap::new());
+
     let mut handles = HANDLES.lock().unwrap_or_else(PoisonError::into_inner);
     let entry = Arc::clone(handles.entry(key).or_default());
     Pending::new(async move {
@@ -124,7 +126,10 @@ impl NativeIds {
     #[napi]
     pub fn generate_batch(&self, env: &Env, count: i64) -> napi::Result<Vec<Id>> {
         guard(|| {
-            let (ids, count) = (self.slot.get()?, batch_size(count)?);
+            let ids = self.slot.get()?;
+            let count = batch_size(count)?;
+
+            // Wait for one id, and then take as many more as are available.
             let mut words = vec![0; count];
             let mut made = 0;
             while made < count {
@@ -151,7 +156,8 @@ impl NativeIds {
     ) -> napi::Result<Object<'env>> {
         let is_bigint = self.is_bigint;
         let call = |ids: &Ids| -> Result<_, Error> {
-            let (ids, words) = (ids.clone(), ids.generate_batch(batch_size(count)?));
+            let ids = ids.clone();
+            let words = ids.generate_batch(batch_size(count)?);
             Ok(Pending::new(async move { Ok(values(&ids, words.await?, is_bigint)) }))
         };
         self.slot.promise(env, call, |values| values)

@@ -1,5 +1,5 @@
-//! The native half of idgen's package for Node. `bindings/node/src/native.ts` declares what it
-//! exports, and the TypeScript beside that file is the public interface.
+//! The native half of idgen's Node package. `bindings/node/src/native.ts` declares its exports, and
+//! the other TypeScript files in that folder are the public interface.
 //!
 //! **Invariant:** no call waits for a store on a thread that runs JavaScript, unless that thread is
 //! ending.

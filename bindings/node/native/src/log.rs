@@ -22,6 +22,7 @@ static LISTENERS: Mutex<Vec<(ThreadId, Listener)>> = Mutex::new(Vec::new());
 pub fn listen(listener: Listener) {
     let mut listeners = listeners();
     listeners.retain(|(_, listener)| !listener.aborted());
+
     // After a reload, the old listener would keep all old modules in memory.
     let here = thread::current().id();
     match listeners.iter_mut().find(|(thread, _)| *thread == here) {

@@ -1,5 +1,5 @@
-//! The function `generate` of a handle. It is written against plain Node-API, because a method of a
-//! napi class spends more time on finding and checking `this` than on the id.
+//! A handle's `generate` function. It uses plain Node-API, because a napi class method spends more
+//! time finding and checking `this` than generating the id.
 
 use std::ffi::c_void;
 use std::ptr;
@@ -22,8 +22,11 @@ impl ToNapiValue for Next {
     unsafe fn to_napi_value(env: sys::napi_env, next: Self) -> napi::Result<sys::napi_value> {
         let call: sys::napi_callback =
             Some(if next.is_bigint { generate::<true> } else { generate::<false> });
-        let (name, slot) = (c"generate".as_ptr(), Rc::into_raw(next.slot).cast_mut().cast());
-        let (mut function, none) = (ptr::null_mut(), ptr::null_mut());
+        let name = c"generate".as_ptr();
+        let slot = Rc::into_raw(next.slot).cast_mut().cast();
+        let mut function = ptr::null_mut();
+        let none = ptr::null_mut();
+
         // SAFETY: the caller vouches for `env`, and the name has 8 bytes. The function owns one count
         // of the `Rc`, which `release` gives up when the function is collected.
         unsafe {
@@ -46,13 +49,15 @@ unsafe extern "C" fn generate<const IS_BIGINT: bool>(
     env: sys::napi_env,
     call: sys::napi_callback_info,
 ) -> sys::napi_value {
-    let (mut slot, none) = (ptr::null_mut::<c_void>(), ptr::null_mut::<c_void>());
+    let mut slot = ptr::null_mut::<c_void>();
+    let none = ptr::null_mut::<c_void>();
     // SAFETY: Node passes a valid `env` and `call`, and then this cannot fail. The function's data is
     // its slot, which lives as long as the function and stays on this thread.
     let slot = unsafe {
         sys::napi_get_cb_info(env, call, none.cast(), none.cast(), none.cast(), &raw mut slot);
         &*slot.cast::<Slot<Ids>>()
     };
+
     let made = guard(|| {
         let ids = slot.handle.borrow();
         let ids = ids.as_ref().ok_or_else(Error::closed)?;

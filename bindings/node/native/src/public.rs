@@ -1,4 +1,4 @@
-//! Encrypted texts of ids.
+//! Encrypted ids for use in URLs.
 
 use idgen_binding::PublicIds;
 use napi::bindgen_prelude::{BigInt, Either};

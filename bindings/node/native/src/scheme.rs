@@ -1,4 +1,4 @@
-//! Reads, writes and inspects ids.
+//! Parses, formats and inspects ids.
 
 use std::rc::Rc;
 

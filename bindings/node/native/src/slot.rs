@@ -23,7 +23,8 @@ impl<T: Clone + Send + 'static> Slot<T> {
         Self { handle: Some(handle).into(), owner: None }
     }
 
-    /// A slot for a handle on the lease of `source`. A program may make one for each id.
+    /// Creates a slot for a handle that shares the lease of `source`. This must be cheap, because a
+    /// program may create one per id.
     pub(crate) fn derived(handle: T, source: &Rc<Self>) -> Self {
         let owner = source.owner.as_ref().unwrap_or(source);
         Self { handle: Some(handle).into(), owner: Some(Rc::clone(owner)) }
@@ -56,7 +57,10 @@ impl<T: Clone + Send + 'static> Slot<T> {
 
 impl<T: Send + 'static> Drop for Slot<T> {
     fn drop(&mut self) {
-        if let Some(handle) = self.handle.take().filter(|_| self.owner.is_none()) {
+        // Only the slot that owns the lease can wait for the store when its handle is dropped.
+        if let Some(handle) = self.handle.take()
+            && self.owner.is_none()
+        {
             discard(handle);
         }
     }

@@ -39,7 +39,7 @@ pub(crate) fn rejection(env: Env, error: Error) -> napi::Error {
     let thrown = JsError::from(exception(error)).into_unknown(env);
     if let Some(kind) = kind {
         // Node refuses only while it terminates the thread.
-        _ = thrown.coerce_to_object().and_then(|mut it| it.set("kind", kind));
+        _ = thrown.coerce_to_object().and_then(|mut object| object.set("kind", kind));
     }
     thrown.into()
 }
@@ -47,12 +47,13 @@ pub(crate) fn rejection(env: Env, error: Error) -> napi::Error {
 /// Reads a `bigint` argument. A number that `T` cannot hold is an error.
 pub(crate) fn unsigned<T: TryFrom<u128>>(what: &str, number: &BigInt) -> Result<T, Error> {
     let (is_negative, value, is_exact) = number.get_u128();
-    T::try_from(value).ok().filter(|_| is_exact && !is_negative).ok_or_else(|| {
-        Error::invalid(format_args!(
-            "{what} must be at least 0 and less than 2^{}",
-            size_of::<T>() * 8
-        ))
-    })
+    match T::try_from(value) {
+        Ok(value) if is_exact && !is_negative => Ok(value),
+        _ => {
+            let bits = size_of::<T>() * 8;
+            Err(Error::invalid(format_args!("{what} must be at least 0 and less than 2^{bits}")))
+        }
+    }
 }
 
 /// An id as a string or as a `bigint`. napi's own types for these allocate, which doubles the cost.
@@ -84,8 +85,10 @@ impl ToNapiValue for Id {
 /// `env` must be the environment of this thread, inside a handle scope.
 #[inline(always)]
 pub(crate) unsafe fn string(env: sys::napi_env, text: &TextBuf) -> sys::napi_value {
-    let (mut value, text) = (ptr::null_mut(), text.as_bytes());
-    let (start, length) = (text.as_ptr().cast(), text.len().cast_signed());
+    let text = text.as_bytes();
+    let start = text.as_ptr().cast();
+    let length = text.len().cast_signed();
+    let mut value = ptr::null_mut();
     // SAFETY: the caller vouches for `env`. Node copies the text during the call.
     unsafe { sys::napi_create_string_latin1(env, start, length, &raw mut value) };
     value

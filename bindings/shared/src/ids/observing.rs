@@ -7,7 +7,8 @@ impl Ids {
     /// Observes an id if that needs no store. After `false`, call [`observe`](Self::observe).
     ///
     /// # Errors
-    /// If the handle is closed or is no logical clock, or the id is invalid or too far ahead.
+    /// Returns an error if the handle is closed or is not a logical clock, or if the id is invalid
+    /// or too far ahead.
     pub fn try_observe(&self, id: u128) -> Result<bool, Error> {
         let remote = self.remote(id)?;
         let is_in_memory = self.0.ids.observes_in_memory(remote);
@@ -17,8 +18,8 @@ impl Ids {
         Ok(is_in_memory)
     }
 
-    /// Makes all later ids of a `lamport` or `hlc` handle greater than this id of another process. The
-    /// call waits only if the store must confirm a Lamport counter.
+    /// Advances a `lamport` or `hlc` clock past an id from another process. The call waits only if
+    /// the store must confirm a Lamport counter.
     pub fn observe(&self, id: u128) -> Pending<()> {
         let this = self.clone();
         Pending::new(async move {

@@ -23,7 +23,6 @@
 //! from a *store*, which by default is a local folder. **To run on several machines or in
 //! containers, set `IDGEN_STORE`** to a server that they share, such as `postgres://app@db/shop`,
 //! and enable the matching `store-*` [feature](#features). See [`Ids::from_env`].
-//! ```
 //!
 //! Most programs need only these five items:
 //!

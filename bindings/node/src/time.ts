@@ -41,7 +41,9 @@ export function refuseBytes(options: unknown, buffer: unknown): void {
   const hasOwnBits =
     isUint8Array(random) || typeof rng === "function" || (msecs && seq !== undefined);
   if (isUint8Array(buffer) || (hasOwnBits && typeof buffer !== "number")) {
-    throw invalid("random bits and buffers are not supported; to get bytes, pass the id to toBytes");
+    throw invalid(
+      "random bits and buffers are not supported; to get bytes, pass the id to toBytes",
+    );
   }
 }
 

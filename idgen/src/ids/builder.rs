@@ -98,8 +98,8 @@ impl<H> IdsBuilder<H> {
     /// # #[cfg(feature = "snowflake")] {
     /// use idgen::prelude::*;
     ///
-    /// let invoices = Ids::<Snowflake>::builder().namespace("invoices").from_env()?;
-    /// println!("{}", invoices.generate()?);
+    /// let payments = Ids::<Snowflake>::builder().namespace("payments").from_env()?;
+    /// println!("{}", payments.generate()?);
     /// # }
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```

@@ -61,7 +61,9 @@ export function typeid(prefix: string, uuid: string = uuid7()): string {
   const digits = forms.base32.write(forms.uuid.read(uuid)).toLowerCase();
   const id = text("the prefix", prefix) === "" ? digits : `${prefix}_${digits}`;
   if (!TYPEID.test(id)) {
-    throw invalid("invalid prefix; use up to 63 characters of a-z and '_', with a letter at both ends");
+    throw invalid(
+      "invalid prefix; use up to 63 characters of a-z and '_', with a letter at both ends",
+    );
   }
   return id;
 }

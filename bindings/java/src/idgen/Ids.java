@@ -53,10 +53,8 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
 
     /**
      * Opens a handle, and returns when the first id can be generated. The scheme is a name such as
-     * {@code snowflake}, or the path of a configuration file.
-     *
-     * <p>The node id is leased from the store in {@code IDGEN_STORE}, or else from the local state folder. Several
-     * machines or containers must share a store.
+     * {@code snowflake}, or the path of a configuration file. The node id is leased from the store in
+     * {@code IDGEN_STORE}, or else from the local state folder. Several machines or containers must share a store.
      */
     public static Ids open(String scheme) {
         return builder(scheme).open();
@@ -183,8 +181,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
 
     /**
      * Returns a handle that shares this one's lease, and puts the value into the named data field of every id. It
-     * is closed together with the original handle. Closing it earlier frees its native memory, and affects no other
-     * handle.
+     * is closed together with the original handle. Closing it earlier only frees its native memory.
      */
     public Ids withField(String name, long value) {
         return derive(Objects.requireNonNull(name, "name"), value, false);
@@ -364,9 +361,8 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         }
 
         /**
-         * Asks for 2<sup>bits</sup> node ids, which multiplies the maximum rate by that number. The handle takes
-         * only one if its node id is fixed, or if the scheme or the store cannot provide such a block. The default
-         * is 0.
+         * Asks for 2<sup>bits</sup> node ids, which multiplies the maximum rate by that number. The default is 0.
+         * The handle takes only one if its node id is fixed, or if the scheme or store cannot provide such a block.
          */
         public Builder blockBits(int bits) {
             if (bits < 0) {
@@ -377,9 +373,8 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         }
 
         /**
-         * Sets whether the serialised handle includes the store's password. By default it includes a password that
-         * was passed to {@link #store}, but not one from the environment. A copy without the password needs its own
-         * {@code IDGEN_STORE}.
+         * Sets whether the serialised handle includes the store's password. By default it includes one passed to
+         * {@link #store}, but not one from the environment. A copy without it needs its own {@code IDGEN_STORE}.
          */
         public Builder sendPassword(boolean sendPassword) {
             this.sendPassword = sendPassword;

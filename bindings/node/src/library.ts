@@ -8,7 +8,8 @@ export function load(): unknown {
   if (isBundled()) {
     throw new Error(
       "a bundler has copied idgen without its native library; mark idgen as external, for example " +
-        "with esbuild's --external:idgen, webpack's externals or Next.js' serverExternalPackages",
+        "with esbuild's --external:idgen, webpack's externals or Next.js' serverExternalPackages. " +
+        "With pnpm, also list idgen-rs",
     );
   }
   const machine = `${process.platform}-${process.arch}`;

@@ -43,7 +43,7 @@
 //!     match error.kind() {
 //!         ErrorKind::Unavailable => 503, // a retry may help
 //!         ErrorKind::Refused => 502,     // an operator must act
-//!         ErrorKind::Invalid => 500,     // a bug in the caller, such as using a closed handle
+//!         ErrorKind::Invalid => 500,     // a bug in the caller
 //!     }
 //! }
 //! ```
@@ -55,7 +55,7 @@
 //!
 //! ```toml
 //! [dependencies]
-//! # REPOSITORY is the clone URL. The crate named `idgen` on crates.io is an unrelated project.
+//! # REPOSITORY is the clone URL. The `idgen` crate on crates.io is unrelated.
 //! idgen = { git = "REPOSITORY", default-features = false, features = ["lease"] }
 //!
 //! [features]

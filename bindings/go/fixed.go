@@ -9,22 +9,23 @@ import (
 	"idgen.invalid/idgen/internal/clock"
 )
 
-// OpenFixed returns a generator of the layout [Snowflake] that needs no server. The node id is from 0
-// to 1023, and you must ensure that no other process uses it at the same time.
+// OpenFixed returns a generator for the [Snowflake] layout that needs no server. The node id must
+// be from 0 to 1023, and you must ensure that no other process uses it at the same time.
 //
-// The generator repeats no id within the process, whatever the clock does. Its first id is from the
-// tick after the call, and no id is ahead of the clock unless the clock has stepped back. So a restart
-// is safe if the clock was not set back, and the old process has ended before the new one opens.
-// [Open] needs neither condition.
+// The generator never repeats an id within the process, whatever the clock does. It starts at the
+// tick after the call, and never runs ahead of the clock unless the clock steps back. A restart is
+// therefore safe if the clock was not set back, and the old process exited before the new one
+// opens. [Open] needs neither condition.
 //
-// The error wraps [ErrRefused] if this process has an open generator with the same layout and node id,
-// or if the clock is outside the layout's time. After [Generator.Close], a new generator continues
-// after the last id of the old one. Of the options, [WithSpread] and [WithLogger] apply.
+// The error wraps [ErrRefused] if this process already has an open generator with the same layout
+// and node id, or if the current time is outside the layout's lifetime. After [Generator.Close], a
+// new generator continues after the old one's last id. Only the options [WithSpread] and
+// [WithLogger] have an effect.
 func OpenFixed(node uint64, options ...Option) (*Generator[ID], error) {
 	return OpenFixedAs[ID](snowflake, node, options...)
 }
 
-// OpenFixedAs is [OpenFixed] for any 64-bit layout, and for ids of any type:
+// OpenFixedAs is like [OpenFixed], for any 64-bit layout and any id type:
 //
 //	ids, err := idgen.OpenFixedAs[int64](idgen.Twitter, node)
 func OpenFixedAs[T Integer](layout Layout, node uint64, options ...Option) (*Generator[T], error) {
@@ -32,14 +33,14 @@ func OpenFixedAs[T Integer](layout Layout, node uint64, options ...Option) (*Gen
 		return nil, err
 	}
 	if !time.Unix(0, layout.Epoch.UnixNano()).Equal(layout.Epoch) {
-		return nil, fmt.Errorf("%w: the epoch %v is not in the years 1678 to 2261", ErrInvalid, layout.Epoch)
+		return nil, fmt.Errorf("%w: the epoch %v is outside the years 1678 to 2261", ErrInvalid, layout.Epoch)
 	}
 	if most := greatest(layout.NodeMask); node > most {
-		return nil, fmt.Errorf("%w: the node id %d is not in 0 to %d for this layout", ErrInvalid, node, most)
+		return nil, fmt.Errorf("%w: node id %d is too large for this layout; choose one from 0 to %d", ErrInvalid, node, most)
 	}
 	s := newSettings(options)
 	if s.layout != nil && !s.layout.Equal(layout) {
-		return nil, fmt.Errorf("%w: WithLayout names another layout; pass yours to OpenFixedAs", ErrInvalid)
+		return nil, fmt.Errorf("%w: WithLayout specifies a different layout; pass your layout to OpenFixedAs instead", ErrInvalid)
 	}
 	spread, err := newSpread(s, layout)
 	if err != nil {

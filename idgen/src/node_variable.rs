@@ -6,18 +6,18 @@ use idgen_lease::Realm;
 
 use crate::OpenError;
 
-/// The environment variable for a node id that the operator has assigned to this process.
+/// The environment variable that assigns a fixed node id to this process.
 pub const NODE_VARIABLE: &str = "IDGEN_NODE";
 
-/// The node id in the variable, if that is set. Fails unless the scheme has such a node id.
+/// Returns the node id in `IDGEN_NODE`, if that is set. Fails unless it is valid for the scheme.
 pub(crate) fn assigned_node(scheme: Scheme) -> Result<Option<u64>, OpenError> {
     let Some(text) = variable(NODE_VARIABLE) else { return Ok(None) };
     let last = Realm::of(scheme).last_node();
     match text.to_str().and_then(|text| text.trim().parse().ok()) {
         Some(node) if node <= last => Ok(Some(node)),
         _ => Err(OpenError::Setting(format!(
-            "{NODE_VARIABLE} is {text:?}, but the node ids of {} are the numbers 0..={last}; give \
-             each process one of its own, or remove the variable",
+            "{NODE_VARIABLE} is {text:?}, but a {} node id must be a number from 0 to {last}; set a \
+             different one for each process, or unset the variable",
             scheme.name
         ))),
     }

@@ -3,7 +3,7 @@
 use idgen_core::catalog::Entry;
 use once_cell::race::OnceBox;
 
-/// All schemes of the enabled features, grouped by family.
+/// Returns all schemes of the enabled features, grouped by family.
 ///
 /// # Example
 /// ```
@@ -18,7 +18,8 @@ pub fn catalog() -> &'static [Entry] {
     })
 }
 
-/// The scheme of the catalog or the [preset](presets) with this name, if its feature is enabled.
+/// Looks up a scheme or [preset](presets) by name. Returns `None` if it is unknown, or its feature
+/// is not enabled.
 ///
 /// # Example
 /// ```
@@ -31,8 +32,8 @@ pub fn find(name: &str) -> Option<&'static Entry> {
     built_in().find(|entry| entry.scheme.name.as_str() == name)
 }
 
-/// Layouts of further systems, such as `yitter` and `pgedge`. They work wherever a scheme is named,
-/// but are not in the [`catalog`].
+/// Returns the layouts of other systems, such as `yitter` and `pgedge`. They are accepted wherever
+/// a scheme name is, but are not listed in the [`catalog`].
 #[must_use]
 pub fn presets() -> &'static [Entry] {
     #[cfg(feature = "snowflake")]
@@ -41,14 +42,15 @@ pub fn presets() -> &'static [Entry] {
     &[]
 }
 
-/// The catalog, and then the presets.
+/// Returns the catalog's entries, followed by the presets.
 pub(crate) fn built_in() -> impl Iterator<Item = &'static Entry> + Clone {
     catalog().iter().chain(presets())
 }
 
 /// The catalog of each family of schemes whose feature is enabled.
 ///
-/// These are references to the statics. With their values, this crate would compile every generator again.
+/// These are references to statics. Copying their values here would compile every generator again
+/// in this crate.
 static FAMILIES: &[&&[Entry]] = &[
     #[cfg(feature = "snowflake")]
     &idgen_snowflake::COMPILED_CATALOG,
@@ -64,11 +66,11 @@ static FAMILIES: &[&&[Entry]] = &[
     &idgen_lamport::COMPILED_CATALOG,
 ];
 
-/// Repeats a check for the type of each scheme in the [`catalog`], which it names `$scheme`. This serves
-/// the tests that need types. The test `lists` compares it with the catalog.
+/// Runs `$check` once for each scheme in the [`catalog`], with `$scheme` as an alias for its type.
+/// The `lists` test checks that no scheme is missing.
 ///
-/// A first word selects a group: `narrow` ids have 64 bits and leave the sign bit 0, `full` ids use all
-/// 64 bits, and `wide` ids have 128.
+/// An optional first word selects a group: `narrow` ids have 64 bits and leave the sign bit 0,
+/// `full` ids use all 64 bits, and `wide` ids have 128.
 #[cfg(feature = "all-schemes")]
 #[doc(hidden)]
 #[macro_export]

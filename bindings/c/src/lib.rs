@@ -1,8 +1,9 @@
-//! idgen's library for C. `include/idgen.h` is its documentation, and has the types of this crate.
+//! idgen's C library. `include/idgen.h` documents it, and declares the types that this crate
+//! mirrors.
 //!
-//! **Invariant:** no function is `unsafe` by itself. An argument's type says what the header asks of
-//! the caller: `Option<&T>` for a pointer that is null or valid, and the types of `boundary` for
-//! texts, results and errors.
+//! **Invariant:** no function is declared `unsafe`. Instead, each argument's type states what the
+//! header requires of the caller: `Option<&T>` for a pointer that is null or valid, and the types
+//! in `boundary` for strings, outputs and errors.
 
 mod boundary;
 mod ids;
@@ -23,8 +24,8 @@ extern "C" fn idgen_version() -> *const c_char {
 extern "C" fn idgen_status_text(status: c_int) -> *const c_char {
     match status {
         0 => c"success",
-        1 => c"an argument or a setting is wrong",
-        2 => c"there is no id at the moment",
+        1 => c"an argument or a setting is invalid",
+        2 => c"no id is available at the moment",
         3 => c"an operator must act",
         4 => c"the handle is closed",
         5 => c"idgen has a bug",

@@ -8,7 +8,8 @@ export function load(): unknown {
   if (isBundled()) {
     throw new Error(
       "a bundler has copied idgen without its native library; mark idgen as external, for example " +
-        "with esbuild's --external:idgen, webpack's externals or Next.js' serverExternalPackages",
+        "with esbuild's --external:idgen, webpack's externals or Next.js' serverExternalPackages. " +
+        "With pnpm, also list idgen-rs",
     );
   }
   const machine = `${process.platform}-${process.arch}`;
@@ -45,8 +46,8 @@ export function load(): unknown {
     failures.push(cause);
   }
   throw new Error(
-    `idgen has no library that loads on this machine; install the package ${optional} in the same ` +
-      "version, or install idgen from git, which compiles the library. That package is missing after " +
+    `idgen has no native library that loads on this machine; install the same version of ${optional}, ` +
+      "or install idgen from git, which compiles the library. That package is missing after " +
       "--omit=optional, or if node_modules or the lock file comes from another system",
     { cause: failures[0] },
   );

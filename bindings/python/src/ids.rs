@@ -16,14 +16,19 @@ use crate::{array, fast, process};
 
 type Any<'py> = Bound<'py, PyAny>;
 
-/// Makes ids of one scheme, for any number of threads and forked children.
+/// A thread-safe id generator. Open one at startup and keep it; forked children can use it too.
 ///
-/// `scheme` is a name such as "snowflake", or the path of a configuration file. `store` is the
-/// address of a server, or a folder; the default is IDGEN_STORE, or else the state folder. `node`
-/// asks for one particular node id. `max_wait` is how many seconds a call may wait for an id.
-/// `spread` makes `id % n` even at low rates too, for sharding. A batch job can decline the store's
-/// reserve with `reserve=False`, and take 2^`block_bits` node ids for a higher rate.
-/// `pickle_password` lets a pickle have the password of IDGEN_STORE.
+/// - `scheme`: a name such as "snowflake", or the path of a configuration file.
+/// - `store`: a server address or a folder, from which the node id is leased. The default is
+///   IDGEN_STORE, or else the local state folder. Several machines or containers must share a
+///   store.
+/// - `id_type`: `int`, `str` or `uuid.UUID`. The default depends on the scheme.
+/// - `node`: lease exactly this node id, instead of any free one.
+/// - `max_wait`: how many seconds a call may wait for an id. The default is 1.
+/// - `spread`: distribute `id % n` evenly even at low rates, for sharding.
+/// - `reserve`: pass `False` in batch jobs, to take no node id from the store's outage reserve.
+/// - `block_bits`: lease 2^`block_bits` node ids, for a higher rate.
+/// - `pickle_password`: include the password from IDGEN_STORE when this handle is pickled.
 #[pyclass(frozen, generic, weakref, module = "idgen")]
 pub(crate) struct Ids {
     pub(crate) ids: shared::Ids,
@@ -50,14 +55,20 @@ fn options(
     spread: bool,
 ) -> Result<Options> {
     let node = node.map(|node| {
-        u64::try_from(node).map_err(|_| invalid(format_args!("{node} is not a node id")))
+        u64::try_from(node).map_err(|_| {
+            invalid(format_args!(
+                "{node} is not a node id; pass a non-negative integer that fits the scheme"
+            ))
+        })
     });
     let max_wait = max_wait.map(|seconds| {
         let wrong =
             |_| invalid(format_args!("max_wait is {seconds}; it must be 0 or more seconds"));
         Duration::try_from_secs_f64(seconds).map_err(wrong)
     });
-    let (scheme, store) = (path_text(scheme)?, store_text(store)?);
+    let scheme = path_text(scheme)?;
+    let store = store_text(store)?;
+
     Ok(Options {
         store,
         node: node.transpose()?,
@@ -75,14 +86,14 @@ impl Ids {
 
     fn check_can_travel(&self) -> Result<()> {
         if self.source == Source::ForTest {
-            let why = "cannot pickle a handle from for_test: each copy would make the same ids";
+            let why = "cannot pickle a handle from for_test, because each copy would generate the same ids";
             return Err(PyTypeError::new_err(why).into());
         }
         if self.closed() { Err(shared::Error::closed().into()) } else { Ok(()) }
     }
 
-    /// A coroutine that keeps its handle's object alive. Otherwise another handle on the lease could
-    /// count as the last one, and closing that would fail this call.
+    /// Returns a coroutine that keeps this handle's object alive. Otherwise another handle on the
+    /// lease could count as the last one, and closing it would fail this call.
     fn call_async<'py, T: Send + 'static>(
         this: &Bound<'py, Self>,
         call: Pending<T>,
@@ -129,7 +140,7 @@ impl Ids {
         Ok(Self::of(ids, id_type, options, Source::Opened { pickle_password }))
     }
 
-    /// Opens a handle without blocking the event loop.
+    /// Opens a handle like `Ids(...)`, without blocking the event loop.
     #[staticmethod]
     #[pyo3(signature = (scheme, store = None, *, id_type = None, node = None, max_wait = None, spread = false, reserve = true, block_bits = 0, pickle_password = false))]
     #[expect(clippy::too_many_arguments, reason = "they are keywords in Python")]
@@ -155,7 +166,7 @@ impl Ids {
         })
     }
 
-    /// Returns a handle that makes the same ids in every run, without a store or a clock.
+    /// Returns a deterministic handle for tests, which generates the same ids in every run.
     #[staticmethod]
     #[pyo3(signature = (scheme, seed = 0, *, id_type = None))]
     fn for_test(scheme: PathBuf, seed: u64, id_type: Option<&Any<'_>>) -> Result<Self> {
@@ -169,7 +180,7 @@ impl Ids {
         Self::call_async(this, this.get().ids.generate(), Self::make)
     }
 
-    /// Returns the next id for this shard.
+    /// Returns the next id for the given shard, in a scheme such as "sharded".
     fn generate_for<'py>(&self, py: Python<'py>, shard: &Any<'_>) -> Result<Any<'py>> {
         let shard = value::of_field("shard", shard)?;
         let id = match self.ids.try_generate_for(shard) {
@@ -179,15 +190,15 @@ impl Ids {
         Ok(self.id_type.make(py, id, || self.ids.text(id))?)
     }
 
-    /// Returns the next id for this shard, without blocking the event loop.
+    /// Returns the next id for the given shard, without blocking the event loop.
     fn generate_for_async<'py>(this: &Bound<'py, Self>, shard: &Any<'_>) -> Result<Any<'py>> {
         let shard = value::of_field("shard", shard)?;
         Self::call_async(this, this.get().ids.generate_for(shard), Self::make)
     }
 
-    /// Returns a handle on the same lease, whose ids all have this value in a data field.
+    /// Returns a handle that shares this one's lease, and puts `value` into the data field `name`.
     ///
-    /// It needs no `close`, and is closed together with the handle that was opened.
+    /// You do not need to close it: it is closed together with the original handle.
     fn with_field(this: Bound<'_, Self>, name: &str, value: &Any<'_>) -> Result<Self> {
         let value = value::of_field(name, value)?;
         let Self { ids, id_type, options, source, derived } = this.get();
@@ -200,30 +211,31 @@ impl Ids {
         Ok(made)
     }
 
-    /// The same as `with_field("shard", shard)`.
+    /// Returns a handle for the given shard. It is short for `with_field("shard", shard)`.
     fn for_shard(this: Bound<'_, Self>, shard: &Any<'_>) -> Result<Self> {
         Self::with_field(this, "shard", shard)
     }
 
-    /// Returns the shard of a key, as `Scheme.shard_of_key` does.
+    /// Hashes a key to a shard, like `Scheme.shard_of_key`.
     fn shard_of_key(&self, key: &Any<'_>) -> Result<u64> {
         self.scheme().shard_of_key(key)
     }
 
-    /// Makes all later ids of a lamport or hlc handle greater than this id of another process.
+    /// Advances a "lamport" or "hlc" clock past an id from another process, so that all later ids
+    /// are greater.
     fn observe(&self, py: Python<'_>, id: &Any<'_>) -> Result<()> {
         let id = value::read(id, &self.ids.scheme())?;
         if self.ids.try_observe(id)? { Ok(()) } else { wait(py, self.ids.observe(id)) }
     }
 
-    /// Observes an id without blocking the event loop.
+    /// Observes an id like `observe`, without blocking the event loop.
     fn observe_async<'py>(this: &Bound<'py, Self>, id: &Any<'_>) -> Result<Any<'py>> {
         let ids = &this.get().ids;
         let id = value::read(id, &ids.scheme())?;
         Self::call_async(this, ids.observe(id), |_, py, ()| Ok(py.None().into_bound(py)))
     }
 
-    /// Returns a list of ids; at most 10,000,000.
+    /// Returns a list of `count` ids. The maximum is 10,000,000.
     fn generate_batch<'py>(&self, py: Python<'py>, count: i64) -> Result<Bound<'py, PyList>> {
         let count = batch_size(count)?;
         let mut batch = Vec::with_capacity(count);
@@ -237,7 +249,7 @@ impl Ids {
         Ok(PyList::new(py, batch)?)
     }
 
-    /// Returns a list of ids, without blocking the event loop while it waits.
+    /// Returns a list of `count` ids, without blocking the event loop while it waits.
     fn generate_batch_async<'py>(this: &Bound<'py, Self>, count: i64) -> Result<Any<'py>> {
         let call = this.get().ids.generate_batch(batch_size(count)?);
         Self::call_async(this, call, |this, py, made| {
@@ -248,12 +260,12 @@ impl Ids {
 
     /// Fills a NumPy array or another writable buffer with ids, and returns it.
     ///
-    /// 64-bit ids need items of uint64 or int64. Each 128-bit id takes 16 bytes, as in `UUID.bytes`.
+    /// 64-bit ids need uint64 or int64 items. Each 128-bit id takes 16 bytes, as in `UUID.bytes`.
     fn fill<'py>(&self, array: Any<'py>) -> Result<Any<'py>> {
         array::fill(&self.ids, &array).map(|()| array)
     }
 
-    /// The scheme of the ids that are made now.
+    /// The scheme of the ids that this handle currently generates.
     #[getter]
     fn scheme(&self) -> Scheme {
         Scheme { scheme: self.ids.scheme(), id_type: self.id_type }
@@ -265,24 +277,25 @@ impl Ids {
         &self.options.scheme
     }
 
-    /// Reads an id from this text form, or from the scheme's own.
+    /// Parses an id from a string in the encoding `form`, or in the scheme's default encoding.
     #[pyo3(signature = (text, form = None))]
     fn parse<'py>(&self, py: Python<'py>, text: &str, form: Option<&str>) -> Result<Any<'py>> {
         self.scheme().parse(py, text, form)
     }
 
-    /// Writes an id in this text form, or in the scheme's own.
+    /// Formats an id in the encoding `form`, or in the scheme's default encoding.
     #[pyo3(signature = (id, form = None))]
     fn format(&self, id: &Any<'_>, form: Option<&str>) -> Result<String> {
         self.scheme().format(id, form)
     }
 
-    /// Takes an id apart.
+    /// Decodes an id into its timestamp, node id, sequence number and other fields.
     fn inspect<'py>(&self, id: &Any<'py>) -> Result<Any<'py>> {
         self.scheme().inspect(id)
     }
 
-    /// Returns the least and the greatest id from `start` until before `end`, or None if there is none.
+    /// Returns the smallest and the largest id with `start <= time < end`, or None if there is
+    /// none.
     fn between<'py>(
         &self,
         start: &Any<'py>,
@@ -291,18 +304,19 @@ impl Ids {
         self.scheme().between(start, end)
     }
 
-    /// Returns the state of the lease, without waiting.
+    /// Returns the state of the lease. It reports a failing store before generation stops.
     fn health<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
-        let it = self.ids.health()?;
-        Ok(helper(py, "Health")?.call1((it.state.name(), it.message, it.node, it.reserve))?)
+        let health = self.ids.health()?;
+        let fields = (health.state.name(), health.message, health.node, health.reserve);
+        Ok(helper(py, "Health")?.call1(fields)?)
     }
 
-    /// Returns whether a call would get an id now. That can be so in any state of `health`.
+    /// Returns whether a call would get an id now. This can be true even if `health` is not good.
     fn can_generate(&self) -> bool {
         self.ids.can_generate()
     }
 
-    /// Returns wall time minus the time in new ids.
+    /// Returns wall time minus the timestamp in new ids.
     fn clock_gap<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
         Ok(helper(py, "timedelta")?.call1((0, 0, 0, self.ids.clock_gap_millis()?))?)
     }
@@ -313,7 +327,7 @@ impl Ids {
         self.ids.is_closed()
     }
 
-    /// Gives back the node id. Later calls for ids raise ClosedError.
+    /// Releases the node id. Later attempts to generate ids raise ClosedError.
     fn close(&self, py: Python<'_>) -> Result<()> {
         wait(py, self.closing(py)).map(|()| process::flush_log(py))
     }
@@ -353,37 +367,43 @@ impl Ids {
         self.ids.is_local()
     }
 
-    /// Makes a handle for tests supply `uuid4`, `uuid7` or `ulid`. Any other handle ends that.
+    /// If this is a test handle, makes it supply `uuid4`, `uuid7` or `ulid`. Any other handle
+    /// undoes that.
     fn _install(&self) {
         fast::stand_in(&self.options.scheme, (self.source == Source::ForTest).then_some(&self.ids));
     }
 
-    /// A pickle has the arguments and the origin, and nothing of the lease.
+    /// A pickle contains the arguments and the origin, but no lease state.
     fn __reduce__<'py>(&self, py: Python<'py>) -> Result<Reduced<'py>> {
-        let it = &self.options;
+        let options = &self.options;
         self.check_can_travel()?;
         if let Some(derived) = &self.derived {
             return derived.reduce(py);
         }
+
         let origin = match self.source {
-            Source::Pickle | Source::ForTest => it.origin.clone(),
+            Source::Pickle | Source::ForTest => options.origin.clone(),
             Source::Opened { pickle_password } => {
-                wait(py, self.ids.origin(pickle_password || it.store.is_some()))?
+                wait(py, self.ids.origin(pickle_password || options.store.is_some()))?
             }
         };
-        let max_wait = it.max_wait.map(|it| it.as_secs_f64());
-        let settings = (it.node, max_wait, it.spread, !it.declines_reserve, it.block_bits);
-        let arguments = (self.id_type.class(py)?, &it.scheme, origin, settings);
+
+        let Options { node, spread, declines_reserve, block_bits, .. } = *options;
+        let max_wait = options.max_wait.map(|wait| wait.as_secs_f64());
+        let settings = (node, max_wait, spread, !declines_reserve, block_bits);
+        let arguments = (self.id_type.class(py)?, &options.scheme, origin, settings);
         Ok((py.import("idgen._shared")?.getattr("load_ids")?, arguments.into_pyobject(py)?))
     }
 
     /// Deprecated: these arguments may lead to another fleet. `pickle` uses `__reduce__`.
     fn __getnewargs_ex__<'py>(&self, py: Python<'py>) -> Result<Arguments<'_, 'py>> {
         self.check_can_travel()?;
-        let (options, keywords) = (&self.options, PyDict::new(py));
+
+        let options = &self.options;
+        let keywords = PyDict::new(py);
         keywords.set_item("id_type", self.id_type.class(py)?)?;
         keywords.set_item("node", options.node)?;
-        keywords.set_item("max_wait", options.max_wait.map(|it| it.as_secs_f64()))?;
+        keywords.set_item("max_wait", options.max_wait.map(|wait| wait.as_secs_f64()))?;
         if options.spread {
             keywords.set_item("spread", true)?;
         }
@@ -432,11 +452,12 @@ impl Ids {
 
 impl Drop for Ids {
     fn drop(&mut self) {
-        // The next task will load the same pickle, so its lease stays. A fixed node id is given back,
-        // because the next task may run in another process.
+        // The next task will load the same pickle, so keep its lease. Release a fixed node id,
+        // though, because the next task may run in another process.
         if self.source == Source::Pickle && self.options.node.is_none() {
             return;
         }
+
         // If another handle on the lease outlives this object, the last one closes the opened handle.
         let opened = self.ids.owner();
         if !opened.is_closed() && opened.is_last() {

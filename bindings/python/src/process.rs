@@ -1,4 +1,4 @@
-//! What concerns the whole process: logging, and the exit.
+//! Process-wide concerns: logging and exit.
 
 use idgen_binding::Environment;
 use idgen_binding::log::{self, Level};
@@ -23,9 +23,13 @@ fn to_logging(level: Level, message: &str) {
         Level::Warning => 30,
         Level::Error => 40,
     };
+
     Python::try_attach(|py| {
-        let logger = py.import("logging").and_then(|it| it.call_method1("getLogger", ("idgen",)));
-        if let Err(error) = logger.and_then(|it| it.call_method1("log", (level, "%s", message))) {
+        let log = || {
+            let logger = py.import("logging")?.call_method1("getLogger", ("idgen",))?;
+            logger.call_method1("log", (level, "%s", message))
+        };
+        if let Err(error) = log() {
             error.write_unraisable(py, None);
         }
     });
@@ -33,12 +37,13 @@ fn to_logging(level: Level, message: &str) {
 
 /// Closes a handle that Python has collected, without the interpreter lock.
 pub(crate) fn close_collected(close: impl FnOnce() -> Result<(), idgen_binding::Error> + Send) {
-    // If the interpreter is ending, the handle closes itself when it is dropped. What is not given
-    // back expires, or becomes a gap.
+    // During interpreter shutdown, the handle closes itself when it is dropped. If closing fails, a
+    // node id expires and unused numbers become a gap.
     Python::try_attach(|py| drop(py.detach(close)));
 }
 
-/// Tells idgen that the process was restored from a snapshot. Call it from the platform's hook.
+/// Tells idgen that the process was restored from a snapshot. Call it from the platform's restore
+/// hook.
 #[pyfunction]
 pub(crate) fn after_restore(py: Python<'_>) {
     py.detach(idgen_binding::after_restore);
@@ -46,20 +51,20 @@ pub(crate) fn after_restore(py: Python<'_>) {
 
 /// Returns the metrics of all handles and sequences, in the OpenMetrics text format.
 ///
-/// `IDGEN_METRICS=1` adds the series about calls. The call never waits for a store.
+/// Set `IDGEN_METRICS=1` to include per-call metrics. The call never waits for a store.
 #[pyfunction]
 pub(crate) fn metrics(py: Python<'_>) -> String {
     py.detach(idgen_binding::metrics)
 }
 
-/// Closes all handles of this process. Call it before `os.exec`.
+/// Closes all handles in this process. Call it before `os.exec`.
 #[pyfunction]
 pub(crate) fn close_all(py: Python<'_>) {
     py.detach(idgen_binding::close_all);
     flush_log(py);
 }
 
-/// Waits until `logging` has had all events.
+/// Waits until all pending events have been passed to `logging`.
 #[pyfunction]
 pub(crate) fn flush_log(py: Python<'_>) {
     py.detach(log::flush);

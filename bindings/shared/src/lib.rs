@@ -78,7 +78,7 @@ pub use sequence::Sequence;
 /// The version of the packages.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The most ids or numbers in a batch for which a package allocates the memory.
+/// The largest batch of ids or numbers for which a package allocates memory.
 pub const MAX_BATCH: usize = 10_000_000;
 
 /// Checks the size of a batch, before a package allocates memory for it.
@@ -87,6 +87,6 @@ pub const MAX_BATCH: usize = 10_000_000;
 /// If `count` is negative or above [`MAX_BATCH`].
 pub fn batch_size(count: i64) -> Result<usize, Error> {
     usize::try_from(count).ok().filter(|&count| count <= MAX_BATCH).ok_or_else(|| {
-        Error::invalid(format!("the size of a batch, {count}, is not in 0..={MAX_BATCH}"))
+        Error::invalid(format!("the size of a batch must be from 0 to {MAX_BATCH}, but is {count}"))
     })
 }

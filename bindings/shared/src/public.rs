@@ -1,8 +1,8 @@
-//! `PublicIds`: encrypted texts of the ids of one entity.
+//! `PublicIds`: encrypts the ids of one kind of entity.
 
-use idgen::public::{self, Numbers};
+use idgen::public::{self, KEYS_VARIABLE, Numbers};
 
-use crate::{Error, Scheme};
+use crate::{Environment, Error, Scheme};
 
 /// [`idgen::public::PublicIds`] for a scheme that is chosen at run time.
 #[derive(Debug)]
@@ -22,7 +22,14 @@ impl PublicIds {
             || public::PublicIds::from_env(prefix),
             |keys| public::PublicIds::new(prefix, keys),
         );
-        let ids = ids.map_err(Error::invalid)?;
+        let ids = ids.map_err(|error| match error {
+            public::Error::Key(_) if keys.is_none() && !has_keys_variable() => {
+                Error::invalid(format_args!(
+                    "{KEYS_VARIABLE} is not set; set it to the output of `idgen public key`"
+                ))
+            }
+            _ => Error::invalid(error),
+        })?;
         let scheme = match scheme {
             "number" => Scheme::new(Numbers::SCHEME, None),
             "uuid" => Scheme::new(idgen::Scheme::of::<idgen::uuid::AnyUuid>(), None),
@@ -35,18 +42,18 @@ impl PublicIds {
         Ok(Self { ids, scheme })
     }
 
-    /// The text of an id.
+    /// Encrypts an id, and returns its public string.
     ///
     /// # Errors
-    /// If the number is no id of the scheme.
+    /// Returns an error if the number is not a valid id of the scheme.
     pub fn encode(&self, id: u128) -> Result<String, Error> {
         Ok(self.ids.encode_as(&self.scheme.of(id)?, id))
     }
 
-    /// The id in a text. It may be one of the scheme's predecessor.
+    /// Decrypts a public string. The id may belong to the scheme's predecessor.
     ///
     /// # Errors
-    /// Always the same one.
+    /// Returns the same error for every invalid string.
     pub fn decode(&self, text: &str) -> Result<u128, Error> {
         let id = match self.scheme.bits() {
             64 => self.ids.decode::<u64>(text).map(u128::from),
@@ -56,4 +63,8 @@ impl PublicIds {
             .filter(|&id| self.scheme.of(id).is_ok())
             .ok_or_else(|| Error::invalid(public::Error::Text))
     }
+}
+
+fn has_keys_variable() -> bool {
+    Environment::current().text(KEYS_VARIABLE).is_some()
 }

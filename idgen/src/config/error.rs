@@ -11,7 +11,7 @@ use serde::Serialize;
 pub struct Fault {
     /// The key with its table, such as `scheme.layout`. Empty if the error concerns the whole file.
     pub path: String,
-    /// Describes the error, including the wrong value and the allowed range.
+    /// A description of the error, including the invalid value and the allowed range.
     pub message: String,
     /// An example of correct lines.
     pub example: &'static str,
@@ -23,8 +23,7 @@ impl Fault {
     }
 }
 
-/// Escapes the control characters in a message. If the message is very long, its middle is left
-/// out.
+/// Escapes the control characters in a message, and elides its middle if it is very long.
 fn shortened(message: &str) -> String {
     const KEPT_CHARS: usize = 200;
     let mut offsets = message.char_indices().map(|(at, _)| at);

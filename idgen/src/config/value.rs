@@ -7,15 +7,14 @@ use jiff::civil::{DateTime, Time, date};
 use jiff::fmt::temporal::{Pieces, PiecesOffset};
 use jiff::tz::{AmbiguousOffset, Offset};
 
-/// Parses an epoch. It accepts the same spellings as [`parse_instant`].
+/// Parses an epoch, in any format that [`parse_instant`] accepts.
 ///
 /// # Errors
-/// The same errors as for `parse_instant`.
+/// Returns the same errors as `parse_instant`.
 ///
-/// In addition, a date with a zone but no time, such as `2020-01-01[Europe/Berlin]`, is ambiguous.
-/// It suggests midnight in Berlin, but idgen 0.1.0 read it as midnight in UTC. If an upgrade moved
-/// the epoch, a generator could repeat ids. So the date is refused, unless both midnights are the
-/// same instant.
+/// It also rejects a date that has a time zone but no time, such as `2020-01-01[Europe/Berlin]`,
+/// unless midnight in that zone is also midnight in UTC. idgen 0.1.0 read such a date as UTC, and
+/// moving an epoch during an upgrade could repeat ids.
 ///
 /// # Example
 /// ```
@@ -28,22 +27,22 @@ use jiff::tz::{AmbiguousOffset, Offset};
 pub fn parse_epoch(text: &str) -> Result<UnixTime, String> {
     let epoch = parse_instant(text)?;
 
-    // A text that jiff cannot parse is no plain date, so it is not ambiguous.
+    // jiff cannot parse Unix time or the formats of SQL clients. Neither is ambiguous.
     let Ok(pieces) = Pieces::parse(text) else { return Ok(epoch) };
     let date = pieces.date();
     let is_local_midnight = pieces.time().is_none() && instant(&date.into()) != Ok(epoch);
     if is_local_midnight {
         return Err(format!(
-            "'{text}' is ambiguous as an epoch; write {date} if idgen 0.1.0 made ids with it, or \
-             {epoch} for midnight in that zone"
+            "'{text}' is ambiguous as an epoch; write {date} if idgen 0.1.0 generated ids with it, \
+             or {epoch} for midnight in that zone"
         ));
     }
     Ok(epoch)
 }
 
-/// Parses an instant, up to the end of the year 9999.
+/// Parses a point in time, up to the end of the year 9999.
 ///
-/// | spelling | example |
+/// | format | example |
 /// |---|---|
 /// | a date, for midnight in UTC | `2020-01-01` |
 /// | a time with an offset | `2020-01-01T00:00:00Z`, `2020-01-01 01:00 +01:00` |
@@ -54,14 +53,14 @@ pub fn parse_epoch(text: &str) -> Result<UnixTime, String> {
 /// Unix time without `@` can be in s, ms, µs or ns. The unit is inferred from the number's size, so
 /// the number must be 0 or mean a time between 1980 and 2286.
 ///
-/// Time zones are looked up in the system's database. If a text has both an offset and a zone, they
-/// must agree.
+/// Time zones are looked up in the system's database. If the string has both an offset and a zone,
+/// they must agree.
 ///
 /// # Errors
-/// The error quotes the text. It is returned if:
+/// Returns a message that quotes the string if:
 ///
-/// - the text has none of these spellings;
-/// - the text has a time, but neither an offset nor a zone;
+/// - it has none of these formats;
+/// - it has a time, but neither an offset nor a zone;
 /// - the time is skipped or repeated in its zone when the clocks change.
 ///
 /// # Example
@@ -78,7 +77,7 @@ pub fn parse_instant(text: &str) -> Result<UnixTime, String> {
     let found = match Pieces::parse(&standard) {
         Ok(pieces) => instant(&pieces),
         Err(_) => unix_time(&standard).ok_or_else(|| {
-            "is not an instant; write a time like 2020-01-01T00:00:00Z (RFC 3339), a date like \
+            "is not a date or time; write a time like 2020-01-01T00:00:00Z (RFC 3339), a date like \
              2020-01-01, or Unix time in seconds or milliseconds"
                 .to_owned()
         }),
@@ -102,8 +101,8 @@ fn standardise(text: &str) -> String {
     }
 }
 
-/// Parses Unix time, and infers the unit from the number's size. Numbers that fit no unit are
-/// refused, because they are more likely a year or a date without hyphens.
+/// Parses Unix time, inferring the unit from the number's size. A number that fits no unit is
+/// rejected, because it is more likely a year or a date without hyphens.
 fn unix_time(text: &str) -> Option<UnixTime> {
     const SECOND: i128 = 1_000_000_000;
     /// The years 1980 to 2286.
@@ -145,7 +144,7 @@ fn instant(pieces: &Pieces<'_>) -> Result<UnixTime, String> {
         && let Ok(other) = zone_offset(pieces, local)
         && other != offset
     {
-        return Err(format!("has the offset {offset}, but its zone has {other}; leave one out"));
+        return Err(format!("has the offset {offset}, but its zone has {other}; omit one of them"));
     }
 
     let since_1970 = local.duration_since(date(1970, 1, 1).at(0, 0, 0, 0));
@@ -182,7 +181,7 @@ fn zone_offset(pieces: &Pieces<'_>, local: DateTime) -> Result<Offset, String> {
 /// 8601's `PT1S`. A year has 365.25 days, and a month is a twelfth of that.
 ///
 /// # Errors
-/// If the text is not a duration, or is negative. The error contains the text.
+/// Returns a message that quotes the string if it is not a duration, or is negative.
 ///
 /// # Example
 /// ```
@@ -200,7 +199,7 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
 /// Parses the length of a namespace's longest window, such as `60s`.
 ///
 /// # Errors
-/// If the text is not a duration from 1 s to 1 h.
+/// Returns an error unless the string is a duration from 1 s to 1 h.
 #[cfg(feature = "lease")]
 pub fn parse_window(text: &str) -> Result<Duration, String> {
     parse_duration(text).and_then(idgen_lease::change::Proposal::check_window)

@@ -10,27 +10,28 @@ use idgen_lease::Lease;
 use crate::warning::warn;
 use crate::{OpenError, Place, Recipe, STORE_VARIABLE};
 
-/// Whether the warning about a folder in a container was given. It guards no other memory.
+/// Whether the container warning has been issued. It guards no other memory.
 static HAS_WARNED: AtomicBool = AtomicBool::new(false);
 
 impl Recipe {
-    /// The scheme with this name, or else the configuration file with this path, as
-    /// [`AnyIds::open`](crate::AnyIds::open) finds it.
+    /// Looks up a scheme by name, or else reads the configuration file at this path, in the same
+    /// way as [`AnyIds::open`](crate::AnyIds::open).
     ///
     /// # Errors
-    /// If there is neither, or the file is wrong, or the scheme has no generator, or its ids need data,
-    /// such as a shard.
+    /// Returns an error if there is no such scheme or file, the file is invalid, the scheme has no
+    /// generator, or its ids need data such as a shard.
     pub fn load(scheme: &str) -> Result<Self, OpenError> {
         let recipe = recipe(scheme)?;
         recipe.scheme.refuse_data()?;
         Ok(recipe)
     }
 
-    /// Like [`load`](Self::load), but also accepts a scheme whose ids need data. Only an
-    /// [`AnyIds`](crate::AnyIds) can make such ids.
+    /// Loads a recipe like [`load`](Self::load), but also accepts a scheme whose ids need data.
+    /// Only an [`AnyIds`](crate::AnyIds) can generate such ids.
     ///
     /// # Errors
-    /// If there is no such scheme or file, or the file is wrong, or the ids are made from names.
+    /// Returns an error if there is no such scheme or file, the file is invalid, or the scheme is
+    /// name-based and so has no generator.
     pub fn load_with_data(scheme: &str) -> Result<Self, OpenError> {
         recipe(scheme)
     }
@@ -53,9 +54,9 @@ pub(super) fn recipe(scheme: &str) -> Result<Recipe, OpenError> {
 
     let entries = crate::schemes::built_in().filter(|entry| require_generator(entry).is_ok());
     let names: Vec<_> = entries.map(|entry| entry.scheme.name.to_string()).collect();
-    let or_file = if cfg!(feature = "config") { ", nor a file" } else { "" };
+    let or_file = if cfg!(feature = "config") { " or an existing file" } else { "" };
     Err(OpenError::Setting(format!(
-        "{scheme:?} is not a scheme{or_file}; the enabled features have {}",
+        "{scheme:?} is not a scheme{or_file}; the available schemes are {}",
         names.join(", ")
     )))
 }
@@ -69,7 +70,7 @@ pub(super) fn require_generator(entry: &Entry) -> Result<(), OpenError> {
     Err(OpenError::Setting(format!("{scheme} ids are made from names, so they have no generator")))
 }
 
-/// The lease from the store that the environment names.
+/// Creates a lease on the store that the environment selects.
 pub(super) fn lease_from_env(recipe: Recipe) -> Result<Lease, OpenError> {
     let place = Place::from_env()?;
     if place.folder().is_some()
@@ -85,7 +86,7 @@ pub(super) fn lease_from_env(recipe: Recipe) -> Result<Lease, OpenError> {
     lease(recipe, place)
 }
 
-/// A lease from this place, which follows the fleet if it moves.
+/// Creates a lease on this place, which follows the fleet if it moves to another store.
 pub(super) fn lease(recipe: Recipe, place: Place) -> Result<Lease, OpenError> {
     let place = place.following()?;
     let lease = place.lease_without_warning(recipe);
@@ -93,13 +94,14 @@ pub(super) fn lease(recipe: Recipe, place: Place) -> Result<Lease, OpenError> {
         return Ok(lease);
     }
 
-    // Asking the server can take seconds. If no thread starts, the lease reports that.
+    // Querying the server can take seconds, so do it in the background. If the thread cannot start,
+    // the lease's own thread will fail too and report that.
     let warnings = move || place.warnings().iter().for_each(|warning| warn(warning));
     let _ = idgen_fork::spawn("idgen-check", warnings);
     Ok(lease)
 }
 
-/// Looks for the marks that Docker, Podman, systemd and Kubernetes leave.
+/// Looks for the markers that Docker, Podman, systemd and Kubernetes leave.
 fn is_in_container() -> bool {
     ["KUBERNETES_SERVICE_HOST", "container"].iter().any(|name| variable(name).is_some())
         || ["/.dockerenv", "/run/.containerenv"].iter().any(|path| Path::new(path).exists())

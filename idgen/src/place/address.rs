@@ -1,4 +1,4 @@
-//! Makes a `Place` from a path, from the address of a server, or from the environment.
+//! Creates a `Place` from a path, a server address or the environment.
 
 #[cfg(feature = "store")]
 use std::fmt;
@@ -18,43 +18,47 @@ use crate::OpenError;
 use crate::state::{STATE_VARIABLE, state_folder};
 use crate::warning::warn;
 
-/// The environment variable for the address of the server that all machines share.
+/// The environment variable that holds the address of the store that all machines share.
 pub const STORE_VARIABLE: &str = "IDGEN_STORE";
 
 impl Place {
-    /// The server in `IDGEN_STORE`, or else the [state folder](state_folder).
+    /// Returns the server in `IDGEN_STORE`, or the [state folder](state_folder) if that variable is
+    /// not set.
     ///
     /// # Errors
-    /// If `IDGEN_STORE` is empty or not an address, if `IDGEN_STATE` is an address, or if there is no
-    /// default folder.
+    /// Returns an error if `IDGEN_STORE` is empty or not an address, if `IDGEN_STATE` is an
+    /// address, or if there is no default folder.
     pub fn from_env() -> Result<Self, OpenError> {
         match variable(STORE_VARIABLE).map(|value| value.to_string_lossy().into_owned()) {
-            // A deployment template leaves an empty value if one is missing. Each replica would
-            // then use its own folder.
+            // A deployment template produces an empty variable when a value is missing. Treating
+            // that as unset would put each replica on its own folder.
             Some(address) if address.trim().is_empty() => Err(OpenError::Setting(format!(
                 "{STORE_VARIABLE} is empty; set it to the address of the store that all replicas \
-                 share, or to use a folder, remove it"
+                 share, or unset it to use the state folder"
             ))),
             Some(address) => Self::server(&address),
             None => {
                 let folder = state_folder().ok_or_else(|| {
-                let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
-                OpenError::Setting(format!(
-                    "{home} is not set, so there is no default folder; set {STATE_VARIABLE} to a \
-                     folder that survives restarts"
-                ))
-            })?;
+                    let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
+                    OpenError::Setting(format!(
+                        "{home} is not set, so there is no default folder; set {STATE_VARIABLE} to \
+                         a folder that survives restarts"
+                    ))
+                })?;
                 check_state_folder(&folder)?;
                 Ok(Self::in_folder(folder))
             }
         }
     }
 
-    /// A folder if the text is an absolute path or begins with a dot, and otherwise a server. So a
-    /// mistyped address never becomes a folder.
+    /// Parses a folder path or a server address.
+    ///
+    /// The string is a folder only if it is an absolute path or starts with a dot, so a mistyped
+    /// address never becomes a folder.
     ///
     /// # Errors
-    /// As for [`server`](Self::server).
+    /// Returns an error if the string is neither, and otherwise the same errors as
+    /// [`server`](Self::server).
     pub fn at(text: &str) -> Result<Self, OpenError> {
         if Path::new(text).is_absolute() || text.starts_with('.') {
             Ok(Self::in_folder(text))
@@ -69,17 +73,21 @@ impl Place {
         }
     }
 
-    /// This folder. If it is new, it hands out node ids from a random starting point.
+    /// Returns the place for a folder. A new folder hands out node ids from a random starting
+    /// point.
     #[must_use]
     pub fn in_folder(path: impl Into<PathBuf>) -> Self {
         FileStore::new(path.into()).random_first_node().into()
     }
 
-    /// The server at this address. With `http://` or `https://`, it is an `idgen serve` that lends
-    /// node ids, and its token comes from `IDGEN_TOKEN` or `IDGEN_TOKEN_FILE`.
+    /// Returns the place for the server at this address.
+    ///
+    /// An `http://` or `https://` address refers to a [lender](Self::is_lender), whose token is
+    /// read from `IDGEN_TOKEN` or `IDGEN_TOKEN_FILE`.
     ///
     /// # Errors
-    /// If the address cannot be read, or the Cargo feature for that kind of server is off.
+    /// Returns an error if the address is invalid, or the Cargo feature for that kind of server is
+    /// not enabled.
     pub fn server(address: &str) -> Result<Self, OpenError> {
         #[cfg(feature = "store")]
         return Self::connect(address).map_err(|error| OpenError::Setting(error.to_string()));
@@ -87,8 +95,8 @@ impl Place {
         {
             let _ = address; // It may contain a password.
             Err(OpenError::Setting(
-                "this program cannot use servers; build it with the feature of idgen for yours, \
-                 such as store-postgres or store-redis"
+                "this program was built without support for remote stores; enable the matching \
+                 feature of idgen, such as store-postgres or store-redis"
                     .into(),
             ))
         }
@@ -105,8 +113,8 @@ impl Place {
         return Lender::at(address).map_err(|error| unsupported(&error))?.try_into();
         #[cfg(not(feature = "store-idgen"))]
         Err(unsupported(
-            &"this is the address of a lender, and this program needs the real store; to borrow \
-              node ids, a program needs the feature store-idgen of idgen",
+            &"this is the address of a lender, but this program was built without support for \
+              lenders; use the real store's address, or enable the store-idgen feature of idgen",
         ))
     }
 }

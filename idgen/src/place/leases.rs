@@ -1,4 +1,4 @@
-//! Makes the lease of a node id from a `Place`.
+//! Creates node id leases from a `Place`.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -12,18 +12,18 @@ use crate::node_variable::{NODE_VARIABLE, assigned_node};
 use crate::warning::warn;
 
 impl Place {
-    /// Makes the place's leases announce their node ids by gossip, which finds conflicts.
+    /// Makes this place's leases announce their node ids by gossip, to detect duplicates.
     #[cfg(feature = "gossip")]
     #[must_use]
     pub fn with_gossip(self, gossip: idgen_gossip::Gossip) -> Self {
         Self { gossip: Some(gossip), ..self }
     }
 
-    /// The lease for a recipe's generator, with the place's next store and gossip.
+    /// Creates a lease on this place for the recipe's generator.
     ///
-    /// The lease does not read `IDGEN_NODE`, and follows `IDGEN_NEXT_STORE` only after
-    /// [`following`](Self::following). If it ignores one of them, the call warns, once in a process.
-    /// [`Ids::builder`](crate::Ids::builder) takes settings and reads both.
+    /// The lease ignores `IDGEN_NODE`, and uses `IDGEN_NEXT_STORE` only if you have called
+    /// [`following`](Self::following). If it ignores a variable that is set, this method warns once
+    /// per process. Prefer [`Ids::builder`](crate::Ids::builder), which reads both.
     pub fn lease(&self, recipe: Recipe) -> Lease {
         /// The flag guards no other memory.
         static HAS_WARNED: AtomicBool = AtomicBool::new(false);
@@ -31,8 +31,8 @@ impl Place {
         let ignored = self.ignored_variables(&recipe);
         if !ignored.is_empty() && !HAS_WARNED.swap(true, Ordering::Relaxed) {
             warn(&format!(
-                "this program makes its own lease for {}, and so ignores {}; ids can repeat if \
-                 other processes rely on that setting, so open the handle with Ids::builder() and \
+                "this program creates its own lease for {} and ignores {}, so ids can repeat if \
+                 other processes rely on that setting; open the handle with Ids::builder() and \
                  from_env()",
                 recipe.scheme.name,
                 ignored.join(" and ")
@@ -42,8 +42,8 @@ impl Place {
         self.lease_without_warning(recipe)
     }
 
-    /// [`lease`](Self::lease) for a caller that has dealt with the variables. The library, the command
-    /// and the server all get their leases here.
+    /// Like [`lease`](Self::lease), for a caller that has already handled the environment
+    /// variables. The library, the CLI and the server all create their leases here.
     #[doc(hidden)]
     pub fn lease_without_warning(&self, recipe: Recipe) -> Lease {
         let store = self.node_store();
@@ -53,13 +53,14 @@ impl Place {
             None => store,
         };
 
-        // With either setting, `try_generate` never waits. A folder grants a window in milliseconds, so
-        // an idle process can leave its disk alone. A server may be away when the next id is needed.
+        // A folder grants a window within milliseconds, so an idle process can stop writing to
+        // disk. A server may be unreachable when the next id is needed, so keep renewing. Either
+        // way, `try_generate` never waits.
         let idle = if self.folder().is_some() { Idle::RestIfCallsWait } else { Idle::Renew };
         Lease::new(Realm::of(recipe.scheme), store).settings(recipe.settings).when_idle(idle)
     }
 
-    /// The variables that are set, and that a lease of this place for `recipe` would not follow.
+    /// Returns the variables that are set, but that a lease on this place would ignore.
     fn ignored_variables(&self, recipe: &Recipe) -> Vec<&'static str> {
         let mut ignored = Vec::new();
         if !recipe.needs_node() {

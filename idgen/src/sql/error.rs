@@ -1,17 +1,17 @@
-//! Why a script cannot be written.
+//! Errors from generating SQL scripts.
 
 use idgen_core::Name;
 use idgen_core::layout::RangeError;
 
-/// The reason why the SQL function cannot be written for a scheme.
+/// An error from generating an SQL script.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum SqlError {
     /// The node id is out of range.
     #[error(transparent)]
     Range(#[from] RangeError),
-    /// The scheme keeps no time.
-    #[error("the {scheme} scheme keeps no time; use a plain database sequence instead")]
+    /// The scheme has no timestamp.
+    #[error("{scheme} ids have no timestamp; use a plain database sequence instead")]
     NoTime {
         /// The scheme.
         scheme: Name,
@@ -27,17 +27,15 @@ pub enum SqlError {
     },
     /// The tick or the sequence has several fields, or there is no tick.
     #[error(
-        "the {scheme} layout needs one tick field and at most one sequence field; merge fields \
+        "the {scheme} layout must have one tick field and at most one sequence field; merge fields \
          of the same kind"
     )]
     Scattered {
         /// The scheme.
         scheme: Name,
     },
-    /// The node id uses the sign bit.
-    #[error(
-        "ids of this node in the {scheme} layout are negative as BIGINT; choose a lower node id"
-    )]
+    /// The node id would set the sign bit.
+    #[error("{scheme} ids with this node id would be negative as BIGINT; choose a lower node id")]
     Negative {
         /// The scheme.
         scheme: Name,
@@ -48,16 +46,16 @@ pub enum SqlError {
         /// The scheme.
         scheme: Name,
     },
-    /// A name that PostgreSQL would refuse or change.
+    /// PostgreSQL would reject or truncate a name.
     #[error("'{}' is not a valid SQL name; use 1 to 63 bytes without NUL", name.escape_debug())]
     Identifier {
-        /// The name given.
+        /// The invalid name.
         name: String,
     },
-    /// The ids cannot be spread.
+    /// The scheme does not support spreading.
     #[error(transparent)]
     Spread(idgen_core::generator::BuildError),
-    /// The functions for times cannot read the layout.
+    /// The ids do not begin with a timestamp that the SQL time functions can read.
     #[error(
         "{scheme} ids do not begin with a time that SQL can read; choose a scheme such as \
          snowflake, uuid-v7 or ulid"

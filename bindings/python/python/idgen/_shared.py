@@ -44,7 +44,7 @@ def shared(scheme: "_StrScheme") -> Ids[str]: ...
 @overload
 def shared(scheme: str) -> Ids[Any]: ...
 def shared(scheme: str) -> Ids[Any]:
-    """Returns the process's handle for this scheme. The first call opens it, as `Ids(scheme)` does."""
+    """Returns the process-wide handle for this scheme. The first call opens it, like `Ids(scheme)`."""
     ids = handles.get(scheme)
     if ids is None or ids.closed:
         with opening():
@@ -60,7 +60,7 @@ def install(ids: Ids[Any]) -> None:
     A handle from `for_test` also supplies `uuid4`, `uuid7` or `ulid`, if that is its scheme.
     """
     if ids.scheme.id_type is not Scheme(ids._source).id_type:
-        raise InvalidError("a shared handle must have its scheme's usual type of ids; leave out id_type")
+        raise InvalidError("a shared handle must return its scheme's default type; omit id_type")
     handles[ids._source] = ids
     ids._install()
 

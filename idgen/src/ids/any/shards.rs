@@ -1,4 +1,4 @@
-//! The calls of an `AnyIds` that take data, such as a shard.
+//! The methods of `AnyIds` that take data, such as a shard.
 
 use idgen_core::{GenerateError, Word};
 
@@ -7,25 +7,28 @@ use crate::ids::any_id::AnyId;
 use crate::ids::data::Data;
 
 impl AnyIds {
-    /// A clone whose ids all have this value in a data field, as
-    /// [`Ids::with_field`](crate::Ids::with_field) returns it.
+    /// Returns a clone that puts `value` into the data field `name` of every id, like
+    /// [`Ids::with_field`](crate::Ids::with_field).
     ///
     /// # Errors
-    /// If the layout has no such data field, or the value does not fit it.
+    /// Returns an error if the layout has no data field with this name, or the value is too large
+    /// for it.
     pub fn with_field(&self, name: &str, value: u64) -> Result<Self, GenerateError> {
         Ok(self.with_data(self.data.with_field(self.scheme, name, value)?))
     }
 
-    /// A clone whose calls all make ids for this shard. It is `with_field("shard", shard)`.
+    /// Returns a clone that generates all of its ids for the given shard. It is short for
+    /// `with_field("shard", shard)`.
     ///
     /// # Errors
-    /// If the scheme has no such shard.
+    /// Returns an error if the scheme has no shard field, or the shard is out of range.
     pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
         Ok(self.with_data(self.data.for_shard(self.scheme, shard)?))
     }
 
-    /// A clone whose ids have some value in each data field, for benchmarks and tests. Neighbouring
-    /// seeds give scattered values. Also returns these values, as bits of an id.
+    /// Returns a clone with an arbitrary value in each data field, for benchmarks and tests.
+    /// Consecutive seeds give scattered values. Also returns those values, positioned as bits of an
+    /// id.
     #[doc(hidden)]
     #[must_use]
     pub fn with_any_data(&self, seed: u64) -> (Self, u128) {
@@ -36,10 +39,12 @@ impl AnyIds {
         (self.with_data(data), bits)
     }
 
-    /// Returns the next id for this shard, as [`Ids::generate_for`](crate::Ids::generate_for) does.
+    /// Returns the next id for the given shard, like
+    /// [`Ids::generate_for`](crate::Ids::generate_for).
     ///
     /// # Errors
-    /// If the scheme has no such shard, or as for [`generate`](Self::generate).
+    /// Returns an error if the scheme has no shard field or the shard is out of range, and
+    /// otherwise the same errors as [`generate`](Self::generate).
     #[inline(always)]
     pub fn generate_for(&self, shard: u64) -> Result<AnyId, GenerateError> {
         match self.try_word_for(shard) {
@@ -48,10 +53,11 @@ impl AnyIds {
         }
     }
 
-    /// [`generate_for`](Self::generate_for) without blocking, on any runtime.
+    /// Returns the next id for the given shard, like [`generate_for`](Self::generate_for), but
+    /// waits without blocking the thread.
     ///
     /// # Errors
-    /// As for [`generate_for`](Self::generate_for).
+    /// Returns the same errors as [`generate_for`](Self::generate_for).
     pub async fn generate_for_async(&self, shard: u64) -> Result<AnyId, GenerateError> {
         if let Some(word) = self.try_word_for(shard) {
             return Ok(self.id(word));
@@ -60,7 +66,8 @@ impl AnyIds {
         Ok(self.id(values.put_into(self.backend.word_async().await?)))
     }
 
-    /// The first attempt of `generate_for`. It wakes no lease, so call that method after `None`.
+    /// The fast path of `generate_for`. It does not wake an idle lease, so call that method if this
+    /// returns `None`.
     #[doc(hidden)]
     #[must_use]
     #[inline(always)]

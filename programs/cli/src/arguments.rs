@@ -43,6 +43,15 @@ impl Custom {
     pub(crate) fn sets_time(&self) -> bool {
         self.epoch.is_some() || self.tick.is_some()
     }
+
+    /// Names the flags that were passed among `--epoch` and `--tick`, for a message.
+    pub(crate) fn time_flags(&self) -> &'static str {
+        match (self.epoch, self.tick) {
+            (Some(_), Some(_)) => "--epoch and --tick",
+            (Some(_), None) => "--epoch",
+            (None, _) => "--tick",
+        }
+    }
 }
 
 /// Parses a duration. `0` needs no unit, and a unit alone means one, as in `day`.
@@ -52,7 +61,7 @@ pub(crate) fn span(text: &str) -> Result<Duration, &'static str> {
         _ if text.trim().chars().all(char::is_alphabetic) => format!("1{text}"),
         _ => text.into(),
     };
-    parse_duration(&spelled_out).map_err(|_| "write a span with its unit, such as 12h or 30d")
+    parse_duration(&spelled_out).map_err(|_| "expected a duration with a unit, such as 12h or 30d")
 }
 
 /// Returns the arguments of the process, prepared for clap.

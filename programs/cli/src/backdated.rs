@@ -43,18 +43,27 @@ pub(crate) struct Backdated {
 impl Backdated {
     /// Whether the ids get a given time. Fails if a flag would have no effect.
     pub(crate) fn is_wanted(&self) -> Result<bool, Failure> {
-        let usage = |message: &str| Err(Failure::Usage(message.into()));
-        if !self.times
-            && (self.source.selects() || self.source.has_files() || self.new_column.is_given())
-        {
-            return usage(
-                "a file, --column, --key, --input and --add-column need --times; for the file of a \
-                 scheme, use --config",
-            );
+        if !self.times {
+            if let Some(file) = self.source.files().first() {
+                let file = file.display();
+                return Err(Failure::usage(format!(
+                    "`idgen generate` reads {file} only with --times"
+                ))
+                .tip(
+                    "pass --times if the file has timestamps, or --config FILE if it defines a \
+                     scheme",
+                ));
+            }
+            let table_flag = self.new_column.is_given().then_some("--add-column");
+            if let Some(flag) = self.source.selection_flag().or(table_flag) {
+                return Err(Failure::usage(format!("{flag} requires --times")));
+            }
         }
+
         let has_time = self.times || self.at.is_some();
-        if !has_time && (self.in_order || self.flags.is_given()) {
-            return usage("--in-order, --zone and the other flags for times need --at or --times");
+        let time_flag = self.flags.first_given().or(self.in_order.then_some("--in-order"));
+        if !has_time && let Some(flag) = time_flag {
+            return Err(Failure::usage(format!("{flag} requires --at or --times")));
         }
         Ok(has_time)
     }
@@ -79,8 +88,8 @@ impl Backdated {
         note_doubt(&times);
         if let Some(step) = times.step_back().filter(|_| self.in_order) {
             note(&format!(
-                "{step}. --repeated-hour puts all its rows into one pass, so their ids are out of \
-                 order; export the times in UTC or with offsets"
+                "{step}; --repeated-hour gives all rows in that hour the same offset, so their \
+                 ids are out of order. Export the times in UTC or with offsets"
             ));
         }
         done
@@ -90,7 +99,9 @@ impl Backdated {
         for file in self.source.files().iter().filter(|file| !file.exists()) {
             let name = file.to_string_lossy();
             if let Some(hint) = at_hint(&name) {
-                return Err(Failure::Data(format!("there is no file {}; {hint}", escaped(&name))));
+                return Err(
+                    Failure::data(format!("the file {} does not exist", escaped(&name))).tip(hint)
+                );
             }
         }
         // `ids` answers each row as it is read, so only the rows without an id arrive here.

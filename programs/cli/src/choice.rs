@@ -16,6 +16,9 @@ use crate::input::configuration;
 /// The name of a scheme that is given by its layout alone.
 pub(crate) const CUSTOM: Name = Name::new("custom");
 
+/// The tip for an unknown or unsuitable scheme.
+pub(crate) const LIST_SCHEMES: &str = "run `idgen schemes` to list the schemes";
+
 /// Builds the scheme from `--config` or `--layout`, or looks it up by `name` if neither flag is
 /// given. Then applies `--epoch` and `--tick`.
 ///
@@ -25,23 +28,27 @@ pub(crate) fn recipe(name: &str, custom: &Custom) -> Result<(Recipe, Option<Sche
     let (mut recipe, original) = match (&custom.config, custom.layout) {
         (Some(file), _) => configuration(file).map(|recipe| (recipe, recipe.scheme))?,
         (None, Some(layout)) if layout.tick_bits() > 0 && custom.epoch.is_none() => {
-            return Err(usage("--layout has a tick, and so needs --epoch, such as 2024-01-01"));
+            return Err(usage("--layout needs --epoch, because the layout has a timestamp")
+                .tip("pass the date from which the timestamp counts, such as --epoch 2024-01-01"));
         }
         (None, Some(layout)) => {
             let own = Scheme { name: CUSTOM, layout, timebase: None, text: Form::Decimal };
             (Recipe::of(own), scheme("snowflake")?)
         }
         (None, None) if idgen::find(name).is_some_and(is_from_names) => {
-            return Err(usage(format!("{name} ids are made from names; see idgen name --help")));
+            return Err(usage(format!(
+                "{name} ids are made from names, so they have no generator"
+            ))
+            .tip(format!("run `idgen name {name}` with --namespace and the names")));
         }
         (None, None) => scheme(name).map(|scheme| (Recipe::of(scheme), scheme))?,
     };
     if custom.sets_time() && recipe.succession.is_some() {
         let name = recipe.scheme.name;
         return Err(usage(format!(
-            "{name} is a successor, and with another epoch or tick its ids could equal old ones; \
-             leave out --epoch and --tick"
-        )));
+            "{name} is a successor layout, so a different epoch or tick could duplicate old ids"
+        ))
+        .tip(format!("omit {}", custom.time_flags())));
     }
     if custom.sets_time() {
         recipe.scheme.timebase = Some(timebase(&recipe.scheme, custom)?);
@@ -58,9 +65,9 @@ pub(crate) fn is_from_names(entry: &Entry) -> bool {
     !entry.makes_ids()
 }
 
-/// Fails if each id needs data, such as a shard. `way` says what the user can do instead.
-pub(crate) fn refuse_data(scheme: &Scheme, way: &str) -> Result<(), Failure> {
-    scheme.refuse_data().map_err(|error| usage(format!("{error}; {way}")))
+/// Fails if each id needs data, such as a shard. `tip` says what the user can do instead.
+pub(crate) fn refuse_data(scheme: &Scheme, tip: &str) -> Result<(), Failure> {
+    scheme.refuse_data().map_err(|error| usage(error).tip(tip))
 }
 
 /// Classifies a build error for the exit code. Bad settings are usage errors; a wrong clock is not.
@@ -76,14 +83,17 @@ pub(crate) fn failure(scheme: &Scheme, error: BuildError) -> Failure {
 
 /// The entry of the catalog's scheme or the preset with this name.
 pub(crate) fn entry(name: &str) -> Result<&'static Entry, Failure> {
-    idgen::find(name).ok_or_else(|| usage(format!("'{name}' is not a scheme; see idgen schemes")))
+    idgen::find(name).ok_or_else(|| usage(format!("unknown scheme '{name}'")).tip(LIST_SCHEMES))
 }
 
 /// Looks up a scheme by name, among the catalog, the presets and the layouts of other systems.
 pub(crate) fn scheme(name: &str) -> Result<Scheme, Failure> {
     match idgen_guess::find(name).filter(|_| idgen::find(name).is_none()) {
         Some(format) => format.scheme.ok_or_else(|| {
-            usage(format!("{name} ids have no layout to change; leave out --epoch and --tick"))
+            usage(format!(
+                "idgen can decode {name} ids, but cannot generate them or change their layout"
+            ))
+            .tip(LIST_SCHEMES)
         }),
         None => Ok(entry(name)?.scheme),
     }
@@ -102,7 +112,8 @@ pub(crate) fn described(name: Option<&str>, custom: &Custom) -> Result<Option<Sc
     let scheme = scheme(name.unwrap_or("snowflake"))?;
     if scheme.layout.tick_bits() == 0 {
         let name = scheme.name;
-        return Err(usage(format!("{name} ids have no tick; leave out --epoch and --tick")));
+        return Err(usage(format!("{name} ids have no timestamp"))
+            .tip(format!("omit {}", custom.time_flags())));
     }
     let scheme = Scheme { timebase: Some(timebase(&scheme, custom)?), ..scheme };
     note_unrounded_epoch(&scheme);
@@ -126,7 +137,9 @@ pub(crate) fn with_succession(
 fn timebase(scheme: &Scheme, custom: &Custom) -> Result<Timebase, Failure> {
     let tick = custom.tick.or(scheme.timebase.map(|base| base.tick()));
     let epoch = custom.epoch.or(scheme.timebase.map(|base| base.epoch()));
-    let epoch = epoch.ok_or_else(|| usage("--tick needs --epoch here"))?;
+    let epoch = epoch.ok_or_else(|| {
+        usage(format!("--tick needs --epoch, because {} has no epoch of its own", scheme.name))
+    })?;
     Timebase::try_new(epoch, tick.unwrap_or(Duration::from_millis(1))).map_err(usage)
 }
 
@@ -142,8 +155,9 @@ fn note_unrounded_epoch(scheme: &Scheme) {
     if excess > 0 {
         let rounded = UnixTime::from_nanos(epoch - excess);
         note(&format!(
-            "Sony's library rounds its start time down to a whole tick; if it makes ids of this \
-             scheme too, give the epoch {rounded}, or times are late and ids can repeat"
+            "Sony's library rounds its start time down to a whole tick. If that library also \
+             generates these ids, use the epoch {rounded}; otherwise decoded times are late, and \
+             ids can repeat"
         ));
     }
 }
@@ -157,8 +171,9 @@ fn note_short_tick(scheme: &Scheme) {
     let is_swapped = (first.kind(), second.kind()) == (Kind::Tick, Kind::Node) && bits < next_bits;
     if is_swapped && has_ended(scheme) {
         note(&format!(
-            "the first number of --layout is the tick, and {bits} is too few bits to reach today; if \
-             those bits are unused, name the fields, as in unused={bits}:tick={next_bits}:node=…"
+            "the first number in --layout is the width of the timestamp, and {bits} bits ran out \
+             before today. If those bits are unused, name the fields: \
+             unused={bits}:tick={next_bits}:node=…"
         ));
     }
 }

@@ -1,8 +1,10 @@
 //! The command line: its subcommands and global flags.
 
 use std::env;
+use std::error::Error as _;
 use std::ffi::OsString;
 use std::io::Write;
+use std::num::{IntErrorKind, ParseIntError};
 
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
@@ -50,6 +52,8 @@ impl Cli {
                 suggest_inspect(&mut error, &words);
             }
             suggest_at(&mut error, &words);
+            suggest_number(&mut error);
+            suggest_schemes_first(&mut error, &words);
             // clap's error quotes the argument as it was typed, so it may be very long, or contain
             // a password or control characters. Hide the password, and shorten and escape the rest.
             let rendered = error.render().ansi().to_string();
@@ -99,7 +103,7 @@ fn suggest_inspect(error: &mut clap::Error, words: &[OsString]) {
         && let Some(hint) = words.iter().skip(1).find_map(|word| inspect_hint(word.to_str()?))
     {
         error.remove(ContextKind::SuggestedSubcommand);
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(hint)]));
+        set_tip(error, hint);
     }
 }
 
@@ -108,8 +112,38 @@ fn suggest_at(error: &mut clap::Error, words: &[OsString]) {
     let mut rest = words.iter().skip_while(|word| *word != "generate");
     let next = rest.find(|word| *word == "--times").and_then(|_| rest.next()?.to_str());
     if let Some(hint) = next.and_then(crate::times::at_hint) {
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(hint)]));
+        set_tip(error, hint);
     }
+}
+
+/// Explains what an integer argument expects. Rust's own message is "invalid digit found in
+/// string", and clap takes a negative number for an unknown flag.
+fn suggest_number(error: &mut clap::Error) {
+    let parse_error = error.source().and_then(|source| source.downcast_ref::<ParseIntError>());
+    let is_not_integer =
+        parse_error.is_some_and(|error| *error.kind() == IntErrorKind::InvalidDigit);
+    let is_negative = error.kind() == ErrorKind::UnknownArgument
+        && matches!(error.get(ContextKind::InvalidArg), Some(ContextValue::String(flag)) if flag.parse::<i64>().is_ok());
+    let has_other_tool_tip = error.get(ContextKind::Usage).is_none();
+
+    if is_not_integer {
+        set_tip(error, "pass a whole number, 0 or greater");
+    } else if is_negative && !has_other_tool_tip {
+        set_tip(error, "this command takes no negative numbers");
+    }
+}
+
+/// Explains the order of the arguments in the error for `idgen convert ID`.
+fn suggest_schemes_first(error: &mut clap::Error, words: &[OsString]) {
+    let is_convert = words.get(1).is_some_and(|word| word == "convert");
+    let is_id = matches!(error.get(ContextKind::InvalidValue), Some(ContextValue::String(value)) if inspect_hint(value).is_some());
+    if is_convert && is_id {
+        set_tip(error, "name the source and the target first, as in `idgen convert uuid hex ID`");
+    }
+}
+
+fn set_tip(error: &mut clap::Error, tip: impl Into<StyledStr>) {
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
 }
 
 const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("IDGEN_COMMIT"), ")");

@@ -25,10 +25,10 @@ impl DataFlags {
     pub(crate) fn check(&self, scheme: &Scheme) -> Result<(), Failure> {
         let is_known = |name| scheme.layout.data_fields().any(|it| it.name().as_str() == name);
         if let Some((name, _)) = self.values().find(|(name, _)| !is_known(*name)) {
-            return Err(Failure::Usage(unknown(scheme, name)));
+            return Err(unknown(scheme, name));
         }
         let mut fields = scheme.layout.data_fields();
-        fields.try_for_each(|field| self.check_field(scheme, field)).map_err(Failure::Usage)
+        fields.try_for_each(|field| self.check_field(scheme, field))
     }
 
     /// The handle whose ids have these values.
@@ -42,21 +42,21 @@ impl DataFlags {
         named.chain(self.shard.map(|shard| (SHARD, shard)))
     }
 
-    fn check_field(&self, scheme: &Scheme, field: &Field) -> Result<(), String> {
+    fn check_field(&self, scheme: &Scheme, field: &Field) -> Result<(), Failure> {
         let scheme = scheme.name;
         let name = field.name();
         let last = field.max();
         let mut values = self.values().filter(|it| it.0 == name.as_str()).map(|it| it.1);
         match (values.next(), values.next()) {
             (Some(value), None) if value <= last => Ok(()),
-            (Some(value), None) => {
-                Err(format!("{name} {value} is not in 0..={last} for the {scheme} layout"))
+            (Some(value), None) => Err(Failure::usage(format!(
+                "{name} {value} is too large for the {scheme} layout; choose one from 0 to {last}"
+            ))),
+            (Some(_), Some(_)) => Err(Failure::usage(format!("{name} is given twice"))),
+            (None, _) => {
+                Err(Failure::usage(format!("{scheme} ids need a value for the field '{name}'"))
+                    .tip(format!("pass {}, with N from 0 to {last}", flag(field))))
             }
-            (Some(_), Some(_)) => Err(format!("{name} is given twice")),
-            (None, _) => Err(format!(
-                "each {scheme} id needs a value for '{name}'; give {}, with N in 0..={last}",
-                flag(field)
-            )),
         }
     }
 }
@@ -69,19 +69,21 @@ fn flag(field: &Field) -> String {
     }
 }
 
-/// The message for a value that the scheme does not take.
-fn unknown(scheme: &Scheme, name: &str) -> String {
+/// Returns the error for a data field that the scheme does not have.
+fn unknown(scheme: &Scheme, name: &str) -> Failure {
     let flags: Vec<_> = scheme.layout.data_fields().map(flag).collect();
-    let way = match scheme.layout.field(name).map(Field::kind) {
-        Some(Kind::Shard | Kind::Node) => "it belongs to the node id, so give --node".into(),
-        _ if !flags.is_empty() => format!("give {}", flags.join(" ")),
-        _ if name == SHARD => "use the scheme sharded".into(),
-        _ => "in a layout, write such a field as NAME(data)=BITS".into(),
+    let tip = match scheme.layout.field(name).map(Field::kind) {
+        Some(Kind::Shard | Kind::Node) => {
+            "that field is part of the node id, so pass --node".into()
+        }
+        _ if !flags.is_empty() => format!("pass {}", flags.join(" ")),
+        _ if name == SHARD => "to put a shard into each id, use the scheme sharded".into(),
+        _ => "to add a data field, declare it in --layout as NAME(data)=BITS".into(),
     };
-    format!("{} ids take no value for '{}'; {way}", scheme.name, excerpt(name))
+    Failure::usage(format!("{} ids have no data field '{}'", scheme.name, excerpt(name))).tip(tip)
 }
 
 fn pair(text: &str) -> Result<(String, u64), &'static str> {
     let read = |(name, value): (&str, &str)| Some((name.trim().into(), value.trim().parse().ok()?));
-    text.split_once('=').and_then(read).ok_or("write a name and a whole number, such as kind=2")
+    text.split_once('=').and_then(read).ok_or("expected NAME=NUMBER, such as kind=2")
 }

@@ -10,6 +10,10 @@ use idgen::lease::password::hide_quoted;
 
 use crate::width::{error_columns, wrapped_message};
 
+/// The tip for a feature that this build lacks.
+pub(crate) const INSTALL_FULL_BUILD: &str =
+    "install the full build with `cargo install --locked --path programs/cli`";
+
 /// Why a command ends early.
 #[derive(Debug)]
 pub(crate) enum Failure {
@@ -21,6 +25,32 @@ pub(crate) enum Failure {
     Reported,
     /// The program that reads our output has closed the pipe, as `head` does. Exit code 0.
     BrokenPipe,
+    /// Another failure, which decides the exit code, and advice for a `tip:` line after it.
+    WithTip(Box<Self>, String),
+}
+
+impl Failure {
+    pub(crate) fn data(message: impl ToString) -> Self {
+        Self::Data(message.to_string())
+    }
+
+    pub(crate) fn usage(message: impl ToString) -> Self {
+        Self::Usage(message.to_string())
+    }
+
+    /// Adds advice on how to fix the problem.
+    pub(crate) fn tip(self, tip: impl Into<String>) -> Self {
+        Self::WithTip(Box::new(self), tip.into())
+    }
+
+    /// Returns the message and its tip as one line, for use inside another message.
+    pub(crate) fn one_line(&self) -> Option<String> {
+        match self {
+            Self::Data(message) | Self::Usage(message) => Some(message.clone()),
+            Self::WithTip(failure, tip) => Some(format!("{}; {tip}", failure.one_line()?)),
+            Self::Reported | Self::BrokenPipe => None,
+        }
+    }
 }
 
 impl From<io::Error> for Failure {
@@ -43,6 +73,11 @@ pub(crate) fn code(done: Result<(), Failure>) -> ExitCode {
         Err(Failure::Usage(message)) => {
             complain(&message);
             ExitCode::from(2)
+        }
+        Err(Failure::WithTip(failure, tip)) => {
+            let exit_code = code(Err(*failure));
+            print("tip:", AnsiColor::Green, &tip);
+            exit_code
         }
     }
 }

@@ -118,7 +118,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let mut line = Line::new(&scheme, form(&arguments.form), arguments.json);
     line.prefix = prefix;
     if arguments.backdated.is_wanted()? {
-        let way = "for ids of the present time, `idgen generate` takes --shard and --data";
+        let way = "--at and --times cannot fill data fields; omit them, and pass --shard or --data";
         choice::refuse_data(&scheme, way)?;
         return arguments.backdated.run(&scheme, arguments.count, &line, arguments.json);
     }
@@ -166,15 +166,26 @@ fn grouped(text: &str) -> Result<u64, ParseIntError> {
 fn recipe(arguments: &Arguments) -> Result<(Recipe, Option<Scheme>), Failure> {
     let name = arguments.scheme.as_deref().unwrap_or("snowflake");
     let (mut recipe, mut original) = choice::recipe(name, &arguments.custom)?;
+    let custom = &arguments.custom;
+    if custom.sets_time() && !custom.has_scheme() && recipe.scheme.layout.tick_bits() == 0 {
+        return Err(Failure::usage(format!("{name} ids have no timestamp"))
+            .tip(format!("omit {}", custom.time_flags())));
+    }
     if let Some(bits) = arguments.node_bits {
         if recipe.scheme.timebase.is_none() {
-            return Err(Failure::Usage(format!("{name} ids have no time; leave out --node-bits")));
+            return Err(Failure::usage(format!(
+                "{name} ids have no timestamp, so --node-bits does not apply"
+            ))
+            .tip("omit --node-bits"));
         }
         if let Some(field) = recipe.scheme.layout.data_fields().next() {
-            return Err(Failure::Usage(format!(
-                "--node-bits would remove the field '{}' from {name} ids; leave out that flag and \
-                 the scheme, and give --layout and --epoch; `idgen schemes {name}` shows the present ones",
+            return Err(Failure::usage(format!(
+                "--node-bits would remove the field '{}' from {name} ids",
                 field.name()
+            ))
+            .tip(format!(
+                "replace the scheme and --node-bits with --layout and --epoch; `idgen schemes \
+                 {name}` shows their current values"
             )));
         }
         original.get_or_insert(recipe.scheme);
@@ -201,8 +212,8 @@ fn stateless_node(recipe: &Recipe) -> Result<Option<u64>, Failure> {
     }
     match Realm::of(*scheme).last_node() {
         0 => Ok(Some(0)),
-        last => Err(Failure::Usage(format!(
-            "--stateless needs --node N in 0..={last}; choose one that no other process uses"
+        last => Err(Failure::usage("--stateless needs --node").tip(format!(
+            "pass --node N, with a node id from 0 to {last} that no other process uses"
         ))),
     }
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueEnum};
 use idgen::config::{MAX_CONFIG_BYTES, Validated, validate_config};
 pub(crate) use idgen::input::Value as Id;
-use idgen::input::{Encoding, Error, Fault, Invalid, Options, Reader, escaped, read_text};
+use idgen::input::{Encoding, Error, Fault, Invalid, Options, Reader, escaped, excerpt, read_text};
 use idgen_loops::time::Refusal;
 use serde::Serialize;
 
@@ -108,6 +108,15 @@ impl Source {
         self.column.as_deref().or(self.key.as_deref())
     }
 
+    /// Returns `--column` or `--key`, whichever was passed.
+    pub(crate) fn selection_flag(&self) -> Option<&'static str> {
+        match (&self.column, &self.key) {
+            (Some(_), _) => Some("--column"),
+            (None, Some(_)) => Some("--key"),
+            (None, None) => None,
+        }
+    }
+
     /// Whether a column or a key is selected.
     pub(crate) fn selects(&self) -> bool {
         self.selection().is_some()
@@ -118,7 +127,8 @@ impl Source {
 pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, Invalid>>, Failure> {
     if argument.contains(['.', '/']) && Path::new(argument).is_file() {
         let file = escaped(argument);
-        return Err(Failure::Data(format!("'{file}' is a file; give either ids or files")));
+        return Err(Failure::data(format!("'{file}' is a file, but other arguments are not"))
+            .tip("pass either ids or files, and check that each file exists"));
     }
     let single = Id::id(argument);
     let is_word = single.as_ref().is_ok_and(|id| !id.text.contains([' ', ',', ';', ':', '=']));
@@ -130,10 +140,11 @@ pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, I
         .and_then(|reader| reader.map(|record| Ok(record?.value)).collect::<Result<Vec<_>, _>>());
     match ids {
         Ok(ids) if !ids.is_empty() => Ok(ids),
-        Err(_) if is_word => Err(Failure::Usage(
-            "--column and --key select from a file or from standard input, and this is no file"
-                .into(),
-        )),
+        Err(_) if is_word => Err(Failure::usage(format!(
+            "{} reads from a file or standard input, but there is no file '{}'",
+            source.selection_flag().unwrap_or_default(),
+            excerpt(argument)
+        ))),
         Err(error) if source.selects() || matches!(error, Error::Key { .. }) => {
             Err(unreadable("the argument", &error))
         }
@@ -149,29 +160,40 @@ pub(crate) fn refusal(invalid: &Invalid) -> Refusal {
 /// Returns a hint about the flag that avoids this fault, or nothing.
 pub(crate) fn advice(fault: &Fault) -> &'static str {
     match fault {
-        Fault::Encoding => "for Latin-1, use --encoding latin-1",
-        Fault::Several => "select it with --column or --key",
-        Fault::LongId => "if it is a line of a log, select a value with --key",
-        Fault::LikeSkipped(_) => "if it is a header, give the column's name with --column",
-        Fault::NoKey(_) => "--key selects another one",
+        Fault::Encoding => "if the input is Latin-1, pass --encoding latin-1",
+        Fault::Several => "select one with --column or --key",
+        Fault::LongId => "if this is a log line, select a value with --key",
+        Fault::LikeSkipped(_) => "if this is a header, pass the column's name with --column",
+        Fault::NoKey(_) => "check the name that you passed to --key",
         _ => "",
     }
 }
 
 /// Builds the error for unreadable input, with a hint about the flag that may help.
 pub(crate) fn unreadable(name: &str, error: &Error) -> Failure {
-    let advice = match error {
-        Error::Column { has_header: true, .. } => "; select one with --column NAME or NUMBER",
-        Error::Column { .. } => "; select a column with --column NUMBER, or a value with --key",
-        Error::Key { .. } => "; select one with --key NAME",
-        Error::Dump { .. } => "; select one with --column NAME, TABLE.NAME or NUMBER",
-        Error::NoTable => "; leave out --add-column",
-        _ => "",
-    };
     let is_missing = matches!(error, Error::Io(error) if error.kind() == io::ErrorKind::NotFound);
-    let hint = is_missing.then(|| inspect_hint(name)).flatten();
-    let advice = hint.map_or(advice.into(), |hint| format!("; {hint}"));
-    Failure::Data(format!("cannot read {}: {error}{advice}", escaped(name)))
+    let failure = match is_missing {
+        true => Failure::data(format!("cannot read {}: the file does not exist", escaped(name))),
+        false => Failure::data(format!("cannot read {}: {error}", escaped(name))),
+    };
+    if is_missing && let Some(hint) = inspect_hint(name) {
+        return failure.tip(hint);
+    }
+
+    match error {
+        Error::Column { has_header: true, .. } => {
+            failure.tip("select a column with --column NAME or NUMBER")
+        }
+        Error::Column { .. } => {
+            failure.tip("select a column with --column NUMBER, or a value with --key")
+        }
+        Error::Key { .. } => failure.tip("select a key with --key NAME"),
+        Error::Dump { .. } => {
+            failure.tip("select a column with --column NAME, TABLE.NAME or NUMBER")
+        }
+        Error::NoTable => failure.tip("omit --add-column"),
+        _ => failure,
+    }
 }
 
 /// The text of a configuration file.
@@ -188,7 +210,9 @@ pub(crate) fn configuration(file: &Path) -> Result<Validated, Failure> {
 
 /// Checks the text of a configuration file.
 pub(crate) fn parsed_configuration(file: &Path, text: &str) -> Result<Validated, Failure> {
-    validate_config(text).map_err(|error| Failure::Data(format!("in {}:\n{error}", file.display())))
+    validate_config(text).map_err(|error| {
+        Failure::Data(format!("invalid configuration in {}:\n{error}", file.display()))
+    })
 }
 
 /// A record as one line of JSON.

@@ -96,12 +96,11 @@ fn main() -> ExitCode {
         #[cfg(feature = "migrate")]
         Command::Migrate(arguments) => migrate::run(arguments),
         #[cfg(not(feature = "migrate"))]
-        Command::Missing(_) => Err(exit::Failure::Usage(
-            "this build of idgen has no clients for servers, which `fleet`, `migrate`, `sequence` \
-             and `store` need; install the whole command: \
-             `cargo install --locked --path programs/cli`"
-                .into(),
-        )),
+        Command::Missing(_) => Err(exit::Failure::usage(
+            "this build of idgen does not include `fleet`, `migrate`, `sequence` and `store`, \
+             which need database clients",
+        )
+        .tip(exit::INSTALL_FULL_BUILD)),
         Command::Sql(arguments) => sql::run(arguments),
         Command::Validate(arguments) => validate::run(arguments),
         Command::Verify(arguments) => verify::run(arguments),

@@ -68,9 +68,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         hash: match (&*arguments.scheme, arguments.namespace) {
             ("uuid-v3", None) => Hash::Java,
             (scheme, None) => {
-                return Err(Failure::Usage(format!(
-                    "{scheme} needs --namespace, such as dns or url"
-                )));
+                return Err(Failure::usage(format!("{scheme} needs --namespace"))
+                    .tip("pass --namespace with dns, url, oid, x500 or a UUID"));
             }
             ("uuid-v3", Some(namespace)) => Hash::V3(namespace),
             ("uuid-v5", Some(namespace)) => Hash::V5(namespace),
@@ -90,7 +89,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         return arguments.source.open().try_for_each(|input| each_raw_line(input?, &answer));
     }
     if arguments.source.is_by_number() {
-        note("the first row of CSV is hashed too; if it is a header, give the column's name");
+        note(
+            "the first CSV row is hashed too; if it is a header, pass the column's name instead \
+             of its number",
+        );
     }
     let answer = |name: &str| {
         if let Some(warning) = namer.first_warning(name) {
@@ -109,7 +111,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         arguments.names.iter().find(|it| it.contains('.') && Path::new(it).is_file())
     {
         note(&format!(
-            "'{}' is hashed as a name; to read the file, put --input before it",
+            "'{}' is hashed as a name; to hash the file's lines, put --input before it",
             excerpt(file)
         ));
     }
@@ -118,7 +120,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         && matches!(&*first.to_lowercase(), "dns" | "url" | "oid" | "x500")
     {
         note(&format!(
-            "'{first}' is hashed as a name; for the namespace, put --namespace before it"
+            "'{first}' is hashed as a name; to use it as the namespace, put --namespace before it"
         ));
     }
     let text: String = arguments.names.iter().map(|name| answer(name)).collect();

@@ -32,9 +32,9 @@ pub(crate) fn realm(
     }
     let (own_name, known_name) = (own.namespace(), known.namespace());
     note(&format!(
-        "these flags mean {known_name}, but their records are in the namespace {own_name}, so the \
-         ids can equal those of plain {known_name}; stop all processes with these flags, and leave \
-         the flags out from then on"
+        "these flags describe the scheme {known_name}, but their node ids are recorded in the \
+         namespace {own_name}, so the ids can duplicate those of plain {known_name}. Stop all \
+         processes that use these flags, and omit the flags from then on"
     ));
     Ok(own)
 }

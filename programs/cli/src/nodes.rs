@@ -312,10 +312,20 @@ fn show(one: &OneNode) -> Result<(), Failure> {
     let nodes = one.selection.nodes()?.into_iter();
     let around = nodes.filter(|node| (node.node..=node.last).contains(&one.node));
     let found = around.min_by_key(|node| (!node.reserve, node.last - node.node));
-    let namespace = one.selection.ids.realm()?.namespace();
+    let realm = one.selection.ids.realm()?;
     let node = found.ok_or_else(|| {
         let node = one.node;
-        Failure::Data(format!("no process has taken node id {node} of {namespace} here yet"))
+        let namespace = realm.namespace();
+        let last = one.selection.ids.present().unwrap_or(realm).last_node();
+        if node > last {
+            return Failure::data(format!(
+                "node id {node} is too large for {namespace}; choose one from 0 to {last}"
+            ));
+        }
+
+        Failure::Data(format!(
+            "no process has taken node id {node} of {namespace} in this store yet"
+        ))
     })?;
     if one.selection.json {
         return print(&format!("{}\n", serde_json::to_string_pretty(&node).unwrap_or_default()));
@@ -340,11 +350,12 @@ fn release(arguments: &Release) -> Result<(), Failure> {
     let realm = one.selection.ids.present()?;
     let block = realm.block(one.node, *block).map_err(|error| Failure::Usage(error.to_string()))?;
     if !yes {
-        return Err(Failure::Usage(format!(
-            "releasing node id {} is safe only if the clock is right (see date -u) and no other \
-             machine uses the node id; check both, then add --yes",
+        return Err(Failure::usage(format!(
+            "releasing node id {} is safe only if the clock is right and no other machine uses \
+             that node id",
             one.node
-        )));
+        ))
+        .tip("check both (`date -u` shows the clock), then add --yes"));
     }
     let (place, node) = (one.selection.ids.state.real_store()?, one.node);
     let was_held = match (place.folder(), *forget) {
@@ -353,9 +364,8 @@ fn release(arguments: &Release) -> Result<(), Failure> {
         #[cfg(feature = "stores")]
         (None, false) => place.remote().map_or(Ok(false), |store| store.release(&realm, block)),
         (None, _) => {
-            return Err(Failure::Usage(
-                "--forget works only with a state folder; on a server, use another node id".into(),
-            ));
+            return Err(Failure::usage("--forget works only with a state folder")
+                .tip("on a server, use another node id"));
         }
     };
     let namespace = realm.namespace();

@@ -21,7 +21,7 @@ pub(crate) struct Notes {
     /// Whether to say where the node id is unique.
     tells_scope: bool,
     /// Present while the store may lack earlier records, and has not granted a window yet. It
-    /// collects what this start has to say, so that all of it makes one note.
+    /// collects the notes of this first start, which are printed after the note about the wait.
     first_start: Mutex<Option<Vec<String>>>,
 }
 
@@ -35,14 +35,19 @@ impl Notes {
         self.lines(event).iter().for_each(|line| note(line));
     }
 
-    /// The notes about an event. Each fits one line of a terminal, except for that of a first start.
+    /// Returns the notes about an event.
     fn lines(&self, event: &Event) -> Vec<String> {
         let mut first_start = self.first_start.lock().unwrap_or_else(PoisonError::into_inner);
         match event {
             Event::NewStore { begins } => {
                 let past = match self.is_folder {
-                    true => "new folder: ids start past those that a deleted folder likely issued",
-                    false => "ids skip ahead: the store is new, has moved or may have lost writes",
+                    true => {
+                        "this state folder is new, so ids skip ahead of any that a deleted folder \
+                         is likely to have issued"
+                    }
+                    false => {
+                        "ids skip ahead, because the store is new, has moved or may have lost writes"
+                    }
                 };
                 *first_start = Some(begins.map_or(vec![past.into()], |_| Vec::new()));
                 Vec::new()
@@ -53,38 +58,40 @@ impl Notes {
             }
             Event::Waiting { seconds } if *seconds >= MIN_WAIT => {
                 let seconds = short(*seconds);
-                let (place, why) = match (first_start.is_some(), self.is_folder) {
-                    (true, true) => {
-                        ("new folder: ", ", so no id can repeat one from a deleted folder")
-                    }
+                let wait = match (first_start.is_some(), self.is_folder) {
+                    (true, true) => format!(
+                        "the first run in a new state folder waits {seconds} s, to avoid duplicate ids"
+                    ),
                     // An emptied server looks new, so the note names no way to skip the wait.
-                    (true, false) => ("", ": the store is new, has moved or may have lost writes"),
-                    (false, _) => ("", ", so no id can repeat one of an earlier process"),
+                    (true, false) => format!(
+                        "waiting {seconds} s: the store is new, has moved or may have lost writes"
+                    ),
+                    (false, _) => format!(
+                        "waiting {seconds} s, to avoid repeating the ids of an earlier process"
+                    ),
                 };
-                let mut parts = vec![format!("{place}waiting {seconds} s{why}")];
-                parts.extend(first_start.iter_mut().flat_map(std::mem::take));
-                vec![parts.join("; ")]
+                let mut notes = vec![wait];
+                notes.extend(first_start.iter_mut().flat_map(std::mem::take));
+                notes
             }
-            Event::Granted { .. } => {
-                let parts = first_start.take().filter(|parts| !parts.is_empty());
-                parts.map(|parts| parts.join("; ")).into_iter().collect()
-            }
+            Event::Granted { .. } => first_start.take().unwrap_or_default(),
             Event::ClockBehind { seconds } => vec![format!(
                 "the clock was set back by {seconds:.0} s; ids still increase (check date -u)"
             )],
-            Event::Failed { error } => vec![format!("windows cannot be renewed: {error}")],
-            Event::Recovered => vec!["windows are renewed again".into()],
+            Event::Failed { error } => vec![format!("cannot renew the lease: {error}")],
+            Event::Recovered => vec!["the lease is being renewed again".into()],
             Event::Lost { error } if self.is_chosen => {
-                vec![format!("{error}"), "waiting until it is free again".into()]
+                vec![error.to_string(), "waiting until the node id is free again".into()]
             }
             Event::Lost { error } => vec![format!("{error}"), "taking another node id".into()],
             Event::Restored => {
                 vec![
-                    "the clock jumped ahead, as in a restored snapshot: taking a new window".into(),
+                    "the clock jumped ahead, as after restoring a snapshot; reserving a new window"
+                        .into(),
                 ]
             }
             Event::OnReserve { block } => {
-                vec![format!("the window has ended; using the reserve, {block}")]
+                vec![format!("the lease's window has ended; using the reserve, {block}")]
             }
             Event::Voted { number, is_yes, reason } => {
                 let vote = if *is_yes { "for" } else { "against" };
@@ -97,30 +104,32 @@ impl Notes {
             Event::OldRecord { block, written } => {
                 let written = written.to_string();
                 let (node, day) = (block.first(), written.split('T').next().unwrap_or(&written));
-                vec![format!(
-                    "last use of node id {node}: {day}; if that is wrong, check the clock"
-                )]
+                vec![format!("node id {node} was last used on {day}; if not, check the clock")]
             }
             _ => Vec::new(),
         }
     }
 
-    /// Says that the node id is unique only within this folder, and what to do if that is not
-    /// enough.
+    /// Says that the ids are unique only within this folder, and what several machines need
+    /// instead.
     fn scope(&self, block: Block) -> String {
         let nodes = match block.bits() {
             0 => format!("node id {} is", block.first()),
             _ => format!("node ids {} to {} are", block.first(), block.last()),
         };
-        let unique = format!("{nodes} unique within {} only", self.place);
-        let shared = if cfg!(feature = "stores") { "--store" } else { "folder" };
-        let more = if self.realm.last_node() == 0 {
-            let name = self.realm.scheme().name;
-            format!("{name} has one node id, so several machines need a shared {shared}")
-        } else {
-            format!("several machines or containers need a --node each, or a shared {shared}")
+        let shared = match cfg!(feature = "stores") {
+            true => "set up a shared store with `idgen store setup`",
+            false => "share one state folder",
         };
-        format!("{unique}; {more}")
+        let advice = if self.realm.last_node() == 0 {
+            let name = self.realm.scheme().name;
+            format!("{name} has only one node id, so for several machines, {shared}")
+        } else {
+            format!(
+                "for several machines or containers, {shared}, or pass a different --node to each"
+            )
+        };
+        format!("{nodes} unique only within {}; {advice}", self.place)
     }
 }
 
@@ -159,22 +168,28 @@ mod tests {
 
     #[test]
     fn the_first_start_explains_node_id_and_wait() {
-        let shared = if cfg!(feature = "stores") { "--store" } else { "folder" };
-        let events = [NEW, acquired("snowflake", 731, 0), WAITING, GRANTED];
-        assert_eq!(
-            notes("snowflake", false, &events),
-            [format!(
-                "new folder: waiting 2 s, so no id can repeat one from a deleted folder; node id 731 is \
-                 unique within {FOLDER} only; several machines or containers \
-                 need a --node each, or a shared {shared}"
-            )]
+        let shared = match cfg!(feature = "stores") {
+            true => "set up a shared store with `idgen store setup`",
+            false => "share one state folder",
+        };
+        let wait = "the first run in a new state folder waits 2 s, to avoid duplicate ids";
+        let scope = format!(
+            "node id 731 is unique only within {FOLDER}; for several machines or containers, \
+             {shared}, or pass a different --node to each"
         );
-        assert!(notes("snowflake", true, &events)[0].ends_with("a deleted folder"));
+        let events = [NEW, acquired("snowflake", 731, 0), WAITING, GRANTED];
+        assert_eq!(notes("snowflake", false, &events), [wait, &scope]);
+        assert_eq!(notes("snowflake", true, &events), [wait]);
+
         let events = [NEW, acquired("mastodon", 0, 0), GRANTED];
-        let end = format!("mastodon has one node id, so several machines need a shared {shared}");
+        let end = format!("mastodon has only one node id, so for several machines, {shared}");
         assert!(notes("mastodon", false, &events)[0].ends_with(&end));
+
         let events = [Event::NewStore { begins: None }, acquired("lamport", 7, 0), GRANTED];
-        assert!(notes("lamport", false, &events)[0].starts_with("new folder: ids start past"));
+        assert!(
+            notes("lamport", false, &events)[0]
+                .starts_with("this state folder is new, so ids skip")
+        );
     }
 
     #[test]
@@ -196,7 +211,7 @@ mod tests {
         let seconds = |seconds| Event::Waiting { seconds };
         assert_eq!(
             notes("snowflake", false, &[acquired(), seconds(0.1), seconds(1.26), GRANTED]),
-            ["waiting 1.3 s, so no id can repeat one of an earlier process"]
+            ["waiting 1.3 s, to avoid repeating the ids of an earlier process"]
         );
         // Taking a node id prints notes only while the folder is new. The first `acquired()` prints
         // none, because `GRANTED` has ended that state. The second prints one, because another

@@ -52,7 +52,7 @@ pub(crate) fn swap_advice(ids: &[Text<'_>]) -> Option<String> {
     let verdict = Guesser::at(SystemClock.wall()).only(Format::is_uuid).verdict(ids)?;
     let Spelling::Swapped(swap, _) = verdict.spelling else { return None };
     let order = if swap == Swap::Mysql { "mysql" } else { "microsoft" };
-    Some(format!("the bytes look swapped; see idgen convert --from-bytes {order}"))
+    Some(format!("the bytes look swapped; restore them with `idgen convert --from-bytes {order}`"))
 }
 
 /// The name of an id's scheme, if the guess is likely and the id has that scheme's own text form.
@@ -72,6 +72,14 @@ pub(crate) fn inspect_hint(argument: &str) -> Option<String> {
     is_id.then(|| format!("to check and decode an id, run `idgen inspect {argument}`"))
 }
 
+/// Returns whether an argument looks like a path, such as `orders.csv` or `./ids`.
+pub(crate) fn looks_like_file(text: &str) -> bool {
+    let is_extension = |end: &str| end.len() <= 7 && end.starts_with(char::is_alphabetic);
+    let has_extension = text.rsplit_once('.').is_some_and(|(_, end)| is_extension(end));
+    let has_folder = ["/", "./", "../", "~/"].iter().any(|start| text.starts_with(start));
+    (has_extension || has_folder) && !text.contains([' ', '@']) && !text.contains("://")
+}
+
 /// Says what is wrong with a text that looks like a damaged UUID, ULID or ObjectId.
 pub(crate) fn damage(text: &str) -> Option<String> {
     // A prefix such as `req-` has a letter that is no hex digit.
@@ -89,7 +97,7 @@ pub(crate) fn damage(text: &str) -> Option<String> {
     if is_hex(&digits) && is_uuid && length != 32 && length <= 36 {
         Some(format!("it has {length} hex digits, and a UUID has 32"))
     } else if groups == [8, 4, 4, 4, 12] && digits.matches(|it| !is_hex_digit(it)).count() == 1 {
-        Some("it has the groups of a UUID, but not only hex digits".into())
+        Some("it is grouped like a UUID, but one character is not a hex digit".into())
     } else if matches!(length, 20..=25 | 27 | 28)
         && has_letter
         && text.starts_with("01")

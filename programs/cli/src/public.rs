@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 use idgen::input::excerpt;
-use idgen::public::{KEYS_VARIABLE, Numbers, PublicIds};
+use idgen::public::{Error, KEYS_VARIABLE, Numbers, PublicIds};
 
 use crate::arguments::{Custom, scheme_or_other};
 use crate::choice;
@@ -68,19 +68,19 @@ struct Conversion {
 pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
     let (Action::Encode(given) | Action::Decode(given)) = action else { return print_key() };
     if has_key(given) {
-        return Err(Failure::Usage(format!(
-            "an argument looks like a secret key; keys come only from {KEYS_VARIABLE}, and \
-             --key names a field of JSON or of a log"
+        return Err(Failure::usage("an argument looks like a secret key").tip(format!(
+            "put the key in {KEYS_VARIABLE}; it is never read from the command line"
         )));
     }
     let output = given.new_column.output(given.json, !given.ids.is_empty())?;
     let usage = |error: &dyn std::error::Error| Failure::Usage(error.to_string());
     if given.prefix.starts_with(|first: char| first.is_ascii_digit()) {
-        return Err(Failure::Usage(
-            "a prefix has 1 to 63 of a-z, and comes before the ids, as in `idgen public encode order 42`".into(),
-        ));
+        return Err(Failure::usage(
+            "the first argument must be a prefix, such as order, but it starts with a digit",
+        )
+        .tip("put the prefix before the ids, as in `idgen public encode order 42`"));
     }
-    let public = PublicIds::<Numbers>::from_env(&given.prefix).map_err(|error| usage(&error))?;
+    let public = PublicIds::<Numbers>::from_env(&given.prefix).map_err(setup_failure)?;
     let name = given.scheme.as_deref().unwrap_or("number");
     let scheme = match idgen_guess::find(name).and_then(|format| format.scheme) {
         _ if given.custom.has_scheme() => choice::recipe(name, &given.custom)?.0.scheme,
@@ -88,7 +88,7 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
         None => idgen::Recipe::load_with_data(name).map_err(|error| usage(&error))?.scheme,
     };
     let is_chosen = given.scheme.is_some() || given.custom.has_scheme();
-    let hint = if is_chosen { "" } else { "; ids that are not decimal need --scheme" };
+    let hint = if is_chosen { "" } else { "; if the ids are not decimal numbers, pass --scheme" };
     let line = |id: &str, text: &str, result: &str| match given.json {
         true => input::json_line(&serde_json::json!({ "id": id, "text": text })),
         false => format!("{result}\n"),
@@ -97,7 +97,8 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
         Action::Encode(_) => {
             let word = word_of(id, &scheme, false).map_err(|why| match why {
                 Unread::MayBeHex => format!(
-                    "'{}' may be hex; write 0x before it, or leave out leading zeros",
+                    "'{}' may be hex or decimal; add 0x for hex, or remove the leading zeros for \
+                     decimal",
                     excerpt(&id.text)
                 ),
                 Unread::Invalid(error) => format!("{error}{hint}"),
@@ -110,8 +111,8 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
                 idgen_loops::public::decode(&public, &scheme, &id.text).map_err(|error| {
                     let prefix = &given.prefix;
                     format!(
-                        "{error}; the prefix '{prefix}', the keys in {KEYS_VARIABLE} and --scheme \
-                     must be those that made the text"
+                        "{error}; the prefix '{prefix}', the keys in {KEYS_VARIABLE} and the \
+                         scheme must be the same as when it was encoded"
                     )
                 })?;
             let decoded = scheme.format(word);
@@ -127,6 +128,29 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
     });
     rounding.note(&scheme);
     done
+}
+
+/// Explains why the keys or the prefix cannot be used. The message never quotes a key.
+fn setup_failure(error: Error) -> Failure {
+    let number = match error {
+        Error::Key(number) => number,
+        Error::Prefix => {
+            return Failure::usage("the prefix is invalid")
+                .tip("use 1 to 63 lower-case letters, with underscores only between them");
+        }
+        _ => return Failure::usage(error),
+    };
+
+    let problem = match std::env::var_os(KEYS_VARIABLE) {
+        None => format!("{KEYS_VARIABLE} is not set"),
+        Some(keys) if keys.is_empty() => format!("{KEYS_VARIABLE} is empty"),
+        Some(_) => format!(
+            "key {number} in {KEYS_VARIABLE} is invalid: expected at least {KEY_DIGITS} hex \
+             digits, two for each byte"
+        ),
+    };
+    Failure::usage(problem)
+        .tip(format!("set {KEYS_VARIABLE} to your key; `idgen public key` creates a new one"))
 }
 
 /// Whether an argument holds a key. Errors quote arguments, and so would print it.
@@ -146,6 +170,8 @@ fn has_key(given: &Conversion) -> bool {
 
 fn print_key() -> Result<(), Failure> {
     let mut key = [0; 32];
-    getrandom::fill(&mut key).map_err(|error| Failure::Data(format!("no random bits: {error}")))?;
+    getrandom::fill(&mut key).map_err(|error| {
+        Failure::Data(format!("cannot get random bytes from the system: {error}"))
+    })?;
     stdout::print(key.map(|byte| format!("{byte:02x}")).concat() + "\n")
 }

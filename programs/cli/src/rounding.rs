@@ -40,7 +40,7 @@ pub(crate) fn sentence(Rounded { by, is_certain, example, .. }: &Rounded) -> Str
             let zeros = example.get(15..).unwrap_or_default();
             format!("ids ending in {zeros} {were} rounded by a spreadsheet, which keeps 15 digits")
         }
-        _ => format!("ids {were} rounded to doubles, as in JavaScript, which keep 53 bits"),
+        _ => format!("ids {were} rounded to 53-bit floating-point numbers, as in JavaScript"),
     };
     format!("{cause}: {example}")
 }

@@ -5,9 +5,10 @@
 
 use std::io::{self, IsTerminal, Read, Write};
 use std::mem;
+use std::path::Path;
 
 use clap::Args;
-use idgen::input::{Fault, Options, Reader, Skip, Skipped, Value, escaped};
+use idgen::input::{Fault, Options, Reader, Skip, Skipped, Value, escaped, excerpt};
 use idgen_loops::time::Refusal;
 use idgen_loops::{Batch, Quick, Row};
 
@@ -15,6 +16,7 @@ use crate::count::grouped;
 use crate::errors::RowErrors;
 use crate::exit::{Failure, note};
 use crate::input::{Source, ids_in, refusal, unreadable};
+use crate::plausible::looks_like_file;
 use crate::stdout;
 
 /// Maximum number of rows that are handled in one batch.
@@ -42,10 +44,14 @@ impl NewColumn {
     /// The output that this flag and `--json` ask for. `has_arguments` tells that the values do not
     /// come from a file or from standard input.
     pub(crate) fn output(&self, json: bool, has_arguments: bool) -> Result<Output<'_>, Failure> {
-        let usage = |message: &str| Err(Failure::Usage(message.into()));
         match &self.add_column {
-            Some(_) if json => usage("--add-column prints a table; leave out --json"),
-            Some(_) if has_arguments => usage("--add-column needs a table; give its file"),
+            Some(_) if json => {
+                Err(Failure::usage("--add-column prints a table, so it cannot be used with --json"))
+            }
+            Some(_) if has_arguments => Err(Failure::usage(
+                "--add-column needs a table, but the arguments are not existing files",
+            )
+            .tip("pass the table's file, or pipe the table to standard input")),
             Some(name) => Ok(Output::Column(name)),
             None => Ok(if json { Output::Json } else { Output::Lines }),
         }
@@ -101,7 +107,7 @@ impl Rows<'_> {
             return self.each_row(source, Options::ids().searching(), &mut handle);
         }
         if source.has_files() {
-            return Err(Failure::Usage("give either ids or --input".into()));
+            return Err(Failure::Usage("pass either ids or --input, not both".into()));
         }
         let mut rows = Vec::new();
         for argument in given {
@@ -112,7 +118,14 @@ impl Rows<'_> {
         if rows.len() == 1 && self.output == Output::Lines {
             printer.output = Output::Report; // a single error needs no empty line
         }
-        printer.answer(&rows, &mut handle)?;
+        let mut handle_arguments = |ids: &[Value]| {
+            let answers: Vec<Answer> = handle(ids);
+            let explain = |(id, answer): (&Value, Answer)| {
+                answer.map_err(|why| path_error(&id.text).unwrap_or(why))
+            };
+            ids.iter().zip(answers).map(explain).collect()
+        };
+        printer.answer(&rows, &mut handle_arguments)?;
         printer.result()
     }
 
@@ -309,7 +322,9 @@ impl<'a> Printer<'a> {
         }
 
         let file = escaped(self.file.unwrap_or("standard input"));
-        note(&format!("the header of {file} differs from the first, so it appears among the rows"));
+        note(&format!(
+            "the header of {file} differs from that of the first file, so it is printed as a row"
+        ));
         true
     }
 
@@ -326,7 +341,7 @@ impl<'a> Printer<'a> {
                 if is_header && has_column(row, name) {
                     let name = escaped(name);
                     note(&format!(
-                        "the table has a column '{name}' already, and now gets a second"
+                        "the table already has a column '{name}'; adding a second one with that name"
                     ));
                 }
                 text.extend(row.start.iter().flatten());
@@ -387,6 +402,18 @@ impl<'a> Printer<'a> {
         self.errors.summarise(self.rules.advice);
         if self.errors.count() == 0 { Ok(()) } else { Err(Failure::Reported) }
     }
+}
+
+/// Returns the error for an argument that is not a valid id, if it was probably meant as a path.
+fn path_error(argument: &str) -> Option<Refusal> {
+    let shown = excerpt(argument);
+    if Path::new(argument).is_dir() {
+        return Some(format!("'{shown}' is a folder; pass a file or an id").into());
+    }
+
+    let is_missing_file = looks_like_file(argument) && !Path::new(argument).exists();
+    is_missing_file
+        .then(|| format!("'{shown}' is neither an existing file nor a recognised id").into())
 }
 
 fn has_column(header: &Row, name: &str) -> bool {

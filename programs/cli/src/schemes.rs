@@ -92,8 +92,7 @@ fn table(width: usize) -> String {
         table += &format!("{bold}{}{bold:#}", hanging(&line, line.len(), &about, width));
     }
     let mut notes = String::from(
-        "fits: J a JavaScript number, B a signed 64-bit integer (BIGINT). idgen schemes NAME \
-         describes one scheme in full.",
+        "fits: J = a JavaScript number, B = a signed 64-bit integer (BIGINT). For details, run idgen schemes NAME.",
     );
     if shown.len() + 1 < COLUMNS.len() {
         notes += " A wider terminal shows more columns.";

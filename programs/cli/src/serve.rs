@@ -27,10 +27,8 @@ pub(crate) fn run_installed(arguments: &[std::ffi::OsString]) -> Result<(), Fail
         Err(error) => error,
     };
     Err(match error.kind() {
-        std::io::ErrorKind::NotFound => Failure::Usage(
-            "this build of idgen has no server; run `cargo serve` in the checkout, or install the \
-             whole command: `cargo install --locked --path programs/cli`"
-                .into(),
+        std::io::ErrorKind::NotFound => Failure::usage("this build of idgen has no server").tip(
+            format!("run `cargo serve` in the checkout, or {}", crate::exit::INSTALL_FULL_BUILD),
         ),
         _ => Failure::Data(format!("cannot start idgen-server: {error}")),
     })

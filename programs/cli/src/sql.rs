@@ -122,7 +122,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         recipe.scheme.name = Realm::by_layout(recipe.scheme).namespace();
     }
     if !arguments.times {
-        let way = "the SQL function takes no argument, so let the app make these ids";
+        let way = "the SQL function takes no arguments, so generate these ids in your app";
         choice::refuse_data(&recipe.scheme, way)?;
     }
     let script = match arguments.dialect {
@@ -130,9 +130,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Dialect::Postgres if is_uuid_v7(&recipe.scheme) => uuid_v7(arguments, &recipe)?,
         Dialect::Postgres => postgres(arguments, &recipe)?,
         Dialect::Mysql => {
-            let why = "there is no generator for MySQL or MariaDB; add --times for the functions \
-                       from an id to its time and back";
-            return Err(Failure::Usage(why.into()));
+            return Err(Failure::usage("there is no generator function for MySQL or MariaDB")
+                .tip("add --times for functions that convert between ids and timestamps"));
         }
     };
     // Write to standard output directly. anstream strips escape sequences, so it would alter a
@@ -143,23 +142,32 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
 fn times(arguments: &Arguments, recipe: &Recipe) -> Result<String, Failure> {
     if recipe.succession.is_some() {
-        note("the functions do not know the predecessor, so they misread its ids");
+        note(
+            "the functions support only the new layout, so they return wrong times for the \
+             predecessor's ids",
+        );
     }
     let times = Times::of(recipe.scheme).map_err(|error| unsuitable(&error))?;
     match arguments.dialect {
         Dialect::Postgres => times.postgres(&arguments.schema).map_err(|error| unsuitable(&error)),
         Dialect::Mysql if arguments.schema == "public" => Ok(times.mysql()),
-        Dialect::Mysql => Err(Failure::Usage(
-            "--schema is for PostgreSQL; run the script in the database that needs it".into(),
-        )),
+        Dialect::Mysql => Err(Failure::usage("--schema works only with PostgreSQL")
+            .tip("omit it, and run the script in the database that needs the functions")),
     }
 }
 
 fn uuid_v7(arguments: &Arguments, recipe: &Recipe) -> Result<String, Failure> {
     let Arguments { node, max_drift, max_wait, spread, .. } = arguments;
-    if node.is_some() || max_drift.or(*max_wait).is_some() || *spread {
-        let why = "uuid-v7 takes none of --node, --max-drift, --max-wait and --spread";
-        return Err(Failure::Usage(why.into()));
+    let flags = [
+        ("--node", node.is_some()),
+        ("--max-drift", max_drift.is_some()),
+        ("--max-wait", max_wait.is_some()),
+        ("--spread", *spread),
+    ];
+    if let Some((flag, _)) = flags.into_iter().find(|&(_, is_passed)| is_passed) {
+        return Err(
+            Failure::usage(format!("{flag} does not apply to uuid-v7")).tip(format!("omit {flag}"))
+        );
     }
     let default_of = arguments.table.as_deref().zip(arguments.column.as_deref());
     let generator =
@@ -190,8 +198,8 @@ fn postgres(
             ));
         }
         note(&format!(
-            "the function does not know the predecessor; the database's clock must never show a \
-             time before {first}"
+            "the function does not know about the predecessor layout, so the database's clock \
+             must never show a time before {first}"
         ));
     }
     let bits = scheme.layout.node_bits();
@@ -203,13 +211,16 @@ fn postgres(
     let node = match settings.node {
         None if bits > 0 => {
             let max = u64::MAX >> (u64::BITS - bits);
-            let mut why =
-                format!("the {} layout has a node field; give --node in 0..={max}", scheme.name);
+            let mut tip = format!("pass --node N, with N from 0 to {max}");
             // Choose none here: each database needs its own, and all would get the same.
             if let Some(outside) = leases.outside(&scheme.layout, 1) {
-                why += &format!("; prefer {outside}, which the store does not grant");
+                tip += &format!("; prefer {outside}, which the store does not grant");
             }
-            return Err(Failure::Usage(why));
+            return Err(Failure::usage(format!(
+                "the {} function needs a node id of its own",
+                scheme.name
+            ))
+            .tip(tip));
         }
         node => node.unwrap_or(0),
     };
@@ -233,7 +244,10 @@ fn postgres(
             if let Some(warning) =
                 leases.warning(&scheme.layout, &[node], "--node").filter(|_| bits > 0)
             {
-                note(&format!("the function takes no lease; {}", warning.lines().join("\n")));
+                note(&format!(
+                    "the function does not lease its node id; {}",
+                    warning.lines().join("\n")
+                ));
             }
             if arguments.column.is_some() {
                 note(
@@ -244,11 +258,12 @@ fn postgres(
             }
             Ok(script)
         }
-        Some(last) => Err(Failure::Data(format!(
-            "the last tick of {} that fits a BIGINT began at {last}, so every call of the function \
-             would fail; choose a scheme with a later epoch or more tick bits",
+        Some(last) => Err(Failure::data(format!(
+            "{} ids stopped fitting a BIGINT after {last}, so every call of the function would \
+             fail",
             scheme.name
-        ))),
+        ))
+        .tip("choose a scheme with a later epoch or more tick bits")),
     }
 }
 

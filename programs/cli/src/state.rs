@@ -10,7 +10,7 @@ use idgen::lease::{ErrorKind, Event, Idle, LeaseError, Realm, StoreError};
 use idgen::{AnyIds, NODE_VARIABLE, Name, Place, Recipe, STORE_VARIABLE, Scheme};
 
 use crate::choice;
-use crate::exit::{Failure, note};
+use crate::exit::{Failure, INSTALL_FULL_BUILD, note};
 use crate::folders;
 use crate::notes::Notes;
 
@@ -41,10 +41,13 @@ pub(crate) struct State {
 /// The server at this address.
 pub(crate) fn server(address: &str) -> Result<Place, Failure> {
     if !cfg!(feature = "stores") {
-        return Err(Failure::Usage(format!(
-            "this build of idgen cannot use servers; install the whole command with \
-             cargo install --locked --path programs/cli, or unset {STORE_VARIABLE} to use a folder"
-        )));
+        let is_from_variable = default_server().is_some_and(|default| default == address);
+        let folder = match is_from_variable {
+            true => format!("unset {STORE_VARIABLE}"),
+            false => "omit the address".into(),
+        };
+        return Err(Failure::usage("this build of idgen cannot use a shared store")
+            .tip(format!("{INSTALL_FULL_BUILD}, or {folder} to use a folder")));
     }
     Place::server(address).map_err(|error| Failure::Usage(error.to_string()))
 }
@@ -87,22 +90,21 @@ impl State {
     /// Like `place`. If there is no default folder, the error ends with `alternative`.
     fn place_or(&self, alternative: &str) -> Result<Place, Failure> {
         if self.store.as_ref().is_some_and(|address| address.trim().is_empty()) {
-            let message = "--store is empty; give the address of a server, or --state DIR";
-            return Err(Failure::Usage(message.into()));
+            return Err(Failure::usage("--store is empty")
+                .tip("pass the address of a server, such as redis://cache"));
         }
         if let Some(address) = self.address() {
             return server(&address);
         }
         let folder = self.state.clone().or_else(idgen::state_folder).ok_or_else(|| {
             let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
-            Failure::Usage(format!(
-                "{home} is not set, so there is no default folder; give --state DIR{alternative}"
-            ))
+            Failure::usage(format!("{home} is not set, so there is no default state folder"))
+                .tip(format!("pass --state DIR{alternative}"))
         })?;
         if self.is_variable_blank() && !HAS_NOTED_BLANK.swap(true, Relaxed) {
             note(&format!(
-                "{STORE_VARIABLE} is empty, so node ids and numbers are unique within {} only; set \
-                 it to the address of a server, or unset it",
+                "{STORE_VARIABLE} is empty, so node ids and numbers are unique only within {}; \
+                 set it to the address of a server, or unset it",
                 folder.display()
             ));
         }
@@ -130,24 +132,33 @@ impl State {
         if !self.is_variable_blank() {
             return Ok(());
         }
-        Err(Failure::Usage(format!(
-            "{STORE_VARIABLE} is empty; set it to the address of a server, or to use a folder, \
-             unset it or give --state DIR"
-        )))
+        Err(Failure::usage(format!("{STORE_VARIABLE} is empty")).tip(
+            "set it to the address of a server; to use a folder instead, unset it or pass --state \
+             DIR",
+        ))
     }
 
     /// Returns an error if any flag for the store was given. Call this for a generator that records
     /// nothing, where those flags would have no effect.
     pub(crate) fn refuse(&self, scheme: &Scheme) -> Result<(), Failure> {
         let Self { store, state, replica, namespace } = self;
-        if store.is_none() && state.is_none() && replica.is_none() && namespace.is_none() {
+        let flags = [
+            ("--store", store.is_some()),
+            ("--state", state.is_some()),
+            ("--replica", replica.is_some()),
+            ("--namespace", namespace.is_some()),
+        ];
+        let passed: Vec<_> =
+            flags.iter().filter(|(_, is_passed)| *is_passed).map(|(flag, _)| *flag).collect();
+        if passed.is_empty() {
             return Ok(());
         }
-        Err(Failure::Usage(format!(
-            "{} ids have no leased node id, so there is nothing to record; leave out --store, \
-             --state, --replica and --namespace",
+
+        Err(Failure::usage(format!(
+            "{} ids have no leased node id, so they need no store or namespace",
             scheme.name
-        )))
+        ))
+        .tip(format!("omit {}", passed.join(" and "))))
     }
 
     /// Leases a node id from the store, and returns a generator that uses it.
@@ -164,9 +175,9 @@ impl State {
             && std::env::var_os(NODE_VARIABLE).is_some_and(|node| !node.is_empty())
         {
             note(&format!(
-                "this command leaves the node id in {NODE_VARIABLE} to your app, and takes a free one \
-                 from the folder, which another machine may have too; give --node N with a node id \
-                 that no other process has"
+                "this command ignores {NODE_VARIABLE}, which is meant for your app, and takes a \
+                 free node id from the state folder. Another machine may use the same one; to \
+                 avoid that, pass --node N with a node id that no other process uses"
             ));
         }
         // The operator needs to hear only once where a folder's node ids are unique.
@@ -211,31 +222,30 @@ pub(crate) fn failure(error: &StoreError) -> Failure {
 
 /// Like `failure`. If the folder is unusable, the advice ends with `alternative`.
 fn failure_or(error: &StoreError, alternative: &str) -> Failure {
-    Failure::Data(match error {
-        _ if error.kind() == ErrorKind::Invalid => return Failure::Usage(error.to_string()),
-        _ if error.is_limit_on_files() => error.to_string(),
-        _ if error.is_about_unused_folder() => {
-            format!(
-                "{error}; give --state DIR with a writable folder (or set IDGEN_STATE){alternative}"
-            )
-        }
+    let failure = Failure::data(error);
+    match error {
+        _ if error.kind() == ErrorKind::Invalid => Failure::usage(error),
+        _ if error.is_limit_on_files() => failure,
+        _ if error.is_about_unused_folder() => failure.tip(format!(
+            "pass --state DIR with a writable folder (or set IDGEN_STATE){alternative}"
+        )),
         // The unreadable notes may hold a seal or a range, which another folder would ignore.
         StoreError::Io { path, source, .. }
             if source.kind() == std::io::ErrorKind::PermissionDenied
                 && path.iter().any(|part| part == "fleet.d") =>
         {
-            format!(
-                "{error}; if another user has moved this folder to a server, use that server's \
-                 address; otherwise make it writable for this user"
+            failure.tip(
+                "if another user has moved this folder to a server, use that server's address; \
+                 otherwise make the folder writable for this user",
             )
         }
-        StoreError::Io { .. } => format!(
-            "{error}; {}; if you cannot, give another --state DIR, with a --node that no process \
-             in the old folder uses{alternative}",
+        StoreError::Io { .. } => failure.tip(format!(
+            "{}. If you cannot, pass another --state DIR, with a --node that no process in the \
+             old folder uses{alternative}",
             error.remedy().unwrap_or_default()
-        ),
-        _ => error.to_string(),
-    })
+        )),
+        _ => failure,
+    }
 }
 
 fn namespace(text: &str) -> Result<Name, String> {

@@ -8,8 +8,8 @@ use idgen_loops::time::{Format, Refusal, RepeatedHour, Rules, Times, Unit};
 use crate::exit::{Failure, note};
 
 /// The answer to a flag that asks for times in another zone.
-pub(crate) const ONLY_UTC: &str =
-    "idgen prints times only in UTC, which TZ=Europe/Berlin date -d TIME converts";
+pub(crate) const ONLY_UTC: &str = "idgen prints times only in UTC; convert them with \
+    `TZ=Europe/Berlin date -d TIME`";
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct TimeFlags {
@@ -57,9 +57,15 @@ enum Pass {
 }
 
 impl TimeFlags {
-    pub(crate) fn is_given(&self) -> bool {
-        let Self { zone, time_format, time_unit, repeated_hour } = self;
-        zone.is_some() || time_format.is_some() || time_unit.is_some() || repeated_hour.is_some()
+    /// Returns the first of these flags that was passed.
+    pub(crate) fn first_given(&self) -> Option<&'static str> {
+        let flags = [
+            ("--zone", self.zone.is_some()),
+            ("--time-format", self.time_format.is_some()),
+            ("--time-unit", self.time_unit.is_some()),
+            ("--repeated-hour", self.repeated_hour.is_some()),
+        ];
+        flags.into_iter().find_map(|(flag, is_passed)| is_passed.then_some(flag))
     }
 
     pub(crate) fn reader(&self) -> Times {
@@ -86,7 +92,10 @@ impl TimeFlags {
 
 /// Reads the time that is the value of a flag.
 pub(crate) fn of_flag(times: &Times, flag: &str, text: &str) -> Result<UnixTime, Failure> {
-    times.parse(text).map_err(|why| Failure::Usage(format!("{flag}: {}", in_full(&why))))
+    times.parse(text).map_err(|Refusal { message, advice }| {
+        let failure = Failure::usage(format!("{flag}: {message}"));
+        if advice.is_empty() { failure } else { failure.tip(advice) }
+    })
 }
 
 /// Names the right flag, if an argument after `--times` is a time instead of a file.
@@ -113,6 +122,6 @@ fn format(text: &str) -> Result<Format, &'static str> {
         "day-first" | "dmy" => Ok(Format::DayFirst),
         "month-first" | "mdy" => Ok(Format::MonthFirst),
         _ if text.contains('%') => Ok(Format::Pattern(text.into())),
-        _ => Err("write day-first, month-first, or a pattern of strftime such as '%d/%m/%y %H:%M'"),
+        _ => Err("expected day-first, month-first, or a strftime pattern such as '%d/%m/%y %H:%M'"),
     }
 }

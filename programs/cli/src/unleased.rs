@@ -74,9 +74,10 @@ impl Leases {
         // A store's client blocks, which the thread of an async caller must not do.
         let read = std::thread::scope(|scope| scope.spawn(read).join());
         match read.unwrap_or_else(|panic| std::panic::resume_unwind(panic)) {
-            Err(Failure::Data(why) | Failure::Usage(why)) if flag.is_none() => {
-                Ok(Self::Unread(without_passwords(&why)))
-            }
+            Err(failure) if flag.is_none() => match failure.one_line() {
+                Some(why) => Ok(Self::Unread(without_passwords(&why))),
+                None => Err(failure),
+            },
             read => read.map(|grants| Self::Known(Box::new(grants))),
         }
     }
@@ -115,10 +116,11 @@ impl Leases {
         let in_use = self.grants().map_or(&[][..], |grants| &grants.used);
         let range = narrowed(&granted, *shared.first()?..=*shared.last()?, in_use);
         let shared: Vec<_> = shared.iter().map(u64::to_string).collect();
-        let lease = format!("a process may lease {} and make the same ids", shared.join(" or "));
+        let lease =
+            format!("another process may lease {} and generate the same ids", shared.join(" or "));
         let grants = match self {
             Self::Unnamed => {
-                return Some(unknown(format!("no --store is named, so {lease}"), range));
+                return Some(unknown(format!("no --store was passed, so {lease}"), range));
             }
             Self::Unread(why) => {
                 let what = format!("IDGEN_STORE cannot be read ({why}), so {lease}");
@@ -128,11 +130,14 @@ impl Leases {
         };
         let mut what = format!("{} grants {granted:?}, so {lease}", grants.place);
         if let Some(outside) = self.outside(layout, used.len()) {
-            what +=
-                &format!("; {flag} can choose from {outside}, unless another system uses those");
+            what += &format!(
+                "; pass {flag} with node ids from {outside}, unless another system uses those"
+            );
         } else if range.is_none() {
-            what +=
-                &format!("; give {flag} the greatest node ids, so that a range can leave them out");
+            what += &format!(
+                "; pass {flag} with the greatest node ids, so that the store's range can exclude \
+                 them"
+            );
         }
         let range = range.and_then(|range| grants.narrowed_to(range, &granted));
         Some(Warning {
@@ -198,7 +203,7 @@ impl Grants {
         bare.reserve = None;
         let (present, bare) = (flag(self.named), flag(bare));
         let narrow = format!(
-            "run `idgen store range {range} {bare}`; if it names processes that it affects, add --yes"
+            "run `idgen store range {range} {bare}`; if it lists affected processes, add --yes"
         );
         let deploy = "deploy the address that the last command prints".to_owned();
         if Path::new(&self.place).is_absolute() {
@@ -258,8 +263,8 @@ fn unknown(what: String, kept: Option<RangeInclusive<u64>>) -> Warning {
     let Some(kept) = kept else { return Warning { what, steps: Vec::new(), cost: None } };
     let range = Nodes::Range(*kept.start(), *kept.end());
     let steps = vec![
-        "see what your store or folder grants: `idgen store range`".into(),
-        format!("if that is all, end any reserve, and run `idgen store range {range}`"),
+        "check what your store or folder grants: `idgen store range`".into(),
+        format!("if it grants everything, end any reserve, and run `idgen store range {range}`"),
     ];
     let cost = format!("all schemes of the store then lose their node ids outside {range}");
     Warning { what, steps, cost: Some(cost) }

@@ -55,7 +55,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Ok(_) if arguments.json => Ok(writeln!(out, "[]")?),
         Ok(config) => {
             let node = config.settings.node.map_or("not set".into(), |node| node.to_string());
-            writeln!(out, "{}: no fault\n\n{}", config.scheme.name, describe(&config.scheme))?;
+            writeln!(out, "{}: no errors\n\n{}", config.scheme.name, describe(&config.scheme))?;
             if let Some(both) = config.succession {
                 let old = both.predecessor().scheme.name;
                 writeln!(out, "  follows     {old}, from {}", both.change())?;
@@ -67,9 +67,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Err(_) if is_for_server(&text) => match (server_fault(arguments), arguments.json) {
             (None, true) => Ok(writeln!(out, "[]")?),
-            (None, false) => {
-                Ok(writeln!(out, "{shown}: no fault, as a file for idgen serve --config")?)
-            }
+            (None, false) => Ok(writeln!(
+                out,
+                "{shown}: no errors; this is a settings file for `idgen serve --config`"
+            )?),
             (Some(fault), _) => Err(Failure::Data(fault)),
         },
         Err(error) if arguments.json => {
@@ -77,7 +78,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             Err(Failure::Reported)
         }
         Err(error) => {
-            let faults = counted(error.faults().len() as u64, "fault");
+            let faults = counted(error.faults().len() as u64, "error");
             Err(Failure::Data(format!("{faults} in {shown}:\n{error}")))
         }
     }
@@ -95,5 +96,9 @@ fn server_fault(Arguments { file, .. }: &Arguments) -> Option<String> {
     #[cfg(feature = "serve")]
     return idgen_server::check_file(file).err().map(|error| error.to_string());
     #[cfg(not(feature = "serve"))]
-    Some(format!("{} is a server's file, which only the whole command can check", file.display()))
+    Some(format!(
+        "{} is a server settings file, which this build cannot check; {}",
+        file.display(),
+        crate::exit::INSTALL_FULL_BUILD
+    ))
 }

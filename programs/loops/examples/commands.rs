@@ -40,7 +40,7 @@ const JOBS: [(&str, usize, Option<usize>); 8] = [
 
 fn main() -> Outcome<()> {
     let mut arguments = std::env::args().skip(1);
-    let program = arguments.next().ok_or("give the path of the command idgen")?;
+    let program = arguments.next().ok_or("pass the path of the idgen binary")?;
     let rounds: usize = arguments.next().map_or(Ok(5), |text| text.parse())?;
     let folder = std::env::temp_dir().join(format!("idgen-commands-{}", std::process::id()));
     fs::create_dir(&folder)?;

@@ -90,8 +90,8 @@ impl<'a> Backdater<'a> {
         match self.scheme.at(time) {
             Err(error) => error.to_string().into(),
             Ok(_) => Refusal {
-                message: format!("the tick of {time} has no room for more ids in order"),
-                advice: "leave out --in-order",
+                message: format!("the tick of {time} has no room for more ordered ids"),
+                advice: "omit --in-order",
             },
         }
     }
@@ -160,6 +160,6 @@ mod tests {
         ids.previous.set(Some((1_000, (1 << RANK_BITS) - 2)));
         assert_eq!(scheme.time(ids.word(time).unwrap()), Some(time));
         assert_eq!(ids.word(time), None);
-        assert_eq!(ids.refusal(time).advice, "leave out --in-order");
+        assert_eq!(ids.refusal(time).advice, "omit --in-order");
     }
 }

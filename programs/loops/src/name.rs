@@ -77,13 +77,13 @@ impl Quick for Namer {
 fn warning(name: &str, is_selected: bool) -> Option<&'static str> {
     let has_columns = name.contains(['\t', ',', ';']) && !name.contains(['=', '/']);
     if name.trim() != name {
-        Some("with the blanks around it")
+        Some("including the whitespace around it")
     } else if !is_selected && (has_columns || name.starts_with(['"', '{', '['])) {
-        Some("as a whole; to read CSV or JSON, give --column or --key")
+        Some("as a whole line; to read CSV or JSON, pass --column or --key")
     } else if is_selected && matches!(&*name.to_lowercase(), "total" | "grand total" | "sum") {
         Some("as a name, although its row may hold the totals of the table")
     } else if escaped(name) != name {
-        Some("with its invisible characters")
+        Some("including its invisible characters")
     } else if name.contains(|part: char| part.is_whitespace() && part != ' ') {
         Some("with a special space in it, such as a no-break space")
     } else if name.contains(|part| ('\u{300}'..='\u{36f}').contains(&part)) {

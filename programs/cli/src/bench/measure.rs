@@ -46,7 +46,7 @@ impl Subject {
     pub(super) fn of(entry: &'static Entry) -> Result<Self, Failure> {
         if is_from_names(entry) {
             return Err(Failure::Usage(format!(
-                "{} ids are made from names, which idgen bench does not measure",
+                "{} ids are made from names, which `idgen bench` does not measure",
                 entry.scheme.name
             )));
         }
@@ -69,8 +69,9 @@ impl Subject {
             || rate.is_some_and(|it| it < LEAST_IDS_PER_SECOND);
         if is_slow {
             return Err(Failure::Usage(format!(
-                "{} would mostly wait for the clock; a measurement needs a tick of at most \
-                 {LONGEST_TICK:?}, and room for {LEAST_IDS_PER_SECOND} ids a second",
+                "{} would mostly wait for the clock; a benchmark needs a tick of at most \
+                 {LONGEST_TICK:?}, and a capacity of at least {LEAST_IDS_PER_SECOND} ids per \
+                 second",
                 scheme.name
             )));
         }
@@ -317,7 +318,9 @@ fn check(scheme: &Scheme, ids: &AnyIds) -> Result<usize, Failure> {
         let (ids, data) = ids.with_any_data(seed);
         ids.fill_words(part).map_err(|error| failed(error.error.to_string()))?;
         if let Some(word) = part.iter().find(|word| *word & data_mask != data) {
-            return Err(failed(format!("the id {word} has other data than its call gave")));
+            return Err(failed(format!(
+                "the id {word} does not contain the data that was requested"
+            )));
         }
         part.iter_mut().for_each(|word| *word &= !data_mask);
     }

@@ -45,7 +45,7 @@ fn section(title: &str, lead: &str, body: &str) -> String {
 
 const LEGEND: &str = "<p class=\"legend\"><span><i class=\"first\"></i>unique by node id</span> \
     <span><i class=\"second\"></i>unique by random bits</span> \
-    <span><i class=\"limit\"></i>limit of the processor</span></p>\n";
+    <span><i class=\"limit\"></i>CPU limit</span></p>\n";
 
 /// The heading of a column.
 fn heading(name: &str) -> String {
@@ -278,11 +278,8 @@ fn numbers(report: &Report) -> String {
 
 fn method(report: &Report) -> String {
     let command = if report.quick { "idgen bench --quick" } else { "idgen bench" };
-    let left_out: String = report
-        .left_out
-        .iter()
-        .map(|why| format!("<li>Left out: {}</li>\n", escaped(why)))
-        .collect();
+    let left_out: String =
+        report.left_out.iter().map(|why| format!("<li>Skipped: {}</li>\n", escaped(why))).collect();
     format!(
         "<section class=\"method\">\n<h2>Method</h2>\n<ul>\n\
          <li>Measured by <code>{command}</code>. In each round, every scheme runs for a few \
@@ -295,7 +292,7 @@ fn method(report: &Report) -> String {
          <li>Single ids and batches are measured in bursts that are too short to use up the ids of \
          a tick.</li>\n\
          <li>Compare only results of the same page. They differ between machines, and from day to \
-         day. On more threads than the processor has, nothing gets faster.</li>\n\
+         day. Using more threads than the CPU has cores is no faster.</li>\n\
          <li>docs/reference/benchmarks.md compares idgen with other libraries.</li>\n\
          {left_out}</ul>\n</section>\n"
     )

@@ -34,7 +34,7 @@ pub(super) fn text(report: &Report) -> String {
     }
     text.push('\n');
     for why in &report.left_out {
-        text += &hanging("left out: ", 10, why, width);
+        text += &hanging("skipped: ", 9, why, width);
     }
     if !report.left_out.is_empty() {
         text.push('\n');

@@ -3,6 +3,7 @@
 mod sides;
 
 use std::cell::Cell;
+use std::error::Error;
 
 use clap::{Args, ValueEnum};
 use idgen::clock::{Clock, SystemClock};
@@ -13,7 +14,7 @@ use idgen::wide::Ulid;
 use idgen::{Scheme, UnixTime};
 use idgen_guess::{Codec, Format, Guesser, Swap, is_usual_uuid};
 use idgen_loops::Quick;
-use idgen_loops::convert::{Converter, Side};
+use idgen_loops::convert::{Conversion, Converter, Side};
 use serde::Serialize;
 
 use self::sides::{SHORT_UUID, conversion, own_scheme, side_names, sides, target_names, usage};
@@ -129,8 +130,12 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let (mut first, mut rounding) = (Vec::new(), Watch::default());
     let quick = (!arguments.json).then_some(quick);
     let output = arguments.new_column.output(arguments.json, !arguments.ids.is_empty())?;
-    let rows =
-        Rows { output, quick, advice: "check FROM, and --column or --key", ..Rows::default() };
+    let rows = Rows {
+        output,
+        quick,
+        advice: "check the source scheme, and the column or key that you selected",
+        ..Rows::default()
+    };
     let done = rows.each_id(&arguments.ids, &arguments.source, |ids| {
         first.extend(ids.iter().take(FIRST_IDS - first.len()).map(|id| id.text.clone()));
         rounding.see(ids);
@@ -166,13 +171,17 @@ fn converter(arguments: &Arguments, from: &str, own: Option<Scheme>) -> Result<C
     let has_cases = matches!(to.scheme.text, Form::Base58 | Form::Base62);
     if arguments.upper && to.codec.map_or(has_cases, |codec| codec.has_cases()) {
         return Err(usage(
-            "--upper would change the value of ids such as base58 and base62; leave it out",
-        ));
+            "--upper would change the value of these ids, because their encoding is case-sensitive",
+        )
+        .tip("omit --upper"));
     }
-    for (order, side) in [(arguments.from_bytes, &mut from), (arguments.to_bytes, &mut to)] {
+    for (flag, order, side) in [
+        ("--from-bytes", arguments.from_bytes, &mut from),
+        ("--to-bytes", arguments.to_bytes, &mut to),
+    ] {
         let is_other = side.codec.is_some_and(|codec| !codec.is_form());
         if order.is_some() && (side.scheme.layout.width() != 128 || is_other) {
-            return Err(usage("--from-bytes and --to-bytes work only with 128-bit ids"));
+            return Err(usage(&format!("{flag} works only with 128-bit ids")));
         }
         side.swap = order.map(ByteOrder::swap);
     }
@@ -184,19 +193,40 @@ fn answer(arguments: &Arguments, converter: Option<&Converter>, id: &Id) -> Resu
     let converter = converter.ok_or_else(|| {
         let shown = excerpt(&id.text);
         format!(
-            "the alphabet of '{shown}' is unclear; use base57 (Python) or flickr58 (npm) as FROM"
+            "cannot tell which alphabet '{shown}' uses; instead of shortuuid, convert from base57 \
+             (Python) or flickr58 (npm)"
         )
     })?;
     let (word, tail) = read(&converter.from, id, arguments.from == "decimal")?;
     let mut out = Vec::new();
     let done = converter.append(word, tail, &mut out);
-    done.map_err(|error| format!("'{}': {error}", excerpt(&id.text)))?;
+    done.map_err(|error| conversion_error(converter, word, id, &*error))?;
     let converted = String::from_utf8_lossy(&out);
     if !arguments.json {
         return Ok(converted.into_owned() + "\n");
     }
     let [from, to] = [&converter.from, &converter.to].map(|side| side.scheme.name.as_str());
     Ok(input::json_line(&Record { from, id: &id.text, to, converted: &converted }))
+}
+
+/// Explains why an id that was read cannot be converted.
+fn conversion_error(converter: &Converter, word: u128, id: &Id, error: &dyn Error) -> String {
+    let Converter { from, to, conversion, .. } = converter;
+    let shown = excerpt(&id.text);
+    let lacks_version = matches!(conversion, Conversion::SameBits)
+        && from.swap.is_none()
+        && to.scheme.layout.check(word).is_err();
+
+    match to.scheme.name.as_str().strip_prefix("uuid-v") {
+        Some(version) if lacks_version => {
+            let from = from.scheme.name;
+            format!(
+                "'{shown}' does not have the version bits of a UUIDv{version}; to write the same \
+                 bits as a UUID, run `idgen convert {from} uuid`"
+            )
+        }
+        _ => format!("'{shown}' cannot be converted: {error}"),
+    }
 }
 
 /// Returns a warning if the first ids seem to be written in another way than FROM says. The scheme
@@ -208,8 +238,8 @@ fn warning(arguments: &Arguments, from: &Side, ids: &[&str]) -> Option<String> {
         if 2 * count > ids.len() && count >= own.count() {
             let Codec { name, about, .. } = other;
             return Some(format!(
-                "base58 is Bitcoin's alphabet, but these look like {about}. If they are, the \
-                 results are wrong; use {name} as FROM"
+                "base58 means Bitcoin's alphabet, but these ids look like {about}. If so, the \
+                 results are wrong; convert from {name} instead"
             ));
         }
     }
@@ -243,7 +273,9 @@ fn read(side: &Side, id: &Id, is_explicitly_decimal: bool) -> Result<(u128, u32)
     if let Some(recorded) = id.scheme.as_deref().filter(is_other)
         && !matches!(name, "uuid" | "number")
     {
-        return Err(format!("the record's scheme is {recorded}, not {name}; use that as FROM"));
+        return Err(format!(
+            "the record's scheme is {recorded}, not {name}; convert from {recorded} instead"
+        ));
     }
     let shown = || excerpt(&id.text);
     if let Some(codec) = &side.codec {
@@ -252,7 +284,9 @@ fn read(side: &Side, id: &Id, is_explicitly_decimal: bool) -> Result<(u128, u32)
         return codec.parse(&id.text).ok_or_else(refusal);
     }
     let word = word_of(id, &scheme, is_explicitly_decimal).map_err(|why| match why {
-        Unread::MayBeHex => format!("'{}' may be hex; use hex or decimal as FROM", shown()),
+        Unread::MayBeHex => {
+            format!("'{}' may be hex or decimal; pass hex or decimal as the source scheme", shown())
+        }
         Unread::Invalid(error) => {
             let advice = swap_advice(&[id.text.as_str().into()]);
             let advice = advice.map_or_else(|| other_codec(id), |it| format!("; {it}"));
@@ -267,7 +301,7 @@ fn other_codec(id: &Id) -> String {
     let ranked = Guesser::at(SystemClock.wall()).rank(id.text.as_str().into());
     let name = ranked.first().map(|best| best.format.name());
     let name = name.filter(|&name| name == SHORT_UUID || Codec::find(name).is_some());
-    name.map(|name| format!("; it may be {name}, which you can use as FROM")).unwrap_or_default()
+    name.map(|name| format!("; it may be {name}, so try converting from that")).unwrap_or_default()
 }
 
 /// A conversion as a JSON object.

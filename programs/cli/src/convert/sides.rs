@@ -47,11 +47,16 @@ pub(super) fn target_names() -> Vec<PossibleValue> {
 pub(super) fn own_scheme(names: [&str; 2], custom: &Custom) -> Result<Option<Scheme>, Failure> {
     match (names.contains(&CUSTOM.as_str()), custom.has_scheme()) {
         (true, true) => described(None, custom),
-        (true, false) => Err(usage("describe the scheme custom with --config or --layout")),
-        (false, true) => Err(usage("write custom as FROM or TO, for the scheme that you describe")),
-        _ if custom.sets_time() => {
-            Err(usage("a conversion changes no time; leave out --epoch and --tick"))
+        (true, false) => Err(usage("the scheme custom needs --config or --layout")),
+        (false, true) => {
+            let flag = if custom.config.is_some() { "--config" } else { "--layout" };
+            Err(usage(&format!(
+                "{flag} defines a custom scheme, but neither side of the conversion uses it"
+            ))
+            .tip("write custom as the source or the target scheme"))
         }
+        _ if custom.sets_time() => Err(usage("a conversion never changes an id's timestamp")
+            .tip(format!("omit {}", custom.time_flags()))),
         _ => Ok(None),
     }
 }
@@ -64,9 +69,8 @@ pub(super) fn sides(
     own: Option<Scheme>,
 ) -> Result<[Side; 2], Failure> {
     if to == SHORT_UUID {
-        return Err(usage(
-            "short UUIDs have two alphabets; write base57 for Python's or flickr58 for npm's",
-        ));
+        return Err(usage("short UUIDs have two alphabets, so shortuuid is ambiguous as a target")
+            .tip("convert to base57 for Python's shortuuid, or to flickr58 for npm's short-uuid"));
     }
     let names = [from, to].map(|name| match (form(name), Codec::find(name), &own) {
         (.., Some(own)) if name == CUSTOM.as_str() => Named::Own(own),
@@ -80,7 +84,14 @@ pub(super) fn sides(
         [Named::Ids(name), _] | [_, Named::Ids(name)] => ids(name)?,
         [Named::Codec(codec), _] | [_, Named::Codec(codec)] => plain(codec.scheme),
         _ => {
-            return Err(usage("name a scheme on one side, such as uuid or number, and add --form"));
+            return Err(usage(&format!(
+                "{from} and {to} are both encodings, so the width of the ids is unknown"
+            ))
+            .tip(format!(
+                "name a scheme instead, as in `idgen convert {} uuid` or `idgen convert {} \
+                 number`, and choose the output with --form",
+                from, from
+            )));
         }
     };
     let from = written(common, names[0])?;
@@ -90,11 +101,14 @@ pub(super) fn sides(
     let [one, other] = [&from, &to].map(|side| (side.scheme.layout, side.scheme.timebase));
     if own.is_some() && from.scheme.name == to.scheme.name && one != other {
         let name = from.scheme.name;
-        return Err(usage(&format!("your scheme differs from {name}, so its ids do not convert")));
+        return Err(usage(&format!(
+            "your scheme has a different layout or epoch than the built-in {name}, so its ids \
+             cannot be converted"
+        )));
     }
     let [from_tail, to_tail] = [&from, &to].map(|side| side.codec.is_some_and(|it| it.has_tail()));
     if from_tail != to_tail {
-        return Err(usage("a KSUID has 160 bits, so it converts only to hex and back"));
+        return Err(usage("a KSUID has 160 bits, so it can be converted only to hex and back"));
     }
     Ok([from, to])
 }
@@ -123,7 +137,9 @@ fn written(side: Side, how: Named<'_>) -> Result<Side, Failure> {
             let [has, needs] = [&side.scheme, &codec.scheme].map(|it| it.layout.width());
             let (name, codec_name) = (side.scheme.name, codec.name);
             if has != needs {
-                return Err(usage(&format!("{codec_name} has {needs} bits, and {name} has {has}")));
+                return Err(usage(&format!(
+                    "{codec_name} encodes {needs} bits, but {name} ids have {has}"
+                )));
             }
             Ok(Side { codec: Some(*codec), ..side })
         }
@@ -147,15 +163,16 @@ pub(super) fn conversion(
             Conversion::SameBits
         }
         (from, to) => {
-            return Err(Failure::Usage(format!(
-                "{from} ids do not convert to {to} ids; uuid-v1 converts to uuid-v6 and back, \
-                     every 64-bit scheme to uuid-v8 and back, and every 128-bit scheme to uuid \
-                     and back"
-            )));
+            return Err(Failure::usage(format!("{from} ids do not convert to {to} ids")).tip(
+                "the possible conversions, in both directions, are uuid-v1 to uuid-v6, any 64-bit \
+                 scheme to uuid-v8, and any 128-bit scheme to uuid",
+            ));
         }
     };
     if namespace.is_some() && !matches!(conversion, Conversion::Wrap(_) | Conversion::Unwrap(_)) {
-        return Err(Failure::Usage("--namespace works only with uuid-v8".into()));
+        return Err(Failure::Usage(
+            "--namespace works only for conversions between uuid-v8 and a 64-bit scheme".into(),
+        ));
     }
     Ok(conversion)
 }

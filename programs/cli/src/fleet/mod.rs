@@ -67,10 +67,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let (place, realm) = (ids.state.real_store()?, ids.realm()?);
             let status = change::status(place.records(), &realm).map_err(|it| failure(&it))?;
             if status.contents.is_none() && status.configuration.is_none() {
-                return Err(Failure::Data(format!(
-                    "{place} has no records of {}; check the scheme and the store",
+                return Err(Failure::data(format!(
+                    "{place} has no records of {}",
                     status.realm.namespace()
-                )));
+                ))
+                .tip("check the scheme and the store"));
             }
             if let Some(path) = write {
                 write_file(ids, &status, path)?;
@@ -82,14 +83,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let (place, realm) = (ids.state.real_store()?, ids.realm()?);
             let aborted = change::abort(place.records(), &realm).map_err(|it| failure(&it))?;
             let (number, old) = (aborted.configuration.number, aborted.configuration.replaces);
-            print(&format!("configuration {number} is aborted; {old} goes on as it is\n"))
+            print(&format!("configuration {number} is aborted; {old} continues unchanged\n"))
         }
     }
 }
 
 fn write_file(ids: &NodeIds, status: &Status, path: &Path) -> Result<(), Failure> {
     let both = status.succession.ok_or_else(|| {
-        Failure::Data("no change of the layout is committed, so there is no file to write".into())
+        Failure::Data("no layout change has been committed, so there is no file to write".into())
     })?;
     let recipe = ids.recipe()?;
     let both = change::for_file(both, &recipe.scheme, recipe.succession);
@@ -97,13 +98,14 @@ fn write_file(ids: &NodeIds, status: &Status, path: &Path) -> Result<(), Failure
     if !crate::file::has_content(path) {
         crate::file::write(path, &text)?;
     } else if std::fs::read_to_string(path).ok().as_ref() != Some(&text) {
-        return Err(Failure::Data(format!(
-            "{} exists with other contents, which older ids may need; choose another file",
+        return Err(Failure::data(format!(
+            "{} already exists with different contents, which may be needed to decode older ids",
             path.display()
-        )));
+        ))
+        .tip("choose another file"));
     }
     let (file, at) = (quoted(&path.display().to_string()), both.change());
-    note(&format!("wrote {file}; deploy it from {at} on, and give it to inspect as --config"));
+    note(&format!("wrote {file}; deploy it from {at} on, and pass it to `idgen inspect --config`"));
     Ok(())
 }
 
@@ -111,7 +113,7 @@ fn write_file(ids: &NodeIds, status: &Status, path: &Path) -> Result<(), Failure
 /// setting, the file would not load.
 fn fitting_settings(both: &Succession, mut settings: Settings) -> Settings {
     let new = both.successor();
-    let leave_out = |key: &str, why: &dyn Display| note(&format!("the file lacks {key}: {why}"));
+    let leave_out = |key: &str, why: &dyn Display| note(&format!("the file omits {key}: {why}"));
     let realm = Realm::of(*new);
     if let Err(error) = realm.block(0, settings.block_bits) {
         leave_out("block-bits", &error);

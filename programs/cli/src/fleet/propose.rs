@@ -81,11 +81,11 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let store = place.records();
     let records = || store.contents(realm.namespace()).map_err(|error| failure(&error));
     if !ids.recipe()?.needs_node() && records()?.is_none() {
-        return Err(Failure::Data(format!(
-            "{} generators hold no lease, so none of them would learn of a vote; deploy a file with \
-             the new settings instead",
+        return Err(Failure::data(format!(
+            "{} generators hold no lease, so they cannot take part in a vote",
             realm.scheme().name
-        )));
+        ))
+        .tip("deploy a configuration file with the new settings instead"));
     }
     if proposal.layout.is_some() || proposal.tick.is_some() {
         check_room(&ids.recipe()?, store)?;
@@ -113,38 +113,46 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
                 note(crate::store::deployment(store, &address).trim_end())
             }
             _ if proposal.window.is_none() => {}
-            _ => {
-                note("if the window grows, give every process --window, or window= in its address")
-            }
+            _ => note(
+                "if the window grows, pass --window to every process, or add window= to its \
+                 address",
+            ),
         }
         return Ok(());
     }
     let way = match 2 * yes > all {
         _ if vote.is_late(store) => {
-            "the vote had to end early, because the change is so soon; choose a later time"
+            "the vote had to end early, because the change was scheduled too soon; choose a later \
+             time"
         }
-        true => "to commit all the same, add --leave-behind",
-        false => "even --leave-behind needs more than half of the holders; update the others first",
+        true => "to commit anyway, add --leave-behind",
+        false if arguments.leave_behind => {
+            "--leave-behind needs more than half of the holders; update the others first"
+        }
+        false => "update the other holders first; even --leave-behind needs more than half of them",
     };
-    Err(Failure::Data(format!(
-        "aborted, and nothing has changed: {result}; after a commit:{others}\n{way}"
-    )))
+    Err(Failure::data(format!(
+        "the proposal was aborted, and nothing has changed: {result}. If it were \
+         committed:{others}"
+    ))
+    .tip(way))
 }
 
 /// Fails if other ids may lie just above those of the recipe, where a new layout would begin.
 fn check_room(recipe: &Recipe, store: &dyn Records) -> Result<(), Failure> {
     let (name, planned) = (recipe.scheme.name, successor_name(recipe.scheme.name));
     if recipe.succession.is_some_and(|earlier| !earlier.keeps_order()) {
-        return Err(Failure::Usage(format!(
-            "{name} lies below older ids, so no layout can follow it; change to wider ids with \
-             idgen migrate"
-        )));
+        return Err(Failure::usage(format!(
+            "{name} uses the range below older ids, so no layout can follow it"
+        ))
+        .tip("switch to wider ids with `idgen migrate`"));
     }
     if store.contents(planned).map_err(|error| failure(&error))?.is_some() {
-        return Err(Failure::Data(format!(
-            "{name} has the successor {planned} already, whose ids a second one could repeat; to \
-             change that one, name its file with --config"
-        )));
+        return Err(Failure::data(format!(
+            "{name} already has the successor {planned}, and a second successor could repeat its \
+             ids"
+        ))
+        .tip(format!("to change {planned}, pass its file with --config")));
     }
     Ok(())
 }
@@ -159,7 +167,10 @@ fn decide(vote: &mut Vote, store: &dyn Records, leave_behind: bool) -> Result<St
             Ok(Some(stage)) => return Ok(stage),
             Ok(None) => is_away = false,
             Err(error @ StoreError::Server { .. }) if vote.is_late(store) => {
-                return Err(Failure::Data(format!("{error}; see `idgen fleet status`, and abort")));
+                return Err(Failure::data(error).tip(
+                    "when the store is reachable again, check `idgen fleet status`, and run \
+                     `idgen fleet abort`",
+                ));
             }
             Err(error @ StoreError::Server { .. }) => {
                 if !std::mem::replace(&mut is_away, true) {
@@ -178,7 +189,9 @@ fn consequence(vote: &Vote, voter: &Voter) -> Option<String> {
         Some(ballot) if ballot.is_yes => return None,
         Some(ballot) => format!("stops at the change: {}", escaped(&ballot.reason)),
         None if vote.has_renewed(voter) => "stops at the commit: it is an older release".into(),
-        None => "has not answered: it follows if it is only paused, and stops if it cannot".into(),
+        None => "has not answered: if it is only paused, it switches when it resumes, or stops if \
+            it cannot"
+            .into(),
     };
     Some(format!("{} (node id {}) {what}", escaped(&voter.node.holder), show::node_ids(voter)))
 }

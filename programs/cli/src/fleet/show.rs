@@ -108,7 +108,7 @@ pub(super) fn status(status: &Status) -> String {
     }
     let (idle, stopped) = idle_and_stopped(left_behind);
     for (voters, heading) in [
-        (idle, "These holders are idle or paused, and follow before their next id:"),
+        (idle, "These holders are idle or paused, and will switch before their next id:"),
         (stopped, "These holders stopped at the change:"),
     ] {
         if !voters.is_empty() {

@@ -70,9 +70,9 @@ impl Column {
             return Ok("\n".into());
         }
         if answer.guess.as_ref().is_some_and(|guess| !guess.is_likely()) {
-            return Err(format!("the scheme of '{}' is uncertain; give --scheme", shown()));
+            return Err(format!("the scheme of '{}' is uncertain; pass --scheme", shown()));
         }
-        let time = best.time.ok_or_else(|| format!("'{}' holds no time", shown()))?;
+        let time = best.time.ok_or_else(|| format!("'{}' has no timestamp", shown()))?;
         if is_small {
             self.dated_early.borrow_mut().add(|| answer.given.id.into());
         }
@@ -96,8 +96,8 @@ impl Column {
         if let Doubt { ids, first: Some(first) } = &*self.serial.borrow() {
             let cells = counted(*ids, "cell");
             note(&format!(
-                "{cells} stayed empty: ids such as {first} look serial, and hold no time; if they \
-                 are Unix times, give --scheme unix-time"
+                "{cells} stayed empty: ids such as {first} look like serial numbers, which have \
+                 no timestamp; if they are Unix times, pass --scheme unix-time"
             ));
         }
         if let Doubt { ids, first: Some(first) } = &*self.dated_early.borrow()
@@ -105,13 +105,13 @@ impl Column {
         {
             let ids = counted(*ids, "id");
             note(&format!(
-                "{ids} such as {first} got a Unix time, but later rows have snowflakes, so those ids \
-                 may be serial and hold no time; run this again with --scheme"
+                "{ids} such as {first} got a Unix time, but later rows have snowflakes, so those \
+                 ids may be serial numbers with no timestamp; run this again with --scheme"
             ));
         }
         if let Doubt { ids, first: Some(first) } = &*self.rivalled.borrow() {
             let ids = counted(*ids, "id");
-            note(&format!("another scheme fits {ids} too: {first}; give --scheme to be sure"));
+            note(&format!("another scheme also fits {ids}: {first}; pass --scheme to be sure"));
         }
         if let Doubt { ids, first: Some(first) } = &*self.noted.borrow() {
             note(&format!("check the time of {}, such as {first}", counted(*ids, "id")));

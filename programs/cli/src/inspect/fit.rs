@@ -62,11 +62,16 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let now = arguments.now.unwrap_or_else(|| SystemClock.wall());
     let mut fits = fit(&dated.collect::<Vec<_>>(), now);
     let Some(best) = fits.first() else {
-        let cause = "no known format and no epoch since 1970 gives these times";
-        return Err(Failure::Data(format!("{cause}; the ids may hold no time, or another one")));
+        return Err(Failure::data(
+            "no known format, and no epoch since 1970, decodes the ids to these times",
+        )
+        .tip("the ids may contain no timestamp, or the times may not be their creation times"));
     };
     if best.known.is_none() && pairs.iter().any(|(_, time)| time.is_local) {
-        note("the times have no zone, so the flags give times in the same zone, marked as UTC");
+        note(
+            "the times have no time zone, so these flags decode ids to that same local time, \
+             labelled as UTC",
+        );
     }
     let least = if arguments.all { 0.0 } else { best.probability / 100.0 };
     fits.retain(|it| it.probability >= least);
@@ -89,7 +94,12 @@ fn of_arguments(arguments: &Arguments, times: &Times) -> Result<Vec<(Id, Recorde
         }
     }
     if ids.len() != arguments.at.len() {
-        return Err(Failure::Usage("give --at once for each id, in the same order".into()));
+        return Err(Failure::usage(format!(
+            "found {}, but --at was passed {}",
+            counted(ids.len() as u64, "id"),
+            counted(at.len() as u64, "time")
+        ))
+        .tip("pass --at once for each id, in the same order"));
     }
     Ok(ids.into_iter().zip(at).collect())
 }
@@ -98,7 +108,7 @@ fn of_arguments(arguments: &Arguments, times: &Times) -> Result<Vec<(Id, Recorde
 fn of_table(source: &Source, name: &str, parser: &Times) -> Result<Vec<(Id, Recorded)>, Failure> {
     let mut inputs = source.open();
     let (Some(input), None) = (inputs.next(), inputs.next()) else {
-        return Err(Failure::Usage("--time-column reads one file; give only one".into()));
+        return Err(Failure::Usage("--time-column can read only one file".into()));
     };
     let (file, input) = input?;
     let failed = |error: Error| unreadable(file.as_deref().unwrap_or("standard input"), &error);
@@ -194,7 +204,7 @@ fn text(fit: &Fit, ids: usize) -> String {
         ("fits", format!("{times} to within {:?}", fit.max_error)),
     ];
     rows.extend(shift(fit).map(|bits| {
-        ("shift", format!("{bits} bits; how node id and sequence share them is assumed"))
+        ("shift", format!("{bits} bits; their split into node id and sequence is a guess"))
     }));
     let row =
         |(label, text): &(&str, String)| hanging(&format!("  {label:<6} "), 9, text, columns());

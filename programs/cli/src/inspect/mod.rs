@@ -104,10 +104,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if !arguments.at.is_empty() || arguments.time_column.is_some() {
         return fit::run(arguments);
     }
-    if arguments.time_flags.is_given() {
-        return Err(Failure::Usage(format!(
-            "--zone and the other flags for times need --at or --time-column; {ONLY_UTC}"
-        )));
+    if let Some(flag) = arguments.time_flags.first_given() {
+        let failure =
+            Failure::usage(format!("{flag} applies only to the times of --at or --time-column"));
+        return Err(if flag == "--zone" { failure.tip(ONLY_UTC) } else { failure });
     }
     let output = match arguments.new_column.output(arguments.json, !arguments.ids.is_empty())? {
         Output::Lines => Output::Report,
@@ -122,7 +122,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     // unrelated to each other, so do not remember those.
     let remembered = if io::stdin().is_terminal() { 0 } else { REMEMBERED };
     let mut set = Vec::new();
-    let advice = "check --scheme and --form, and --column or --key";
+    let advice = "check the scheme, the text form, and the column or key that you selected";
     let has_fixed_batches = matches!(output, Output::Column(_)) && inspector.guesser.is_some();
     let rows = Rows {
         output,
@@ -216,7 +216,7 @@ impl<'a> Inspector<'a> {
                 {
                     let (id, name) = (excerpt(texts[i].id), found[0].format.name());
                     Ok(format!(
-                        "unknown {id}\n\n  No known format is likely. To read it all the same, add --scheme {name}\n"
+                        "unknown {id}\n\n  No known format is likely. To decode it anyway, add --scheme {name}\n"
                     ))
                 }
                 (.., Some(found)) => self.show(texts[i], found, Some(Certainty::of(found))),
@@ -249,7 +249,9 @@ impl<'a> Inspector<'a> {
             let (old, new) = (both.predecessor().scheme.name, both.successor().name);
             let shown = excerpt(text.id);
             let way = match both.predecessor().since {
-                Some(since) => format!("for an id from before {since}, give the earlier file"),
+                Some(since) => {
+                    format!("for an id from before {since}, pass the earlier file to --config")
+                }
                 None => "check the id and the file".into(),
             };
             format!("'{shown}' is outside the ids of both {old} and {new}; {way}")
@@ -257,7 +259,8 @@ impl<'a> Inspector<'a> {
         let format = Format::of(scheme);
         let mut reading = self.read(&format, Text { form, ..text })?;
         if others.len() > 1 {
-            reading.note = Some("the text fits several forms; give --form to be sure".into());
+            reading.note =
+                Some("the id is valid in several text forms; pass --form to be sure".into());
         }
         self.show(text, &[reading], None)
     }
@@ -267,11 +270,12 @@ impl<'a> Inspector<'a> {
     fn recorded(&self, name: &str, text: Text<'_>, is_from_link: bool) -> Result<String, String> {
         let format = idgen_guess::find(name).ok_or_else(|| {
             let name = excerpt(name);
-            format!("the record's scheme '{name}' is unknown; give --layout, --config or --scheme")
+            format!("the record's scheme '{name}' is unknown; pass --layout, --config or --scheme")
         })?;
         let mut reading = self.read(format, text)?;
         if reading.time.is_some() && !is_from_link {
-            let note = "scheme from the record; repeat any --epoch or --tick given to generate";
+            let note = "the scheme comes from the record; if the id was generated with --epoch or \
+                --tick, pass them here too";
             reading.note = Some(note.into());
         }
         self.show(text, &[reading], None)
@@ -319,14 +323,25 @@ fn refusal(text: Text<'_>, format: Option<&Format>) -> String {
             let advice = swap_advice(&[text]).map(|it| format!("; {it}")).unwrap_or_default();
             format!("'{shown}' is not a valid {} id{fault}{advice}", scheme.name)
         }
-        (None, None) => format!("no scheme fits '{shown}'; {}", near_miss(text.id)),
+        (None, None) => unrecognised(text),
     }
 }
 
-/// Returns a hint for a text that is not an id: what it most resembles, or general advice.
-fn near_miss(text: &str) -> String {
-    if text.contains("://") {
-        return "it is a link without exactly one id; give only the id".into();
+/// Explains a text that fits no format, by what it most resembles.
+fn unrecognised(Text { id, form }: Text<'_>) -> String {
+    let shown = excerpt(id);
+    if id.contains("://") {
+        return format!("the link '{shown}' does not contain exactly one id; pass only the id");
     }
-    damage(text).unwrap_or_else(|| "give its text form with --form, or see idgen schemes".into())
+    if let Some(damage) = damage(id) {
+        return format!("no scheme fits '{shown}'; {damage}");
+    }
+
+    match form {
+        Some(form) => format!("no scheme fits '{shown}' in the text form {form}"),
+        None => format!(
+            "no scheme fits '{shown}'; check it for typos, or run `idgen schemes` to list the \
+             known formats"
+        ),
+    }
 }

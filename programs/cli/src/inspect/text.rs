@@ -150,8 +150,12 @@ fn contents(reading: &Reading<'_>) -> Vec<(&'static str, String)> {
 /// Says how probable a system is that idgen does not know.
 fn unknown(probability: f64, best: &Reading<'_>) -> String {
     let is_narrow = word(best).is_some_and(|(scheme, _)| scheme.layout.width() == 64);
-    let advice = if is_narrow && probability >= 0.05 { "; --at TIME finds its epoch" } else { "" };
-    format!("{} for a system that idgen does not know{advice}", percent(probability))
+    let advice =
+        if is_narrow && probability >= 0.05 { "; to find its epoch, pass --at TIME" } else { "" };
+    format!(
+        "{} that the id comes from a system that idgen does not know{advice}",
+        percent(probability)
+    )
 }
 
 pub(super) fn percent(probability: f64) -> String {

@@ -38,9 +38,9 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
     let (names, findings) = adopted.map_err(failure)?;
     findings.iter().for_each(|finding| exit::note(&finding.what));
     exit::note(&match names.is_empty() {
-        true => "the schema has no change to take in".into(),
+        true => "the schema has no changes to adopt".into(),
         false => format!(
-            "took in {}; if the migration has views, run `idgen migrate views` now",
+            "adopted {}; if the migration has views, run `idgen migrate views` now",
             names.join(", ")
         ),
     });

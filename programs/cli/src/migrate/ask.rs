@@ -13,7 +13,7 @@ pub(super) fn confirm(name: &str, what: &str, yes: bool) -> Result<(), Failure> 
         return Ok(());
     }
     if !io::stdin().is_terminal() {
-        return Err(Failure::Usage(format!("{what}; use --yes to confirm")));
+        return Err(Failure::usage(what).tip("use --yes to confirm"));
     }
     write!(anstream::stderr(), "note: {}. Type {} to continue: ", escaped(what), escaped(name))?;
     let mut answer = String::new();

@@ -33,11 +33,15 @@ pub(super) async fn rename(address: &str, arguments: &Rename) -> Result<(), Fail
     }
     let key = migration.plan().key();
     let (old, new) = (key.column.name.clone(), key.new.clone());
-    let what = format!("once {new} is called {old}, every query that uses the new names fails");
+    let what = format!(
+        "after {new} is renamed to {old}, every query that uses the new column names will fail"
+    );
     note_subscribers(&migration);
     ask::confirm(&arguments.name, &what, arguments.yes)?;
     migration.rename().await.map_err(failure)?;
-    exit::note(&format!("{new} is called {old} again, and its references have their old names"));
+    exit::note(&format!(
+        "renamed {new} to {old}; the columns that reference it have their old names too"
+    ));
     Ok(())
 }
 
@@ -51,11 +55,14 @@ pub(super) fn note_subscribers(migration: &Migration) {
 /// Names the lookup and the table of the mapping, if they exist and the operator may read them.
 pub(super) async fn note_mapping(migration: &mut Migration, json: bool) {
     if !json && let Ok(Some(view)) = migration.lookup().await {
-        exit::note(&format!("apps find the new_id of each old_id in the view {view}"));
+        exit::note(&format!("apps can look up the new_id of each old_id in the view {view}"));
     }
     if !json && let Ok(Some(table)) = migration.mapping().await {
         exit::note(&format!("the table {table} maps each old_id to its new_id"));
-        exit::note("for the old column names, run `idgen migrate rename` before `forget`");
+        exit::note(
+            "to restore the old column names, run `idgen migrate rename` before `idgen migrate \
+             forget`",
+        );
     }
 }
 
@@ -68,9 +75,11 @@ pub(super) async fn forget(mut migration: Migration, drop_mapping: bool) -> Resu
     let lookup = migration.lookup().await.ok().flatten();
     migration.forget().await.map_err(failure)?;
     if let Some(table) = mapping {
-        let with = lookup.map(|view| format!(", with the view {view}")).unwrap_or_default();
+        let with =
+            lookup.map(|view| format!(", together with the view {view}")).unwrap_or_default();
         exit::note(&format!(
-            "the table {table} still maps old to new ids; drop it when you like{with}"
+            "the table {table} still maps old ids to new ids; drop it when you no longer need \
+             it{with}"
         ));
     }
     Ok(())

@@ -37,8 +37,8 @@ pub(super) async fn run(migration: &mut Migration, arguments: &Arguments) -> Res
     exit::note(&written);
     if !arguments.spreadsheet {
         exit::note(
-            "a spreadsheet rounds numbers to 15 digits and runs keys such as =1+1; \
-             use --spreadsheet for a file that a spreadsheet leaves unchanged",
+            "spreadsheets round numbers to 15 digits and evaluate keys such as =1+1; if you will \
+             open this file in one, pass --spreadsheet",
         );
     }
     Ok(())

@@ -199,7 +199,7 @@ fn duty(text: &str) -> Result<f64, String> {
     let duty: f64 = text.parse().map_err(|_| format!("'{text}' is not a number"))?;
     match (0.01..=1.0).contains(&duty) {
         true => Ok(duty),
-        false => Err(format!("{text} is not in 0.01..=1")),
+        false => Err(String::from("expected a number from 0.01 to 1")),
     }
 }
 
@@ -229,7 +229,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let address = match &arguments.database {
         Some(address) => address.clone(),
         None => std::env::var("IDGEN_DATABASE").map_err(|_| {
-            Failure::Usage("name the database: --database ADDRESS, or IDGEN_DATABASE".into())
+            Failure::usage("no database was specified").tip(
+                "pass --database with an address such as postgres://app@db/shop, or set \
+                 IDGEN_DATABASE",
+            )
         })?,
     };
     idgen_migrate::session::warnings_about(&address).iter().for_each(|warning| exit::note(warning));
@@ -355,17 +358,23 @@ fn target_phase(migration: &Migration, arguments: &Move) -> Result<Phase, Failur
     let end = migration.plan().phases().last().unwrap_or(phase);
     let last = arguments.to.or(migration.plan().phases().find(|next| *next > phase)).unwrap_or(end);
     check_phase(migration, last)?;
-    let message = match () {
-        () if phase == end && end.is_destructive() => {
-            format!("{name} is at {phase}, the last phase; forget it once no app uses it any more")
-        }
-        () if last > end => {
-            format!("{name} ends with {end}, since its old ids stay the primary key (--keep-key)")
-        }
-        () if last <= phase => format!("{name} is at {phase}; use rollback to go back"),
-        () => return Ok(last),
-    };
-    Err(Failure::Usage(message))
+    if phase == end && end.is_destructive() {
+        return Err(Failure::usage(format!("{name} is already at {phase}, the last phase"))
+            .tip("once no app uses the migration, remove it with `idgen migrate forget`"));
+    }
+    if last > end {
+        return Err(Failure::usage(format!(
+            "{name} ends with {end}, because it was started with --keep-key"
+        )));
+    }
+    if last == phase && phase == end {
+        return Err(Failure::usage(format!("{name} is already at {phase}, its last phase")));
+    }
+    if last <= phase {
+        return Err(Failure::usage(format!("{name} is already at {phase}"))
+            .tip("to go back, use `idgen migrate rollback`"));
+    }
+    Ok(last)
 }
 
 /// Checks that a widening has this phase.
@@ -375,7 +384,7 @@ fn check_phase(migration: &Migration, phase: Phase) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::Usage(format!(
-        "a widening has no phase {phase}; choose from {}",
+        "a migration to bigint has no phase {phase}; choose from {}",
         phases.join(", ")
     )))
 }
@@ -397,7 +406,10 @@ async fn roll_back(address: &str, arguments: &Move) -> Result<(), Failure> {
     check_phase(&migration, last)?;
     if last > migration.phase() {
         let phase = migration.phase();
-        return Err(Failure::Usage(format!("{name} is at {phase}; use advance to go forward")));
+        return Err(Failure::usage(format!(
+            "{name} is at {phase}, and has not reached {last} yet"
+        ))
+        .tip("to go forward, use `idgen migrate advance`"));
     }
     if migration.phase() == last && migration.under_way().is_none() {
         return Ok(());
@@ -406,13 +418,16 @@ async fn roll_back(address: &str, arguments: &Move) -> Result<(), Failure> {
     // back further than the requested phase, `last`.
     let (next, _) = migration.steps_back().map_err(failure)?;
     if next < last {
-        let message = format!("{name} has begun to go back to {next}, which is before {last}");
-        return Err(Failure::Usage(message));
+        return Err(Failure::usage(format!(
+            "{name} has an unfinished rollback to {next}, so it cannot stop at {last}"
+        ))
+        .tip(format!("finish that rollback with --to {next}")));
     }
     let drops_ids = !migration.plan().widens();
     if last == Phase::Planned && drops_ids {
         let what = format!(
-            "going back to {last} drops the new ids of {name}; {REUSED} (export lists them)"
+            "rolling back to {last} drops the new ids of {name}; {REUSED} (`idgen migrate export` \
+             lists them)"
         );
         ask::confirm(name, &what, arguments.yes)?;
     }

@@ -28,9 +28,11 @@ pub(super) struct Report {
 pub(super) fn pair(text: &str) -> Result<(u64, u64), String> {
     let numbers = text.split_once(',').and_then(|(a, b)| a.parse().ok().zip(b.parse().ok()));
     match numbers {
-        Some((0, _)) => Err("with the node id 0, the backfill could make the id 0".into()),
+        Some((0, _)) => {
+            Err("the backfill cannot use node id 0, because it could then generate the id 0".into())
+        }
         Some((backfill, triggers)) if backfill != triggers => Ok((backfill, triggers)),
-        _ => Err("give two different node ids, such as 1021,1020".into()),
+        _ => Err("expected two different node ids, such as 1021,1020".into()),
     }
 }
 
@@ -75,8 +77,8 @@ impl Report {
     pub(super) fn text(&self) -> String {
         let NodeIds { backfill, triggers, key_default, .. } = self.used;
         let kept = match key_default {
-            Some(node) => format!("; the key's default keeps {node} for good"),
-            None if self.keeps_triggers => ", which keep it for good".into(),
+            Some(node) => format!("; the key's default keeps {node} permanently"),
+            None if self.keeps_triggers => ", which keep it permanently".into(),
             None => String::new(),
         };
         let mut text = format!(

@@ -92,17 +92,18 @@ fn summary(plan: &Plan, most: usize) -> String {
 
 fn cost(plan: &Plan, course: &[Leg]) -> String {
     let megabytes = room(course).max(1_000_000) / 1_000_000;
-    let mut text = format!("\nThe migration needs {megabytes} MB more while it runs.\n");
+    let mut text = format!("\nThe migration temporarily needs {megabytes} MB more space.\n");
     let copied = course.iter().find(|leg| leg.phase == Phase::Swapped && plan.is_rebuilt());
     if let Some(leg) = copied {
         let _ = writeln!(
             text,
-            "The phases swapped and contracted copy the tables, which blocks all writes (estimate: \
-             {} each). Give apps a longer busy_timeout than that, or use --keep-key.",
+            "The phases swapped and contracted copy the tables, which blocks all writes \
+             (estimate: {} each). Give apps a longer busy_timeout, or use \
+             --keep-key.",
             span(leg.seconds)
         );
     }
-    text + "Try it on a copy first: `idgen migrate rehearse` shows what a plan cannot see.\n"
+    text + "Try it on a copy first: `idgen migrate rehearse` finds problems that a plan cannot.\n"
 }
 
 /// Lists the tables, each with its size and the columns that get new ids.

@@ -110,7 +110,7 @@ fn rate(text: &str) -> Result<f64, String> {
     let rate: f64 = text.parse().map_err(|_| format!("'{text}' is not a number"))?;
     match rate.is_finite() && rate > 0.0 {
         true => Ok(rate),
-        false => Err(format!("{text} is not a rate: it must be a finite number above 0")),
+        false => Err("expected a number of rows per second above 0".into()),
     }
 }
 
@@ -154,7 +154,8 @@ fn leases(arguments: &Request) -> Result<Leases, Failure> {
         (false, _) => Leases::read(arguments.store.as_deref(), arguments.state.as_deref()),
         (true, None) => Ok(Leases::Unnamed),
         (true, Some(_)) => {
-            Err(Failure::Usage("--to bigint makes no ids; leave out --node-ids".into()))
+            Err(Failure::usage("--to bigint keeps the existing ids, so it uses no node ids")
+                .tip("omit --node-ids"))
         }
     }
 }
@@ -162,10 +163,11 @@ fn leases(arguments: &Request) -> Result<Leases, Failure> {
 fn wish_beside(arguments: &Request, leases: &Leases) -> Result<Wish, Failure> {
     let widens = arguments.to == BIGINT;
     if !widens && has_ended(&choice::entry(&arguments.to)?.scheme) {
-        return Err(Failure::Usage(format!(
-            "the last tick of {} has passed, so new rows would get no ids; choose another --to",
+        return Err(Failure::usage(format!(
+            "the last timestamp of {} has passed, so new rows would get no ids",
             arguments.to
-        )));
+        ))
+        .tip("choose another scheme for --to"));
     }
     let wish = Wish {
         name: arguments.name.clone(),

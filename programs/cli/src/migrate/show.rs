@@ -43,7 +43,7 @@ pub(super) fn all(migrations: &[(String, Phase)], json: bool) -> Result<(), Fail
 pub(super) fn steps(from: &str, to: &str, steps: &[Step]) -> Result<(), Failure> {
     let mut text = format!("-- {from} -> {to}\n");
     if steps.is_empty() {
-        text += "\n-- changes only the state, in the migrations' own tables\n";
+        text += "\n-- changes only the migration's state, in idgen's own tables\n";
     }
     for step in steps {
         let _ = write!(text, "\n-- {}\n", escaped(&step.title));
@@ -76,12 +76,12 @@ pub(super) fn evidence(evidence: &Evidence, json: bool) -> Result<(), Failure> {
     let mut text = format!("{bold}{} -> {}{bold:#}\n", evidence.from, evidence.to);
     checks(&mut text, &evidence.checks);
     if evidence.checks.iter().any(|check| !check.open) {
-        text += "  the phase changed, because you accepted each closed check\n";
+        text += "  entered the phase anyway, because you accepted each closed check\n";
     }
     if !evidence.steps.is_empty() {
         let _ = writeln!(
             text,
-            "  {}; other clients were blocked for up to {} ms at a time, and {} ms in all",
+            "  {}; other clients were blocked for up to {} ms at a time, and {} ms in total",
             counted(evidence.steps.len(), "step"),
             evidence.longest_lock_millis,
             evidence.held_up_in_all_millis
@@ -140,7 +140,7 @@ fn summary(report: &Report) -> String {
     if report.edited > 0 {
         let _ = writeln!(
             text,
-            "  {} kept the new id although the key or the time of creation changed later",
+            "  {} kept the new id, although the key or the creation time changed later",
             counted(report.edited, "row")
         );
     }
@@ -179,7 +179,7 @@ pub(super) fn status(name: &str, status: &Status, json: bool) -> Result<(), Fail
             }
             None => writeln!(
                 text,
-                "  later  {}: not checked yet; idgen migrate check does it",
+                "  later  {}: not checked yet; run `idgen migrate check`",
                 check.name
             ),
         };

@@ -71,10 +71,11 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
         show::print(&format!("{ROLE_COMMENT}{};\n", role.join(";\n")))?;
     }
     exit::note(&match arguments.drop {
-        true => format!("the schema {schema} is gone"),
+        true => format!("dropped the schema {schema}"),
         false => format!(
-            "a role with {schema} first in its search_path finds the new ids under the old names; \
-             run this command again after each change of the tables' columns, defaults, rights or row security"
+            "a role with {schema} first in its search_path sees the new ids under the old names; \
+             run this command again after any change to the tables' columns, defaults, privileges \
+             or row security"
         ),
     });
     Ok(())

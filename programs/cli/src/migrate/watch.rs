@@ -74,7 +74,7 @@ impl Watch for Progress {
         let without_numbers = reason.replace(|c: char| c.is_ascii_digit() || c == '.', "");
         if self.shown().gate != without_numbers {
             self.shown().gate = without_numbers;
-            self.step(&format!("the gate of {into} waits: {reason}"));
+            self.step(&format!("waiting to enter {into}: {reason}"));
         }
     }
 

@@ -54,7 +54,7 @@ pub(crate) fn answer(
     let works = line.fit == Fit::Near && parsed.is_ok();
     let command = match works {
         true => Some(format!("run `idgen {}`", line.for_a_shell())),
-        false => line.lacks_generate.then(|| "to make ids, begin with `idgen generate`".into()),
+        false => line.lacks_generate.then(|| "to generate ids, begin with `idgen generate`".into()),
     };
     let tips: Vec<_> = command.into_iter().chain(line.remarks).map(Into::into).collect();
     if !tips.is_empty() {

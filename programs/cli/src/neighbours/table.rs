@@ -34,7 +34,7 @@ pub(super) const SUBCOMMANDS: &[Row] = &[
         "dedupe, dedup, duplicates, dups, uniq, unique",
         Near("verify", "idgen finds duplicates, but removes none: compare their rows first"),
     ),
-    ("sort", Nothing("idgen sorts nothing; sort -n puts decimal ids in the order of their times")),
+    ("sort", Nothing("idgen does not sort ids; `sort -n` puts decimal ids in time order")),
 ];
 
 /// A row applies only if the subcommand has the flag that it leads to, and the first such row counts.
@@ -55,11 +55,17 @@ pub(super) const FLAGS: &[Row] = &[
     ("--uppercase, --upper, -U", Nothing("pipe UUIDs through `idgen convert uuid uuid --upper`")),
     ("--braces", Nothing("pipe UUIDs through `idgen convert uuid uuid --braces`")),
     ("--lowercase, --lower", Nothing("UUIDs are in lower case; pipe ULIDs through tr A-Z a-z")),
-    ("--monotonic", Near("", "the ids of one run ascend already, if their scheme has a time")),
-    ("--port, -p", Near("--listen 127.0.0.1:{}", "for other machines, listen on 0.0.0.0")),
+    ("--monotonic", Near("", "time-based ids from one run are already in ascending order")),
+    (
+        "--port, -p",
+        Near("--listen 127.0.0.1:{}", "to accept remote connections, listen on 0.0.0.0"),
+    ),
     // Sequences, as SQL names their options.
-    ("--start, --start-with, --min, --minvalue", Near("--first {}", "the first number is --first")),
-    ("--max, --maxvalue", Near("--limit {}", "the greatest number is --limit")),
+    (
+        "--start, --start-with, --min, --minvalue",
+        Near("--first {}", "--first sets the first number"),
+    ),
+    ("--max, --maxvalue", Near("--limit {}", "--limit sets the greatest number")),
     // Only the user knows the offset. The placeholder does not parse, so no command is suggested.
     ("--step, --increment, --increment-by", Near("--stride OFFSET/{}", STRIDE)),
     // Times.
@@ -78,7 +84,7 @@ pub(super) const FLAGS: &[Row] = &[
     ("--seed", Nothing("idgen takes no seed, because equal seeds would repeat ids")),
     // These decide whether ids are unique, so they never become aliases.
     ("-n @, --namespace @", Near("--namespace {}", "")),
-    ("--ns, --biz-tag", Near("--namespace {}", "ids of two namespaces can be equal")),
+    ("--ns, --biz-tag", Near("--namespace {}", "ids from two namespaces can be equal")),
     ("--worker-id, --worker, --workerId, --worker_id, -w", Near("--node {}", WHOLE_NODE)),
     ("--machine-id, --machine, --machineId, --instance", Near("--node {}", WHOLE_NODE)),
     ("--node-id, --nodeId", Near("--node {}", WHOLE_NODE)),
@@ -93,27 +99,27 @@ pub(super) const NAME_FLAGS: [&str; 2] = ["--name", "-N"];
 
 /// `--hex` means the digits of the result in some tools, and those of the name in uuidgen.
 pub(super) const HEX_NAME: Meaning = Nothing(
-    "in uuidgen, --hex gives the name's bytes in hex, but `idgen name` hashes only text. To print \
-     the UUID without hyphens, give --form hex",
+    "in uuidgen, --hex means that the name is written in hex, but `idgen name` hashes only text. \
+     To print the UUID without hyphens, pass --form hex",
 );
 
 /// For `--from` and `--to` in `idgen convert`.
 pub(super) const SIDES: Meaning =
-    Near("", "FROM and TO are the first two arguments, and have no flags");
+    Near("", "the source and target schemes are the first two arguments, without flags");
 
-const OUTPUTS: &str = "idgen prints lines, or JSON with --json, on standard output; --form chooses \
-    how ids are written";
+const OUTPUTS: &str = "idgen prints one id per line to standard output; pass --json for JSON, or \
+    --form to choose the encoding";
 
-const SHARDS: &str = "in instagram, the shard is the node id, so give --node; for the scheme \
-    sharded, idgen generate takes --shard";
+const SHARDS: &str = "in instagram ids, the shard is the node id, so pass --node; --shard is for generating ids of the scheme sharded";
 
-const NO_NANOID: &str = "idgen makes no NanoIDs, and no ids of a free length or alphabet; for a \
-    short random id, run `idgen generate uuid-v4 --form base62`";
+const NO_NANOID: &str = "idgen does not generate NanoIDs, or ids with a custom length or \
+    alphabet; for a short random id, run `idgen generate uuid-v4 --form base62`";
 
 const WHOLE_NODE: &str = "--node takes the whole node id, and a worker's number may be only a \
     part of it. In Twitter's layout, the node id is 32 times the datacenter, plus the worker";
 
-const STRIDE: &str = "give --stride OFFSET/STEP: 1/10 gives 1, 11, 21, and 10/10 gives 10, 20, 30";
+const STRIDE: &str =
+    "pass --stride OFFSET/STEP: 1/10 yields 1, 11, 21, and 10/10 yields 10, 20, 30";
 
 const ONE_EPOCH: &str = "ids with different epochs can be equal, so never change a column's epoch";
 
@@ -122,7 +128,8 @@ pub(super) fn not_generated(name: &str) -> String {
     match name {
         "nanoid" => NO_NANOID.into(),
         _ => format!(
-            "idgen only inspects {name} ids; for an id that sorts by time, run `idgen generate ulid`"
+            "idgen can only decode {name} ids; for an id that sorts by time, run `idgen generate \
+             ulid`"
         ),
     }
 }

@@ -37,7 +37,7 @@ pub(super) fn measure(plan: &mut Plan, address: Option<&str>) -> Result<(), Fail
         Engine::Sqlite => (
             "CREATE TEMPORARY TABLE idgen_plan (id INTEGER PRIMARY KEY AUTOINCREMENT)",
             "INSERT INTO temp.idgen_plan VALUES (NULL)",
-            "a temporary table of SQLite; --database-url times a server",
+            "a temporary SQLite table; pass --database-url to measure a server",
         ),
     };
     run(create)?;

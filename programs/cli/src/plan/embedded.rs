@@ -24,7 +24,7 @@ pub(super) fn measure(plan: &mut Plan) -> Result<(), Failure> {
     };
     let tick = scheme.timebase.map_or(Duration::ZERO, |base| base.tick());
     if tick > LONGEST_TICK {
-        note("generators with ticks of more than a second are not measured");
+        note("the generator was not measured, because its tick is longer than a second");
         return Ok(());
     }
     let mut recipe = Recipe::of(scheme);

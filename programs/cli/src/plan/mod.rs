@@ -97,9 +97,10 @@ pub(crate) fn run(arguments: &PlanArguments) -> Result<(), Failure> {
     if let Some(path) = &arguments.write {
         let title = &plan.answer.title;
         let Some(text) = &plan.setup.configuration else {
-            return Err(Failure::Usage(format!(
-                "the answer is {title}, which has no configuration file; leave out --write"
-            )));
+            return Err(Failure::usage(format!(
+                "the recommendation is {title}, which has no configuration file"
+            ))
+            .tip("omit --write"));
         };
         write_configuration(text, &configured(text, title)?, path)?;
     }
@@ -135,8 +136,9 @@ fn load(arguments: &PlanArguments) -> Result<Load, Failure> {
         // The layout is given, so only the load's years and wishes count.
         None if arguments.successor.new_layout.is_some() => Load::new(1.0),
         None => {
-            let example = "`idgen plan --rate 200k/s --machines 300`";
-            return Err(Failure::Usage(format!("say how many ids you need, as in {example}")));
+            return Err(Failure::usage("--rate is required").tip(
+                "say how many ids you need, as in `idgen plan --rate 200k/s --machines 300`",
+            ));
         }
     };
     arguments.demand.apply(&mut load);
@@ -156,6 +158,7 @@ fn planner(arguments: &PlanArguments) -> Planner<'_> {
 }
 
 fn plan(arguments: &PlanArguments) -> Result<Plan, Failure> {
+    check_scheme_name(arguments.scheme.as_deref())?;
     let (load, planner) = (load(arguments)?, planner(arguments));
     let planned = if arguments.custom.config.is_some() {
         let (chosen, _) = choice::recipe("", &arguments.custom)?;
@@ -169,17 +172,30 @@ fn plan(arguments: &PlanArguments) -> Result<Plan, Failure> {
     planned.map_err(|error| Failure::Usage(error.to_string()))
 }
 
+/// Fails if `--scheme` names a format that idgen can only decode.
+fn check_scheme_name(name: Option<&str>) -> Result<(), Failure> {
+    if let Some(name) = name
+        && idgen_guess::find(name).is_some_and(|format| format.scheme.is_none())
+    {
+        return Err(Failure::usage(format!(
+            "cannot plan for {name}: idgen decodes this format, but does not generate it"
+        ))
+        .tip("omit --scheme to get a recommendation"));
+    }
+    Ok(())
+}
+
 fn measure(plan: &mut Plan, arguments: &PlanArguments) -> Result<(), Failure> {
     #[cfg(feature = "migrate")]
     database::measure(plan, arguments.database_url.as_deref())?;
     #[cfg(not(feature = "migrate"))]
     {
-        let lack = "this build of idgen cannot measure databases; install the whole command: \
-                    `cargo install --locked --path programs/cli`";
+        let problem = "this build of idgen cannot measure databases";
+        let tip = crate::exit::INSTALL_FULL_BUILD;
         if arguments.database_url.is_some() {
-            return Err(Failure::Usage(lack.into()));
+            return Err(Failure::usage(problem).tip(tip));
         }
-        note(lack);
+        note(&format!("{problem}; {tip}"));
     }
     server::measure(plan, arguments.server_url.as_deref())?;
     embedded::measure(plan)
@@ -198,10 +214,11 @@ fn write_configuration(text: &str, new: &Recipe, path: &Path) -> Result<(), Fail
         file::write(path, text)?;
         note(&format!("wrote {shown}"));
     } else if configuration(path).ok().as_ref() != Some(new) {
-        return Err(Failure::Data(format!(
-            "{shown} exists and differs from this plan, and a changed scheme can repeat ids; \
-             choose another file, or remove it if no id was made with it"
-        )));
+        return Err(Failure::data(format!(
+            "{shown} already exists and differs from this plan; changing a scheme can cause \
+             duplicate ids"
+        ))
+        .tip("choose another file, or remove this one if no id was generated with it"));
     }
     Ok(())
 }
@@ -209,9 +226,10 @@ fn write_configuration(text: &str, new: &Recipe, path: &Path) -> Result<(), Fail
 fn write_page(report: &Report, path: &Path) -> Result<(), Failure> {
     if file::has_content(path) && configuration(path).is_ok() {
         let shown = path.display();
-        return Err(Failure::Usage(format!(
-            "{shown} is a configuration; give --html another file"
-        )));
+        return Err(Failure::usage(format!(
+            "--html would overwrite the configuration file {shown}"
+        ))
+        .tip("choose another file for --html"));
     }
     file::write(path, &report.html())
 }

@@ -21,7 +21,8 @@ pub(super) fn measure(plan: &mut Plan, url: Option<&str>) -> Result<(), Failure>
         Some(url) => (time_server(url)?, "GET /v1/ids of your server, on one connection"),
         None => (
             time_loopback()?,
-            "a bare counter over loopback TCP, a lower bound; --server-url times a real server",
+            "a bare counter over loopback TCP, as a lower bound; pass --server-url to measure a \
+             real server",
         ),
     };
     plan.set_latency(Architecture::TicketServer, time, method);
@@ -32,7 +33,7 @@ fn time_server(url: &str) -> Result<Duration, Failure> {
     let host = url.strip_prefix("http://").unwrap_or(url).trim_end_matches('/');
     let is_plain = host.chars().all(|it| it.is_ascii_alphanumeric() || ".-_:[]".contains(it));
     if !is_plain || !host.contains(':') {
-        return Err(Failure::Usage("write --server-url as http://HOST:PORT".into()));
+        return Err(Failure::Usage("--server-url must have the form http://HOST:PORT".into()));
     }
     let mut connection = BufReader::new(connect(host).map_err(failed)?);
     let request = format!("GET /v1/ids HTTP/1.1\r\nHost: {host}\r\n\r\n");
@@ -58,7 +59,8 @@ fn read_answer(answer: &mut dyn BufRead) -> io::Result<()> {
             length = value.trim().parse().ok();
         }
     }
-    let length = length.ok_or_else(|| io::Error::other("it does not answer like idgen serve"))?;
+    let length =
+        length.ok_or_else(|| io::Error::other("it does not respond like `idgen serve`"))?;
     answer.read_exact(&mut vec![0; length.into()])
 }
 
@@ -85,7 +87,7 @@ fn start_counter() -> io::Result<TcpStream> {
 }
 
 fn connect(host: &str) -> io::Result<TcpStream> {
-    let mut stream = Err(io::Error::other("its name has no address"));
+    let mut stream = Err(io::Error::other("its host name does not resolve to an address"));
     for address in host.to_socket_addrs()? {
         stream = stream.or_else(|_| TcpStream::connect_timeout(&address, PATIENCE));
     }

@@ -77,10 +77,11 @@ impl Successor {
         if let Some(id) = self.first_id.filter(|&id| old.scheme.layout.check(id.into()).is_err())
             && id.cast_signed() < 0
         {
-            return Err(Failure::Usage(format!(
-                "the first id {} is from after an overflow; give the least id that is not negative",
+            return Err(Failure::usage(format!(
+                "--first-id {} is negative, so it was generated after the overflow",
                 id.cast_signed()
-            )));
+            ))
+            .tip("pass the smallest id that is not negative"));
         }
         let mut change = Change::of(old.scheme);
         change.settings = old.settings;
@@ -91,18 +92,19 @@ impl Successor {
         if let Some(earlier) = old.succession {
             let (name, oldest) = (old.scheme.name, earlier.predecessor().scheme.name);
             if !earlier.keeps_order() {
-                return Err(Failure::Usage(format!(
-                    "{name} already uses the room below the {oldest} ids, so no layout can follow \
-                     it; change to wider ids with idgen migrate"
-                )));
+                return Err(Failure::usage(format!(
+                    "{name} already uses the range below the {oldest} ids, so no layout can \
+                     follow it"
+                ))
+                .tip("switch to wider ids with `idgen migrate`"));
             }
             let least = earlier.parts().map(|(_, ids)| *ids.start()).min();
             let least = least.and_then(|id| u64::try_from(id).ok()).unwrap_or(0);
             change.first_id = Some(self.first_id.map_or(least, |id| id.min(least)));
             change.since = Some(earlier.change());
             note(&format!(
-                "the new ids also avoid those of {oldest}, but only the old file gives {oldest} \
-                 ids their right time"
+                "the new ids also avoid those of {oldest}; keep the old file, because only it \
+                 decodes the times of {oldest} ids correctly"
             ));
         }
         Ok(Some(change))
@@ -117,38 +119,48 @@ fn predecessor(value: &str, custom: &Custom) -> Result<Recipe, Failure> {
     };
     let format = idgen_guess::find(value);
     if format.is_some_and(|format| format.scheme.is_none()) {
-        return Err(Failure::Usage(format!(
-            "{value} ids have no layout; give the bits and --epoch"
-        )));
+        return Err(Failure::usage(format!(
+            "cannot plan a successor for {value}: idgen knows no bit layout for this format"
+        ))
+        .tip("pass the layout, such as --successor-of 41:10:12, and its --epoch"));
     }
     if idgen::find(value).is_some() || format.is_some() {
         return described(Some(value), custom);
     }
     if Path::new(value).exists() {
         if custom.sets_time() {
-            return Err(Failure::Usage(format!(
-                "{value} has the time; leave out --epoch and --tick"
-            )));
+            return Err(Failure::usage(format!(
+                "the file {value} already sets the epoch and the tick"
+            ))
+            .tip(format!("omit {}", custom.time_flags())));
         }
         // The layout may have ended, so the file is not compared with the clock.
         return read_config(&configuration_text(Path::new(value))?)
             .map_err(|error| Failure::Data(format!("in {value}:\n{error}")));
     }
-    let message = match layout(value) {
+    match layout(value) {
         Ok(bits) if custom.epoch.is_some() => {
-            return described(None, &Custom { layout: Some(bits), ..custom.clone() });
+            described(None, &Custom { layout: Some(bits), ..custom.clone() })
         }
-        Ok(_) => format!("the layout {value} needs its epoch; add --epoch"),
-        Err(error) if value.contains(':') => format!("'{value}' is not a layout: {error}"),
-        Err(_) => format!("'{value}' is neither a scheme, a file nor a layout; see idgen schemes"),
-    };
-    Err(Failure::Usage(message))
+        Ok(_) => {
+            Err(Failure::usage(format!("the layout {value} needs its epoch")).tip("add --epoch"))
+        }
+        Err(error) if value.contains(':') => {
+            Err(Failure::usage(format!("'{value}' is not a layout: {error}")))
+        }
+        Err(_) => {
+            Err(Failure::usage(format!("'{value}' is neither a scheme, a file nor a layout"))
+                .tip(choice::LIST_SCHEMES))
+        }
+    }
 }
 
 /// Parses a decimal id. A negative one is an id from a signed column.
 fn id(text: &str) -> Result<u64, &'static str> {
     let digits = decimal(text).ok().flatten().unwrap_or_else(|| text.into());
-    digits.parse().map_err(|_| "write a 64-bit id in decimal; idgen convert changes other forms")
+    digits
+        .parse()
+        .map_err(|_| "expected a 64-bit id in decimal; `idgen convert` converts other forms")
 }
 
 fn after_end(text: &str) -> Result<AfterEnd, &'static str> {
@@ -156,6 +168,6 @@ fn after_end(text: &str) -> Result<AfterEnd, &'static str> {
         "stop" => Ok(AfterEnd::Stop),
         "overflow" => Ok(AfterEnd::Overflow),
         "wrap" => Ok(AfterEnd::Wrap),
-        _ => Err("choose stop, overflow or wrap"),
+        _ => Err("expected stop, overflow or wrap"),
     }
 }

@@ -29,8 +29,8 @@ impl Column {
         };
         let is_valid = |part: &NamePart| part.quote.is_some() || is_plain(&part.text);
         split_name(name).filter(|parts| parts.iter().all(is_valid)).map(Self).ok_or(
-            "write a column as id or orders.id; if a name has characters other than letters, \
-             digits and _, put it in double quotes, as in \"order items\".id",
+            "expected a column such as id or orders.id; if a name has characters other than \
+             letters, digits and _, put it in double quotes, as in \"order items\".id",
         )
     }
 
@@ -42,7 +42,9 @@ impl Column {
                 // MySQL treats a backslash in double quotes as an escape, so it could see the name
                 // end at a different place than other databases do.
                 (Some('"'), None) if text.contains('\\') => {
-                    return Err("databases differ on a backslash in quotes; give --dialect");
+                    return Err(
+                        "databases treat a backslash in a quoted name differently; pass --dialect",
+                    );
                 }
                 (Some(given), None) => *given,
                 (_, Some(Dialect::Mysql)) => '`',

@@ -17,7 +17,7 @@ use serde::Serialize;
 
 use self::clause::{Column, Dialect, binary_literal, text_literal};
 use crate::arguments::{Custom, SchemeNames, codec_names, form, form_names, names};
-use crate::choice::with_succession;
+use crate::choice::{LIST_SCHEMES, with_succession};
 use crate::exit::{Failure, note};
 use crate::input;
 use crate::stdout;
@@ -143,7 +143,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Some(codec) => (Some(codec.scheme), None),
         None => with_succession(arguments.scheme.as_deref(), &arguments.custom)?,
     };
-    let scheme = scheme.ok_or_else(|| Failure::Usage("name a scheme; see idgen schemes".into()))?;
+    let scheme = scheme.ok_or_else(|| Failure::usage("a scheme is required").tip(LIST_SCHEMES))?;
     let prefix = arguments.prefix.as_deref().map(Prefix::try_new).transpose();
     let prefix = prefix.map_err(|error| Failure::Usage(format!("--prefix: {error}")))?;
     let ranges = match &succession {
@@ -151,7 +151,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         None => vec![ends(&scheme, &period)?],
     };
     if ranges.len() > 1 && arguments.sql.is_none() {
-        note(&format!("the ids of this time lie in {} ranges", ranges.len()));
+        note(&format!("the ids from this period form {} separate ranges", ranges.len()));
     }
     let text = Text { scheme, succession, codec, form: form(&arguments.form), prefix };
     let shown = match &arguments.sql {
@@ -181,15 +181,14 @@ fn range_names() -> Vec<PossibleValue> {
 /// The codec that writes the ids, if they are those of another system.
 fn codec(arguments: &Arguments) -> Result<Option<Codec>, Failure> {
     let Some(codec) = arguments.scheme.as_deref().and_then(Codec::find) else { return Ok(None) };
-    match form(&arguments.form) {
-        None | Some(Form::Hex) if arguments.prefix.is_none() && !arguments.custom.sets_time() => {
-            Ok(Some(if arguments.form == "hex" { codec.in_hex() } else { *codec }))
-        }
-        _ => Err(Failure::Usage(format!(
-            "{} ids take no --prefix, --epoch or --tick, and no --form but hex",
-            codec.name
-        ))),
-    }
+    let unsupported = match form(&arguments.form) {
+        _ if arguments.prefix.is_some() => "--prefix".into(),
+        _ if arguments.custom.sets_time() => arguments.custom.time_flags().into(),
+        None => return Ok(Some(*codec)),
+        Some(Form::Hex) => return Ok(Some(codec.in_hex())),
+        Some(form) => format!("--form {form}"),
+    };
+    Err(Failure::usage(format!("{unsupported} cannot be used with {} ids", codec.name)))
 }
 
 /// The first and the last id of the requested time.
@@ -202,15 +201,36 @@ fn ends(scheme: &Scheme, period: &Period) -> Result<[u128; 2], Failure> {
         (None, Some(from), Some(to)) => scheme
             .words_between(from, to)
             .map_err(|error| Failure::Usage(error.to_string()))?
-            .ok_or_else(|| {
-                let name = scheme.name;
-                Failure::Data(format!(
-                    "no {name} id has a tick that begins between {from} and {to}"
-                ))
-            })?,
-        _ => return Err(Failure::Usage("give --from and --to, or --at".into())),
+            .ok_or_else(|| no_ids_between(scheme, from, to))?,
+        _ => return Err(Failure::usage("pass --from and --to, or --at")),
     };
     Ok([*words.start(), *words.end()])
+}
+
+/// Explains why a scheme has no id from `from` up to `to`.
+fn no_ids_between(scheme: &Scheme, from: UnixTime, to: UnixTime) -> Failure {
+    let name = scheme.name;
+    if from == to {
+        return Failure::data(
+            "the range is empty, because --from equals --to, and --to is exclusive",
+        )
+        .tip("for one whole day, pass the next day as --to; for a single instant, use --at");
+    }
+
+    match scheme.timebase.zip(scheme.capacity().last) {
+        Some((base, _)) if to <= base.epoch() => Failure::data(format!(
+            "no {name} id is from before {to}, because the scheme's epoch is {}",
+            base.epoch()
+        )),
+        Some((_, last)) if from > last => Failure::data(format!(
+            "no {name} id is from {from} or later, because the scheme's last timestamp is {last}"
+        )),
+        _ => Failure::data(format!(
+            "no {name} tick begins between {from} and {to}, because the range is shorter than a \
+             tick"
+        ))
+        .tip("widen the range, or use --at for the tick that contains a time"),
+    }
 }
 
 /// The first and the last id of each range of the requested time, in both layouts.
@@ -223,14 +243,13 @@ fn ranges_of_both(both: &Succession, period: &Period) -> Result<Vec<[u128; 2]>, 
     };
     let begin = period.from.or(period.at);
     if let Some(since) = both.predecessor().since.filter(|&since| begin < Some(since)) {
-        return Err(Failure::Data(format!(
-            "ids from before {since} have an older layout; for that time, give the earlier file"
-        )));
+        return Err(Failure::data(format!("ids from before {since} have an older layout"))
+            .tip("for that period, pass the earlier file to --config"));
     }
     let ranges = layouts::ranges(both, words).map_err(|error| Failure::Usage(error.to_string()))?;
     if ranges.is_empty() {
         let (old, new) = (both.predecessor().scheme.name, both.successor().name);
-        return Err(Failure::Data(format!("neither {old} nor {new} has ids of that time")));
+        return Err(Failure::Data(format!("neither {old} nor {new} has ids from that period")));
     }
     Ok(ranges)
 }
@@ -296,60 +315,72 @@ fn clause(
     let is_guessed = kind.is_none();
     let kind = kind.unwrap_or(if text.codec.is_some() { ColumnType::Text } else { usual });
     if let Some(codec) = text.codec.filter(|_| kind == ColumnType::Uuid) {
-        return Err(Failure::Usage(format!(
-            "{} ids are no UUIDs; change --column-type",
-            codec.name
-        )));
+        return Err(Failure::usage(format!("{} ids are not UUIDs", codec.name))
+            .tip("choose another --column-type, such as text"));
     }
     // A notation with both letter cases has the same demands on a collation as base 62.
     let has_cases = |codec: Codec| text.form.is_none() && codec.has_cases();
     let form_name = text.codec.map_or(form.name(), |codec| codec.name);
     if kind != ColumnType::Text && (text.form.is_some() || text.prefix.is_some()) {
         let flag = if text.prefix.is_some() { "--prefix" } else { "--form" };
-        return Err(Failure::Usage(format!(
-            "{flag} works only for a text column; add --column-type text, or leave {flag} out"
-        )));
+        return Err(Failure::usage(format!("{flag} works only for a text column"))
+            .tip(format!("pass --column-type text, or omit {flag}")));
     }
     let name = scheme.name;
     if is_narrow != (kind == ColumnType::Integer) && kind != ColumnType::Text {
         let bits = scheme.layout.width();
-        return Err(Failure::Usage(format!(
+        let fitting = if is_narrow { "integer" } else { "uuid, binary" };
+        return Err(Failure::usage(format!(
             "{name} ids have {bits} bits and do not fit this --column-type"
-        )));
+        ))
+        .tip(format!("choose {fitting} or text")));
     }
     if kind == ColumnType::Text && !text.sorts() {
         let way = match text.codec.filter(Codec::is_form) {
             Some(codec) => {
                 format!("store them as numbers, and use `idgen range {}`", codec.scheme.name)
             }
-            None => "store them in another --form".into(),
+            None => "store them in a form that sorts, such as base32 or hex, and pass it as --form"
+                .into(),
         };
-        return Err(Failure::Usage(format!(
-            "{form_name} texts do not sort in the order of the ids; {way}"
-        )));
+        return Err(Failure::usage(format!(
+            "{form_name} strings do not sort in the order of the ids"
+        ))
+        .tip(way));
     }
     let column = column.written(dialect).map_err(|why| Failure::Usage(why.into()))?;
     if kind == ColumnType::Text && dialect.is_none() {
         if text.prefix.is_none()
             && text.codec.map_or(matches!(form, Form::Base58 | Form::Base62), has_cases)
         {
-            return Err(Failure::Usage(format!(
-                "{form_name} texts need a collation that compares bytes, and most collations do not; \
-                 add --dialect postgres, mysql or sqlite to get a clause with that collation"
-            )));
+            return Err(Failure::usage(format!(
+                "{form_name} strings need a collation that compares bytes, and most collations do \
+                 not"
+            ))
+            .tip("add --dialect postgres, mysql or sqlite to get a clause with such a collation"));
         }
-        note("this needs a collation in the order 0-9, A-Z; --dialect sets one");
+        note(
+            "this clause needs a collation that sorts 0-9 before A-Z; pass --dialect to include \
+             one",
+        );
     } else if kind == ColumnType::Text {
-        note("this compares bytes: stored ids need the letter case of these bounds");
+        note(
+            "this clause compares bytes, so the stored ids must have the same letter case as its \
+             bounds",
+        );
     }
     // Only PostgreSQL's usual column for these ids is a UUID, and a wrong type selects no row.
     let is_doubtful =
         matches!(dialect, Some(Dialect::Mysql | Dialect::Sqlite)) || form != Form::Uuid;
     if is_guessed && kind == ColumnType::Uuid && is_doubtful {
-        let own = if form == Form::Uuid { "" } else { ", or --column-type text for its own texts" };
+        let own = if form == Form::Uuid {
+            ""
+        } else {
+            ", or --column-type text for the scheme's own text form"
+        };
         note(&format!(
-            "this fits a column that has {name} ids as UUIDs with hyphens; add --column-type binary \
-             for BINARY(16) or BLOB{own}"
+            "this clause assumes that the column stores {name} ids as UUIDs with hyphens; add \
+             --column-type binary for BINARY(16) or BLOB{own}"
         ));
     }
     let condition = |ends: &[u128; 2]| {

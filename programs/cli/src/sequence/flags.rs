@@ -36,7 +36,7 @@ impl Location {
     pub(crate) fn place(&self, is_in_use: impl Fn(&Sequences) -> bool) -> Result<Place, Failure> {
         // clap does not detect the conflict if one flag is before the subcommand and one after it.
         if self.store.is_some() && self.state.is_some() {
-            return Err(Failure::Usage("give either --store or --state".into()));
+            return Err(Failure::Usage("pass either --store or --state, not both".into()));
         }
         let (store, state) = (self.store.clone(), self.state.clone());
         let state = State { store, state, replica: None, namespace: None };
@@ -128,7 +128,8 @@ impl KindFlags {
                 let kind = Kind::Dated { format, period, zone, is_ordered: self.ordered };
                 if kind.has_local_zone() {
                     note(
-                        "the zone localtime differs between machines, and so would the day; name one, such as Europe/Berlin",
+                        "the zone localtime differs between machines, so they could disagree \
+                         about the date; name a zone, such as Europe/Berlin",
                     );
                 }
                 Some(kind)
@@ -138,8 +139,10 @@ impl KindFlags {
             }
             // clap does not require a flag that would conflict with another.
             _ => {
-                let why = "--reuse-after belongs to --cycle, and --per and --zone to --format";
-                return Err(Failure::Usage(format!("{why}; give the flags of one kind only")));
+                let why = "--reuse-after works only with --cycle, and --per and --zone only with --format";
+                return Err(Failure::Usage(format!(
+                    "{why}; pass the flags of only one kind of sequence"
+                )));
             }
         })
     }

@@ -35,9 +35,9 @@ Exit codes:
   2  usage: a bad flag or value";
 
 /// The warning for a command that lets a stopped sequence continue at its stored number.
-const NOTHING_LOST: &str = "this declared that the store has lost no write; if it came back from a \
-    snapshot, a replica or a backup, numbers now repeat, so set each sequence above its issued \
-    numbers at once";
+const NOTHING_LOST: &str = "this command assumed that the store has lost no writes. If it was \
+    restored from a snapshot, a replica or a backup, numbers now repeat: immediately set each \
+    sequence above the numbers that it has issued";
 
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
@@ -170,11 +170,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Action::Confirm { .. } | Action::Resume { .. } | Action::TakeOver(_)
             if site.is_lender() =>
         {
-            Err(Failure::Data(format!(
-                "this command needs the real store, but {} is an idgen server; give --store the \
-                 address that the server has as its store",
+            Err(Failure::data(format!(
+                "this command needs the real store, but {} is an idgen server",
                 site.place
-            )))
+            ))
+            .tip("pass --store with the address of the store that this server uses"))
         }
         Action::List { json } => list(site, &site.checked(sequences.list())?, *json),
         Action::Show { name, json } => show(site, sequences, name, *json),
@@ -257,8 +257,8 @@ fn may_lack_sequences(site: &Site) -> Result<bool, Failure> {
 
 fn may_lack(site: &Site) -> String {
     format!(
-        "{} may have lost whole sequences, and a restore with errors can lose any of them; run {}, \
-         or if none is missing, {}",
+        "{} may have lost whole sequences, and a restore with errors can lose any of them; run \
+         {}, or, if no sequence is missing, run {}",
         site.place,
         site.command(&Remedy::Recover),
         site.command(&Remedy::Confirm)
@@ -274,7 +274,7 @@ fn create(
     kind: &Kind,
 ) -> Result<Status, Failure> {
     if shape.change_stride {
-        return Err(Failure::Usage("--change-stride belongs to `idgen sequence set`".into()));
+        return Err(Failure::Usage("--change-stride works only with `idgen sequence set`".into()));
     }
     // After the store has lost data, this name may belong to a sequence that was lost, and starting
     // at 1 would repeat its numbers. `create_with` fails in that case, so the operator has to
@@ -322,8 +322,8 @@ fn set(
         && Recovery::examine(site.store.clone(), false).is_ok_and(|it| it.may_be_intact());
     site.checked(match kind {
         Some(_) if shape.change_stride => {
-            let why = "--change-stride keeps the kind; leave out the flags of the kind";
-            return Err(Failure::Usage(why.into()));
+            return Err(Failure::usage("--change-stride cannot change the kind of a sequence")
+                .tip("omit the flags that choose the kind"));
         }
         Some(kind) => sequences.set_next_with(name, kind, next),
         None => shape.set(sequences, name, next),
@@ -333,18 +333,22 @@ fn set(
     let Status { next, stride, limit, .. } = status;
     if before.is_err() && kind.is_none() {
         note(&format!(
-            "'{name}' is a plain sequence, because no flag named another kind; until it \
-             issues a number, you can set it again with the flags of its kind"
+            "'{name}' is a plain sequence, because no flag chose another kind; until it issues a \
+             number, you can set it again with the flags of its kind"
         ));
     }
     note_wait(&status);
     if status.kind.is_widened_by(next) {
         note(&format!(
-            "{next} has more digits than the format of '{name}', so its texts get wider"
+            "{next} has more digits than the format of '{name}' allows for, so its formatted \
+             numbers get longer"
         ));
     }
     if status.free_at.is_some() && may_be_intact {
-        note(&format!("after a clean restart, {} ends this wait", site.command(&Remedy::Resume)));
+        note(&format!(
+            "if the store only restarted cleanly, run {} to end this wait",
+            site.command(&Remedy::Resume)
+        ));
     }
     if before.as_ref().is_ok_and(|before| before.is_stale() && before.next == next) {
         note(NOTHING_LOST);
@@ -352,13 +356,13 @@ fn set(
     match before {
         Ok(Status { kind: Kind::Ordered, .. }) => {}
         Ok(Status { error: Some(Error::Stopped { .. }), .. }) => note(&format!(
-            "a process that has not noticed the stop still issues its buffered numbers; restart it \
-             if they may reach {next}"
+            "a process that has not noticed that the sequence stopped still issues its buffered \
+             numbers; restart that process if they may reach {next}"
         )),
         Ok(_) => {}
         Err(Error::Unknown { .. }) => note(&format!(
-            "{} had no sequence '{name}', so this created it, with the stride {stride} and the \
-             limit {limit}; if you meant another store, name it with --store",
+            "{} had no sequence '{name}', so this command created it, with the stride {stride} \
+             and the limit {limit}; if you meant another store, name it with --store",
             site.place
         )),
         Err(_) => note(&format!(
@@ -376,7 +380,9 @@ fn set(
 fn note_wait(status: &Status) {
     if let Some(time) = status.free_at {
         let name = idgen::input::escaped(&status.name);
-        note(&format!("'{name}' issues no number before {time}, since any may still be in use"));
+        note(&format!(
+            "'{name}' issues no numbers before {time}, because any of them may still be in use"
+        ));
     }
 }
 
@@ -395,8 +401,9 @@ fn confirm(site: &Site, sequences: &Sequences, none_missing: bool) -> Result<(),
     site.checked(sequences.confirm())?;
     if survey.loss == Some(Loss::NewIncarnation) && !none_missing {
         note(
-            "this declared that no sequence is missing; if the store came back from a snapshot, a \
-             replica or a backup, a missing one now begins at 1 again, so set it at once",
+            "this command assumed that no sequence is missing. If the store was restored from a \
+             snapshot, a replica or a backup, a missing sequence now begins at 1 again, so set it \
+             immediately",
         );
     }
     print(&format!("names that are not in {} now count as new sequences", site.place))
@@ -410,18 +417,20 @@ fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<
         && site.checked(sequences.list())?.iter().any(is_resumable)
     {
         note(&format!(
-            "a crash that lost writes looks like a restart, and numbers then repeat; {} is the safe way",
+            "a crash that lost writes looks like a clean restart, and resuming after one repeats \
+             numbers; the safe way is {}",
             site.command(&Remedy::Recover)
         ));
-        if !agrees("Is it certain that the store has every write?")? {
+        if !agrees("Are you certain that the store has lost no writes?")? {
             return Err(Failure::Data("nothing has changed".into()));
         }
     }
     let resumed =
         if nothing_was_lost { sequences.declare_nothing_lost() } else { sequences.resume() };
     if let Err(error @ Error::Stopped { loss: Loss::Restored, .. }) = &resumed {
-        let way = "only if all writers were stopped before the backup, add --nothing-was-lost";
-        return Err(Failure::Data(format!("{}; {way}", site.message(error))));
+        return Err(Failure::data(site.message(error)).tip(
+            "add --nothing-was-lost only if all writers were stopped before the backup was made",
+        ));
     }
     let resumed = site.checked(resumed)?;
     for Status { name, next, .. } in resumed.iter().filter(|one| one.state != State::Exhausted) {

@@ -106,11 +106,8 @@ pub(super) fn run(action: &Action, site: &Site) -> Result<(), Failure> {
         .adjusted(report.clone())
         .and_then(|report| report.counters.iter().map(|counter| target.write(counter)).collect());
     let lines = lines.map_err(|error| {
-        Failure::Data(format!(
-            "{}\n{}; to finish, repeat the command with --force",
-            site.message(&error),
-            report.effect
-        ))
+        Failure::data(format!("{}\n{}", site.message(&error), report.effect))
+            .tip("to finish, repeat the command with --force")
     })?;
     site.note_write();
     print_result(&report, &lines)
@@ -119,9 +116,10 @@ pub(super) fn run(action: &Action, site: &Site) -> Result<(), Failure> {
 /// Warns that the operator's own state folder may not be the one that the service reads.
 pub(super) fn note_default_folder(site: &Site) {
     note(&format!(
-        "the new sequence goes into this user's default folder, {}; a service with another folder or \
-         store would restart the counter at 1, so in that case take no numbers from this folder, and \
-         repeat this command with --force and the service's --state or --store",
+        "the new sequence goes into this user's default state folder, {}. A service that uses \
+         another folder or store would restart the counter at 1. In that case, take no numbers \
+         from this folder, and repeat this command with --force and the service's --state or \
+         --store",
         site.place
     ));
 }
@@ -191,21 +189,26 @@ impl Target<'_> {
         let existing = existing.map(|status| status.next);
         let is_done = was_stopped && existing >= Some(*next);
         let is_fresh = !was_stopped && existing.is_none();
-        Err(Failure::Data(if next > limit && !is_done {
-            format!("'{name}' would continue at {next}, past its limit {limit}; raise --limit")
-        } else if is_done || is_fresh || self.settings.force {
+        if next > limit && !is_done {
+            return Err(Failure::data(format!(
+                "'{name}' would continue at {next}, past its limit {limit}"
+            ))
+            .tip("pass a higher --limit"));
+        }
+        if is_done || is_fresh || self.settings.force {
             return Ok(continues(name, existing.unwrap_or(0).max(*next)));
-        } else if existing.is_some() {
-            format!(
-                "{place} has a sequence '{name}' already; stop the processes that use it, since \
-                 their buffers may hold numbers of the old counter, and add --force"
-            )
-        } else {
-            format!(
-                "an earlier takeover stopped this source, and {place} has no sequence '{name}'; \
-                 add --force only if no store has issued the numbers from {next} on"
-            )
-        }))
+        }
+        if existing.is_some() {
+            return Err(Failure::data(format!("{place} already has a sequence '{name}'")).tip(
+                "stop the processes that use it, because their buffers may hold numbers of the \
+                 old counter; then add --force",
+            ));
+        }
+        Err(Failure::data(format!(
+            "an earlier takeover already disabled this counter, but {place} has no sequence \
+             '{name}'"
+        ))
+        .tip(format!("add --force only if no store has issued the numbers from {next} on")))
     }
 
     /// Creates the sequence or moves it forwards, and returns the message to print.

@@ -134,8 +134,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
 fn server(ids: &NodeIds) -> Result<RemoteStore, Failure> {
     ids.state.real_store()?.remote().cloned().ok_or_else(|| {
-        let way = "name a server with --store URL or IDGEN_STORE";
-        Failure::Usage(format!("a folder needs no preparation; {way}"))
+        Failure::usage("this command needs a server; a state folder needs no preparation")
+            .tip("pass --store URL, or set IDGEN_STORE")
     })
 }
 
@@ -150,19 +150,26 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
     let (namespace, place) = (realm.namespace(), store.records().place());
     let address = deployed(&store)?;
     if done.is_restored && store.records().named_terms().place.is_none() {
-        note("the address has no place=, so check that it is not mistyped; two stores repeat ids");
+        note(
+            "the address has no place= option, so check it for typos; if it names a second store, \
+             ids can repeat",
+        );
     }
     store.warnings().iter().for_each(|warning| note(warning));
     if let Some(begins) = done.waits_until {
         let left = (begins.as_millis() - SystemClock.wall().as_millis()).max(0) / 1_000 + 1;
-        note(&format!("ids begin in {left} s, after all windows that the server may have lost"));
+        note(&format!(
+            "id generation starts in {left} s, once any window that the server may have lost has \
+             ended"
+        ));
     }
     note_loss(&store, &address)?;
     if done.was_empty {
         let wait = done.fleet.reserve().map_or(12, |reserve| reserve.outage().as_secs() + 2);
         note(&format!(
-            "this declared that no fleet has used the server; if it has lost its data instead, \
-             start no process for {wait} s, and run `idgen store recover` first"
+            "this command assumed that no fleet has used the server before. If the server has \
+             lost its data instead, start no process for {wait} s, and run `idgen store recover` \
+             first"
         ));
     }
     if done.is_identity_new && done.fleet.reserve().is_none() {
@@ -182,10 +189,12 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
         return print(&format!("{object}\n"));
     }
     print(&match (done.is_restored, done.is_new, done.is_identity_new) {
-        (true, ..) => format!("{place} had lost the fleet's identity, and has it again\n"),
+        (true, ..) => format!("{place} had lost the fleet's identity; it is now restored\n"),
         (_, true, _) => format!("{place} is ready for node ids of {namespace}\n"),
-        (.., true) => format!("{place} has node ids of {namespace} already, and now an identity\n"),
-        _ => format!("{place} has node ids of {namespace} already; nothing has changed\n"),
+        (.., true) => format!(
+            "{place} already has node ids of {namespace}; it now also has a fleet identity\n"
+        ),
+        _ => format!("{place} already has node ids of {namespace}; nothing has changed\n"),
     })?;
     print(&deployment(&store, &address))
 }
@@ -200,8 +209,8 @@ fn note_loss(store: &RemoteStore, address: &str) -> Result<(), Failure> {
 
 fn note_no_reserve(address: &str) {
     note(&format!(
-        "ids stop within 10 s if the server is away; to go on for an hour, run `idgen store \
-         reserve 1h {}`",
+        "if the server becomes unreachable, id generation stops within 10 s; to let it continue \
+         for an hour, run `idgen store reserve 1h {}`",
         flag_for(address)
     ));
 }
@@ -221,8 +230,8 @@ fn note_folder(store: &RemoteStore) {
     let is_sealed = survey(&*local).is_ok_and(|found| found.is_sealed);
     if !is_sealed && !listed.is_empty() {
         note(&format!(
-            "{0} has sequences; if they belong to this fleet, they would begin at 1 again; bring \
-             them along with `idgen store move {0} {1}`",
+            "the state folder {0} has sequences. If they belong to this fleet, they would begin \
+             at 1 again on the server; move them with `idgen store move {0} {1}`",
             quoted(&folder.to_string_lossy()),
             quoted(&store.address_with_options())
         ));
@@ -238,7 +247,7 @@ pub(crate) fn deployment(store: &RemoteStore, address: &str) -> String {
     let password = if store.has_password() { ", with the password added" } else { "" };
     let address = quoted(address);
     // Parsed text: scripts read the address from the second line.
-    format!("give every process this address{password}:\n  {STORE_VARIABLE}={address}\n")
+    format!("deploy this address to every process{password}:\n  {STORE_VARIABLE}={address}\n")
 }
 
 fn sql(Sql { ids, schema }: &Sql) -> Result<(), Failure> {

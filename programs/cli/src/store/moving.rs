@@ -30,8 +30,8 @@ pub(super) struct Arguments {
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let from = source(arguments)?;
     if !is_address(&arguments.to) {
-        let way = "for the processes of one machine, use sqlite:FILE?mode=rwc";
-        return Err(Failure::Usage(format!("TO must be the address of a server; {way}")));
+        return Err(Failure::usage("the destination must be the address of a server")
+            .tip("for the processes of a single machine, use sqlite:FILE?mode=rwc"));
     }
     let to = connect(&arguments.to)?;
 
@@ -52,7 +52,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let (old, new) = (nodes(&moved.node_ids.source), nodes(&moved.node_ids.fleet));
     if old != Nodes::All && old != new {
         note(&format!(
-            "the range was {old}, and is {new} now; no other store may grant these node ids"
+            "the node id range changed from {old} to {new}; make sure that no other store grants \
+             these node ids"
         ));
     }
     if let Some(copied) = &moved.sequences {
@@ -70,15 +71,23 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     print(&deployment(&to, &moved.address))?;
     if moved.node_ids.fleet.id.is_none() {
         let init = format!("`idgen store setup {}`", flag_for(&moved.address));
-        print(&format!("or better, the address with an identity that {init} prints\n"))?;
+        print(&format!(
+            "better still, deploy the address with a fleet identity that {init} prints\n"
+        ))?;
     }
     let place = from.place();
     print(&match from {
         Source::Folder(_) => {
-            format!("last, keep {place} as it is: if you restore or remove it, it grants again\n")
+            format!(
+                "finally, leave {place} as it is: if you restore or remove it, it grants node ids \
+                 again\n"
+            )
         }
         Source::Server(_) => {
-            format!("last, cut {place} off from its clients: if it loses data, it grants again\n")
+            format!(
+                "finally, cut {place} off from its clients: if it loses data, it grants node ids \
+                 again\n"
+            )
         }
     })
 }
@@ -86,13 +95,15 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
 fn source(Arguments { from, replica, .. }: &Arguments) -> Result<Source, Failure> {
     if is_address(from) {
         return match replica {
-            Some(_) => Err(Failure::Usage("--replica needs a folder as FROM".into())),
+            Some(_) => Err(Failure::Usage("--replica works only if the source is a folder".into())),
             None => connect(from).map(Source::Server),
         };
     }
     if !Path::new(from).is_dir() {
         // The text is not shown, because it may be a mistyped address with a password.
-        return Err(Failure::Usage("FROM is neither a folder nor the address of a server".into()));
+        return Err(Failure::Usage(
+            "the source is neither a folder nor the address of a server".into(),
+        ));
     }
     crate::folders::open(from.as_ref(), replica.as_deref()).map(Source::Folder)
 }
@@ -109,7 +120,7 @@ fn connect(address: &str) -> Result<RemoteStore, Failure> {
 fn report(from: &Source, to: &RemoteStore, moved: &Moved) -> String {
     let (from, to) = (from.place(), to.records().place());
     if moved.node_ids.was_complete {
-        return format!("{from} has moved to {to} already; nothing has changed\n");
+        return format!("{from} has already moved to {to}; nothing has changed\n");
     }
     let mut text = format!("{from} is sealed, and {to} has its records:\n");
     for copied in moved.node_ids.namespaces.iter().filter(|copied| copied.records > 0) {
@@ -120,11 +131,11 @@ fn report(from: &Source, to: &RemoteStore, moved: &Moved) -> String {
             counted(copied.records as u64, "record"),
             copied.holders,
             if Reserve::is_namespace(copied.namespace) {
-                "this reserve returns"
+                "this reserve is usable again"
             } else {
-                "ids go on"
+                "id generation continues"
             },
-            if left > 0 { format!("in {left} s") } else { "at once".into() }
+            if left > 0 { format!("in {left} s") } else { "immediately".into() }
         );
     }
     let sequences = moved.sequences.as_ref().map_or(0, |copied| copied.sequences.len());

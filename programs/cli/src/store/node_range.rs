@@ -46,10 +46,11 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let consequences = consequences(&effects, nodes != Nodes::All);
     if !yes && !consequences.is_empty() {
         let lines = consequences.join("\n");
-        return Err(Failure::Usage(format!(
-            "nothing has changed on {place}, because the range affects its processes:\n{lines}\n\
-             to go ahead, add --yes"
-        )));
+        return Err(Failure::usage(format!(
+            "nothing has changed on {place}, because the new range affects running \
+             processes:\n{lines}"
+        ))
+        .tip("to go ahead, add --yes"));
     }
     consequences.iter().for_each(|line| note(line));
     fleet::set_range(records, nodes).map_err(failed)?;
@@ -69,7 +70,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
 pub(super) fn consequences(effects: &[Effect], restricts: bool) -> Vec<String> {
     let mut lines = Vec::new();
     for Effect { namespace, refusal, holders, outside, .. } in effects {
-        lines.extend(refusal.iter().map(|why| format!("{namespace}: all ids stop, because {why}")));
+        lines.extend(
+            refusal.iter().map(|why| format!("{namespace}: id generation stops, because {why}")),
+        );
         lines.extend(outside.iter().map(|node| {
             let held = match node.bits {
                 0 => format!("node id {}", node.first),
@@ -82,7 +85,9 @@ pub(super) fn consequences(effects: &[Effect], restricts: bool) -> Vec<String> {
         }));
         if restricts && *holders > 0 {
             let holders = counted(*holders as u64, "holder");
-            lines.push(format!("{namespace}: has {holders}; an older idgen would stop"));
+            lines.push(format!(
+                "{namespace}: has {holders}; any that run an older version of idgen will stop"
+            ));
         }
     }
     lines

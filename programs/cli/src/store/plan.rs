@@ -18,13 +18,13 @@ pub(super) fn findings(Recovery { lost_terms, found, .. }: &Recovery) -> String 
         _ if found.was_replica => {
             "a replica may have taken over, and even a planned failover loses writes"
         }
-        None => "nothing shows a loss, but some restores leave no trace",
+        None => "there is no sign of data loss, but some restores leave no trace",
         Some(Loss::NewIncarnation) => {
             "the server was restarted or replaced, and may have lost writes"
         }
         Some(Loss::Restored) => "the store was restored or copied, and may lack its latest writes",
         Some(Loss::UnsafeSettings) => {
-            "the server has come back with settings that can lose writes; see `idgen store check`"
+            "the server restarted with settings that can lose writes; see `idgen store check`"
         }
         Some(Loss::Damaged) => "a record is damaged",
         Some(_) => "the store has lost writes, and whole sequences may be missing",
@@ -45,21 +45,23 @@ pub(super) fn warn(Issued { name, greatest, .. }: &Issued, found: &[Status], pla
     let (name, next) = (escaped(name), new.next);
     if reserved > *greatest {
         note(&format!(
-            "the store shows '{name}' reserved up to {reserved}, but the answer is {greatest}; unused \
-             buffers can explain that, but with a typo numbers can repeat, so check it, and recover \
-             again if it is wrong"
+            "the store shows '{name}' reserved up to {reserved}, but you answered {greatest}. \
+             Unused buffers can explain that, but a typo would repeat numbers: check the answer, \
+             and recover again if it is wrong"
         ));
     }
     if next > new.limit {
         return; // an exhausted sequence makes no leap
     }
     if (*greatest..next).contains(&LAST_INT) {
-        note(&format!("'{name}' leaps past {LAST_INT}, the end of a 32-bit column; see --skip"));
+        note(&format!(
+            "'{name}' skips past {LAST_INT}, the maximum of a 32-bit column; see --skip"
+        ));
     }
     if new.kind.is_widened_by(next) && next.ilog10() > (*greatest).max(1).ilog10() {
         note(&format!(
-            "'{name}' leaps to {next}, which has more digits than its format, so its texts get \
-             wider; see --all-stopped and --skip"
+            "'{name}' skips to {next}, which has more digits than its format allows for, so its \
+             formatted numbers get longer; see --all-stopped and --skip"
         ));
     }
 }
@@ -75,8 +77,8 @@ pub(super) fn note_holders(holders: &[String]) {
     let Some(first) = holders.first() else { return };
     let more = if holders.len() > 1 { " and others" } else { "" };
     note(&format!(
-        "the store shows node ids of {}{more}; the recovery watches for up to 25 s whether such a \
-         process runs, and refuses --all-stopped if one does",
+        "the store shows node ids held by {}{more}; the recovery watches for up to 25 s to see \
+         whether such a process is running, and rejects --all-stopped if one is",
         escaped(first)
     ));
 }
@@ -131,9 +133,10 @@ pub(super) fn outcome(
     });
     let windows = match recovery.found.noticed {
         Some(_) => {
-            "  ids wait once for this loss; if the store was restored since, recover again\n"
+            "  id generation waits once for this loss; if the store was restored again since, run \
+             the recovery again\n"
         }
-        None => "  new windows of ids begin after all that the store may have forgotten\n",
+        None => "  new windows start after any that the store may have lost\n",
     };
     let assumed = recovery.window().map(|it| {
         let seconds = it.as_secs_f64();
@@ -142,7 +145,10 @@ pub(super) fn outcome(
     let more = [
         (is_server, windows),
         (assumed.is_some(), assumed.as_deref().unwrap_or_default()),
-        (!answers.none_missing, "  new names stay refused, without --none-missing\n"),
+        (
+            !answers.none_missing,
+            "  new sequences cannot be created until you recover with --none-missing\n",
+        ),
     ];
     let more = more.into_iter().filter(|it| it.0 && !answers.nothing_was_lost);
     lines.chain(more.map(|it| it.1.into())).collect()

@@ -24,15 +24,16 @@ Examples:
   idgen store recover --issued 'bills=17 --format B-{date}-{n:04} --zone UTC'
   idgen store recover --nothing-was-lost --yes";
 
-const MISSING: &str = "  a sequence that is not listed here would begin at 1 again; a backup lacks \
-    the newer ones, and a restore with errors can lose any of them\n";
+const MISSING: &str = "  any sequence that is not listed here would begin at 1 again; a backup \
+    lacks newer sequences, and a restore with errors can lose any of them\n";
 
 const KIND: &str = "--plain or the flags of its kind, and any --stride and --limit";
 
 /// Redis changes its replication id when it frees its backlog. On a former replica, that cannot be
 /// told from another failover.
-const BACKLOG: &str = "if this server has no replica for as long as its repl-backlog-ttl (by default \
-    an hour), sequences stop again; connect a replica, or run CONFIG SET repl-backlog-ttl 0";
+const BACKLOG: &str = "if this server has no replica for the length of its repl-backlog-ttl (an \
+    hour by default), sequences stop again; connect a replica, or run CONFIG SET repl-backlog-ttl \
+    0";
 
 /// The most sequences that an error names.
 const MOST_NAMES: usize = 20;
@@ -87,12 +88,17 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         (false, false) => Role::Same,
         (true, _) if server.is_some() => Role::NewFleet,
         _ if server.is_some_and(|it| it.fleet_id().is_some()) => Role::MovedHere,
-        _ => return Err(Failure::Usage("this needs the fleet's address, with fleet=".into())),
+        _ => {
+            let flag = if arguments.new_fleet { "--new-fleet" } else { "--moved-here" };
+            return Err(Failure::usage(format!("{flag} needs the fleet's server address"))
+                .tip("pass --store with the deployed address, including fleet="));
+        }
     };
     let mut recovery = site.checked(Recovery::examine(&place.present(), role))?;
     if let Some(window) = arguments.window {
         if server.is_none() {
-            return Err(Failure::Usage("--window needs a server; name it with --store".into()));
+            return Err(Failure::usage("--window works only with a server")
+                .tip("name the server with --store"));
         }
         recovery = recovery.assume_window(window);
     }
@@ -118,7 +124,10 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         let plan = outcome(&recovery, &planned, &answers, server.is_some());
         print(&format!("after the recovery:\n{plan}{}", savings(&recovery, &planned, &answers)))?;
         if !may_ask {
-            return Err(Failure::Usage("nothing has changed; to go ahead, add --yes".into()));
+            return Err(Failure::usage(
+                "nothing has changed, because the recovery needs confirmation",
+            )
+            .tip("to go ahead, add --yes"));
         } else if !agrees("Go ahead?")? {
             return Err(Failure::Data("nothing has changed".into()));
         }
@@ -152,7 +161,7 @@ impl Arguments {
 fn interview(recovery: &Recovery, answers: &mut Answers) -> Result<(), Failure> {
     let found = &recovery.found;
     if !answers.nothing_was_lost && answers.issued.is_empty() && found.may_be_intact() {
-        answers.nothing_was_lost = agrees("Is it certain that the store has every write?")?;
+        answers.nothing_was_lost = agrees("Are you certain that the store has lost no writes?")?;
     }
     if answers.nothing_was_lost {
         return Ok(());
@@ -160,7 +169,7 @@ fn interview(recovery: &Recovery, answers: &mut Answers) -> Result<(), Failure> 
     for Status { name, kind, .. } in
         found.unanswered(answers).into_iter().filter(|it| has_record(it))
     {
-        let what = if kind.reuses_numbers() { "count of the present period" } else { "number" };
+        let what = if kind.reuses_numbers() { "count in the current period" } else { "number" };
         let question = format!("Greatest {what} that '{name}' has issued:");
         answers.issued.push(insist(|| issued_of(name, &ask(&question)?))?);
     }
@@ -207,15 +216,17 @@ fn rehearse(site: &Site, recovery: &Recovery, answers: &Answers) -> Result<Vec<S
     let names = Vec::from_iter(found.unanswered(answers).iter().map(|it| it.name.as_str()));
     if !names.is_empty() {
         let mut listed = names[..names.len().min(MOST_NAMES)].join(", ");
+        let mut tip =
+            String::from("pass --issued NAME=N for each, with the greatest number in your data");
         if names.len() > MOST_NAMES {
-            let more = names.len() - MOST_NAMES;
-            listed += &format!(" and {more} more; --issued-file reads such answers from a file");
+            listed += &format!(" and {} more", names.len() - MOST_NAMES);
+            tip += ", or put the answers in a file for --issued-file";
         }
-        let or = "; or, only if the store has every write, --nothing-was-lost";
-        return Err(Failure::Usage(format!(
-            "nothing has changed; give --issued NAME=N, with the greatest number in your data, for {listed}{}",
-            if found.may_be_intact() { or } else { "" }
-        )));
+        if found.may_be_intact() {
+            tip += ". Only if the store has lost no writes, pass --nothing-was-lost instead";
+        }
+        let problem = "nothing has changed, because the greatest issued number is missing";
+        return Err(Failure::usage(format!("{problem} for: {listed}")).tip(tip));
     }
 
     let planned = found.rehearse(answers);
@@ -223,10 +234,10 @@ fn rehearse(site: &Site, recovery: &Recovery, answers: &Answers) -> Result<Vec<S
         return site.checked(planned);
     };
     let is_above_limit = |issued: &Issued| issued.name == *name && issued.greatest > *limit;
-    let remedy = if answers.all_stopped || answers.issued.iter().any(is_above_limit) {
-        "correct the answer"
-    } else {
-        "stop all processes and add --all-stopped, give a smaller --skip"
+    let mut tip = match answers.all_stopped || answers.issued.iter().any(is_above_limit) {
+        true => String::from("correct the answer"),
+        false => String::from("stop all processes and add --all-stopped, or pass a smaller --skip"),
     };
-    Err(Failure::Data(format!("{error}; {remedy}, or add a higher --limit after its number")))
+    tip += ", or add a higher --limit after the sequence's number";
+    Err(Failure::data(error).tip(tip))
 }

@@ -44,9 +44,8 @@ fn parse_outage(text: &str) -> Result<Outage, String> {
 pub(super) fn run(Arguments { outage, percent, yes, store }: &Arguments) -> Result<(), Failure> {
     let state = State { store: store.clone(), state: None, replica: None, namespace: None };
     let store = state.real_store()?.remote().cloned().ok_or_else(|| {
-        Failure::Usage(
-            "a folder needs no reserve; name a server with --store URL or IDGEN_STORE".into(),
-        )
+        Failure::usage("a reserve needs a server; a state folder needs none")
+            .tip("pass --store URL, or set IDGEN_STORE")
     })?;
     match outage {
         None => show(&store),
@@ -75,11 +74,11 @@ fn open(store: &RemoteStore, reserve: Reserve, is_confirmed: bool) -> Result<(),
         Some(_) => Vec::new(),
     };
     if !is_confirmed && !lines.is_empty() {
-        return Err(Failure::Usage(format!(
-            "nothing has changed on {place}, because the reserve affects its processes:\n{}\n\
-             to go ahead, add --yes",
+        return Err(Failure::usage(format!(
+            "nothing has changed on {place}, because the reserve affects running processes:\n{}",
             lines.join("\n")
-        )));
+        ))
+        .tip("to go ahead, add --yes"));
     }
     lines.iter().for_each(|line| note(line));
     let from = store.open_reserve(reserve).map_err(failed)?;

@@ -1,5 +1,6 @@
 //! `idgen store setup`: examines a server, prepares it, and prints the line to deploy.
 
+use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
@@ -28,8 +29,8 @@ const OUTAGE: Duration = Duration::from_secs(3_600);
 /// The topics of a check that the setup, or a recovery after it, takes care of.
 const RECORDS: [&str; 3] = ["identity", "namespaces", "sequences"];
 
-const CAVEAT: &str = "a restore of the server's files then repeats numbers, unless you first run \
-    `idgen store recover`";
+const CAVEAT: &str = "after restoring the server's files, you must then run `idgen store recover` \
+    first, or numbers repeat";
 
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
@@ -62,15 +63,16 @@ pub(super) struct Arguments {
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let address = arguments.address.clone().or(arguments.store.clone()).or_else(default_server);
-    let address = address.ok_or_else(|| {
-        Failure::Usage(
-            "name a server, such as postgres://app@db/shop; a folder needs no setup".into(),
-        )
+    let address = address.filter(|address| !Path::new(address).is_dir()).ok_or_else(|| {
+        Failure::usage("this command needs a server; a state folder needs no setup")
+            .tip("pass an address such as postgres://app@db/shop or redis://cache")
     })?;
     let store = RemoteStore::connect(&address).map_err(|it| Failure::Usage(it.to_string()))?;
     let store = in_schema(store, arguments.schema.as_deref())?;
     if arguments.no_reserve && store.records().named_reserve().is_some() {
-        return Err(Failure::Usage("give either --no-reserve or outage= in the address".into()));
+        return Err(Failure::Usage(
+            "--no-reserve conflicts with outage= in the address; remove one of them".into(),
+        ));
     }
     let failed = |error| failure(&error);
     store.create_file().map_err(failed)?;
@@ -85,36 +87,45 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let (address, fleet) = (deployed(&store)?, store.records().fleet().map_err(failed)?);
     match (done, fleet.reserve()) {
         (Setup::Founded, Some(reserve)) => note(&format!(
-            "with {reserve}, ids go on while the server is away; that sets aside up to half of the \
-             node ids"
+            "with {reserve}, id generation continues while the server is unreachable; the reserve \
+             sets aside up to half of the node ids"
         )),
         (Setup::Identified, None) => note_no_reserve(&address),
         _ => {}
     }
     match done {
         Setup::Founded => note_folder(&store),
-        Setup::Identified => note("the server was in use, so it got only an identity"),
-        Setup::Restored => note("the server had lost the fleet's identity, and has it again"),
+        Setup::Identified => {
+            note("the server was already in use, so the setup only added a fleet identity")
+        }
+        Setup::Restored => note("the server had lost the fleet's identity; it is now restored"),
         _ => {}
     }
     if done == Setup::Founded && store.records().namespaces().is_err() {
         note(
-            "the user cannot list the namespaces (on Redis, that needs +scan), so the server was set \
-             up as unused; if processes already use it, deploy the printed address to them now, \
-             because the store may refuse their old one",
+            "this user cannot list the namespaces (on Redis, that needs +scan), so the setup \
+             assumed that the server is unused; if processes already use it, deploy the printed \
+             address to them now, because the store may reject their old one",
         );
     }
     note_loss(&store, &address)?;
     if store.has_password() {
-        note("the line lacks the password; add it, or use password-file=FILE in the address");
+        note(
+            "the printed address omits the password; add it, or use password-file=FILE in the \
+             address",
+        );
     }
     print(&match arguments.json {
         true => format!("{}\n", serde_json::json!({ "address": address, "fleet": fleet.id })),
         false => format!("{STORE_VARIABLE}={}\n", quoted(&address)),
     })?;
-    let why = "the server has a fleet already, so nothing has changed; use the printed address, \
-        because this one would found a second fleet on an emptied server";
-    if done == Setup::Occupied { Err(Failure::Data(why.into())) } else { Ok(()) }
+    if done == Setup::Occupied {
+        return Err(Failure::data("this store is already set up; nothing was changed").tip(
+            "use the printed address, because yours would create a second fleet if the server \
+             were emptied",
+        ));
+    }
+    Ok(())
 }
 
 impl Arguments {
@@ -171,21 +182,25 @@ fn with_durability(
         idgen::sequence::SequenceStore::is_durable(&store) || store.fleet_id().is_some();
     match restarts {
         Restarts::Lossy(change) if is_wanted => {
-            let why = format!("the server can lose confirmed writes; for --durable, {change}");
-            return Err(Failure::Data(why));
+            return Err(Failure::data(
+                "--durable is not safe, because the server can lose confirmed writes",
+            )
+            .tip(change.to_string()));
         }
         Restarts::Durable if is_wanted => {
-            note(&format!("sequences go on through a restart or a crash; {CAVEAT}"));
+            note(&format!("sequences continue after a restart or a crash; {CAVEAT}"));
             return Ok(store.durable());
         }
-        Restarts::Harmless if is_wanted => note("sequences go on here without durable=true"),
+        Restarts::Harmless if is_wanted => {
+            note("on this server, sequences continue after a restart even without durable=true")
+        }
         Restarts::Lossy(change) if !is_settled => note(&format!(
-            "sequences stop whenever the server may have lost writes, as in a crash; to change that, \
-             {change}, and add --durable"
+            "sequences stop whenever the server may have lost writes, such as after a crash; to \
+             keep them running, {change}, and add --durable"
         )),
         Restarts::Durable if !is_settled => {
             note(&format!(
-                "with --durable, sequences go on through a restart or a crash; {CAVEAT}"
+                "with --durable, sequences continue after a restart or a crash; {CAVEAT}"
             ));
             if has_terminal() && agrees("Add --durable?")? {
                 return Ok(store.durable());

@@ -198,7 +198,7 @@ impl Herd {
             let program = command.get_program().display();
             Failure::Data(format!(
                 "cannot start {program} again: {error}; do not move or replace the program until \
-                 the torture ends"
+                 the test ends"
             ))
         })?;
         Ok(Worker { child, paused_until: None, killed: false })

@@ -135,12 +135,16 @@ fn scheme(name: &str, custom: &Custom) -> Result<Scheme, Failure> {
     let scheme = choice::recipe(name, custom)?.0.scheme;
     let name = scheme.name;
     if has_ended(&scheme) {
-        return Err(Failure::Usage(format!("{name} ids have come to an end; see idgen schemes")));
+        return Err(Failure::usage(format!(
+            "{name} ids have come to an end: the scheme's last timestamp has passed"
+        ))
+        .tip(choice::LIST_SCHEMES));
     }
     if !Recipe::of(scheme).needs_node() {
-        return Err(Failure::Usage(format!(
-            "{name} generators use no node ids; see idgen schemes"
-        )));
+        return Err(Failure::usage(format!(
+            "{name} generators use no node ids, so there are no leases to test"
+        ))
+        .tip(choice::LIST_SCHEMES));
     }
     Ok(scheme)
 }

@@ -158,7 +158,11 @@ fn burst(ids: &AnyIds, file: &mut File, random: &mut SmallRng) -> Result<(), Fai
     let mut bytes = Vec::with_capacity(made * width);
     for word in &words[..made] {
         // The parent reports a panic. It would take an error for a process that got no node id.
-        assert_eq!(word & data_mask, data, "the id {word} has other data than its call gave");
+        assert_eq!(
+            word & data_mask,
+            data,
+            "the id {word} does not contain the data that was requested"
+        );
         bytes.extend_from_slice(&(word & !data_mask).to_le_bytes()[..width]);
     }
     Ok(file.write_all(&bytes)?)

@@ -34,7 +34,9 @@ pub(super) struct Input {
 /// options for parsing it, and the first records of each input are read at once.
 pub(super) fn open(files: &[PathBuf], text: Option<&Options>) -> Result<Vec<Input>, Failure> {
     if files.iter().filter(|path| path.as_os_str() == "-").count() > 1 {
-        return Err(Failure::Usage("standard input can be read only once; give - once".into()));
+        return Err(Failure::Usage(
+            "standard input can be read only once, but - was passed more than once".into(),
+        ));
     }
     let open = |path: &Path| {
         let name =

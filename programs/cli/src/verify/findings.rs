@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use idgen::input::{Skipped, escaped};
 use idgen_verify::{
-    Bad, Cause, Disorder, Duplicates, Event, NodeReport, Place, Span, VersionReport,
+    Bad, Cause, Disorder, Duplicates, Event, NodeReport, Place, Report, Span, VersionReport,
 };
 
 use super::outcome::{Outcome, when};
+use super::scheme::is_plain_number;
 use crate::count::{counted, grouped};
 use crate::input::advice;
 use crate::width::{columns, hanging};
@@ -17,19 +18,25 @@ use crate::width::{columns, hanging};
 /// A label and its text. A row with an empty label continues the row above.
 pub(super) type Row = (String, String);
 
-/// Writes the report with at most `max_nodes` nodes.
-pub(super) fn write(outcome: &Outcome, max_nodes: usize, out: &mut dyn Write) -> io::Result<()> {
+/// Writes the report with at most `max_entries` entries in each list, and ends it with the verdict.
+/// `needs_order` says whether ids that are out of order fail the check.
+pub(super) fn write(
+    outcome: &Outcome,
+    max_entries: usize,
+    needs_order: bool,
+    out: &mut dyn Write,
+) -> io::Result<()> {
     let report = &outcome.report;
     let mut text = Text { rows: checks(outcome), ..Text::new(outcome) };
     text.rows.splice(..0, outcome.rounding().map(|rounding| ("rounded".into(), rounding)));
-    text.nodes_and_events(max_nodes);
+    text.nodes_and_events(max_entries);
     for layout in &outcome.layouts {
         let mut own = Text::new(layout);
         own.row("layout", &layout.title());
         if let Some(span) = &layout.report.span {
             own.span(span);
         }
-        own.nodes_and_events(max_nodes);
+        own.nodes_and_events(max_entries);
         text.rows.extend(own.rows);
     }
     if report.files.len() > 1 {
@@ -41,7 +48,65 @@ pub(super) fn write(outcome: &Outcome, max_nodes: usize, out: &mut dyn Write) ->
     let (bold, width) = (anstyle::Style::new().bold(), columns());
     let line = |(label, text): &Row| hanging(&format!("  {label:<11} "), 14, &escaped(text), width);
     writeln!(out, "{bold}{}{bold:#}\n", outcome.title())?;
-    text.rows.iter().try_for_each(|row| out.write_all(line(row).as_bytes()))
+    text.rows.iter().try_for_each(|row| out.write_all(line(row).as_bytes()))?;
+    write!(
+        out,
+        "\n{bold}{}{bold:#}",
+        hanging("", 0, &verdict(outcome, max_entries, needs_order), width)
+    )
+}
+
+/// Returns the report's last line, which says whether the check passed and why.
+fn verdict(outcome: &Outcome, max_entries: usize, needs_order: bool) -> String {
+    let Report { ids, duplicates, bad, order, .. } = &outcome.report;
+    let mut problems = Vec::new();
+    let mut longest_cut_list = 0;
+    let mut add = |problem: String, count: u64, listed: usize| {
+        if (listed as u64) < count {
+            longest_cut_list = longest_cut_list.max(count);
+            problems.push(format!("{problem} ({} listed above)", grouped(listed as u64)));
+        } else if count > 0 {
+            problems.push(problem);
+        }
+    };
+
+    let repeated = match outcome.are_duplicates_rounded() {
+        true => format!("{} repeated, possibly because of rounding", counted(duplicates.ids, "id")),
+        false => counted(duplicates.ids, "duplicate id"),
+    };
+    add(repeated, duplicates.ids, duplicates.first.len());
+    add(
+        counted(bad.records, &format!("invalid {}", Text::new(outcome).record)),
+        bad.records,
+        bad.first.len(),
+    );
+    let out_of_order = format!("{} out of order", counted(order.of_nodes, "id"));
+    if needs_order {
+        add(out_of_order.clone(), order.of_nodes, order.first.len());
+    }
+    if needs_order && !order.meant {
+        problems.push("the ids have no common order".into());
+    }
+
+    if problems.is_empty() {
+        return match (*ids, order.of_nodes) {
+            (0, _) => "passed: the input has no ids".into(),
+            (_, 0) if needs_order => {
+                "passed: no duplicates, no invalid ids, and none out of order".into()
+            }
+            (_, 0) => "passed: no duplicates and no invalid ids".into(),
+            _ => format!(
+                "passed: no duplicates and no invalid ids; {out_of_order}, which fails the check \
+                 only with --ordered"
+            ),
+        };
+    }
+    let mut verdict = format!("failed: {}", problems.join(", "));
+    // A list that was cut to fit the memory limit does not grow with `--list`.
+    if longest_cut_list > 0 && !outcome.is_shortened(max_entries) {
+        verdict += &format!("; pass --list {longest_cut_list} to see all");
+    }
+    verdict
 }
 
 /// Returns the report's rows about all ids together, such as duplicates and order. The caller must
@@ -90,7 +155,10 @@ pub(super) fn checks(outcome: &Outcome) -> Vec<Row> {
     {
         let found =
             format!("{} % of the ids have the sequence number 0", 100 * zeros / report.distinct);
-        text.row("shards", &format!("{found}; to shard by id % n, use the setting spread"));
+        text.row(
+            "shards",
+            &format!("{found}; to shard by id % n, generate the ids with the spread setting"),
+        );
     }
     match &report.span {
         // The ticks of two layouts can differ in length, so each layout has its own rows for them.
@@ -124,6 +192,14 @@ impl<'a> Text<'a> {
         self.outcome.place(place)
     }
 
+    /// Ends a list that shows only `listed` of `all` entries.
+    fn unlisted(&mut self, all: u64, listed: usize) {
+        let more = all.saturating_sub(listed as u64);
+        if listed > 0 && more > 0 {
+            self.row("", &format!("and {} more", grouped(more)));
+        }
+    }
+
     fn versions(&mut self, versions: &[VersionReport]) {
         for (i, found) in versions.iter().enumerate() {
             let (ids, duplicates) =
@@ -152,8 +228,7 @@ impl<'a> Text<'a> {
                 format!("{}, repeated in {further}", counted(ids, "id"))
             }
         };
-        let rounded = self.outcome.report.rounded.as_ref().filter(|rounded| rounded.is_certain);
-        if rounded.is_some_and(|rounded| rounded.duplicates == found.ids && found.ids > 0) {
+        if self.outcome.are_duplicates_rounded() {
             self.row("duplicates", &format!("unknown; equal after rounding: {records}"));
         } else {
             self.row("duplicates", &records);
@@ -164,6 +239,7 @@ impl<'a> Text<'a> {
                 if id.written == id.id { String::new() } else { format!("{} = ", id.written) };
             self.row("", &format!("{written}{}, {} times: {}", id.id, id.times, places.join(", ")));
         }
+        self.unlisted(found.ids, found.first.len());
     }
 
     fn bad(&mut self, found: &Bad) {
@@ -179,12 +255,13 @@ impl<'a> Text<'a> {
                 && !bad.found.contains(|part: char| part.is_ascii_digit());
             let advice = match &bad.input_fault {
                 Some(fault) => advice(fault),
-                None if is_header => "if this is a header, give its name with --column",
+                None if is_header => "if this is a header, pass the column's name with --column",
                 None => "",
             };
             let joint = if advice.is_empty() { "" } else { "; " };
             self.row("", &format!("{place}: '{}': {}{joint}{advice}", bad.found, bad.fault));
         }
+        self.unlisted(found.records, found.first.len());
     }
 
     fn order(&mut self, found: &Disorder) {
@@ -192,15 +269,16 @@ impl<'a> Text<'a> {
             (0, 0) => "ascending in each file".into(),
             (0, ids) => {
                 let ids = counted(ids, "id");
-                format!("ascending for each node; {ids} after a greater id of another node")
+                format!("ascending for each node; {ids} out of order across nodes")
             }
-            (ids, _) => format!("{} after a greater id of the same node", counted(ids, "id")),
+            (ids, _) => format!("{} out of order", counted(ids, "id")),
         };
         self.row("order", &order);
         for inversion in &found.first {
             let place = self.place(&inversion.place);
             self.row("", &format!("{place}: {} after {}", inversion.id, inversion.before));
         }
+        self.unlisted(found.of_nodes, found.first.len());
     }
 
     fn nodes_and_events(&mut self, max_nodes: usize) {
@@ -224,9 +302,27 @@ impl<'a> Text<'a> {
 
     fn span(&mut self, span: &Span) {
         self.time(span);
-        let [ticks, empty] = [span.ticks, span.empty].map(grouped);
-        self.row("ticks", &format!("{ticks} with ids, {empty} without ids between them"));
+        if is_plain_number(&self.outcome.scheme) {
+            return self.missing_numbers(span);
+        }
+
+        let empty = match span.empty {
+            0 => "no empty ticks".into(),
+            empty => counted(empty, "empty tick"),
+        };
+        self.row("ticks", &format!("{} with ids, {empty} in between", grouped(span.ticks)));
         self.row("longest gap", &gap(span));
+    }
+
+    /// Adds the rows about gaps, for plain numbers. Each of their ticks is one number.
+    fn missing_numbers(&mut self, span: &Span) {
+        let Some(widest) = &span.widest else { return self.row("missing", "none") };
+        let bounds = match &self.outcome.number_range {
+            Some(range) => format!("{} and {}", range.start(), range.end()),
+            None => "the smallest and the largest".into(),
+        };
+        self.row("missing", &format!("{} between {bounds}", counted(span.empty, "number")));
+        self.row("longest gap", &counted(widest.ticks, "number"));
     }
 
     /// The nodes with the most ids.

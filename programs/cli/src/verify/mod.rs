@@ -112,7 +112,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         name => with_succession(name, &arguments.custom)?,
     };
     if requested.is_none() && arguments.binary.is_some() {
-        return Err(Failure::Usage("--binary needs --scheme with a layout of bits".into()));
+        return Err(Failure::usage("--binary needs a scheme with a known bit layout")
+            .tip("pass one with --scheme, such as --scheme snowflake"));
     }
     // Create the page's file first, so that an unwritable path fails before the long check.
     let page = arguments.html.as_deref().map(create_page).transpose()?;
@@ -124,13 +125,17 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         page.write_all(page::html(&outcome).as_bytes()).map_err(cannot_write(path))?;
         page.keep()?;
     }
-    print(arguments, &outcome)?;
+    // The note comes first, so that the verdict is the last line on a terminal.
     if outcome.is_shortened(arguments.list) {
         note("the lists are shortened to fit the memory limit; the counts are complete");
     }
+    print(arguments, &outcome)?;
     let report = &outcome.report;
     if arguments.ordered && !report.order.meant {
-        return Err(Failure::Data(format!("{} have no common order", outcome.title())));
+        return Err(Failure::data(format!(
+            "cannot check --ordered: {} have no common order",
+            outcome.title()
+        )));
     }
     let found = !report.is_clean() || (arguments.ordered && !report.is_ordered());
     if found { Err(Failure::Reported) } else { Ok(()) }
@@ -145,10 +150,11 @@ fn create_page(path: &Path) -> Result<Whole, Failure> {
     if !has_html_extension
         && fs::metadata(path).is_ok_and(|found| found.is_file() && found.len() > 0)
     {
-        return Err(Failure::Usage(format!(
-            "--html would replace {}; give the name of the page, as in --html ids.html ids.txt",
+        return Err(Failure::usage(format!(
+            "--html would overwrite {}, which is not an HTML file",
             path.display()
-        )));
+        ))
+        .tip("--html takes the name of the report, as in `idgen verify ids.txt --html ids.html`"));
     }
     Whole::create(path)
 }
@@ -200,9 +206,10 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
     }
     let other_kinds = scheme::other_kinds(&scheme, &sample);
     let caution = scheme::has_serial_part(&sample).then_some(
-        "two kinds of ids in one set: the small ones look serial, and hold no time. For the \
-         causes of duplicates, name the scheme of the others with --scheme",
+        "two kinds of ids in one set: the small ones look like serial numbers, which have no \
+         timestamp. To find the causes of duplicates, pass the scheme of the others with --scheme",
     );
+    let number_range = scheme::number_range(&scheme, &sample);
     let report = checker.finish();
     bar.finish_and_clear();
     Ok(Outcome {
@@ -212,6 +219,7 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
         other_kinds,
         caution: caution.map(Into::into),
         layouts: Vec::new(),
+        number_range,
     }
     .without_false_versions(&sample)
     .without_false_causes(scheme::is_public(&inputs, &scheme, notation)))
@@ -228,7 +236,9 @@ fn check_order_is_meant(
     let Scheme { name, layout, .. } = scheme;
     let is_mixed = is_guessed && name.as_str() == "uuid";
     if arguments.ordered && layout.tick_bits() + layout.sequence_bits() == 0 && !is_mixed {
-        return Err(Failure::Usage(format!("{name} ids have no order; leave out --ordered")));
+        return Err(
+            Failure::usage(format!("{name} ids have no order to check")).tip("omit --ordered")
+        );
     }
     Ok(())
 }
@@ -261,8 +271,9 @@ fn check_both(arguments: &Arguments, both: &Succession) -> Result<Outcome, Failu
     if let Some(since) = both.predecessor().since.filter(|&it| begins.is_some_and(|from| from < it))
     {
         note(&format!(
-            "some ids are from a layout that ended at {since}. Duplicates among them are found, but \
-             their times and nodes are wrong; for those, give the earlier file"
+            "some ids are from a layout that ended at {since}. Duplicates among them are found, \
+             but their times and nodes are wrong; to get those right, pass the earlier file to \
+             --config"
         ));
     }
     let parts = report.layouts.iter().zip(both.parts());
@@ -345,9 +356,10 @@ fn size(text: &str) -> Result<usize, String> {
         "M" => 2,
         "G" => 3,
         "T" => 4,
-        _ => return Err("write a size as 512M, 4G or a number of bytes".into()),
+        _ => return Err("expected a size such as 512M or 4G, or a number of bytes".into()),
     };
-    let number: usize = digits.parse().map_err(|_| "write a size as 512M or 4G".to_owned())?;
+    let number: usize =
+        digits.parse().map_err(|_| "expected a size such as 512M or 4G".to_owned())?;
     let bytes = number.checked_mul(1 << (10 * power));
     bytes.ok_or_else(|| "the size is more than this machine can address".into())
 }
@@ -375,7 +387,7 @@ fn bar(inputs: &[Input]) -> ProgressBar {
 fn print(arguments: &Arguments, outcome: &Outcome) -> Result<(), Failure> {
     if !arguments.json {
         let mut out = BufWriter::new(stdout::Lines::report().styled());
-        findings::write(outcome, arguments.list, &mut out)?;
+        findings::write(outcome, arguments.list, arguments.ordered, &mut out)?;
         return Ok(out.flush()?);
     }
     let mut out = PrintableJson(BufWriter::new(stdout::Lines::report()));

@@ -1,8 +1,10 @@
 //! The result of `idgen verify`, and the sentences that its text and HTML reports share.
 
+use std::ops::RangeInclusive;
+
 use idgen::Scheme;
 use idgen::layout::{Field, Kind};
-use idgen_verify::{AnyText, Cause, Event, EventKind, Moment, Place, Report, Sample};
+use idgen_verify::{AnyText, Cause, Event, EventKind, Moment, Place, Report, Rounded, Sample};
 use serde::Serialize;
 
 use super::scheme::{Guess, swapped_part};
@@ -24,6 +26,9 @@ pub(super) struct Outcome {
     /// The outcome for each layout, if the set has ids of an old layout and its successor.
     #[serde(skip)]
     pub(super) layouts: Vec<Self>,
+    /// The smallest and the largest id, if the ids are plain numbers and both are known.
+    #[serde(skip)]
+    pub(super) number_range: Option<RangeInclusive<u64>>,
 }
 
 impl Outcome {
@@ -36,6 +41,7 @@ impl Outcome {
             other_kinds: Vec::new(),
             caution: None,
             layouts: Vec::new(),
+            number_range: None,
         }
     }
 
@@ -48,11 +54,11 @@ impl Outcome {
         let is_random = versions.len() >= 8 && 3 * odd.map(|it| it.ids).sum::<u64>() > *ids;
         let is_swapped = self.guess.as_ref().is_some_and(|guess| guess.is_swapped);
         self.caution = Some(if is_swapped {
-            "the bytes are swapped; for versions and times, use idgen convert --from-bytes first"
+            "the bytes are swapped; to see versions and times, first restore them with `idgen \
+             convert --from-bytes`"
                 .into()
         } else if is_random {
-            "the bits of the version look random, as in hashes or in UUIDs with swapped bytes"
-                .into()
+            "the version bits look random, as in hashes or in UUIDs with swapped bytes".into()
         } else if let Some(warning) = (versions.len() > 1).then(|| swapped_part(sample)).flatten() {
             warning
         } else {
@@ -133,12 +139,20 @@ impl Outcome {
         Some(format!("{}.{effect} Export the ids again as text", rounding::sentence(rounded)))
     }
 
+    /// Whether the ids were certainly rounded, and that can explain every duplicate.
+    pub(super) fn are_duplicates_rounded(&self) -> bool {
+        let duplicates = self.report.duplicates.ids;
+        let explains_all =
+            |rounded: &Rounded| rounded.is_certain && rounded.duplicates == duplicates;
+        duplicates > 0 && self.report.rounded.as_ref().is_some_and(explains_all)
+    }
+
     /// Explains the steps back that come from the order of the file.
     pub(super) fn restarts(&self) -> Option<String> {
         let restarts = self.report.profile.as_ref().map(|it| it.restarts).filter(|&it| it > 0)?;
         Some(format!(
-            "the time starts again {}, as in an export that is sorted by another column. To find \
-             all clock faults, give the ids in the order of creation",
+            "the timestamps restart {}, as in an export that is sorted by another column. To find \
+             all clock problems, pass the ids in creation order",
             counted(restarts, "time")
         ))
     }

@@ -83,12 +83,12 @@ fn versions(outcome: &Outcome) -> Option<String> {
 
 fn over_time(outcome: &Outcome) -> String {
     let Some(profile) = &outcome.report.profile else {
-        return section("Ids over time", "There are no ids that sort by a time.", "");
+        return section("Ids over time", "The ids are not ordered by a timestamp.", "");
     };
     let mut about =
         format!("Distinct {} ids per {}.", profile.scheme, outcome.length(profile.column_ticks));
     if profile.from.is_none() {
-        about += " To see times instead of ticks, give --scheme or --epoch.";
+        about += " To see times instead of ticks, pass --scheme or --epoch.";
     }
     section("Ids over time", &about, &timeline(profile))
 }
@@ -121,11 +121,10 @@ fn events(outcome: &Outcome, profile: &Profile) -> String {
     let clocks = match outcome.restarts() {
         Some(restarts) => sentence(&restarts),
         None if profile.shows_clocks => {
-            "Clock jumps and skew assume that the ids are in the order of creation.".into()
+            "Clock jumps and skew assume that the ids are in creation order.".into()
         }
         None => {
-            "Clock jumps were not checked: that needs ids of one scheme in the order of creation."
-                .into()
+            "Clock jumps were not checked: that needs ids of one scheme in creation order.".into()
         }
     };
     section(
@@ -181,7 +180,7 @@ fn details(outcome: &Outcome) -> String {
     let verdict = if outcome.report.is_clean() {
         "Every record is an id, and no id occurs twice."
     } else {
-        "The first records with each fault, and their places."
+        "The first records with each problem, and their locations."
     };
     section("Checks", verdict, &format!("<dl class=checks>{rows}</dl>"))
 }

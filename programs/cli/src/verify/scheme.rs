@@ -1,6 +1,8 @@
 //! Guesses the scheme for `idgen verify`. It guesses once from the first ids, and again from a
 //! sample of the whole input.
 
+use std::ops::RangeInclusive;
+
 use idgen::Scheme;
 use idgen::clock::{Clock, SystemClock};
 use idgen::input::{Fault, Value, excerpt};
@@ -103,7 +105,9 @@ impl Guess {
 
     fn of_texts() -> Self {
         let (scheme, notation) = (Written::Codes.scheme(), Some(Written::Codes));
-        let text = "no scheme fits, so the ids are compared as text; --scheme names one".into();
+        let text = "no scheme fits, so the ids are compared as text; if you know their scheme, \
+            pass --scheme"
+            .into();
         Self { scheme, form: None, is_swapped: false, notation, probability: 0.0, text }
     }
 
@@ -158,19 +162,21 @@ pub(super) fn first_guess(inputs: &[Input], form: Option<Form>) -> Result<Guess,
         .min_by_key(|(_, record)| matches!(record, Err(invalid) if invalid.fault == Fault::Empty));
 
     let as_texts = || most(&ids, |(text, _)| is_code(text)).then(Guess::of_texts);
-    Guess::of_ids(&ids, form).or_else(as_texts).ok_or_else(|| {
-        Failure::Data(match first {
-            Some((_, Ok(id))) => format!(
-                "no scheme fits the first lines, such as '{}'; give --scheme (see idgen schemes), or \
-                 --scheme text to compare any texts. If the id is only a part, cut off the rest first",
-                excerpt(&id.text)
-            ),
-            Some((file, Err(invalid))) => {
-                format!("{file} does not begin with an id: {}", in_full(&refusal(invalid)))
-            }
-            _ => "there are no ids to guess the scheme from; give --scheme to accept empty input"
-                .into(),
-        })
+    Guess::of_ids(&ids, form).or_else(as_texts).ok_or_else(|| match first {
+        Some((_, Ok(id))) => Failure::data(format!(
+            "no scheme fits the first lines, such as '{}'",
+            excerpt(&id.text)
+        ))
+        .tip(
+            "if the id is only part of each line, select it with --column or --key, or cut off \
+             the rest; to compare whole lines as strings, pass --scheme text",
+        ),
+        Some((file, Err(invalid))) => Failure::data(format!(
+            "{file} does not begin with an id: {}",
+            in_full(&refusal(invalid))
+        )),
+        _ => Failure::data("there are no ids in the input")
+            .tip("to accept empty input, pass --scheme"),
     })
 }
 
@@ -185,25 +191,27 @@ fn is_code(text: &str) -> bool {
 /// Judges texts that no scheme fits. Returns a warning, or an error if they show a failed export.
 pub(super) fn judge_texts(sample: &Sample) -> Result<String, Failure> {
     let texts = &sample.written;
-    let remedy = "export the ids again, or give --scheme text to compare any texts";
+    let remedy = "export the ids again, or pass --scheme text to compare them as plain strings";
     let damaged: Vec<_> = texts.iter().filter_map(|text| Some((text, damage(text)?))).collect();
     if let Some((text, fault)) = damaged.first().filter(|_| 2 * damaged.len() > texts.len()) {
         let text = excerpt(text);
-        return Err(Failure::Data(format!(
-            "the ids look damaged, such as '{text}': {fault}; {remedy}"
-        )));
+        return Err(
+            Failure::data(format!("the ids look damaged, such as '{text}': {fault}")).tip(remedy)
+        );
     }
     // Oracle's client writes its errors to standard output.
     if let [only] = &**texts
         && only.strip_prefix("ORA-").is_some_and(|code| code.len() == 5)
     {
         let only = excerpt(only);
-        return Err(Failure::Data(format!("'{only}' looks like an error of Oracle; {remedy}")));
+        return Err(
+            Failure::data(format!("'{only}' looks like an Oracle error message")).tip(remedy)
+        );
     }
     let example = excerpt(texts.first().map_or("", |text| text));
     Ok(format!(
         "no scheme fits values such as '{example}', so only duplicates were checked. If these are \
-         the right values, give --scheme text"
+         the right values, pass --scheme text"
     ))
 }
 
@@ -283,6 +291,24 @@ pub(super) fn has_serial_part(sample: &Sample) -> bool {
     digits.iter().any(|&digits| digits <= 9) && digits.iter().any(|&digits| digits >= 16)
 }
 
+/// Returns the smallest and the largest id, if the ids are plain numbers and the sample has all of
+/// them.
+pub(super) fn number_range(scheme: &Scheme, sample: &Sample) -> Option<RangeInclusive<u64>> {
+    let is_complete = sample.ids.len() as u64 == sample.all_ids;
+    if !is_plain_number(scheme) || !is_complete {
+        return None;
+    }
+
+    let parse = |(text, form): &Text| form.unwrap_or(scheme.text).decode::<u64>(text).ok();
+    let numbers: Vec<_> = sample.ids.iter().map(parse).collect::<Option<_>>()?;
+    Some(*numbers.iter().min()?..=*numbers.iter().max()?)
+}
+
+/// Whether the ids are plain numbers, such as auto-increment keys.
+pub(super) fn is_plain_number(scheme: &Scheme) -> bool {
+    scheme.name.as_str() == "number" && scheme.timebase.is_none()
+}
+
 /// Returns a warning if some UUIDs of the sample seem to have their bytes in another order.
 pub(super) fn swapped_part(sample: &Sample) -> Option<String> {
     let guesser = Guesser::at(SystemClock.wall()).only(Format::is_uuid);
@@ -298,8 +324,8 @@ pub(super) fn swapped_part(sample: &Sample) -> Option<String> {
     // One random UUID in many thousands looks swapped by chance.
     let (swap, example) = swapped.first().filter(|_| 200 * swapped.len() >= ids.len())?;
     Some(format!(
-        "some ids look swapped, such as {example}: {}. An id that occurs in both orders is not found \
-         as a duplicate; restore them with idgen convert --from-bytes",
+        "some ids look swapped, such as {example}: {}. An id that occurs in both byte orders is \
+         not reported as a duplicate; restore them with `idgen convert --from-bytes`",
         swap.explanation()
     ))
 }

@@ -244,7 +244,7 @@ fn configuration_files_are_checked_and_used() {
     )
     .unwrap();
     let path = file.display();
-    assert!(stdout(&format!("validate {path}")).starts_with("tills: no fault"));
+    assert!(stdout(&format!("validate {path}")).starts_with("tills: no errors"));
     let id = stdout(&format!("generate --config {path}"));
     let shown = stdout(&format!("inspect {} --config {path} --json", id.trim()));
     assert!(shown.contains("\"worker\":5"), "{shown}");
@@ -256,7 +256,7 @@ fn configuration_files_are_checked_and_used() {
     std::fs::write(&file, "[scheme]\nlike='baidu'\nepoch='never'\n[generator]\nnode=-5").unwrap();
     let Ended { code, stderr: message, .. } = run(&format!("validate {path}"));
     assert_eq!(code, 1);
-    assert!(message.contains("2 faults in"), "{message}");
+    assert!(message.contains("2 errors in"), "{message}");
     assert!(message.contains("scheme.epoch: 'never'") && message.contains("generator.node: -5"));
     assert_eq!(run("validate /nowhere/at/all.toml").code, 1);
 }
@@ -280,7 +280,7 @@ fn sql_prints_a_script_or_explains_why_not() {
     assert!(!script.contains("{{") && !script.contains("}}"));
 
     for (arguments, expected) in [
-        ("sql snowflake", "the snowflake layout has a node field; give --node in 0..=1023"),
+        ("sql snowflake", "needs a node id of its own\ntip: pass --node N, with N from 0 to 1023"),
         ("sql snowflake --node 1024", "node id 1024 is not in 0..=1023 for the snowflake layout"),
         ("sql snowflake --node 1 --dialect oracle", "[possible values: postgres, mysql]"),
         ("sql snowflake --node 1 --table orders", "--column"),
@@ -357,7 +357,7 @@ fn node_ids_are_listed_shown_and_released() {
     assert!(text("node list").starts_with("no process has taken a node id of snowflake in "));
     let first = run("generate --node 7");
     let notes = &first.stderr;
-    assert!(notes.starts_with("note: new folder: waiting "), "{notes}");
+    assert!(notes.starts_with("note: the first run in a new state folder waits "), "{notes}");
     assert!(first.succeeded());
     let again = run("generate --node 7");
     assert!(again.succeeded() && again.stderr.is_empty(), "{again:?}");

@@ -38,8 +38,8 @@ fn only_the_first_start_prints_notes() {
     });
     let node = first_id >> 12 & 1_023;
     let notes = first.stderr;
-    let unique = format!("node id {node} is unique within {} only; ", folder.path().display());
-    assert!(notes.contains(&unique) && notes.contains("need a --node each"), "{notes}");
+    let unique = format!("node id {node} is unique only within {}; ", folder.path().display());
+    assert!(notes.contains(&unique) && notes.contains("a different --node to each"), "{notes}");
     // The second run normally gets the same node id. But if the ticks that the first run reserved
     // have not passed yet, it takes the next node id. The search wraps around within each half of
     // the 1,024 node ids: 511 is followed by 0, and 1,021 by 512, because the two greatest come last.
@@ -67,14 +67,14 @@ fn without_a_writable_home_the_error_suggests_alternatives() {
     for (home, code) in [(None, 2), (Some(file.path()), 1)] {
         let message = run("generate", home).exits(code).stderr;
         assert!(
-            message.contains("; give --state DIR") && message.ends_with(alternative),
+            message.contains("tip: pass --state DIR") && message.ends_with(alternative),
             "{message}"
         );
         assert_eq!(run("generate --node 7 --stateless", home).exits(0).stderr, "");
         // `node release` needs a state folder, so its error must not suggest --stateless.
         let message = run("node release 7 --yes", home).stderr;
         assert!(
-            message.contains("; give --state DIR") && !message.contains("stateless"),
+            message.contains("tip: pass --state DIR") && !message.contains("stateless"),
             "{message}"
         );
     }

@@ -38,7 +38,7 @@ fn a_recent_id_of_ours_is_named_although_it_looks_like_a_tweet() {
         format!("id\n{}", lines((0..1_000).map(|n| OURS - (n << 40) - ((n * 7 % 29) << 12))));
     let shown = expect("inspect --column id --add-column at --now 2026-12-30", table, 0, ",2017-");
     assert_eq!(shown.matches("note:").count(), 1, "{shown}");
-    assert!(shown.contains("fits 1,000 ids too") && shown.contains("if snowflake"), "{shown}");
+    assert!(shown.contains("also fits 1,000 ids") && shown.contains("if snowflake"), "{shown}");
 }
 
 #[test]
@@ -133,14 +133,14 @@ fn a_sorted_export_is_not_blamed_on_the_clock() {
         expect("verify --scheme twitter --html out.html", ids, 0, part)
     };
     let mut by_customer: Vec<_> = (0..10).flat_map(|first| (first..1_000).step_by(10)).collect();
-    assert!(!verify(by_customer.clone(), "starts again 9 times").contains("goes back by"));
+    assert!(!verify(by_customer.clone(), "timestamps restart 9 times").contains("goes back by"));
     by_customer.swap(550, 551);
     assert_eq!(verify(by_customer, "goes back by 10 min").matches("clock jump  ").count(), 1);
     verify((1..1_000).step_by(2).chain((0..1_000).step_by(2)).collect(), "goes back by 16.7 h");
     // Twice, the clock is a day behind for a while.
     let is_behind = |minute: &u64| minute % 100 >= 70;
     let twice = (0..250).map(|it| if is_behind(&it) { it } else { it + 1_440 });
-    assert_eq!(verify(twice.collect(), "order of creation").matches("clock jump  ").count(), 2);
+    assert_eq!(verify(twice.collect(), "creation order").matches("clock jump  ").count(), 2);
 }
 
 #[test]
@@ -171,7 +171,7 @@ fn damaged_ids_do_not_pass_as_texts() {
         (lines(uuids.iter().map(|id| &id[..34])), "30 hex digits, and a UUID has 32"),
         (lines(uuids.iter().map(|id| format!("req-{}", &id[..30]))), "a UUID has 32"),
         (lines(ulids.map(|id| id[..24].to_owned())), "a ULID has 26"),
-        ("ORA-00942\n".into(), "an error of Oracle"),
+        ("ORA-00942\n".into(), "an Oracle error"),
     ] {
         expect("verify", &ids, 1, fault);
         assert!(!expect("verify --scheme text", &ids, 0, "duplicates  none").contains("note:"));

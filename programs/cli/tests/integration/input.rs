@@ -43,7 +43,7 @@ fn a_name_has_one_uuid_however_it_is_saved() {
     expect(&format!("{NAME} --column host"), "n;Host\r\n1;\"www.example.com\"\r\n", 0, uuid);
     expect(NAME, b"caf\xe9\n", 1, "--encoding latin-1");
     expect(&format!("{NAME} --encoding latin-1"), b"caf\xe9\n", 0, &expect(NAME, "café", 0, ""));
-    expect(NAME, "a \n", 0, "'a ' is hashed with the blanks");
+    expect(NAME, "a \n", 0, "'a ' is hashed including the whitespace");
     expect(&format!("{NAME} --raw --json"), "a\r\n", 0, r#""name":"a\r""#);
 }
 
@@ -63,9 +63,9 @@ fn every_command_reads_every_kind_of_input() {
         expect(command, [b"{\"a\":\"\xe9\",\"id\":\"", V7.as_bytes(), b"\"}"].concat(), 0, part);
         let (table, object) = (format!("name;ID\r\na;{V7}\r\n"), format!("{{\"no\":\"{V7}\"}}"));
         expect(&format!("{command} --column id"), &table, 0, part);
-        expect(command, &table, 1, "(columns: name, ID); select one with --column");
+        expect(command, &table, 1, "(columns: name, ID)\ntip: select a column with --column");
         expect(&format!("{command} --key no"), &object, 0, part);
-        expect(command, &object, 1, "(keys: no); select one with --key");
+        expect(command, &object, 1, "(keys: no)\ntip: select a key with --key");
         expect(command, "1.76349E+18", 1, "a spreadsheet");
     }
 }
@@ -87,9 +87,9 @@ fn the_scheme_is_guessed_from_the_whole_set() {
     expect("verify", &ids, 1, "version 4: 5,000 ids, 0 duplicates");
     expect("verify", format!("{ID}\n{V7}\n"), 1, "two kinds of ids in one set");
     expect("verify", format!("{}\n{V7}\n", "x".repeat(70_000)), 1, "1 uuid-v7 id");
-    expect(VERIFY, format!("17\n{ID}\n"), 0, "the small ones look serial");
+    expect(VERIFY, format!("17\n{ID}\n"), 0, "the small ones look like serial numbers");
     let hashes: String = (0..16).map(|i| format!("{}{i:x}{}\n", &V4[..14], &V4[15..])).collect();
-    expect("verify --scheme uuid", hashes, 0, "the version look random");
+    expect("verify --scheme uuid", hashes, 0, "the version bits look random");
     let long = format!("{{\"a\":\"{}\",\"id\":\"{V7}\"}}\n", "x".repeat(70_000));
     expect("verify", long, 0, "1 uuid-v7 id");
 }
@@ -105,7 +105,7 @@ fn rounding_is_explained() {
 #[test]
 fn configurations_may_be_utf_16() {
     let file = utf16("[scheme]\r\nlayout = '48:5:10'\r\nepoch = 2020-01-01\r\ntick = '1ms'\r\n");
-    expect("validate in", &file, 0, "no fault");
+    expect("validate in", &file, 0, "no errors");
     expect(&format!("inspect --config in {ID}"), &file, 0, "custom");
 }
 
@@ -145,7 +145,7 @@ fn the_page_lists_events_and_escapes_html() {
         assert!(page.contains(part), "{part}");
     }
     assert!(page.contains("content=\"default-src 'none';") && page.contains("style-src-attr"));
-    expect("verify --html in", ID, 2, "--html would replace in");
+    expect("verify --html in", ID, 2, "--html would overwrite in");
 }
 
 #[test]
@@ -185,7 +185,7 @@ fn the_ids_of_other_systems_convert_and_have_ranges() {
     let uuid = "4067c358-4ee2-47f8-9a94-e3e8ab73738f";
     for (arguments, code, part) in [
         ("convert shortuuid uuid 8Xh3k5zY9t2rfTvXQCM9KH", 0, uuid),
-        ("convert base58 uuid 8Xh3k5zY9t2rfTvXQCM9KH", 0, "use flickr58 as FROM"),
+        ("convert base58 uuid 8Xh3k5zY9t2rfTvXQCM9KH", 0, "convert from flickr58"),
         ("convert base64 uuid QGfDWE7iR_ialOPoq3Nzjw", 0, uuid),
         ("convert uuid hex QGfDWE7iR_ialOPoq3Nzjw", 1, "it may be base64url"),
         ("convert instagram decimal CrsyH8TnSRN", 0, "3093067492212155469\n"),
@@ -249,7 +249,7 @@ fn late_values_get_the_same_answers_as_early_ones() {
         };
         assert!(answers(values.repeat(300)) == answers(values).repeat(300), "{command}");
     }
-    expect(NAME, "a\n".repeat(500) + "b \n", 0, "'b ' is hashed with the blanks");
+    expect(NAME, "a\n".repeat(500) + "b \n", 0, "'b ' is hashed including the whitespace");
 }
 
 #[test]

@@ -52,7 +52,7 @@ fn records_under_a_fingerprint_stay_in_use() {
     let _held = hold(folder.path(), earlier);
     let Ended { code, stderr: errors, .. } =
         run(folder.path(), "generate --node 7 --epoch 2020-01-01");
-    assert!(code != 0 && errors.contains("these flags mean snowflake"), "{errors}");
+    assert!(code != 0 && errors.contains("these flags describe the scheme snowflake"), "{errors}");
     let Ended { code, stderr: errors, .. } = run(folder.path(), "generate");
     assert!(code == 0 && errors.contains(earlier.namespace().as_str()), "{errors}");
 }

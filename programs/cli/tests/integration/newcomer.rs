@@ -157,9 +157,9 @@ fn every_command_that_reads_rows_takes_files() {
 fn a_first_run_prints_one_note() {
     let folder = tempdir().unwrap();
     let first = run(&folder, "generate", 0).stderr;
-    assert!(first.lines().count() == 1 && first.contains("is unique within"), "{first}");
+    assert!(first.lines().count() == 2 && first.contains("is unique only within"), "{first}");
     let other = run(&folder, "generate --scheme sonyflake", 0).stderr;
-    assert!(other.lines().count() <= 1 && !other.contains("is unique within"), "{other}");
+    assert!(other.lines().count() <= 1 && !other.contains("is unique only within"), "{other}");
 }
 
 #[test]
@@ -349,4 +349,23 @@ fn the_advice_for_a_missing_file_and_a_missing_sequence_creates_them() {
     let next = format!("sequence next orders {store}");
     follow(&folder, &run(&folder, &next, 1).stderr);
     assert_eq!(run(&folder, &next, 0).stdout, "1\n");
+}
+
+#[test]
+fn an_error_names_the_cause_that_applies() {
+    let folder = tempdir().unwrap();
+    for (line, code, message) in [
+        ("inspect oders.csv", 1, "neither an existing file nor a recognised id"),
+        ("convert uuid hex oders.csv", 1, "neither an existing file nor a recognised id"),
+        ("convert ulid uuid-v7 01ARZ3NDEKTSV4RRFFQ69G5FAV", 1, "`idgen convert ulid uuid`"),
+        ("generate -n many", 2, "tip: pass a whole number"),
+        ("generate -n -1", 2, "no negative numbers"),
+        ("generate uuid-v4 --epoch 2020-01-01", 2, "no timestamp\ntip: omit --epoch\n"),
+        ("generate uuid-v7 --namespace a", 2, "tip: omit --namespace\n"),
+        ("plan --scheme ksuid", 2, "does not generate it"),
+        ("range snowflake --from 2026-01-01 --to 2026-01-01", 1, "--to is exclusive"),
+    ] {
+        let error = run(&folder, line, code).stderr;
+        assert!(error.contains(message), "{line}: {error}");
+    }
 }

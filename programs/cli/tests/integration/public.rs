@@ -16,7 +16,11 @@ fn a_new_key_converts_a_file_and_back() {
     assert_eq!(public(&other, "decode order", &texts).exits(1).stdout, "\n\n");
     let holes = public(&key, "encode order --column id", "item,id\na,1\nb,\nc,x\nd,2\n");
     assert_eq!(holes.exits(1).stdout, texts.replacen('\n', "\n\n\n", 1));
-    public("", "encode order 1", "").exits(2);
+    let error = public("", "encode order 1", "").exits(2).stderr;
+    assert!(
+        error.contains("IDGEN_PUBLIC_KEYS is empty") && error.contains("`idgen public key`"),
+        "{error}"
+    );
 }
 
 #[test]

@@ -112,12 +112,15 @@ fn sql_literals_match_the_column_type() {
         let Ended { code, stdout: out, stderr: error, .. } =
             run(&format!("range twitter {TICK} --sql id {flag}"));
         assert_eq!((code, out.as_str()), (2, ""), "{flag}");
-        assert!(error.contains("works only for a text column; add --column-type text"), "{error}");
+        assert!(
+            error.contains("works only for a text column\ntip: pass --column-type text"),
+            "{error}"
+        );
     }
     let Ended { code, stderr: error, .. } =
         run(&format!("range twitter {TICK} --sql id --column-type text"));
     assert_eq!(code, 2);
-    assert!(error.contains("decimal texts do not sort in the order of the ids"), "{error}");
+    assert!(error.contains("decimal strings do not sort in the order of the ids"), "{error}");
     let Ended { code, stderr: error, .. } =
         run(&format!("range twitter {TICK} --sql id --column-type uuid"));
     assert_eq!(code, 2);
@@ -194,7 +197,7 @@ fn each_row_of_a_table_gets_an_id_with_its_time() {
         rows.lines().map(|row| row.rsplit(',').next().unwrap().get(..10)).collect();
     let new_year = Some("01HK153X00");
     assert_eq!(starts, [None, new_year, None, new_year, new_year], "{rows}");
-    assert!(generate("--zone UTC --add-column n")[1].contains("has a column 'n' already"));
+    assert!(generate("--zone UTC --add-column n")[1].contains("already has a column 'n'"));
     let [lines, errors] = generate("");
     assert!(lines.starts_with("\n\n01HK153X00") && errors.contains("--zone"), "{lines}{errors}");
 }
@@ -211,7 +214,7 @@ fn impossible_ranges_are_errors() {
     let Ended { code, stdout: out, stderr: error, .. } =
         run("range snowflake --from 2010-01-01 --to 2011-01-01");
     assert_eq!((code, out.as_str()), (1, ""));
-    assert!(error.contains("no snowflake id has a tick that begins between 2010-01-01"), "{error}");
+    assert!(error.contains("no snowflake id is from before 2011-01-01"), "{error}");
     let Ended { code, stderr: error, .. } =
         run("range snowflake --from 2026-01-02 --to 2026-01-01");
     assert_eq!(code, 2);

@@ -19,14 +19,14 @@ fn no_subcommand_makes_an_id_without_its_shard() {
     let own =
         "generate --layout tick=41:node=6:sequence=6:kind(data)=2:shard(data)=8 --epoch 2020-01-01";
     for (arguments, advice) in [
-        ("generate sharded", "give --shard N, with N in 0..=1023"),
-        ("generate sharded --stateless --node 7", "give --shard N"),
-        ("generate sharded --shard 1024", "shard 1024 is not in 0..=1023"),
+        ("generate sharded", "pass --shard N, with N from 0 to 1023"),
+        ("generate sharded --stateless --node 7", "pass --shard N"),
+        ("generate sharded --shard 1024", "shard 1024 is too large for the sharded layout"),
         ("generate sharded --shard 1 --data shard=2", "given twice"),
-        ("generate instagram --shard 5", "give --node"),
+        ("generate instagram --shard 5", "pass --node"),
         ("generate --shard 5", "use the scheme sharded"),
-        (&format!("{own} --shard 1"), "give --data kind=N"),
-        (&format!("{own} --data Kind=1"), "'Kind'; give --data kind=N --shard N"),
+        (&format!("{own} --shard 1"), "pass --data kind=N"),
+        (&format!("{own} --data Kind=1"), "'Kind'\ntip: pass --data kind=N --shard N"),
         ("generate sharded --at 2026-01-01", "generate_for"),
         ("sql sharded", "generate_for"),
     ] {
@@ -85,12 +85,12 @@ fn rejected_command_lines_record_nothing() {
         (
             "uuid-v7 --namespace a",
             2,
-            "uuid-v7 ids have no leased node id, so there is nothing to record",
+            "uuid-v7 ids have no leased node id, so they need no store or namespace",
         ),
         (
             "uuid-v4 --state here",
             2,
-            "uuid-v4 ids have no leased node id, so there is nothing to record",
+            "uuid-v4 ids have no leased node id, so they need no store or namespace",
         ),
         ("-n 0", 0, ""),
         ("uuid-v7 -n 0", 0, ""),

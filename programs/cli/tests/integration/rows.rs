@@ -145,8 +145,8 @@ fn a_table_is_written_back_with_a_new_column() {
         mapped("public encode order --add-column text", "id\n5\n").starts_with("id,text\n5,order_")
     );
     expect(&flags, format!("{{\"id\":\"{U}\"}}\n"), 1, "only a table can get a new column");
-    expect(&format!("{flags} --json"), "", 2, "leave out --json");
-    expect("inspect --add-column time", "1399697232491446272\n", 1, "uncertain; give --scheme");
+    expect(&format!("{flags} --json"), "", 2, "cannot be used with --json");
+    expect("inspect --add-column time", "1399697232491446272\n", 1, "uncertain; pass --scheme");
 }
 
 /// A table with a column of ids between two columns of notes, or before them.

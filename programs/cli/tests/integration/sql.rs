@@ -28,12 +28,12 @@ fn words(text: &str) -> Vec<&str> {
 fn schemes_that_have_ended_are_errors() {
     let Ended { code, stdout: out, stderr: error, .. } = idgen(&words("sql baidu --node 7"));
     assert_eq!((code, out.as_str()), (1, ""));
-    assert!(error.contains("the last tick of baidu that fits a BIGINT began at 2024-"), "{error}");
+    assert!(error.contains("baidu ids stopped fitting a BIGINT after 2024-"), "{error}");
     // A layout that uses all 64 bits ends earlier in a signed column.
     let custom = "sql --layout tick=42:worker(node)=10:sequence=12 --epoch 1950-01-01 --node 7";
     let Ended { code, stderr: error, .. } = idgen(&words(custom));
     assert_eq!(code, 1, "{error}");
-    assert!(error.contains("that fits a BIGINT began at 2019-"), "{error}");
+    assert!(error.contains("stopped fitting a BIGINT after 2019-"), "{error}");
 }
 
 #[test]

@@ -60,7 +60,7 @@ fn an_unused_node_variable_and_a_relative_folder_get_a_warning() {
     };
     assert!(!notes("IDGEN_NODE=7; idgen generate --node 8").contains("IDGEN_"));
     assert_eq!(notes("IDGEN_NODE=7; idgen generate uuid-v7"), "");
-    assert!(notes("IDGEN_NODE=7; idgen generate").contains("give --node N"));
+    assert!(notes("IDGEN_NODE=7; idgen generate").contains("pass --node N"));
     assert_eq!(notes("IDGEN_STATE='~/ids'; idgen generate").matches("relative path").count(), 1);
     assert!(folder.path().join("~/ids/snowflake").is_dir());
 }

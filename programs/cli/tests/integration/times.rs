@@ -194,8 +194,8 @@ fn a_log_with_keys_gets_the_advice_to_select_one() {
 #[test]
 fn a_misplaced_file_or_time_gets_the_right_flag() {
     for (flags, expected, advice) in [
-        ("--column created_at Cargo.toml", 2, "need --times"),
-        ("Cargo.toml", 2, "need --times"),
+        ("--column created_at Cargo.toml", 2, "only with --times"),
+        ("Cargo.toml", 2, "only with --times"),
         ("--times 2024-03-01", 2, "use --at"),
         ("--times 2024-03-01T09:15:30.123Z", 1, "use --at"),
     ] {
@@ -283,7 +283,12 @@ fn errors_that_repeat_are_folded_and_rows_stay() {
     }
     let (code, _, errors) =
         generate("--times", &format!("n,created\n{}", "1,2024-01-02\n".repeat(500)));
-    assert!(code == 1 && errors.lines().count() == 1 && errors.contains("--column"), "{errors}");
+    assert!(
+        code == 1
+            && errors.lines().count() == 2
+            && errors.contains("\ntip: select a column with --column"),
+        "{errors}"
+    );
     let Ended { code, stdout: output, stderr: errors, .. } =
         run("convert uuid hex", &"1541815603606036480\n".repeat(500));
     assert_eq!((code, output.len(), errors.lines().count()), (1, 500, 6), "{errors}");

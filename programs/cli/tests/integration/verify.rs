@@ -148,9 +148,9 @@ fn sorting_on_disk_finds_the_same() {
 #[test]
 fn usage_errors_exit_with_2() {
     for (arguments, expected) in [
-        (&["--binary", "u64le"][..], "--binary needs --scheme"),
+        (&["--binary", "u64le"][..], "--binary needs a scheme"),
         (&["--binary", "u32le", "--scheme", "snowflake"], "[possible values: u64le"),
-        (&["--memory", "much"], "write a size as 512M"),
+        (&["--memory", "much"], "expected a size such as 512M"),
         (&["--scheme", "uuid-v4", "--ordered"], "uuid-v4 ids have no order"),
         (&["--scheme", "unknown"], "[possible values: snowflake"),
     ] {
@@ -166,7 +166,7 @@ fn unreadable_input_exits_with_1() {
         (&["/nowhere/at/all"][..], IDS, "cannot read /nowhere/at/all: "),
         (&["/"], IDS, "cannot read /: it is a folder"),
         (&["--scheme", "twitter", "--temp", "/nowhere"], IDS, "in the temporary folder /nowhere: "),
-        (&[], "", "there are no ids to guess the scheme from"),
+        (&[], "", "there are no ids in the input"),
         (&[], "??\n", "no scheme fits the first lines, such as '??'"),
     ] {
         let Ended { code, stderr: errors, .. } = verify(arguments, input);
@@ -210,4 +210,23 @@ fn rare_ids_get_the_advice_to_spread_until_they_are_spread() {
             verify(&["--scheme", "snowflake"], Vec::from_iter((0..50).flat_map(one)));
         assert_eq!((code, shown.contains("spread")), (0, is_advised), "{shown}");
     }
+}
+
+#[test]
+fn the_report_ends_with_its_verdict() {
+    let report = |arguments: &[&str], input: String| unwrapped(&verify(arguments, input).stdout);
+    let numbers: String = (1_001..=1_030).map(|number| format!("{number}\n")).collect();
+
+    let twice = report(&["--scheme", "number"], numbers.repeat(2));
+    let verdict = "failed: 30 duplicate ids (10 listed above); pass --list 30 to see all";
+    assert!(twice.contains("and 20 more") && twice.ends_with(verdict), "{twice}");
+
+    let gaps = report(&["--scheme", "number"], numbers.replace("1010\n1011\n", ""));
+    assert!(gaps.contains("missing 2 numbers between 1001 and 1030"), "{gaps}");
+    assert!(gaps.ends_with("passed: no duplicates and no invalid ids"), "{gaps}");
+
+    let unordered = report(&["--scheme", "number"], "2\n1\n".into());
+    assert!(unordered.ends_with("1 id out of order, which fails the check only with --ordered"));
+    let unordered = report(&["--scheme", "number", "--ordered"], "2\n1\nx\n".into());
+    assert!(unordered.ends_with("failed: 1 invalid line, 1 id out of order"), "{unordered}");
 }

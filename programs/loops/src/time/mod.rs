@@ -128,7 +128,7 @@ impl Times {
     pub fn parse(&self, text: &str) -> Result<UnixTime, Refusal> {
         let reading = self.read(text)?;
         if reading.is_local {
-            let why = refusal("has no time zone", "give it with --zone, such as --zone UTC");
+            let why = refusal("has no time zone", "pass one with --zone, such as --zone UTC");
             return Err(quoting(text, why));
         }
         Ok(reading.time)
@@ -191,7 +191,7 @@ impl Times {
     }
 
     fn in_unit(&self, number: unit::Number, unit: Unit) -> Result<Reading, Refusal> {
-        let out_of_range = || refusal("is no time in this unit", "check --time-unit");
+        let out_of_range = || refusal("is out of range for this time unit", "check --time-unit");
         let time = number.in_unit(unit).ok_or_else(out_of_range)?;
         // .NET's ticks are often in UTC, and a spreadsheet's days seldom are.
         if unit == Unit::Excel || (unit == Unit::Dotnet && self.rules.zone.is_some()) {
@@ -221,7 +221,7 @@ impl Times {
                     Some(Offsets::One(other)) if other != offset => {
                         let [offset, other] = [offset, other].map(shown_offset);
                         let why = format!("has the offset {offset}, but its zone has {other}");
-                        Err(refusal(&why, "leave one out"))
+                        Err(refusal(&why, "remove either the offset or the zone"))
                     }
                     _ => Ok(Some(offset)),
                 };
@@ -262,7 +262,7 @@ impl Times {
                 "choose with --repeated-hour earlier or --repeated-hour later",
             )),
             (Offsets::Skipped(before, after), _) => {
-                let advice = "check the zone, or give one of these offsets to --zone";
+                let advice = "check the zone, or pass one of these offsets to --zone";
                 Err(refusal(&both("skipped", before, after), advice))
             }
         }
@@ -285,8 +285,8 @@ impl Times {
         let is_time = |part: &str| scanner::scan(part, &self.rules.format).is_some();
         let mut starts = text.match_indices(' ').map(|(at, _)| &text[..at]);
         if starts.any(|start| start.contains(':') && is_time(start.trim_matches(['[', ']']))) {
-            let advice =
-                "cut off the rest first, unless it is part of the time and needs --time-format";
+            let advice = "cut off the rest first; if it is part of the time, pass the pattern \
+                with --time-format";
             return refusal("is not a time, but begins with one", advice);
         }
         let pairs = || text.split(' ').filter_map(|word| word.split_once('='));
@@ -295,10 +295,12 @@ impl Times {
             Some((key, _)) => {
                 refusal(&format!("is not a time, but its key '{}' has one", excerpt(key)), advice)
             }
-            None if pairs().next().is_some() => refusal("is not a time, but has keys", advice),
+            None if pairs().next().is_some() => {
+                refusal("is not a time, but contains key=value pairs", advice)
+            }
             None => refusal(
                 "is not a time",
-                "write one like 2024-01-02T09:30:00Z, or give its pattern with --time-format",
+                "use a time such as 2024-01-02T09:30:00Z, or pass its pattern with --time-format",
             ),
         }
     }
@@ -318,7 +320,7 @@ impl Times {
             "yesterday" => now.yesterday()?.start_of_day(),
             _ => now.checked_add(words.parse::<jiff::Span>()?),
         });
-        let advice = "write a number and a unit, such as '7 days ago'";
+        let advice = "use a number and a unit, such as '7 days ago'";
         let time = time.map_err(|_| refusal("is not a time", advice))?;
         Ok(UnixTime::from_nanos(time.timestamp().as_nanosecond()))
     }
@@ -330,8 +332,8 @@ fn refusal(why: &str, advice: &'static str) -> Refusal {
 }
 
 fn unknown_zone(name: &str) -> Refusal {
-    let why = format!("needs the zone '{}', which this system does not know", excerpt(name));
-    refusal(&why, "give --zone a name such as Europe/Berlin, or an offset such as +01:00")
+    let why = format!("needs the time zone '{}', which this system does not know", excerpt(name));
+    refusal(&why, "pass --zone with a name such as Europe/Berlin, or an offset such as +01:00")
 }
 
 #[cold]

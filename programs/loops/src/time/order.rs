@@ -27,10 +27,10 @@ fn ambiguous([day, month, year]: [Option<Date>; 3], text: &str) -> Refusal {
     }
     let advice = match (day, month, year) {
         (.., None) => "choose with --time-format day-first or --time-format month-first",
-        (_, None, _) => "choose with --time-format day-first, or give the pattern to that flag",
-        (None, ..) => "choose with --time-format month-first, or give the pattern to that flag",
+        (_, None, _) => "choose with --time-format day-first, or pass the pattern to that flag",
+        (None, ..) => "choose with --time-format month-first, or pass the pattern to that flag",
         _ => {
-            "choose with --time-format day-first or --time-format month-first, or give the \
+            "choose with --time-format day-first or --time-format month-first, or pass the \
              pattern to that flag"
         }
     };

@@ -284,7 +284,7 @@ impl<'a> Scanner<'a> {
     fn written(self, format: &Format) -> Result<Written<'a>, Refusal> {
         let day = seconds_of(self.date(format)?);
         if self.weekday.is_some_and(|it| it != weekday(day)) {
-            return Err(refusal("names another day of the week than its date has", ""));
+            return Err(refusal("names a day of the week that does not match its date", ""));
         }
         let Some([hour, minute, second]) = self.clock else {
             return Ok(Written { seconds: day, step_seconds: DAY_SECONDS, ..self.found });

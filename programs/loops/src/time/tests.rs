@@ -109,7 +109,7 @@ fn a_text_with_two_meanings_names_both() {
         ("2024-01-02 09:30 CST", "may be -06:00 or +08:00"),
         ("2024-01-02T09:30+02:00[Europe/Berlin]", "its zone has +01:00"),
         ("45293.5", "days it is 2024-01-02T12:00:00Z"),
-        ("Mon, 02 Jan 2024", "another day of the week"),
+        ("Mon, 02 Jan 2024", "a day of the week that does not match"),
         ("2024-01-02 -05:00", "is not a time"),
         ("2024-02-30", "no valid date"),
         ("2024-01-02 13:30 PM", "is not a time"),

@@ -102,7 +102,7 @@ impl Number {
     pub(super) fn doubt(self, text: &str, time: UnixTime) -> Option<String> {
         let ticks = Some(self).filter(|it| it.whole >= 10_u64.pow(17))?.recent(Unit::Dotnet)?;
         Some(format!(
-            "'{text}' was read as Unix nanoseconds, which gives {time}; as ticks of .NET it is \
+            "'{text}' was read as Unix nanoseconds, which gives {time}; as .NET ticks it is \
              {ticks}; choose with --time-unit dotnet or --time-unit ns"
         ))
     }
@@ -110,14 +110,14 @@ impl Number {
     /// The refusal of a number that is no usual Unix time.
     pub(super) fn refusal(self) -> Refusal {
         let others = [
-            (Unit::Excel, "a spreadsheet's days", "if that is right, give --time-unit excel"),
-            (Unit::Filetime, "Windows' FILETIME", "if that is right, give --time-unit filetime"),
+            (Unit::Excel, "a spreadsheet's days", "if that is right, pass --time-unit excel"),
+            (Unit::Filetime, "Windows' FILETIME", "if that is right, pass --time-unit filetime"),
         ];
-        let why = "is no Unix time from 1980 to 2286";
+        let why = "is not a Unix time between 1980 and 2286";
         let likely = others.into_iter().find_map(|(unit, name, advice)| {
             Some(refusal(&format!("{why}; as {name} it is {}", self.recent(unit)?), advice))
         });
-        likely.unwrap_or_else(|| refusal(why, "name its unit with --time-unit"))
+        likely.unwrap_or_else(|| refusal(why, "pass its unit with --time-unit"))
     }
 
     /// The time in this unit, if it is in the years 1970 to 2100.

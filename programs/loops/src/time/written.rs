@@ -45,8 +45,9 @@ impl Written<'_> {
     }
 
     pub(super) fn by_pattern(text: &str, pattern: &str) -> Result<Self, Refusal> {
-        let unfit =
-            |error| refusal(&format!("does not fit the format: {error}"), "check --time-format");
+        let unfit = |error| {
+            refusal(&format!("does not match the time format: {error}"), "check --time-format")
+        };
         let parts = BrokenDownTime::parse(pattern, text).map_err(unfit)?;
         if let Some(time) = parts.timestamp() {
             return Ok(Self { offset: Some(0), ..Self::local(time.as_nanosecond(), 1) });

@@ -99,7 +99,7 @@ impl Zones {
             }
             None => format!("has the unknown zone {short}"),
         };
-        Err(refusal(&why, "give its full name with --zone, such as --zone America/Chicago"))
+        Err(refusal(&why, "pass the zone's full name with --zone, such as --zone America/Chicago"))
     }
 
     fn get(&mut self, name: &str) -> Option<&mut Zone> {

@@ -90,7 +90,7 @@ fn a_recovery_guesses_no_number_and_keeps_what_the_store_knows() {
     let machine = Machine::new();
     machine.ok("sequence create orders --stride even --limit 5000");
     machine.ok("sequence create codes --cycle 1..99 --reuse-after 1h");
-    machine.refuses("store recover --yes", "for orders; or");
+    machine.refuses("store recover --yes", "is missing for: orders\ntip: pass --issued NAME=N for each, with the greatest number in your data. Only if");
     machine.refuses("store recover --yes --issued orders=100", "--all-stopped");
     assert_eq!(machine.ok("sequence next codes"), "1\n", "a refused recovery has written");
     let done = machine.ok("store recover --yes --issued orders=100 --all-stopped");
@@ -135,7 +135,7 @@ fn an_exhausted_sequence_stays_so_and_the_others_continue() {
         machine.ok(&format!("sequence next seats -n {count}"));
         machine.ok("sequence create orders");
         let recover = "store recover --yes --none-missing --issued orders=9 --issued seats";
-        machine.refuses(&format!("{recover}=60 --all-stopped"), "; correct the answer, or add");
+        machine.refuses(&format!("{recover}=60 --all-stopped"), "tip: correct the answer, or add");
 
         for flags in ["", " --all-stopped"] {
             let records = idgen::sequence::FileSequences::new(machine.folder());

@@ -191,7 +191,7 @@ fn an_answer_below_the_stored_number_gets_a_warning() {
     let machine = Machine::new();
     machine.ok("sequence create orders --first 40001");
     let recover = |issued| format!("store recover --issued orders={issued} --all-stopped --yes");
-    machine.warns(&recover(4_821), "up to 40000, but the answer is 4821");
+    machine.warns(&recover(4_821), "up to 40000, but you answered 4821");
     let output = machine.command(&recover(48_213)).run();
     assert!(output.succeeded() && output.stderr.is_empty(), "{output:?}");
 }
@@ -226,7 +226,7 @@ fn a_recovery_shows_what_its_skip_costs() {
     }
     machine.refuses(&format!("{recover} --all-stopped"), "nothing has changed");
     machine.warns(&format!("{recover} --yes"), "121021, which has more digits than its format");
-    machine.warns("sequence set bills 1000000", "its texts get wider");
+    machine.warns("sequence set bills 1000000", "its formatted numbers get longer");
 }
 
 /// When each namespace that is in use has last recorded a loss, by its name.

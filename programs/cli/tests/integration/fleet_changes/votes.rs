@@ -52,7 +52,7 @@ fn the_written_file_lacks_the_settings_that_the_voted_layout_cannot_take() {
     fs::write(&old, format!("{scheme}{settings}")).unwrap();
     let next = machine.path("next.toml");
     let line = format!("fleet status --write {} {flags}", next.display());
-    machine.warns(&line, "the file lacks node");
+    machine.warns(&line, "the file omits node");
     let kept = idgen::config::read_config(&fs::read_to_string(next).unwrap()).unwrap().settings;
     assert_eq!((kept.node, kept.block_bits, kept.spread), (None, 0, false));
     assert_eq!(kept.max_wait, Some(std::time::Duration::from_secs(3)));
@@ -181,7 +181,7 @@ fn a_holder_that_cannot_follow_is_named_and_nothing_changes() {
     assert_eq!(status(&machine, "--color never")["next"]["stage"], "aborted");
     assert!(machine.ok("fleet propose --nodes 512-1023 --in 1h").contains("committed"));
     machine.refuses("fleet propose --nodes all", "another change is under way");
-    assert!(machine.ok("fleet abort").contains("snowflake goes on"));
+    assert!(machine.ok("fleet abort").contains("snowflake continues unchanged"));
     assert!(replica.ids().is_some());
 }
 

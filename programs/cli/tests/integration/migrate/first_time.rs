@@ -146,7 +146,7 @@ fn exported_keys_stay_text() {
 #[test]
 fn a_scheme_that_has_ended_is_refused_as_target() {
     let database = Database::with("CREATE TABLE p (id INT PRIMARY KEY)");
-    database.assert_output("start p --to baidu", 2, &["the last tick of baidu has passed"]);
+    database.assert_output("start p --to baidu", 2, &["the last timestamp of baidu has passed"]);
 }
 
 #[test]

@@ -54,11 +54,20 @@ fn errors_name_the_missing_or_invalid_argument() {
 #[test]
 fn values_out_of_range_and_without_effect_are_refused() {
     for (arguments, message) in [
-        (&["advance", "x", "--duty", "5"][..], "5 is not in 0.01..=1"),
-        (&["advance", "x", "--duty", "-1"], "-1 is not in 0.01..=1"),
+        (
+            &["advance", "x", "--duty", "5"][..],
+            "'5' for '--duty <PART>': expected a number from 0.01 to 1",
+        ),
+        (
+            &["advance", "x", "--duty", "-1"],
+            "'-1' for '--duty <PART>': expected a number from 0.01 to 1",
+        ),
         (&["advance", "x", "--workers", "0"], "0 is not in 1..=1000"),
         (&["advance", "x", "--chunk-rows", "-1"], "-1 is not in 1..=1000000"),
-        (&["plan", "x", "--to", "snowflake", "--rate", "-5"], "-5 is not a rate"),
+        (
+            &["plan", "x", "--to", "snowflake", "--rate", "-5"],
+            "'-5' for '--rate <N>': expected a number of rows per second",
+        ),
         (&["segments", "start", "x", "--size", "0"], "0 is not in 1..=1000000"),
         (&["rollback", "x", "--workers", "2"], "unexpected argument '--workers'"),
         (&["rollback", "x", "--quiet", "1s"], "unexpected argument '--quiet'"),
@@ -200,7 +209,7 @@ fn whole_migration(database: &str, pairs: &Path) {
 
     migrate(&["advance", "people"], 0);
     let sql = migrate(&["advance", "people", "--dry-run"], 0);
-    assert!(sql.contains("-- changes only the state"), "{sql}");
+    assert!(sql.contains("-- changes only the migration's state"), "{sql}");
     // The ids of new rows begin at a time called the fence, which is set slightly in the future.
     // This `advance` waits until that time has come.
     let message = migrate(&["advance", "people"], 0);
@@ -230,7 +239,9 @@ fn whole_migration(database: &str, pairs: &Path) {
     // Without --yes the command must refuse before it runs any step, not only when it reaches the
     // last phase.
     let to_the_end = ["advance", "people", "--to", "contracted", "--accept", "shadow"];
-    assert!(migrate(&to_the_end, 2).contains("permanently drops the old ids of people; use --yes"));
+    assert!(
+        migrate(&to_the_end, 2).contains("permanently drops the old ids of people\ntip: use --yes")
+    );
     assert!(migrate(&["rollback", "people", "--to", "planned"], 2).contains("use --yes"));
     assert!(migrate(&["status"], 0).ends_with(" backfilled\n"), "nothing was done");
     migrate(&["advance", "people", "--to", "constrained"], 0);
@@ -251,7 +262,7 @@ fn whole_migration(database: &str, pairs: &Path) {
     );
     assert!(
         migrate(&["rollback", "people", "--to", "contracted"], 2)
-            .contains("use advance to go forward")
+            .contains("to go forward, use `idgen migrate advance`")
     );
     let back = ["rollback", "people", "--to", "planned"];
     for (arguments, code) in [(&back[..], 2), (&[&back[..], &["--yes"]].concat(), 0)] {
@@ -267,10 +278,7 @@ fn whole_migration(database: &str, pairs: &Path) {
     migrate(&end, 0);
     for arguments in [&["advance", "people"][..], &["advance", "people", "--to", "swapped"]] {
         let message = migrate(arguments, 2);
-        assert!(
-            message.contains("people is at contracted, the last phase; forget it"),
-            "{message}"
-        );
+        assert!(message.contains("people is already at contracted, the last phase"), "{message}");
     }
     for arguments in [&["rollback", "people"][..], &["rollback", "people", "--to", "planned"]] {
         assert!(migrate(arguments, 2).contains("no way back from contracted"), "{arguments:?}");

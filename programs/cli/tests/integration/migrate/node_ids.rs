@@ -91,9 +91,13 @@ fn the_plan_names_its_node_ids_and_warns_if_it_knows_no_store() {
     let database = Database::with(TABLE);
     let named = "1023 for the backfill, and 1022 for the triggers";
     let parts =
-        [named, "warning: no --store is named", "`idgen store range 0-1021`", "all schemes"];
+        [named, "warning: no --store was passed", "`idgen store range 0-1021`", "all schemes"];
     database.assert_output(PLAN, 0, &parts);
-    database.assert_output(&format!("{PLAN} --keep-key"), 0, &["triggers, which keep it for good"]);
+    database.assert_output(
+        &format!("{PLAN} --keep-key"),
+        0,
+        &["triggers, which keep it permanently"],
+    );
     assert!(!database.assert_output("plan users --to uuid-v7", 0, &[named]).contains("warning"));
     database.assert_output(
         &format!("{PLAN} --node-ids 9,8"),
@@ -134,10 +138,10 @@ fn the_function_of_idgen_sql_is_held_against_the_store() {
     assert!(sql("", 2).contains("prefer 1000..=1023"));
     assert_eq!(sql(" --node 1000", 0), "");
     let warning = sql(" --node 7", 0);
-    for part in ["may lease 7", "choose from 1000..=1023", "store range 8-999", "sonyflake"] {
+    for part in ["may lease 7", "node ids from 1000..=1023", "store range 8-999", "sonyflake"] {
         assert!(warning.contains(part), "{part}: {warning}");
     }
-    assert!(run("sql snowflake --node 7", 0).contains("no --store is named"));
+    assert!(run("sql snowflake --node 7", 0).contains("no --store was passed"));
 }
 
 /// Inserts users without a key while a process generates ids. Checks that no id comes twice, and
@@ -186,7 +190,7 @@ fn the_default_keeps_the_node_id_that_was_chosen_outside_the_range() {
     database.run(SERIAL);
     let store = store(&database, "nodes=1020-1023");
     let start = format!("start users --to snowflake --store {store}");
-    database.assert_output(&start, 0, &["default keeps 1018 for good", "grants neither"]);
+    database.assert_output(&start, 0, &["default keeps 1018 permanently", "grants neither"]);
     database.output(END, 0);
     run(&format!("generate --node 1018 --store {store}"), 1);
     let generate = format!("generate --node 1022 -n 100000 --store {store}");

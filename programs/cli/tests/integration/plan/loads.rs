@@ -378,7 +378,7 @@ fn configuration_works(load: &str) {
     let folder = tempfile::tempdir().unwrap();
     let run = |arguments: &str| stdout(folder.path(), arguments);
     let plan: Value = run(&format!("plan {load} --json --write ids.toml")).parse().unwrap();
-    assert!(run("validate ids.toml").contains("no fault"));
+    assert!(run("validate ids.toml").contains("no errors"));
     let mut config =
         validate_config(&fs::read_to_string(folder.path().join("ids.toml")).unwrap()).unwrap();
     let node = if config.scheme.layout.node_bits() > 0 { " --stateless --node 0" } else { "" };

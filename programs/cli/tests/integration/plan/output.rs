@@ -106,9 +106,9 @@ fn bad_loads_are_refused_with_advice() {
         ("--rate 1 --years 5000", "0.001 to 1,000"),
         ("--rate 1 --database oracle", "choose postgres"),
         ("--rate 1 --scheme snowflake --today 2019-01-01", "earlier epoch"),
-        ("--rate 1 --sequential --write ids.toml", "leave out --write"),
-        ("--rate 1 --write same --html same", "give --html another file"),
-        ("--rate 1 --config same --html ./same", "give --html another file"),
+        ("--rate 1 --sequential --write ids.toml", "omit --write"),
+        ("--rate 1 --write same --html same", "another file for --html"),
+        ("--rate 1 --config same --html ./same", "another file for --html"),
         ("--rate 1 --measure --server-url no/address", "http://HOST:PORT"),
     ] {
         let output = idgen(folder.path(), &format!("plan {load}"));

@@ -202,7 +202,7 @@ fn nothing_generates_before_the_change_or_with_an_edited_epoch() {
     planned.refuses("generate --config next.toml --epoch 2020-01-01", 2, "is a successor");
     let (text, epoch) = (&planned.plan["configuration"], &planned.plan["successor"]["epoch"]);
     planned.write("edited", &text.as_str().unwrap().replace(epoch.as_str().unwrap(), "2019-01-01"));
-    planned.refuses("plan --rate 1/s --config next.toml --write copy", 2, "leave out --write");
+    planned.refuses("plan --rate 1/s --config next.toml --write copy", 2, "omit --write");
     planned.refuses("validate edited", 1, "can equal old ids");
 }
 
@@ -227,9 +227,9 @@ fn a_second_successor_refuses_the_oldest_ids_instead_of_misreading_them() {
                 --change-at 2030-01-01 --today 2029-12-01";
     stdout(planned.folder.path(), line);
     let (oldest, middle) = (planned.both.predecessor().last_id, planned.both.successor_ids());
-    planned.refuses(&format!("inspect --config next2.toml {oldest}"), 1, "give the earlier file");
+    planned.refuses(&format!("inspect --config next2.toml {oldest}"), 1, "pass the earlier file");
     let line = "range --config next2.toml --from 2026-06-01 --to 2028-01-01";
-    planned.refuses(line, 1, "give the earlier file");
+    planned.refuses(line, 1, "pass the earlier file");
     for (id, is_told) in [(u128::from(oldest), true), (*middle.start(), false)] {
         planned.write("ids", &format!("{id}\n"));
         let checked = idgen(planned.folder.path(), "verify --config next2.toml ids");

@@ -1,5 +1,5 @@
-//! Measures the processor time of `convert`, `name` and `inspect` for each line, beside `verify` and
-//! the bare hash. It needs Linux.
+//! Measures the CPU time per line of `convert`, `name` and `inspect`, and compares it with `verify`
+//! and with the bare hash. It needs Linux.
 //!
 //!     cargo run --release -p idgen-loops --example commands -- target/light/idgen [ROUNDS]
 
@@ -26,7 +26,7 @@ const FILES: [(&str, u64); 5] = [
     ("few-tweets", 40_000),
 ];
 
-/// Each job, with the indexes of its file and of the job that it is compared with.
+/// Each job, with the index of its input file and the index of the job that it is compared with.
 const JOBS: [(&str, usize, Option<usize>); 8] = [
     ("verify --scheme uuid", 0, None),
     ("convert uuid hex", 0, Some(0)),
@@ -42,21 +42,25 @@ fn main() -> Outcome<()> {
     let mut arguments = std::env::args().skip(1);
     let program = arguments.next().ok_or("pass the path of the idgen binary")?;
     let rounds: usize = arguments.next().map_or(Ok(5), |text| text.parse())?;
+
     let folder = std::env::temp_dir().join(format!("idgen-commands-{}", std::process::id()));
     fs::create_dir(&folder)?;
     for (name, lines) in FILES {
         fs::write(folder.join(name), (0..lines).map(|i| line(name, i) + "\n").collect::<String>())?;
     }
+
     let round =
         |_| JOBS.iter().map(|&(job, file, _)| measure(&program, job, &folder, file)).collect();
     let times: Outcome<Vec<Vec<f64>>> = (0..rounds.max(1)).map(round).collect();
     fs::remove_dir_all(&folder)?;
     let times = times?;
+
     println!("| job | ns a line | ratio to the row above |\n|---|--:|--:|");
     for (at, (job, _, baseline)) in JOBS.into_iter().enumerate() {
-        let ratio = baseline.map(|other| median(times.iter().map(|it| it[at] / it[other])));
+        let ratio =
+            baseline.map(|other| median(times.iter().map(|round| round[at] / round[other])));
         let ratio = ratio.map(|ratio| format!("{ratio:.2}")).unwrap_or_default();
-        println!("| {job} | {:.0} | {ratio} |", median(times.iter().map(|it| it[at])));
+        println!("| {job} | {:.0} | {ratio} |", median(times.iter().map(|round| round[at])));
     }
     Ok(())
 }
@@ -72,12 +76,14 @@ fn line(file: &str, i: u64) -> String {
     }
 }
 
-/// Runs a job, and returns its nanoseconds for each line.
+/// Runs a job, and returns its CPU time in nanoseconds per line.
 fn measure(program: &str, job: &str, folder: &Path, file: usize) -> Outcome<f64> {
-    let (path, lines) = (folder.join(FILES[file].0), FILES[file].1);
+    let (name, lines) = FILES[file];
+    let path = folder.join(name);
     let text = if job == BARE_HASH { fs::read_to_string(&path)? } else { String::new() };
     let names: Vec<_> = text.lines().collect();
-    let start = processor_nanos()?;
+
+    let start = cpu_nanos()?;
     for name in &names {
         black_box(UuidV5::of_name(Namespace::DNS, name.as_bytes()));
     }
@@ -90,11 +96,12 @@ fn measure(program: &str, job: &str, folder: &Path, file: usize) -> Outcome<f64>
             return Err(format!("{job} failed").into());
         }
     }
-    Ok((processor_nanos()? - start) / lines as f64)
+    Ok((cpu_nanos()? - start) / lines as f64)
 }
 
-/// The user and system time of this process and its children. Linux counts it in units of 10 ms.
-fn processor_nanos() -> Outcome<f64> {
+/// Returns the user and system time of this process and its children. Linux counts it in units of
+/// 10 ms.
+fn cpu_nanos() -> Outcome<f64> {
     let stat = fs::read_to_string("/proc/self/stat")?;
     let fields = stat.rsplit(") ").next().unwrap_or_default().split(' ').skip(11).take(4);
     Ok(fields.map(str::parse::<f64>).sum::<Result<f64, _>>()? * 1e7)

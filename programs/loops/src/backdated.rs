@@ -1,8 +1,8 @@
-//! Makes ids for given times, for `idgen generate --at` and `--times`.
+//! Generates ids with given timestamps, for `idgen generate --at` and `--times`.
 //!
-//! To keep rows in order, the highest random bits of an id become its *rank* within the tick. The rank
-//! follows the time's fraction of the tick, as in method 3 of RFC 9562, section 6.2. If that is not
-//! above the rank of the previous id, it counts on from there.
+//! To keep rows in order, the highest random bits of an id hold its *rank* within the tick. The
+//! rank is proportional to the time's fraction of the tick, as in method 3 of RFC 9562, section
+//! 6.2. If that is not above the previous id's rank, the previous rank plus 1 is used.
 
 use std::cell::Cell;
 
@@ -18,7 +18,7 @@ use crate::time::{Refusal, Times};
 /// The width of a rank. A UUIDv7 has 74 random bits, so 48 remain.
 const RANK_BITS: u32 = 26;
 
-/// Makes and writes the ids of times.
+/// Generates and formats ids with given timestamps.
 #[derive(Debug)]
 pub struct Backdater<'a> {
     scheme: &'a Scheme,
@@ -30,7 +30,7 @@ pub struct Backdater<'a> {
     /// The offset of the tick, unless the layout splits it.
     tick_offset: Option<u8>,
     last_tick: u64,
-    /// The bits of an id that are random, and that the rank does not take.
+    /// A mask of the random bits that the rank does not use.
     random: u128,
     /// The offset and the width of each part of the rank, lowest first. Empty if ids have no order.
     rank_fields: Vec<(u32, u32)>,
@@ -39,10 +39,12 @@ pub struct Backdater<'a> {
 }
 
 impl<'a> Backdater<'a> {
-    /// With `in_order`, each id is greater than the previous one, if both have the same tick.
+    /// Creates a generator for the scheme. With `in_order`, each id is greater than the previous
+    /// one if both have the same tick.
     ///
     /// # Errors
-    /// If ids of the scheme would repeat, as for [`Scheme::at`].
+    /// Returns an error if the scheme has too few random bits to avoid duplicates, as
+    /// [`Scheme::at`] does.
     pub fn new(
         scheme: &'a Scheme,
         times: &'a Times,
@@ -51,11 +53,16 @@ impl<'a> Backdater<'a> {
     ) -> Result<Self, TimeRangeError> {
         let base = scheme.timebase.ok_or(TimeRangeError::NotRandom { scheme: scheme.name })?;
         scheme.at(base.epoch())?;
+
         let layout = &scheme.layout;
         let of_tick_0 = |word| layout.pack(Parts { tick: 0, ..layout.unpack(word) }).unwrap_or(0);
         let mut random = of_tick_0(u128::MAX) ^ of_tick_0(0);
-        let is_whole_tick =
-            |it: &&Field| it.kind() == Kind::Tick && u32::from(it.bits()) == layout.tick_bits();
+        let is_whole_tick = |field: &&Field| {
+            field.kind() == Kind::Tick && u32::from(field.bits()) == layout.tick_bits()
+        };
+
+        // Take the rank from the highest random bits. They may be split by version and variant
+        // fields.
         let mut rank_fields = Vec::new();
         let mut left = if in_order { RANK_BITS } else { 0 };
         while left > 0 {
@@ -65,6 +72,7 @@ impl<'a> Backdater<'a> {
             random &= (1 << offset) - 1;
             left -= width;
         }
+
         Ok(Self {
             scheme,
             base,
@@ -79,12 +87,12 @@ impl<'a> Backdater<'a> {
         })
     }
 
-    /// Appends a line with a new id. Returns `false` if the time can have none.
+    /// Appends a line with a new id. Returns `false` if no id can be generated for this time.
     pub fn append(&self, time: UnixTime, out: &mut Vec<u8>) -> bool {
         self.word(time).map(|word| self.line.append_all(&[word], out)).is_some()
     }
 
-    /// Why [`append`](Self::append) has failed.
+    /// Explains why [`append`](Self::append) failed for this time.
     #[must_use]
     pub fn refusal(&self, time: UnixTime) -> Refusal {
         match self.scheme.at(time) {
@@ -100,14 +108,17 @@ impl<'a> Backdater<'a> {
         let since_epoch = u128::try_from(time.as_nanos() - self.base.epoch().as_nanos()).ok()?;
         let tick_nanos = u128::from(self.base.tick_nanos());
         let tick =
-            u64::try_from(since_epoch / tick_nanos).ok().filter(|&it| it <= self.last_tick)?;
-        // Packing a layout that is known only at run time takes as long as reading the time.
+            u64::try_from(since_epoch / tick_nanos).ok().filter(|&tick| tick <= self.last_tick)?;
+
+        // Packing a layout that is known only at run time takes as long as parsing the time, so
+        // avoid it.
         let fixed = match self.tick_offset {
             Some(offset) => self.constant | (u128::from(tick) << offset),
             None => {
                 self.scheme.layout.pack(Parts { tick, node: 0, sequence: 0, payload: 0 }).ok()?
             }
         };
+
         let mut word = fixed | (SystemRandom.word() & self.random);
         if !self.rank_fields.is_empty() {
             let mut rank = self.next_rank(tick, since_epoch - u128::from(tick) * tick_nanos)?;
@@ -119,7 +130,7 @@ impl<'a> Backdater<'a> {
         Some(word)
     }
 
-    /// The rank of a time that is `within` nanoseconds into its tick.
+    /// Returns the rank of a time that is `within` nanoseconds into its tick.
     fn next_rank(&self, tick: u64, within: u128) -> Option<u64> {
         // Fractions take the lower half of the ranks, so 33 million ids can follow any of them.
         let rank =
@@ -128,6 +139,7 @@ impl<'a> Backdater<'a> {
             Some((same, previous)) if same == tick => rank.max(previous + 1),
             _ => rank,
         };
+
         self.previous.set(Some((tick, rank)));
         (rank >> RANK_BITS == 0).then_some(rank)
     }
@@ -153,10 +165,13 @@ mod tests {
 
     #[test]
     fn a_full_tick_refuses_further_ids_and_the_time_stays() {
-        let (scheme, time) = (Scheme::of::<UuidV7>(), UnixTime::from_millis(1_000));
-        let (times, line) = (Times::new(Default::default(), time), Line::new(&scheme, None, false));
+        let scheme = Scheme::of::<UuidV7>();
+        let time = UnixTime::from_millis(1_000);
+        let times = Times::new(Default::default(), time);
+        let line = Line::new(&scheme, None, false);
         let ids = Backdater::new(&scheme, &times, &line, true).unwrap();
         assert_eq!(ids.random, (1 << 48) - 1);
+
         ids.previous.set(Some((1_000, (1 << RANK_BITS) - 2)));
         assert_eq!(scheme.time(ids.word(time).unwrap()), Some(time));
         assert_eq!(ids.word(time), None);

@@ -1,21 +1,22 @@
-//! Answers most values of an input while they are read, and keeps the others for the command.
+//! Answers most input values as they are read, and keeps the others for the command's slow path.
 
 use std::fmt;
 
 use idgen::text::Form;
 use idgen_input::{Error, Invalid, Reader, Record, Sink, Skip, Value};
 
-/// The command sees at least this many records itself, so that it can warn about the input.
+/// At least this many records take the slow path, so that the command can warn about the input.
 const FIRST_RECORDS: u64 = 100;
 
-/// Answers the usual values of a command.
+/// A subcommand's fast path, which answers ordinary values.
 pub trait Quick {
     /// Appends the answer for a raw value. Returns `false` and appends nothing if the value needs
     /// cleaning, a warning or an error.
     fn answer(&self, text: &str, form: Option<Form>, out: &mut Vec<u8>) -> bool;
 
-    /// Whether [`answer`](Self::answer) must see every value, also the first and the cleaned ones,
-    /// in the order of the rows. The command then only explains the values without an answer.
+    /// Returns whether [`answer`](Self::answer) must see every value in row order, including the
+    /// first ones and those that needed cleaning. The command then only explains the values that
+    /// got no answer.
     fn answers_all(&self) -> bool {
         false
     }
@@ -34,16 +35,16 @@ pub struct Row {
     pub content: Result<Result<Value, Invalid>, Skip>,
 }
 
-/// What has been read and not yet printed.
+/// The rows that have been read, but not yet printed.
 pub struct Batch<'a> {
     quick: Option<&'a dyn Quick>,
     /// The start of the next row.
     start: Option<Vec<u8>>,
-    /// If answers are JSON objects, the key under which they get their record's number.
+    /// If the answers are JSON objects, the key under which each gets its record's number.
     pub number_key: Option<&'static str>,
-    /// The number of all records so far.
+    /// The number of records that were read so far.
     pub seen: u64,
-    /// The quick answers.
+    /// The output of the fast path.
     pub text: Vec<u8>,
     /// The other rows, in a batch from [`of_rows`](Self::of_rows).
     pub rows: Vec<Row>,
@@ -54,14 +55,14 @@ pub struct Batch<'a> {
 }
 
 impl<'a> Batch<'a> {
-    /// An empty batch that keeps no skipped lines. Without `quick`, it keeps all records.
+    /// Creates an empty batch that keeps no skipped lines. Without `quick`, it keeps all records.
     #[deprecated(since = "0.1.2", note = "use `Batch::of_rows`, which accounts for every row")]
     #[must_use]
     pub fn new(quick: Option<&'a dyn Quick>) -> Self {
         Self { keeps_rows: false, ..Self::of_rows(quick) }
     }
 
-    /// An empty batch. Without `quick`, it keeps all rows.
+    /// Creates an empty batch. Without `quick`, it keeps all rows.
     #[must_use]
     pub fn of_rows(quick: Option<&'a dyn Quick>) -> Self {
         Self {
@@ -76,7 +77,7 @@ impl<'a> Batch<'a> {
         }
     }
 
-    /// Adds a number to the line of JSON with which `text` ends.
+    /// Adds a number to the JSON object on the last line of `text`.
     #[inline(never)]
     pub fn add_number(key: &str, number: u64, text: &mut Vec<u8>) {
         text.truncate(text.len().saturating_sub("}\n".len()));
@@ -93,7 +94,7 @@ impl<'a> Batch<'a> {
     /// Adds the values that have arrived. Returns `false` once the input has ended.
     ///
     /// # Errors
-    /// As for [`Reader::read`].
+    /// Returns the errors of [`Reader::read`].
     #[inline(never)]
     pub fn read(&mut self, reader: &mut Reader<'_>) -> Result<bool, Error> {
         reader.read(self)
@@ -105,10 +106,12 @@ impl Sink for Batch<'_> {
         let answers_all = self.quick.is_some_and(Quick::answers_all);
         match &record.value {
             Ok(value) if answers_all && self.take_plain(record.number, &value.text, None) => return,
-            // A raw value does not tell the scheme that its record names.
+            // This record names its scheme. The fast path sees only raw values and could not check
+            // that, so turn it off.
             Ok(value) if !answers_all && value.scheme.is_some() => self.quick = None,
             _ => {}
         }
+
         self.seen += 1;
         match self.keeps_rows {
             true => self.keep(record.number, Ok(record.value)),
@@ -119,6 +122,7 @@ impl Sink for Batch<'_> {
     fn take_plain(&mut self, number: u64, text: &str, form: Option<Form>) -> bool {
         let quick = self.quick.filter(|quick| self.seen >= FIRST_RECORDS || quick.answers_all());
         let Some(quick) = quick else { return false };
+
         let length = self.text.len();
         if let Some(start) = &self.start {
             self.text.extend_from_slice(start);
@@ -127,6 +131,7 @@ impl Sink for Batch<'_> {
             self.text.truncate(length);
             return false;
         }
+
         if let Some(key) = self.number_key {
             Self::add_number(key, number, &mut self.text);
         }

@@ -8,14 +8,15 @@ use idgen_input::is_plain;
 
 use crate::batch::Quick;
 
-/// The ids on one side of a conversion.
+/// The format of the ids on one side of a conversion.
 #[derive(Clone, Copy, Debug)]
 pub struct Side {
     /// Their scheme, with the text form to use.
     pub scheme: Scheme,
     /// Their notation, if it is not that text form.
     pub codec: Option<Codec>,
-    /// If their bytes have another order: the functions from the standard order, and back to it.
+    /// If their bytes are in a non-standard order, the functions that convert to that order and
+    /// back.
     pub swap: Option<[Reorder; 2]>,
 }
 
@@ -24,24 +25,24 @@ type Reorder = fn(u128) -> u128;
 /// What happens to the bits.
 #[derive(Debug)]
 pub enum Conversion {
-    /// They stay.
+    /// The bits stay the same.
     SameBits,
     /// A UUID of version 1 becomes one of version 6.
     V1ToV6,
-    /// The reverse.
+    /// A UUID of version 6 becomes one of version 1.
     V6ToV1,
-    /// A 64-bit id goes into a UUID of version 8.
+    /// A 64-bit id is embedded in a UUID of version 8.
     Wrap(Carrier),
-    /// The reverse.
+    /// A 64-bit id is extracted from a UUID of version 8.
     Unwrap(Carrier),
 }
 
 /// Converts and writes ids.
 #[derive(Debug)]
 pub struct Converter {
-    /// The given ids.
+    /// The format of the input ids.
     pub from: Side,
-    /// The converted ids.
+    /// The format of the output ids.
     pub to: Side,
     /// What happens between the two.
     pub conversion: Conversion,
@@ -57,7 +58,7 @@ impl Converter {
     /// Appends the converted id, without a line end. [`Codec`] explains word and tail.
     ///
     /// # Errors
-    /// If the id does not fit one of the schemes. Nothing is appended then.
+    /// Returns an error, and appends nothing, if the id does not fit one of the schemes.
     pub fn append(&self, given: u128, tail: u32, out: &mut Vec<u8>) -> Result<(), Fault> {
         let Self { from, to, .. } = self;
         let word = from.swap.map_or(given, |[_, undo]| undo(given));
@@ -65,6 +66,7 @@ impl Converter {
         let word = self.conversion.apply(word)?;
         to.scheme.layout.check(word)?;
         let word = to.swap.map_or(word, |[apply, _]| apply(word));
+
         let start = out.len();
         if self.braces {
             out.push(b'{');
@@ -90,10 +92,11 @@ impl Quick for Converter {
         let id = match codec {
             Some(codec) => codec.parse(text).filter(|_| is_plain(text.trim_end_matches('='))),
             None if scheme.layout.width() == 64 => {
-                form.decode::<u64>(text).ok().map(|it| (it.into(), 0))
+                form.decode::<u64>(text).ok().map(|word| (word.into(), 0))
             }
             None => form.decode::<u128>(text).ok().map(|word| (word, 0)),
         };
+
         let is_done = id.is_some_and(|(word, tail)| self.append(word, tail, out).is_ok());
         if is_done {
             out.push(b'\n');

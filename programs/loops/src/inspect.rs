@@ -25,7 +25,7 @@ pub struct KnownJson<'a> {
     pub format: &'a Format,
     /// The text form, if the user named it.
     pub form: Option<Form>,
-    /// The present time.
+    /// The current time.
     pub now: UnixTime,
 }
 
@@ -41,7 +41,7 @@ impl Quick for KnownJson<'_> {
 }
 
 impl Answer<'_> {
-    /// The id in its format's own form.
+    /// Formats the id in its format's own text form.
     #[must_use]
     pub fn id(&self, reading: &Reading<'_>) -> String {
         match word(reading) {
@@ -52,7 +52,7 @@ impl Answer<'_> {
         }
     }
 
-    /// The answer as one line of JSON.
+    /// Formats the answer as one line of JSON.
     #[must_use]
     pub fn json(&self) -> String {
         let mut out = Vec::with_capacity(256 + 192 * self.readings.len());
@@ -77,26 +77,28 @@ impl Answer<'_> {
         if let Some(note) = &best.note {
             json.raw(",\"note\":").text(note);
         }
+
         if let Some(guess) = &self.guess {
             json.raw(",\"guess\":{\"certainty\":").text(guess.label());
             json.raw(",\"probability\":").probability(guess.probability);
             json.raw(",\"rivals\":").list(&guess.rivals).raw(",\"alike\":").list(&guess.alike);
             json.raw(",\"unknown\":").probability(guess.unknown).raw("},\"candidates\":[");
-            for it in self.readings {
-                json.raw("{\"scheme\":\"").raw(it.format.name());
-                json.raw("\",\"form\":\"").raw(it.spelling.name());
-                json.raw("\",\"time\":").time(it.time);
+            for reading in self.readings {
+                json.raw("{\"scheme\":\"").raw(reading.format.name());
+                json.raw("\",\"form\":\"").raw(reading.spelling.name());
+                json.raw("\",\"time\":").time(reading.time);
                 // The reasons consist of fixed words and numbers, so they need no escaping.
-                json.raw(",\"why\":\"").raw(&it.why());
-                json.raw("\",\"probability\":").probability(it.probability).raw("},");
+                json.raw(",\"why\":\"").raw(&reading.why());
+                json.raw("\",\"probability\":").probability(reading.probability).raw("},");
             }
             json.close(b']');
         }
+
         json.raw("}\n");
     }
 }
 
-/// The id's scheme and integer value, if its format has a layout.
+/// Returns the id's scheme and integer value, if its format has a layout.
 #[must_use]
 pub fn word<'f>(reading: &Reading<'f>) -> Option<(&'f Scheme, u128)> {
     reading.format.scheme.as_ref().zip(reading.word)
@@ -108,7 +110,11 @@ pub fn word<'f>(reading: &Reading<'f>) -> Option<(&'f Scheme, u128)> {
 pub fn successor(reading: &Reading<'_>) -> Option<Option<String>> {
     let (scheme, word) = word(reading)?;
     let known = idgen::catalog().iter().find(|known| known.scheme.name == scheme.name)?;
-    let next = known.successor(word).filter(|_| known.scheme == *scheme)?;
+    if known.scheme != *scheme {
+        return None;
+    }
+
+    let next = known.successor(word)?;
     Some(next.map(|next| scheme.format(next).as_str().into()))
 }
 
@@ -128,7 +134,7 @@ impl Json<'_> {
         self
     }
 
-    /// Appends a string. It must have no control characters, and no decoder returns any.
+    /// Appends a string. It must not contain control characters; no decoder returns any.
     fn text(&mut self, text: &str) -> &mut Self {
         if text.bytes().fold(false, |any, byte| any | (byte == b'"') | (byte == b'\\')) {
             return self.raw("\"").raw(&text.replace('\\', "\\\\").replace('"', "\\\"")).raw("\"");
@@ -168,14 +174,21 @@ impl Json<'_> {
     /// Appends a time as its `Display` does, or null.
     fn time(&mut self, time: Option<UnixTime>) -> &mut Self {
         let Some(time) = time else { return self.raw("null") };
-        // These are the years 1970 to 2554.
+        // A `u64` of nanoseconds covers the years 1970 to 2554. Other times take the slow path.
         let Ok(nanos) = u64::try_from(time.as_nanos()) else { return self.text(&time.to_string()) };
-        let (seconds, nanos) = (nanos / 1_000_000_000, nanos % 1_000_000_000);
+        let seconds = nanos / 1_000_000_000;
+        let nanos = nanos % 1_000_000_000;
+
         // Count quarters of days from 0000-03-01, so that a leap day ends its year and its century.
         let quarters = 4 * (seconds / 86_400 + 719_468) + 3;
-        let (century, quarters) = (quarters / 146_097, (quarters % 146_097) | 3);
-        let (year, fifths) = (100 * century + quarters / 1_461, 5 * (quarters % 1_461 / 4) + 2);
-        let (month, day) = (fifths / 153 + 2, fifths % 153 / 5 + 1);
+        let century = quarters / 146_097;
+        let quarters = (quarters % 146_097) | 3;
+        let year = 100 * century + quarters / 1_461;
+
+        // From March on, every five months have 153 days. `month` is 2 for March.
+        let fifths = 5 * (quarters % 1_461 / 4) + 2;
+        let month = fifths / 153 + 2;
+        let day = fifths % 153 / 5 + 1;
         self.raw("\"").digits::<4>(year + month / 12).raw("-").digits::<2>(month % 12 + 1);
         self.raw("-").digits::<2>(day).raw("T").digits::<2>(seconds / 3_600 % 24);
         self.raw(":").digits::<2>(seconds / 60 % 60).raw(":").digits::<2>(seconds % 60);
@@ -199,8 +212,13 @@ impl Json<'_> {
                 Value::Text(text) => self.text(name).raw(":").text(text).raw(","),
             };
         }
+
         let Some((scheme, word)) = word(reading) else { return self };
-        let (layout, parts) = (&scheme.layout, scheme.layout.unpack(word));
+        let layout = &scheme.layout;
+        let parts = layout.unpack(word);
+
+        // The usual keys, with their widths and values. A width of 0 means that the key is not
+        // added.
         let mut whole = [
             ("tick", layout.tick_bits(), parts.tick),
             ("node", layout.node_bits(), parts.node),
@@ -209,16 +227,16 @@ impl Json<'_> {
         for (field, value) in scheme.fields(word) {
             let name = field.name();
             let name = name.as_str();
-            whole.iter_mut().filter(|it| it.0 == name).for_each(|it| it.1 = 0);
+            whole.iter_mut().filter(|(key, ..)| *key == name).for_each(|(_, bits, _)| *bits = 0);
             self.field(name, field.bits().into(), value);
         }
-        for (name, bits, value) in whole.into_iter().filter(|it| it.1 > 0) {
+        for (name, bits, value) in whole.into_iter().filter(|(_, bits, _)| *bits > 0) {
             self.field(name, bits, value);
         }
         self
     }
 
-    /// A field that is too wide for a JavaScript number is written as a string.
+    /// Appends a field. One that is too wide for a JavaScript number is written as a string.
     fn field(&mut self, name: &str, bits: u32, value: u64) -> &mut Self {
         let mut digits = itoa::Buffer::new();
         self.raw("\"").raw(name).raw("\":");
@@ -238,8 +256,8 @@ mod tests {
         for (day, out_of_four) in (-2..220_000_i128).zip((0..4).cycle()) {
             let within =
                 day * 7_919 % 86_400 * 1_000_000_000 + [0, 1, 1_000, 1_000_000][out_of_four];
-            let (time, mut out) =
-                (UnixTime::from_nanos(day * 86_400_000_000_000 + within), Vec::new());
+            let time = UnixTime::from_nanos(day * 86_400_000_000_000 + within);
+            let mut out = Vec::new();
             Json(&mut out).time(Some(time));
             assert_eq!(String::from_utf8(out).unwrap(), format!("\"{time}\""));
         }

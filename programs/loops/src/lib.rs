@@ -5,7 +5,8 @@
 //! shorten the build. It optimises this crate, so ids are still written, converted and measured at
 //! full speed.
 //!
-//! Invariant: no public function is generic or inline. Its code would be compiled in the command.
+//! **Invariant:** no public function is generic or inline, because its code would then be compiled
+//! as part of the unoptimised command.
 
 mod backdated;
 mod batch;

@@ -4,7 +4,7 @@ use idgen::Scheme;
 use idgen::text::{Form, TextBuf};
 use idgen::typed::Prefix;
 
-/// The format of a line with an id.
+/// The format of one line of output.
 #[derive(Debug)]
 pub struct Line<'a> {
     scheme: &'a Scheme,
@@ -16,7 +16,8 @@ pub struct Line<'a> {
 }
 
 impl<'a> Line<'a> {
-    /// Lines with ids in `form` or else the scheme's own, each alone or as a JSON object.
+    /// Creates the format for ids in `form`, or in the scheme's own form. With `json`, each id is
+    /// wrapped in a JSON object.
     #[must_use]
     pub fn new(scheme: &'a Scheme, form: Option<Form>, json: bool) -> Self {
         let (before, after) = if json {
@@ -48,8 +49,8 @@ impl<'a> Line<'a> {
     }
 
     fn append(&self, word: u128, text: &mut Vec<u8>) {
-        // Appending an empty string still calls `memcpy`, which takes longer than making an id. So
-        // check for empty strings first.
+        // Appending an empty string still calls `memcpy`, which takes longer than generating an id.
+        // So check for empty strings first.
         if !self.before.is_empty() {
             text.extend_from_slice(self.before.as_bytes());
         }

@@ -13,7 +13,7 @@ use crate::batch::Quick;
 /// How a name becomes a UUID.
 #[derive(Clone, Copy, Debug)]
 pub enum Hash {
-    /// Version 3 without a namespace, as Java's `UUID.nameUUIDFromBytes` makes it.
+    /// Version 3 without a namespace, as in Java's `UUID.nameUUIDFromBytes`.
     Java,
     /// Version 3.
     V3(Namespace),
@@ -26,13 +26,13 @@ pub enum Hash {
 /// Hashes names, and finds the first that deserves a warning.
 #[derive(Debug)]
 pub struct Namer {
-    /// The hash.
+    /// The hash function and its namespace.
     pub hash: Hash,
     /// The text form of the UUIDs.
     pub form: Form,
     /// Whether the names come from a selected column or key.
     pub is_selected: bool,
-    /// Whether no further warning is wanted.
+    /// Whether warnings are suppressed, either from the start or because one was already returned.
     pub is_quiet: Cell<bool>,
 }
 
@@ -50,13 +50,16 @@ impl Namer {
 
     /// Returns a warning about a name, but only once.
     pub fn first_warning(&self, name: &str) -> Option<&'static str> {
-        warning(name, self.is_selected).filter(|_| !self.is_quiet.replace(true))
+        let warning = warning(name, self.is_selected)?;
+        let was_quiet = self.is_quiet.replace(true);
+        (!was_quiet).then_some(warning)
     }
 }
 
 impl Quick for Namer {
     fn answer(&self, name: &str, _: Option<Form>, out: &mut Vec<u8>) -> bool {
-        // These bytes cannot cause a warning. `&` instead of `&&` lets the test use vectors.
+        // These bytes cannot cause a warning. Using `&` instead of `&&` lets the compiler vectorise
+        // the loop.
         let is_harmless = |all: bool, byte: u8| {
             all & matches!(byte, b'-'..=b'z') & (byte != b';') & (byte != b'[')
         };
@@ -64,6 +67,7 @@ impl Quick for Namer {
         let is_fine = (!may_be_total && name.bytes().fold(true, is_harmless))
             || (!name.contains('\0')
                 && (self.is_quiet.get() || warning(name, self.is_selected).is_none()));
+
         if is_fine && !name.is_empty() {
             self.append(name.as_bytes(), out);
             out.push(b'\n');

@@ -1,4 +1,5 @@
-//! The cipher of `idgen public`. These functions only make this crate compile it.
+//! Wrappers for the cipher of `idgen public`. They exist only so that it is compiled in this
+//! optimised crate.
 
 use idgen::Scheme;
 use idgen::public::{Error, Numbers, PublicIds};
@@ -13,7 +14,7 @@ pub fn encode(public: &PublicIds<Numbers>, scheme: &Scheme, id: u128) -> String 
 /// See [`PublicIds::decode_as`].
 ///
 /// # Errors
-/// If the text is not a public id of this scheme and these keys.
+/// Returns an error if the string is not a public id for this scheme and these keys.
 #[inline(never)]
 pub fn decode(public: &PublicIds<Numbers>, scheme: &Scheme, text: &str) -> Result<u128, Error> {
     public.decode_as(scheme, text)

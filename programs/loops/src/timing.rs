@@ -20,7 +20,7 @@ const WORDS: usize = 1_024;
 pub struct FirstError(Mutex<Option<String>>);
 
 impl FirstError {
-    /// The text of the error, if there was one.
+    /// Returns the error's message, if there was an error.
     pub fn into_message(self) -> Option<String> {
         self.0.into_inner().unwrap_or_else(PoisonError::into_inner)
     }
@@ -40,40 +40,41 @@ impl FirstError {
     }
 }
 
-/// Makes `count` ids, one in each call, and discards them.
+/// Generates `count` ids, one per call, and discards them.
 ///
 /// # Errors
-/// The first error of the generator.
+/// Returns the generator's first error.
 pub fn discard(ids: &AnyIds, count: u16) -> Result<(), GenerateError> {
     (0..count).try_for_each(|_| black_box(ids.generate_word()).map(drop))
 }
 
-/// The time of `calls` calls for one id.
+/// Times `calls` calls that each generate one id.
 pub fn single_ids(ids: &AnyIds, calls: u64, errors: &FirstError) -> Duration {
     timed(|| (0..calls).for_each(|_| errors.look(&ids.generate_word())))
 }
 
-/// The time of `calls` calls that each fill `words`.
+/// Times `calls` calls that each fill `words`.
 pub fn batches(ids: &AnyIds, words: &mut [u128], calls: u64, errors: &FirstError) -> Duration {
     timed(|| (0..calls).for_each(|_| errors.look(&ids.fill_words(black_box(words)))))
 }
 
-/// The time of `calls` calls for one id, shared among `threads` threads.
+/// Times `calls` calls that each generate one id, divided among `threads` threads.
 pub fn threads(ids: &AnyIds, threads: u32, calls: u64, errors: &FirstError) -> Duration {
     on_threads(threads, calls, &|| errors.look(&ids.generate_word()))
 }
 
-/// One atomic addition, the lower bound for a single id.
+/// Returns a benchmark of one atomic addition, which is the lower bound for a single id.
 #[must_use]
 pub fn addition() -> Contender<'static> {
     let counter = AtomicU64::new(0);
     Contender::calling("atomic addition", move || counter.fetch_add(1, Ordering::Relaxed))
 }
 
-/// Filling the memory of `batch` ids, the lower bound for a batch.
+/// Returns a benchmark that fills the memory of `batch` ids, which is the lower bound for a batch.
 #[must_use]
 pub fn memset(batch: usize) -> Contender<'static> {
-    let (mut bytes, mut value) = (vec![0_u8; batch * 16], 0_u8);
+    let mut bytes = vec![0_u8; batch * 16];
+    let mut value = 0_u8;
     Contender::timing("memset", batch as u64, move |calls| {
         timed(|| {
             for _ in 0..calls {
@@ -84,12 +85,13 @@ pub fn memset(batch: usize) -> Contender<'static> {
     })
 }
 
-/// Four benchmarks for each of [`Form::ALL`]: writing and reading 64 bits, then 128 bits.
+/// Returns four benchmarks for each of [`Form::ALL`]: writing and reading 64 bits, then 128 bits.
 #[must_use]
 pub fn text_forms() -> Vec<Contender<'static>> {
     let random = ScriptedRandom::new(7);
     let wide: Vec<u128> = (0..WORDS).map(|_| random.word()).collect();
     let narrow: Vec<u64> = wide.iter().map(|word| u64::try_from(word >> 64).unwrap_or(0)).collect();
+
     let mut contenders = Vec::new();
     for form in Form::ALL {
         contenders.extend(write_and_read(form, &narrow));
@@ -98,7 +100,7 @@ pub fn text_forms() -> Vec<Contender<'static>> {
     contenders
 }
 
-/// Two benchmarks: one encodes these ids in a text form, and the other decodes them.
+/// Returns two benchmarks: one encodes these ids in a text form, and the other decodes them.
 fn write_and_read<W: Word>(form: Form, words: &[W]) -> [Contender<'static>; 2] {
     let texts: Vec<_> = words.iter().map(|&word| form.encode(word)).collect();
     let words = words.to_vec();
@@ -116,6 +118,7 @@ fn write_and_read<W: Word>(form: Form, words: &[W]) -> [Contender<'static>; 2] {
             }
         })
     };
+
     let name = |what| format!("{form} {what}");
     [
         Contender::timing(name("write"), WORDS as u64, write),

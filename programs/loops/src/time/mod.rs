@@ -1,7 +1,7 @@
-//! Reads times as people and programs write them, for flags and for the rows of a file.
+//! Parses timestamps as people and programs write them, in flags and in the rows of a file.
 //!
-//! **Invariant:** a text that can mean two times is refused, and the message names both. No row
-//! changes how another row is read.
+//! **Invariant:** a string that can mean two times is rejected, and the message names both. No row
+//! changes how another row is parsed.
 
 mod order;
 mod pattern;
@@ -25,16 +25,16 @@ use self::zone::{Offsets, Zones};
 
 const SECOND: i128 = 1_000_000_000;
 
-/// What the user has said about the times.
+/// The user's settings for parsing times.
 #[derive(Clone, Debug, Default)]
 pub struct Rules {
-    /// The zone of times that name none: a name such as `Europe/Berlin`, or an offset.
+    /// The time zone for times that have none: a name such as `Europe/Berlin`, or an offset.
     pub zone: Option<String>,
     /// How dates are written.
     pub format: Format,
-    /// What plain numbers count. Without it, the size of a number tells a unit of Unix time.
+    /// The unit of plain numbers. Without it, a number is Unix time, and its size decides the unit.
     pub unit: Option<Unit>,
-    /// Which time is meant if the clocks show it twice.
+    /// Which time is meant if a local time occurs twice, because daylight saving time ends.
     pub repeated_hour: Option<RepeatedHour>,
 }
 
@@ -61,12 +61,12 @@ pub enum RepeatedHour {
     Later,
 }
 
-/// Why a value has no answer.
+/// Why a value was rejected.
 #[derive(Clone, Debug)]
 pub struct Refusal {
     /// What is wrong with this value.
     pub message: String,
-    /// The way out, or nothing. Values with the same fault have the same advice.
+    /// How to fix it, or an empty string. Values with the same problem have the same advice.
     pub advice: &'static str,
 }
 
@@ -76,7 +76,7 @@ impl From<String> for Refusal {
     }
 }
 
-/// A time, and how exactly it was written.
+/// A parsed time, and its precision.
 #[derive(Clone, Copy, Debug)]
 pub struct Reading {
     /// The time. If it [is local](Self::is_local), it is read as UTC.
@@ -87,11 +87,11 @@ pub struct Reading {
     pub step_seconds: u32,
 }
 
-/// Reads times by fixed rules.
+/// A parser for timestamps.
 #[derive(Debug)]
 pub struct Times {
     rules: Rules,
-    /// The pattern of the rules, if it is a usual one.
+    /// The rules' `strftime` pattern, if the fast path supports it.
     pattern: Option<Pattern>,
     now: UnixTime,
     zones: RefCell<Zones>,
@@ -103,7 +103,7 @@ pub struct Times {
 }
 
 impl Times {
-    /// A reader for which `yesterday` and `7 days ago` count from `now`.
+    /// Creates a parser. Relative times such as `yesterday` and `7 days ago` count from `now`.
     #[must_use]
     pub fn new(rules: Rules, now: UnixTime) -> Self {
         let pattern = match &rules.format {
@@ -121,10 +121,11 @@ impl Times {
         }
     }
 
-    /// Reads a time whose zone must be known. A date alone is in UTC, unless the rules have a zone.
+    /// Parses a time whose zone must be known. A date alone is in UTC, unless the rules have a
+    /// zone.
     ///
     /// # Errors
-    /// If the text is no time, or if it can mean several.
+    /// Returns an error if the string is not a time, or is ambiguous.
     pub fn parse(&self, text: &str) -> Result<UnixTime, Refusal> {
         let reading = self.read(text)?;
         if reading.is_local {
@@ -137,14 +138,15 @@ impl Times {
     /// Like [`parse`](Self::parse), but accepts a time without a zone.
     ///
     /// # Errors
-    /// As for `parse`.
+    /// Returns an error if the string is not a time, or is ambiguous.
     pub fn read(&self, text: &str) -> Result<Reading, Refusal> {
         let is_bare = matches!(text.as_bytes(), [b'0'..=b'z', .., b'0'..=b'z']);
         let bare = if is_bare { text } else { text.trim().trim_matches(['"', '\'']) };
         self.reading(bare).map_err(|why| quoting(text, why))
     }
 
-    /// A warning about the first number that was read as Unix time, and likely has another unit.
+    /// Returns a warning about the first number that was read as Unix time, but probably has
+    /// another unit.
     pub fn warning(&self) -> Option<&str> {
         self.warning.get().map(String::as_str)
     }
@@ -161,19 +163,23 @@ impl Times {
         if let Some(written) = self.pattern.as_ref().and_then(|pattern| pattern.read(text)) {
             return self.placed(&written);
         }
+
         if let Format::Pattern(pattern) = &self.rules.format {
             return self.placed(&Written::by_pattern(text, pattern)?);
         }
+
+        // Without a pattern, try the cheapest parsers first.
         if let Some(written) = scanner::in_utc(text) {
             return self.placed(&written);
         }
+
         if let Some(number) = unit::Number::parse(text) {
             if let Some(unit) = self.rules.unit {
                 return self.in_unit(number, unit);
             }
             if let Some(time) = number.as_unix_time() {
                 if self.warning.get().is_none()
-                    && let Some(warning) = number.doubt(text, time)
+                    && let Some(warning) = number.warning(text, time)
                 {
                     _ = self.warning.set(warning);
                 }
@@ -181,6 +187,7 @@ impl Times {
             }
             return self.placed(&Written::compact(text).ok_or_else(|| number.refusal())?);
         }
+
         if let Some(written) = scanner::scan(text, &self.rules.format) {
             return self.placed(&written?);
         }
@@ -201,7 +208,7 @@ impl Times {
         Ok(Reading { time, is_local: false, step_seconds: 1 })
     }
 
-    /// Finds the offset of a date and time.
+    /// Converts a date and time to UTC.
     fn placed(&self, written: &Written<'_>) -> Result<Reading, Refusal> {
         let &Written { seconds, nanos, step_seconds, .. } = written;
         let offset = self.offset(written)?;
@@ -211,10 +218,11 @@ impl Times {
         Ok(Reading { time: UnixTime::from_nanos(time), is_local, step_seconds })
     }
 
-    /// The seconds by which the time is ahead of UTC, or `None` if its zone is unknown.
+    /// Returns the time's offset from UTC in seconds, or `None` if its zone is unknown.
     fn offset(&self, written: &Written<'_>) -> Result<Option<i32>, Refusal> {
         let mut zones = self.zones.borrow_mut();
         let default = self.rules.zone.as_deref();
+
         let offsets = match (written.offset, written.zone.as_deref(), written.abbreviation) {
             (Some(offset), Some(zone), _) if !written.is_utc => {
                 return match zones.offsets(zone, written.seconds) {
@@ -238,6 +246,7 @@ impl Times {
                 zones.offsets(zone, written.seconds).ok_or_else(|| unknown_zone(zone))?
             }
         };
+
         let both = |what: &str, before, after| {
             let local = civil(written.seconds);
             let [before, after] = [before, after].map(shown_offset);
@@ -245,6 +254,7 @@ impl Times {
                 "is {what} when the clocks change, so it may be {local}{before} or {local}{after}"
             )
         };
+
         match (offsets, self.rules.repeated_hour) {
             (Offsets::One(offset), _) => Ok(Some(offset)),
             // A day has one start, even if the clocks change at midnight.
@@ -268,7 +278,8 @@ impl Times {
         }
     }
 
-    /// Records a time from a stretch of `length` seconds that the clocks show twice.
+    /// Records a time in a repeated period of `length` seconds, to detect when the rows step back
+    /// within it.
     fn watch_order(&self, written: &Written<'_>, length: i32) {
         let time = (written.seconds, written.nanos);
         if let Some(last) = self.last_repeated.replace(Some(time))
@@ -279,7 +290,7 @@ impl Times {
         }
     }
 
-    /// Explains a text that has no known spelling. It may be a line of a log.
+    /// Explains why a string is not in a known time format. It may be a whole log line.
     #[cold]
     fn unknown_spelling(&self, text: &str) -> Refusal {
         let is_time = |part: &str| scanner::scan(part, &self.rules.format).is_some();
@@ -289,6 +300,7 @@ impl Times {
                 with --time-format";
             return refusal("is not a time, but begins with one", advice);
         }
+
         let pairs = || text.split(' ').filter_map(|word| word.split_once('='));
         let advice = "select the time with --key NAME";
         match pairs().find(|(_, value)| is_time(value.trim_matches(['"', '\'']))) {
@@ -311,6 +323,7 @@ impl Times {
         if !matches!(words, "now" | "today" | "yesterday") && !words.ends_with("ago") {
             return Err(self.unknown_spelling(text));
         }
+
         let name = self.rules.zone.as_deref().unwrap_or("UTC");
         let zone = zone::find(name).ok_or_else(|| unknown_zone(name))?;
         let now = Timestamp::from_nanosecond(self.now.as_nanos()).map(|now| now.to_zoned(zone));
@@ -320,6 +333,7 @@ impl Times {
             "yesterday" => now.yesterday()?.start_of_day(),
             _ => now.checked_add(words.parse::<jiff::Span>()?),
         });
+
         let advice = "use a number and a unit, such as '7 days ago'";
         let time = time.map_err(|_| refusal("is not a time", advice))?;
         Ok(UnixTime::from_nanos(time.timestamp().as_nanosecond()))
@@ -342,11 +356,12 @@ fn quoting(text: &str, why: Refusal) -> Refusal {
 }
 
 fn shown_offset(seconds: i32) -> String {
-    let (sign, minutes) = (if seconds < 0 { '-' } else { '+' }, seconds.abs() / 60);
+    let sign = if seconds < 0 { '-' } else { '+' };
+    let minutes = seconds.abs() / 60;
     format!("{sign}{:02}:{:02}", minutes / 60, minutes % 60)
 }
 
-/// The date and time that a clock shows, this many seconds after it showed 1970.
+/// Converts local seconds since 1970 to a date and time.
 fn civil(seconds: i64) -> DateTime {
     let beyond = if seconds < 0 { Date::MIN } else { Date::MAX };
     Timestamp::from_second(seconds).map_or(beyond.into(), |time| Offset::UTC.to_datetime(time))

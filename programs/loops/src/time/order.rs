@@ -1,22 +1,24 @@
-//! Refuses a date whose numbers make sense in several orders, with advice for each of them.
+//! Rejects dates whose numbers are valid in several orders, such as `01/02/2024`, with advice for
+//! each order.
 
 use jiff::civil::Date;
 
 use super::{Refusal, refusal};
 
-/// The valid date among those with the day first, the month first and the year first. Fails if they
-/// differ.
+/// Returns the valid date among the day-first, month-first and year-first readings. Fails if
+/// several are valid and they differ.
 #[inline]
 pub(super) fn one_of(dates: [Option<Date>; 3], text: &str) -> Result<Option<Date>, Refusal> {
     let mut valid = dates.into_iter().flatten();
     let first = valid.next();
-    if valid.all(|it| Some(it) == first) { Ok(first) } else { Err(ambiguous(dates, text)) }
+    if valid.all(|date| Some(date) == first) { Ok(first) } else { Err(ambiguous(dates, text)) }
 }
 
 #[cold]
 fn ambiguous([day, month, year]: [Option<Date>; 3], text: &str) -> Refusal {
-    let month = month.filter(|_| month != day);
-    let year = year.filter(|_| year != day && year != month);
+    // Name each date only once.
+    let month = if month == day { None } else { month };
+    let year = if year == day || year == month { None } else { year };
     let dates: Vec<_> = [day, month, year].iter().flatten().map(Date::to_string).collect();
     let mut why = format!("may be {}", dates.join(" or "));
     if let Some(date) = year {
@@ -25,6 +27,7 @@ fn ambiguous([day, month, year]: [Option<Date>; 3], text: &str) -> Refusal {
             None => format!(", where {date} has a pattern that begins like '%y/%m/%d'"),
         };
     }
+
     let advice = match (day, month, year) {
         (.., None) => "choose with --time-format day-first or --time-format month-first",
         (_, None, _) => "choose with --time-format day-first, or pass the pattern to that flag",
@@ -37,11 +40,12 @@ fn ambiguous([day, month, year]: [Option<Date>; 3], text: &str) -> Refusal {
     refusal(&why, advice)
 }
 
-/// The pattern that reads a text from its year down to its fraction of a second. Returns `None` if the
-/// text has more, such as a zone.
+/// Returns the `strftime` pattern that reads the string year first, down to fractions of a second.
+/// Returns `None` if the string has more parts, such as a zone.
 fn year_first_pattern(text: &str) -> Option<String> {
     let mut fields = ["%y", "%m", "%d", "%H", "%M", "%S", "%f"].into_iter();
-    let runs = text.as_bytes().chunk_by(|a, b| a.is_ascii_digit() && b.is_ascii_digit());
+    let runs = text.as_bytes().chunk_by(|one, next| one.is_ascii_digit() && next.is_ascii_digit());
+
     let mut pattern = String::new();
     for run in runs {
         let has_date = fields.len() <= 4;

@@ -1,9 +1,10 @@
-//! Reads times by the usual patterns of `strftime`.
+//! A fast parser for common `strftime` patterns.
 //!
-//! This only saves time: jiff interprets the pattern again for each row, and `cargo idgen` does not
-//! optimise it. Each pattern or text that this module declines goes to jiff, which also gives the errors.
+//! This is only an optimisation: jiff interprets the pattern again for each row, and `cargo idgen`
+//! builds jiff unoptimised. Any pattern or string that this module declines goes to jiff, which
+//! also produces the errors.
 //!
-//! **Invariant:** if a text is accepted here, jiff reads the same time from it.
+//! **Invariant:** if a string is accepted here, jiff parses the same time from it.
 
 use super::scanner::{full_year, short_month};
 use super::unit::decimal_fraction;
@@ -53,7 +54,7 @@ enum Step {
 struct Parts {
     date: [u32; 3],
     hour: u32,
-    /// 12 after noon, if the hour counts within a half of the day.
+    /// 12 for PM, and 0 for AM or a 24-hour clock.
     half: u32,
     minute: u32,
     second: u32,
@@ -65,7 +66,9 @@ impl Pattern {
     pub(super) fn new(pattern: &str) -> Option<Self> {
         use Step::*;
 
-        let pattern = SYNONYMS.iter().fold(pattern.to_owned(), |it, (a, b)| it.replace(a, b));
+        let pattern = SYNONYMS
+            .iter()
+            .fold(pattern.to_owned(), |pattern, (short, long)| pattern.replace(short, long));
         let mut bytes = pattern.bytes();
         let mut steps = Vec::new();
         while let Some(byte) = bytes.next() {
@@ -89,12 +92,13 @@ impl Pattern {
                 _ => return None,
             });
         }
+
         let count = |kinds: &[Step]| steps.iter().filter(|step| kinds.contains(step)).count();
         let has_date = [&[Year, ShortYear][..], &[Month, MonthName], &[Day]].map(count) == [1; 3];
         let clock = [&[Hour, HourOfHalf][..], &[Minute], &[Second], &[Fraction, OptionalFraction]];
         let clock = clock.map(count);
-        // Each field of the clock needs the greater ones.
-        let is_whole = clock[0] <= 1 && clock.is_sorted_by(|a, b| a >= b);
+        // Each field of the time of day requires all larger fields.
+        let is_whole = clock[0] <= 1 && clock.is_sorted_by(|larger, smaller| larger >= smaller);
         (has_date && is_whole && count(&[HourOfHalf]) == count(&[Half]))
             .then_some(Self { has_clock: clock[0] == 1, steps })
     }
@@ -105,7 +109,11 @@ impl Pattern {
         for &step in &self.steps {
             parts.take(step, &mut rest)?;
         }
-        let day = seconds_of(date(parts.date).filter(|_| rest.is_empty())?);
+        if !rest.is_empty() {
+            return None;
+        }
+
+        let day = seconds_of(date(parts.date)?);
         Some(Written {
             seconds: day + of_day(parts.hour + parts.half, parts.minute, parts.second)?,
             nanos: parts.nanos,
@@ -116,7 +124,7 @@ impl Pattern {
 }
 
 impl Parts {
-    /// Reads one step from the start of the text, and removes it there.
+    /// Parses one step from the start of `rest`, and advances past it.
     #[inline(always)]
     fn take(&mut self, step: Step, rest: &mut &[u8]) -> Option<()> {
         match step {
@@ -128,7 +136,7 @@ impl Parts {
             Step::Day => self.date[2] = number::<2>(rest)?,
             Step::Hour => self.hour = number::<2>(rest)?,
             Step::HourOfHalf => {
-                self.hour = number::<2>(rest).filter(|it| (1..=12).contains(it))? % 12;
+                self.hour = number::<2>(rest).filter(|hour| (1..=12).contains(hour))? % 12;
             }
             Step::Half => match &letters(rest)? {
                 b"am" => self.half = 0,
@@ -152,7 +160,8 @@ impl Parts {
 /// Takes from one to `MOST` digits.
 #[inline(always)]
 fn number<const MOST: usize>(rest: &mut &[u8]) -> Option<u32> {
-    let (mut value, mut length) = (0, 0);
+    let mut value = 0;
+    let mut length = 0;
     while let Some(digit @ b'0'..=b'9') = rest.get(length).filter(|_| length < MOST) {
         value = 10 * value + u32::from(digit - b'0');
         length += 1;
@@ -172,7 +181,7 @@ fn letters<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
 /// Takes from one to nine decimals of a second.
 fn nanos(rest: &mut &[u8]) -> Option<u32> {
     let length = rest.iter().take(9).take_while(|byte| byte.is_ascii_digit()).count();
-    let digits = rest.split_off(..length).filter(|it| !it.is_empty())?;
+    let digits = rest.split_off(..length).filter(|digits| !digits.is_empty())?;
     (decimal_fraction(digits)? / 1_000_000_000).try_into().ok()
 }
 
@@ -201,6 +210,7 @@ mod tests {
                 assert_eq!(format!("{read:?}"), format!("{expected:?}"), "{text}");
                 true
             };
+
             for i in 0..24_u8 {
                 // Each hour of the day, in years on both sides of the turn of `%y`.
                 let day = 1_571 * i64::from(i) - 600;

@@ -1,7 +1,7 @@
-//! Scans the usual spellings of times.
+//! A fast scanner for common timestamp formats.
 //!
-//! jiff would need a try for each of hundreds of patterns, and `cargo idgen` does not optimise it. The
-//! tests compare this scanner with jiff.
+//! jiff would have to try hundreds of patterns one by one, and `cargo idgen` builds it unoptimised.
+//! The tests compare this scanner with jiff.
 
 use jiff::civil::Date;
 
@@ -16,28 +16,31 @@ const MONTHS: [&str; 12] = [
     "november", "december",
 ];
 
-/// The days of the week, from that of 1970-01-01.
+/// The days of the week, starting with that of 1970-01-01.
 const DAYS: [&str; 7] =
     ["thursday", "friday", "saturday", "sunday", "monday", "tuesday", "wednesday"];
 
 const MONTH_KEYS: [[u8; 3]; 12] = keys(MONTHS);
 const DAY_KEYS: [[u8; 3]; 7] = keys(DAYS);
 
-/// Returns `None` if the text has none of the usual spellings.
+/// Parses a time. Returns `None` if the string is not in a common format.
 pub(super) fn scan<'a>(text: &'a str, format: &Format) -> Option<Result<Written<'a>, Refusal>> {
     let mut scanner = Scanner { text, ..Scanner::default() };
     scanner.scan().map(|()| scanner.written(format))
 }
 
-/// Reads `2024-01-02T09:30:00Z` and HTTP's `Tue, 02 Jan 2024 09:30:00 GMT` by the fixed places of
-/// their fields. This only saves time.
+/// Parses `2024-01-02T09:30:00Z` and HTTP's `Tue, 02 Jan 2024 09:30:00 GMT`, whose fields have
+/// fixed positions. This is only an optimisation.
 pub(super) fn in_utc(text: &str) -> Option<Written<'static>> {
     let bytes = text.as_bytes();
     let two = |at: usize| {
-        let (tens, ones) = (bytes[at].wrapping_sub(b'0'), bytes[at + 1].wrapping_sub(b'0'));
+        let tens = bytes[at].wrapping_sub(b'0');
+        let ones = bytes[at + 1].wrapping_sub(b'0');
         (tens < 10 && ones < 10).then(|| u32::from(10 * tens + ones))
     };
     let key = |at: usize| [bytes[at].to_ascii_lowercase(), bytes[at + 1], bytes[at + 2]];
+
+    // `clock` is the position at which the time of day starts.
     let (day, clock) = match bytes {
         [_, _, _, _, b'-', _, _, b'-', _, _, b'T', clock @ .., b'Z'] if clock.len() == 8 => {
             (seconds_of(date([100 * two(0)? + two(2)?, two(5)?, two(8)?])?), 11)
@@ -50,6 +53,7 @@ pub(super) fn in_utc(text: &str) -> Option<Written<'static>> {
         }
         _ => return None,
     };
+
     let in_day = of_day(two(clock)?, two(clock + 3)?, two(clock + 6)?)?;
     (bytes[clock + 2] == b':' && bytes[clock + 5] == b':').then(|| Written {
         seconds: day + in_day,
@@ -60,23 +64,23 @@ pub(super) fn in_utc(text: &str) -> Option<Written<'static>> {
     })
 }
 
-/// The number of the month that begins with these three letters in lower case.
+/// Returns the number of the month that begins with these three lower-case letters.
 #[inline(always)]
 pub(super) fn short_month(key: [u8; 3]) -> Option<u32> {
-    (1..).zip(MONTH_KEYS).find_map(|(month, it)| (it == key).then_some(month))
+    (1..).zip(MONTH_KEYS).find_map(|(month, known)| (known == key).then_some(month))
 }
 
-/// The year that two digits mean, as in POSIX.
+/// Expands a two-digit year, as POSIX does.
 pub(super) fn full_year(short: u32) -> u32 {
     short + if short < 69 { 2_000 } else { 1_900 }
 }
 
-/// The index in `DAYS` of the day that starts at these seconds since 1970.
+/// Returns the index in `DAYS` of the day that starts at these seconds since 1970.
 fn weekday(day: i64) -> usize {
     (day / i64::from(DAY_SECONDS)).rem_euclid(7).try_into().unwrap_or_default()
 }
 
-/// Collects the parts of a time, in any order. Its methods return `None` for an unknown spelling.
+/// Collects the parts of a time, in any order. Its methods return `None` for an unknown format.
 #[derive(Default)]
 struct Scanner<'a> {
     text: &'a str,
@@ -116,29 +120,33 @@ impl<'a> Scanner<'a> {
                 b' ' | b',' | b'.' | b'/' | b'_' => self.at += 1,
                 b'[' => {
                     self.found.zone =
-                        Some(self.enclosed(']').filter(|it| !it.contains(['=', '!']))?.into())
+                        Some(self.enclosed(']').filter(|zone| !zone.contains(['=', '!']))?.into())
                 }
                 // JavaScript adds the zone's name to its offset.
                 b'(' if self.found.offset.is_some() => _ = self.enclosed(')')?,
                 _ if byte.is_ascii_alphabetic() => self.word()?,
                 _ => {
-                    let is_skipped = |it: &char| it.is_whitespace() || "年月日".contains(*it);
+                    let is_skipped =
+                        |letter: &char| letter.is_whitespace() || "年月日".contains(*letter);
                     self.at += self.text[self.at..].chars().next().filter(is_skipped)?.len_utf8();
                 }
             }
         }
-        // Without a time of day, `-05:00` may be one.
-        let has_stray_offset = self.clock.is_none() && self.found.offset.is_some_and(|it| it != 0);
+
+        // Without a time of day, `-05:00` could be a time as well as an offset.
+        let has_stray_offset =
+            self.clock.is_none() && self.found.offset.is_some_and(|offset| offset != 0);
         (self.has_date() && !has_stray_offset).then_some(())
     }
 
-    /// Takes a start like `2024-01-02T` in one step. This only saves time.
+    /// Consumes a start like `2024-01-02T` in one step. This is only an optimisation.
     fn usual_start(&mut self) {
         let Some(&[a, b, c, d, b'-' | b'/', e, f, b'-' | b'/', g, h, b'T' | b' ']) =
             self.text.as_bytes().first_chunk()
         else {
             return;
         };
+
         let digits = [a, b, c, d, e, f, g, h].map(|byte| u32::from(byte.wrapping_sub(b'0')));
         if digits.iter().all(|&digit| digit < 10) {
             let [a, b, c, d, e, f, g, h] = digits;
@@ -167,7 +175,8 @@ impl<'a> Scanner<'a> {
     /// Takes up to four digits, and returns their value and their number.
     #[inline(always)]
     fn number(&mut self) -> Option<(u32, usize)> {
-        let (mut value, mut digits) = (0, 0);
+        let mut value = 0;
+        let mut digits = 0;
         while let Some(digit @ b'0'..=b'9') = self.peek(digits).filter(|_| digits <= 4) {
             value = 10 * value + u32::from(digit - b'0');
             digits += 1;
@@ -201,6 +210,7 @@ impl<'a> Scanner<'a> {
         if self.has_date() || (digits <= 2 && next == Some(b':')) {
             return self.time_of_day((digits <= 2 && self.clock.is_none()).then_some(value)?);
         }
+
         self.numbers[self.count] = (value, digits);
         self.count += 1;
         // Apache's logs have a colon after the year.
@@ -213,16 +223,20 @@ impl<'a> Scanner<'a> {
         let separator = if self.peek(0) == Some(b'.') { b'.' } else { b':' };
         let minute = self.field(separator);
         let second = self.field(separator);
+
         if second.is_some()
             && matches!(self.peek(0), Some(b'.' | b','))
-            && self.peek(1).is_some_and(|it| it.is_ascii_digit())
+            && self.peek(1).is_some_and(|byte| byte.is_ascii_digit())
         {
             self.at += 1;
-            let fraction = decimal_fraction(self.take(|it| it.is_ascii_digit()))?;
+            let fraction = decimal_fraction(self.take(|byte| byte.is_ascii_digit()))?;
             self.found.nanos = (fraction / 1_000_000_000).try_into().ok()?;
         }
+
         let has_half = || self.text[self.at..].trim_start().starts_with(['a', 'A', 'p', 'P']);
-        if (minute.is_none() && !has_half()) || self.peek(0).is_some_and(|it| it.is_ascii_digit()) {
+        if (minute.is_none() && !has_half())
+            || self.peek(0).is_some_and(|byte| byte.is_ascii_digit())
+        {
             return None;
         }
         self.clock = Some([hour, minute.unwrap_or(0), second.unwrap_or(0)]);
@@ -238,9 +252,14 @@ impl<'a> Scanner<'a> {
             (both, 4) => (both / 100, both % 100),
             _ => return None,
         };
+
         // `GMT+0100` is one offset.
         let is_first = self.found.offset.is_none() || self.found.is_utc;
-        let seconds = of_day(hours, minutes, 0).filter(|_| is_first)?;
+        if !is_first {
+            return None;
+        }
+
+        let seconds = of_day(hours, minutes, 0)?;
         self.found.offset = Some(sign * i32::try_from(seconds).ok()?);
         self.found.is_utc = false;
         Some(())
@@ -248,30 +267,33 @@ impl<'a> Scanner<'a> {
 
     fn word(&mut self) -> Option<()> {
         let start = self.at;
-        let word = self.take(|it| it.is_ascii_alphabetic());
+        let word = self.take(|byte| byte.is_ascii_alphabetic());
+
         // The first three letters tell all words apart.
         let letter = |at: usize| word.get(at).map_or(b' ', u8::to_ascii_lowercase);
         let key = [letter(0), letter(1), letter(2)];
         let is = |names: &[&[u8; 3]]| word.len() <= 3 && names.contains(&&key);
+
         if is(&[b"t  ", b"at ", b"st ", b"nd ", b"rd ", b"th "]) {
             // These carry no value.
         } else if is(&[b"z  ", b"utc", b"gmt", b"ut "]) {
             self.found.is_utc = self.found.offset.is_none();
-            self.found.offset = Some(self.found.offset.unwrap_or(0)).filter(|it| *it == 0);
+            self.found.offset = Some(self.found.offset.unwrap_or(0)).filter(|offset| *offset == 0);
             self.found.offset?;
         } else if let Some(index) = index_of(&MONTH_KEYS, &MONTHS, key, word) {
-            self.month =
-                u32::try_from(index + 1).ok().filter(|_| self.month.is_none() && !self.has_date());
-            self.month?;
+            if self.month.is_some() || self.has_date() {
+                return None;
+            }
+            self.month = Some(u32::try_from(index + 1).ok()?);
             self.date_end = self.at;
         } else if let Some(index) = index_of(&DAY_KEYS, &DAYS, key, word) {
             self.weekday = Some(index);
         } else if is(&[b"am ", b"pm "]) || (is(&[b"a  ", b"p  "]) && self.peek(0) == Some(b'.')) {
-            self.take(|it| b".mM".contains(&it));
+            self.take(|byte| b".mM".contains(&byte));
             let [hour, ..] = self.clock.as_mut().filter(|[hour, ..]| (1..=12).contains(hour))?;
             *hour = *hour % 12 + if word[0].eq_ignore_ascii_case(&b'p') { 12 } else { 0 };
         } else if self.peek(0) == Some(b'/') {
-            self.take(|it| it.is_ascii_graphic());
+            self.take(|byte| byte.is_ascii_graphic());
             self.found.zone = Some(self.text[start..self.at].into());
         } else if matches!(word.len(), 3..=5) && word.iter().all(u8::is_ascii_uppercase) {
             self.found.abbreviation = Some(&self.text[start..self.at]);
@@ -283,9 +305,10 @@ impl<'a> Scanner<'a> {
 
     fn written(self, format: &Format) -> Result<Written<'a>, Refusal> {
         let day = seconds_of(self.date(format)?);
-        if self.weekday.is_some_and(|it| it != weekday(day)) {
+        if self.weekday.is_some_and(|named| named != weekday(day)) {
             return Err(refusal("names a day of the week that does not match its date", ""));
         }
+
         let Some([hour, minute, second]) = self.clock else {
             return Ok(Written { seconds: day, step_seconds: DAY_SECONDS, ..self.found });
         };
@@ -294,13 +317,16 @@ impl<'a> Scanner<'a> {
         Ok(Written { seconds: day + in_day, ..self.found })
     }
 
-    /// The one date that the numbers can mean.
+    /// Returns the date that the numbers mean. Fails if there is none, or more than one.
     fn date(&self, format: &Format) -> Result<Date, Refusal> {
         let of = |(year, digits): (u32, usize), month: u32, day: u32| match digits {
             4 => date([year, month, day]),
             2 => date([full_year(year), month, day]),
             _ => None,
         };
+
+        // The numbers in the order in which they were written, each as its value and its digit
+        // count.
         let [a, b, c] = self.numbers;
         let only = match (self.month, format) {
             (Some(month), _) if a.1 == 4 => of(a, month, b.0),
@@ -309,7 +335,7 @@ impl<'a> Scanner<'a> {
             (_, Format::DayFirst) => of(c, b.0, a.0),
             (_, Format::MonthFirst) => of(c, a.0, b.0),
             _ => {
-                let year_first = of(a, b.0, c.0).filter(|_| c.1 <= 2);
+                let year_first = if c.1 <= 2 { of(a, b.0, c.0) } else { None };
                 one_of([of(c, b.0, a.0), of(c, a.0, b.0), year_first], self.text)?
             }
         };
@@ -317,7 +343,7 @@ impl<'a> Scanner<'a> {
     }
 }
 
-/// The first three letters of each name.
+/// Returns the first three letters of each name.
 const fn keys<const N: usize>(names: [&str; N]) -> [[u8; 3]; N] {
     let mut keys = [[0; 3]; N];
     let mut at = 0;
@@ -329,10 +355,11 @@ const fn keys<const N: usize>(names: [&str; N]) -> [[u8; 3]; N] {
     keys
 }
 
-/// The index of the name that begins with the word. `key` has the word's first letters.
+/// Returns the index of the name that begins with `word`. `key` holds the word's first three
+/// letters.
 #[inline(always)]
 fn index_of(keys: &[[u8; 3]], names: &[&str], key: [u8; 3], word: &[u8]) -> Option<usize> {
-    let index = keys.iter().position(|it| *it == key)?;
+    let index = keys.iter().position(|known| *known == key)?;
     (word.len() == 3 || names[index].as_bytes().get(..word.len())?.eq_ignore_ascii_case(word))
         .then_some(index)
 }

@@ -5,15 +5,15 @@ use jiff::tz::TimeZone;
 use super::*;
 
 fn times(zone: &str, rules: Rules) -> Times {
-    let zone = Some(zone.to_owned()).filter(|it| !it.is_empty());
+    let zone = Some(zone.to_owned()).filter(|zone| !zone.is_empty());
     Times::new(Rules { zone, ..rules }, UnixTime::from_seconds(1_704_187_800))
 }
 
-/// The time, or the message and its advice.
+/// Formats the parsed time, or else the error message and its advice.
 fn shown(times: &Times, text: &str) -> String {
     times
         .parse(text)
-        .map_or_else(|it| format!("{}; {}", it.message, it.advice), |it| it.to_string())
+        .map_or_else(|why| format!("{}; {}", why.message, why.advice), |time| time.to_string())
 }
 
 #[test]
@@ -40,11 +40,14 @@ fn model_what_jiff_writes_is_read_back() {
             times(name, rules)
         };
         let readers = [RepeatedHour::Earlier, RepeatedHour::Later].map(reader);
+
         let scattered = (0..150_i64).map(|i| i * 7_919_993_567 % 4_000_000_000);
         let changes = zone.following(Timestamp::from_second(1_700_000_000).unwrap()).take(2);
-        let near = changes.flat_map(|it| {
-            [-3_601, -3_600, -1, 0, 3_599, 3_600].map(|apart| it.timestamp().as_second() + apart)
+        let near = changes.flat_map(|change| {
+            [-3_601, -3_600, -1, 0, 3_599, 3_600]
+                .map(|apart| change.timestamp().as_second() + apart)
         });
+
         for seconds in scattered.chain(near) {
             let time =
                 Timestamp::new(seconds, [0, 123_000_000, 1][usize::try_from(seconds % 3).unwrap()])
@@ -64,7 +67,8 @@ fn model_what_jiff_writes_is_read_back() {
 fn model_fixed_places_give_what_the_scanner_gives() {
     for text in ["2024-02-29T19:30:59Z", "Thu, 29 Feb 2024 19:30:59 GMT"] {
         assert!(scanner::in_utc(text).is_some(), "{text}");
-        for (at, new) in (0..text.len()).flat_map(|at| "0136 :-aT".chars().map(move |it| (at, it)))
+        for (at, new) in
+            (0..text.len()).flat_map(|at| "0136 :-aT".chars().map(move |new| (at, new)))
         {
             let text = format!("{}{new}{}", &text[..at], &text[at + 1..]);
             if let Some(quick) = scanner::in_utc(&text) {

@@ -1,4 +1,4 @@
-//! Times that are plain numbers.
+//! Parses timestamps that are plain numbers.
 
 use idgen::UnixTime;
 
@@ -43,6 +43,7 @@ impl Number {
         let leading = digits.bytes().take(19).take_while(u8::is_ascii_digit);
         let (whole, length) = leading
             .fold((0, 0), |(sum, length), digit| (10 * sum + u64::from(digit - b'0'), length + 1));
+
         let fraction = match digits.as_bytes()[length..] {
             [] => 0,
             // A comma before three digits may separate thousands, or a second column.
@@ -58,7 +59,7 @@ impl Number {
         self.fraction == 0
     }
 
-    /// The Unix time in the one unit that gives a usual year.
+    /// Interprets the number as Unix time, in the only unit that gives a year from 1980 to 2286.
     pub(super) fn as_unix_time(self) -> Option<UnixTime> {
         let fits = |per_second: u64| USUAL_SECONDS.contains(&(self.whole / per_second));
         self.in_unit(match self.whole {
@@ -72,7 +73,7 @@ impl Number {
         })
     }
 
-    /// The time, unless it is after the year 9999.
+    /// Interprets the number in this unit. Returns `None` if the time is after the year 9999.
     #[inline]
     pub(super) fn in_unit(self, unit: Unit) -> Option<UnixTime> {
         const END: i128 = 253_402_300_800 * SECOND;
@@ -85,6 +86,7 @@ impl Number {
             Unit::Filetime => (100, -11_644_473_600),
             Unit::Excel => (86_400 * SECOND, -2_209_161_600),
         };
+
         let mut nanos = i128::from(self.whole) * step;
         if self.fraction > 0 {
             nanos += i128::from(self.fraction) * step / (SECOND * SECOND);
@@ -97,17 +99,18 @@ impl Number {
         (nanos < END).then(|| UnixTime::from_nanos(nanos))
     }
 
-    /// Returns a warning if the number was read as `time`, but is more likely ticks of .NET. Those of
-    /// the years 1970 to 2100 look like Unix nanoseconds from around 1990.
-    pub(super) fn doubt(self, text: &str, time: UnixTime) -> Option<String> {
-        let ticks = Some(self).filter(|it| it.whole >= 10_u64.pow(17))?.recent(Unit::Dotnet)?;
+    /// Returns a warning if the number was read as `time`, but is more likely .NET ticks. Ticks
+    /// from the years 1970 to 2100 look like Unix nanoseconds from around 1990.
+    pub(super) fn warning(self, text: &str, time: UnixTime) -> Option<String> {
+        let ticks =
+            Some(self).filter(|number| number.whole >= 10_u64.pow(17))?.recent(Unit::Dotnet)?;
         Some(format!(
             "'{text}' was read as Unix nanoseconds, which gives {time}; as .NET ticks it is \
              {ticks}; choose with --time-unit dotnet or --time-unit ns"
         ))
     }
 
-    /// The refusal of a number that is no usual Unix time.
+    /// Returns the error for a number that is not a plausible Unix time.
     pub(super) fn refusal(self) -> Refusal {
         let others = [
             (Unit::Excel, "a spreadsheet's days", "if that is right, pass --time-unit excel"),
@@ -120,13 +123,13 @@ impl Number {
         likely.unwrap_or_else(|| refusal(why, "pass its unit with --time-unit"))
     }
 
-    /// The time in this unit, if it is in the years 1970 to 2100.
+    /// Interprets the number in this unit, if that gives a year from 1970 to 2100.
     fn recent(self, unit: Unit) -> Option<UnixTime> {
         self.in_unit(unit).filter(|time| (0..4_133_980_800 * SECOND).contains(&time.as_nanos()))
     }
 }
 
-/// The digits after a decimal point, in units of 10^-18.
+/// Parses the digits after a decimal point, in units of 10^-18.
 pub(super) fn decimal_fraction(digits: &[u8]) -> Option<u64> {
     let missing = 18_u32.checked_sub(u32::try_from(digits.len()).ok()?)?;
     let add =

@@ -38,6 +38,7 @@ impl Written<'_> {
             17 => (part(12, 2)?, part(14, 3)?, 1),
             _ => return None,
         };
+
         let (hour, minute) = if text.len() == 8 { (0, 0) } else { (part(8, 2)?, part(10, 2)?) };
         let seconds = seconds_of(date([part(0, 4)?, part(4, 2)?, part(6, 2)?])?)
             + of_day(hour, minute, second)?;
@@ -52,6 +53,7 @@ impl Written<'_> {
         if let Some(time) = parts.timestamp() {
             return Ok(Self { offset: Some(0), ..Self::local(time.as_nanosecond(), 1) });
         }
+
         let time = parts.hour().map(|_| parts.to_time()).transpose().map_err(unfit)?;
         Ok(Self {
             offset: parts.offset().map(|offset| offset.seconds()),
@@ -60,7 +62,7 @@ impl Written<'_> {
         })
     }
 
-    /// The time at which a clock shows this many nanoseconds since 1970.
+    /// Creates a local time from its nanoseconds since 1970.
     pub(super) fn local(nanos: i128, step_seconds: u32) -> Self {
         Self {
             seconds: nanos.div_euclid(SECOND).try_into().unwrap_or(i64::MAX),
@@ -75,7 +77,7 @@ impl Written<'_> {
     }
 
     pub(super) fn iso(text: &str) -> Option<Self> {
-        // SQL clients put a blank before the zone.
+        // SQL clients put a space before the zone.
         let text = match text.rsplit_once(' ') {
             Some((time, "UTC" | "GMT" | "Z")) => format!("{}[+00:00]", time.replace(" +", "+")),
             Some((time, offset)) if offset.starts_with(['+', '-', '[']) => {
@@ -86,8 +88,9 @@ impl Written<'_> {
             }
             _ => text.to_owned(),
         };
+
         let pieces = Pieces::parse(&text).ok()?;
-        let zone = pieces.time_zone_annotation().map(|it| match it.kind() {
+        let zone = pieces.time_zone_annotation().map(|annotation| match annotation.kind() {
             TimeZoneAnnotationKind::Named(name) => name.as_str().to_owned(),
             TimeZoneAnnotationKind::Offset(offset) => offset.to_string(),
             _ => String::new(),
@@ -111,17 +114,19 @@ pub(super) fn date([year, month, day]: [u32; 3]) -> Option<Date> {
     Date::new(year.try_into().ok()?, month.try_into().ok()?, day.try_into().ok()?).ok()
 }
 
-/// The seconds from 1970 to the start of a day.
+/// Returns the seconds from 1970 to the start of a day.
 pub(super) fn seconds_of(date: Date) -> i64 {
     // Count from March, so that a leap day ends its year.
-    let (year, month) = (i64::from(date.year()), i64::from(date.month()));
+    let year = i64::from(date.year());
+    let month = i64::from(date.month());
     let (year, month) = if month <= 2 { (year - 1, month + 9) } else { (year, month - 3) };
+
     let leap_days = year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400);
     let days = 365 * year + leap_days + (153 * month + 2) / 5 + i64::from(date.day()) - 719_469;
     days * i64::from(DAY_SECONDS)
 }
 
-/// The seconds since midnight. A leap second counts as the second before it.
+/// Returns the seconds since midnight. A leap second counts as the second before it.
 pub(super) fn of_day(hour: u32, minute: u32, second: u32) -> Option<i64> {
     (hour < 24 && minute < 60 && second <= 60)
         .then(|| (3_600 * hour + 60 * minute + second.min(59)).into())

@@ -1,7 +1,7 @@
-//! Finds the offsets of local times, and remembers them.
+//! Looks up the UTC offsets of local times, and caches them.
 //!
-//! `cargo idgen` does not optimise jiff, and a look-up there takes as long as dozens of rows. So each
-//! stretch between two changes of the clocks is looked up once.
+//! `cargo idgen` builds jiff unoptimised, so one lookup takes as long as dozens of rows. Each
+//! period between two clock changes is therefore looked up only once.
 
 use std::ops::Range;
 
@@ -11,7 +11,7 @@ use jiff::tz::{AmbiguousOffset, TimeZone};
 
 use super::{Refusal, civil, refusal, shown_offset};
 
-/// Greatest number of zones that are remembered.
+/// The maximum number of zones in the cache.
 const MAX_ZONES: usize = 64;
 
 /// Abbreviations, with their offsets in minutes. Some have several meanings.
@@ -55,7 +55,7 @@ struct Stretch {
     abbreviation: String,
 }
 
-/// The zone with this name or offset.
+/// Returns the zone with this name or offset.
 pub(super) fn find(name: &str) -> Option<TimeZone> {
     // In a POSIX zone, which jiff would assume, `UTC+8` is eight hours *behind* UTC.
     let offset = everyday_offset(name);
@@ -76,12 +76,18 @@ fn everyday_offset(name: &str) -> Option<String> {
 }
 
 impl Zones {
-    /// The offsets of a local time, given in seconds since 1970. `None` if the zone is unknown.
+    /// Returns the offsets of a local time, given in seconds since 1970, or `None` if the zone is
+    /// unknown.
     pub(super) fn offsets(&mut self, name: &str, seconds: i64) -> Option<Offsets> {
-        Some(self.get(name)?.stretch(seconds).map_or_else(|it| it, |it| Offsets::One(it.offset)))
+        Some(
+            self.get(name)?
+                .stretch(seconds)
+                .map_or_else(|offsets| offsets, |stretch| Offsets::One(stretch.offset)),
+        )
     }
 
-    /// The offset that an abbreviation means. The user's zone decides, if it has that abbreviation.
+    /// Returns the offset for an abbreviation such as `CST`. If the user's zone uses that
+    /// abbreviation, it decides.
     pub(super) fn of_abbreviation(
         &mut self,
         short: &str,
@@ -91,10 +97,12 @@ impl Zones {
         if let Some(offset) = zone.and_then(|name| self.get(name)?.offset_called(short, seconds)) {
             return Ok(offset);
         }
+
         let why = match ABBREVIATIONS.iter().find(|(name, _)| *name == short) {
             Some((_, [minutes])) => return Ok(60 * minutes),
             Some((_, several)) => {
-                let offsets: Vec<_> = several.iter().map(|it| shown_offset(60 * it)).collect();
+                let offsets: Vec<_> =
+                    several.iter().map(|minutes| shown_offset(60 * minutes)).collect();
                 format!("has the zone {short}, which may be {}", offsets.join(" or "))
             }
             None => format!("has the unknown zone {short}"),
@@ -114,10 +122,11 @@ impl Zones {
 }
 
 impl Zone {
-    /// The stretch with this local time, or else the offsets around it.
+    /// Returns the stretch that contains this local time. If the time is skipped or repeated,
+    /// returns its offsets as the error.
     fn stretch(&mut self, seconds: i64) -> Result<&Stretch, Offsets> {
-        let at = self.stretches.partition_point(|it| it.seconds.end <= seconds);
-        if !self.stretches.get(at).is_some_and(|it| it.seconds.contains(&seconds)) {
+        let at = self.stretches.partition_point(|stretch| stretch.seconds.end <= seconds);
+        if !self.stretches.get(at).is_some_and(|stretch| stretch.seconds.contains(&seconds)) {
             let offset = match self.rules.to_ambiguous_timestamp(civil(seconds)).offset() {
                 AmbiguousOffset::Unambiguous { offset } => offset.seconds(),
                 AmbiguousOffset::Gap { before, after } => {
@@ -136,6 +145,7 @@ impl Zone {
     fn stretch_around(&self, seconds: i64, offset: i32) -> Option<Stretch> {
         let time = |seconds| Timestamp::from_second(seconds).ok();
         let utc = seconds - i64::from(offset);
+
         let start = match self.rules.preceding(time(utc + 1)?).next() {
             Some(change) => {
                 let at = change.timestamp().as_second();
@@ -146,6 +156,7 @@ impl Zone {
         let end = self.rules.following(time(utc)?).next().map_or(i64::MAX, |change| {
             change.timestamp().as_second() + i64::from(offset.min(change.offset().seconds()))
         });
+
         let abbreviation = self.rules.to_offset_info(time(utc)?).abbreviation().into();
         (start..end).contains(&seconds).then_some(Stretch {
             seconds: start..end,
@@ -154,7 +165,7 @@ impl Zone {
         })
     }
 
-    /// The offset at this local time, if the zone then has this abbreviation.
+    /// Returns the offset at this local time, if the zone uses this abbreviation at that time.
     fn offset_called(&mut self, short: &str, seconds: i64) -> Option<i32> {
         let offsets = match self.stretch(seconds) {
             Ok(stretch) => return (stretch.abbreviation == short).then_some(stretch.offset),

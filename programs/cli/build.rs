@@ -8,20 +8,24 @@ use std::{env, fs};
 fn main() {
     println!("cargo::rerun-if-env-changed=IDGEN_COMMIT");
     let given = env::var("IDGEN_COMMIT").or_else(|_| fs::read_to_string("commit")).ok();
-    let commit = given.or_else(of_checkout).unwrap_or_else(|| "unknown commit".into());
+    let commit = given.or_else(checkout_commit).unwrap_or_else(|| "unknown commit".into());
     println!("cargo::rustc-env=IDGEN_COMMIT={}", commit.trim());
 }
 
-fn of_checkout() -> Option<String> {
+/// Returns the commit that is checked out, and tells Cargo to rebuild when it changes.
+fn checkout_commit() -> Option<String> {
     // Sources that were copied into another repository must not name its commit.
     git(&["--show-prefix"]).filter(|folder| folder == "programs/cli/")?;
+
     let files = ["HEAD", "logs/HEAD"].into_iter().filter_map(|name| git(&["--git-path", name]));
     for file in files.filter(|file| Path::new(file).exists()) {
         println!("cargo::rerun-if-changed={file}");
     }
+
     git(&["--short=8", "HEAD"])
 }
 
+/// Runs `git rev-parse`, and returns its output if it succeeds.
 fn git(arguments: &[&str]) -> Option<String> {
     let output = Command::new("git").arg("rev-parse").args(arguments).output().ok()?;
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().into())

@@ -27,6 +27,7 @@ impl fmt::Display for Age {
             (Some(time), Some(now)) => in_units(time.min(now), time.max(now)),
             _ => in_years(time, now),
         };
+
         match time.cmp(&now) {
             Ordering::Less => write!(f, "{distance} ago"),
             // A generator may run a little ahead of the clock.
@@ -36,12 +37,14 @@ impl fmt::Display for Age {
     }
 }
 
-/// A length of time in its two largest units, such as `15 days 3 hours`. Less than a minute stays exact.
+/// Formats a duration in its two largest units, such as `15 days 3 hours`. A duration of less than
+/// a minute is printed exactly.
 pub(crate) fn length(length: Duration) -> String {
     let seconds = i64::try_from(length.as_secs()).unwrap_or(i64::MAX);
     if seconds < 60 {
         return format!("{length:?}");
     }
+
     two_largest(&[
         (seconds / 86_400, "day"),
         (seconds / 3_600 % 24, "hour"),
@@ -50,7 +53,7 @@ pub(crate) fn length(length: Duration) -> String {
     ])
 }
 
-/// Date and time of day in UTC; `None` outside the calendar library's range.
+/// Returns the date and time of day in UTC, or `None` if the time is outside the range of `jiff`.
 fn civil(time: UnixTime) -> Option<DateTime> {
     Timestamp::try_from(time).ok().map(|time| Offset::UTC.to_datetime(time))
 }

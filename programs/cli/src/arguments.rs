@@ -1,4 +1,4 @@
-//! Arguments that several commands share: schemes, forms, layouts.
+//! Arguments that several subcommands share: schemes, text forms and layouts.
 
 use std::convert::Infallible;
 use std::ffi::{OsStr, OsString};
@@ -34,12 +34,12 @@ pub(crate) struct Custom {
 }
 
 impl Custom {
-    /// Whether a file or a layout takes the place of a scheme's name.
+    /// Returns whether `--config` or `--layout` was passed instead of a scheme name.
     pub(crate) fn has_scheme(&self) -> bool {
         self.config.is_some() || self.layout.is_some()
     }
 
-    /// Whether the epoch or the tick length is given.
+    /// Returns whether `--epoch` or `--tick` was passed.
     pub(crate) fn sets_time(&self) -> bool {
         self.epoch.is_some() || self.tick.is_some()
     }
@@ -54,7 +54,8 @@ impl Custom {
     }
 }
 
-/// Parses a duration. `0` needs no unit, and a unit alone means one, as in `day`.
+/// Parses a duration. `0` needs no unit, and a unit without a number means one of that unit, as in
+/// `day`.
 pub(crate) fn span(text: &str) -> Result<Duration, &'static str> {
     let spelled_out = match text {
         "0" => "0s".into(),
@@ -73,6 +74,7 @@ pub(crate) fn command_line() -> Vec<OsString> {
     /// Shorter arguments are not treated as ids. A YouTube id has 11 characters, which is longer
     /// than any group of short flags.
     const SHORTEST: usize = 11;
+
     let mut line: Vec<_> = std::env::args_os().collect();
     for word in line.iter_mut().skip_while(|word| *word != "inspect") {
         let Some(text) = word.to_str().filter(|text| text.len() >= SHORTEST) else { continue };
@@ -90,9 +92,11 @@ pub(crate) fn format_names() -> SchemeNames {
     SchemeNames(|| names(|_| true, |_| true))
 }
 
-/// The names of the codecs for which `fits` is true.
+/// Returns the names of the codecs for which `fits` is true.
 pub(crate) fn codec_names(fits: fn(&Codec) -> bool) -> impl Iterator<Item = PossibleValue> {
-    Codec::all().filter(move |it| fits(it)).map(|it| PossibleValue::new(it.name).help(it.about))
+    Codec::all()
+        .filter(move |codec| fits(codec))
+        .map(|codec| PossibleValue::new(codec.name).help(codec.about))
 }
 
 /// Accepts every scheme of the catalog and every preset, but lists in the help only those for which
@@ -102,9 +106,11 @@ pub(crate) fn names_that(fits: fn(&Entry) -> bool) -> Vec<PossibleValue> {
     entries.map(|entry| value(entry, fits)).collect()
 }
 
-/// Parses one of these names of schemes, in any letter case, or the name that another tool has for it.
+/// Parses a scheme name from a list. Ignores letter case, and accepts the names that other tools
+/// use for the same scheme.
 ///
-/// The list is made on demand. Making the lists of all subcommands would double the time of a start.
+/// The list is built on demand, because building the lists of all subcommands would double the
+/// startup time.
 #[derive(Clone)]
 pub(crate) struct SchemeNames(pub(crate) fn() -> Vec<PossibleValue>);
 
@@ -119,7 +125,9 @@ impl TypedValueParser for SchemeNames {
     ) -> Result<String, clap::Error> {
         let lower = text.to_string_lossy().to_lowercase();
         let names = self.0();
-        let is_listed = |name: &&str| names.iter().any(|it| it.get_name() == *name);
+
+        // A name that is listed as typed wins over our name for another tool's scheme.
+        let is_listed = |name: &&str| names.iter().any(|value| value.get_name() == *name);
         let name =
             [Some(&*lower), idgen_guess::own_name(&lower)].into_iter().flatten().find(is_listed);
         PossibleValuesParser::new(names).parse_ref(command, arg, name.map_or(text, OsStr::new))
@@ -132,8 +140,10 @@ impl TypedValueParser for SchemeNames {
 
 /// Like [`SchemeNames`], for a value that may also be a file or a layout.
 pub(crate) fn scheme_or_other(text: &str) -> Result<String, Infallible> {
-    let is_settled = idgen_guess::find(text).is_some() || Path::new(text).exists();
-    Ok(idgen_guess::own_name(text).filter(|_| !is_settled).unwrap_or(text).into())
+    if idgen_guess::find(text).is_some() || Path::new(text).exists() {
+        return Ok(text.into());
+    }
+    Ok(idgen_guess::own_name(text).unwrap_or(text).into())
 }
 
 fn value(entry: &'static Entry, fits: fn(&Entry) -> bool) -> PossibleValue {
@@ -148,10 +158,12 @@ fn value(entry: &'static Entry, fits: fn(&Entry) -> bool) -> PossibleValue {
 pub(crate) fn names(fits: fn(&Entry) -> bool, other: fn(&Format) -> bool) -> Vec<PossibleValue> {
     let schemes = idgen::catalog().iter().map(|entry| value(entry, fits));
     let others = other_formats().filter(|format| other(format));
-    schemes.chain(others.map(|it| PossibleValue::new(it.name()).help(it.about))).collect()
+    schemes
+        .chain(others.map(|format| PossibleValue::new(format.name()).help(format.about)))
+        .collect()
 }
 
-/// The formats that are not in the catalog.
+/// Returns the formats that are not in the catalog.
 pub(crate) fn other_formats() -> impl Iterator<Item = &'static Format> {
     idgen_guess::formats()
         .filter(|format| is_preset(format) || idgen::find(format.name()).is_none())
@@ -161,17 +173,17 @@ pub(crate) fn is_preset(format: &Format) -> bool {
     PRESETS.iter().any(|preset| preset.name() == format.name())
 }
 
-/// Whether the scheme can generate ids today, without a name or other data.
+/// Returns whether the scheme can generate ids today, without a name or other data.
 pub(crate) fn generates(entry: &Entry) -> bool {
     entry.generates() && !has_ended(&entry.scheme)
 }
 
-/// Whether a handle can make the scheme's ids today, perhaps with data such as a shard.
+/// Returns whether the scheme can generate ids today, possibly with data such as a shard.
 pub(crate) fn makes_ids(entry: &Entry) -> bool {
     entry.makes_ids() && !has_ended(&entry.scheme)
 }
 
-/// Whether the scheme's last tick has passed, by this machine's clock.
+/// Returns whether the scheme's last tick has passed, according to this machine's clock.
 pub(crate) fn has_ended(scheme: &Scheme) -> bool {
     scheme.has_ended(SystemClock.wall())
 }
@@ -180,7 +192,7 @@ pub(crate) fn form_names() -> PossibleValuesParser {
     PossibleValuesParser::new(Form::ALL.iter().map(|form| form.name()).chain(["native"]))
 }
 
-/// The form with this name; `None` for `native`, which means the scheme's own form.
+/// Returns the text form with this name, or `None` for `native`, which means the scheme's own form.
 pub(crate) fn form(name: &str) -> Option<Form> {
     name.parse().ok()
 }

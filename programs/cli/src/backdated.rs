@@ -1,4 +1,4 @@
-//! `idgen generate --at` and `--times`: ids for given times, as a backfill needs them.
+//! `idgen generate --at` and `--times`: generates ids with given timestamps, for backfills.
 
 use std::io::{BufWriter, Write};
 
@@ -12,10 +12,10 @@ use crate::exit::{Failure, note};
 use crate::input::Source;
 use crate::rows::{NewColumn, Rows};
 use crate::stdout;
-use crate::times::{TimeFlags, at_hint, in_full, note_doubt, of_flag};
+use crate::times::{TimeFlags, at_hint, in_full, note_time_warning, of_flag};
 
-/// The flags that mean nothing to ids for a given time, which come from no generator.
-const OF_A_GENERATOR: [&str; 6] = ["node", "block", "max_drift", "max_wait", "spread", "window"];
+/// The flags that configure a generator. They conflict with `--at` and `--times`, which use none.
+const GENERATOR_FLAGS: [&str; 6] = ["node", "block", "max_drift", "max_wait", "spread", "window"];
 
 const HEADING: &str = "Ids for a given time, only uuid-v7 and ulid";
 
@@ -23,10 +23,10 @@ const HEADING: &str = "Ids for a given time, only uuid-v7 and ulid";
 #[derive(Args, Debug)]
 pub(crate) struct Backdated {
     /// Generate ids with this timestamp, such as 2024-01-01T09:30:00Z
-    #[arg(long, value_name = "TIME", conflicts_with_all = OF_A_GENERATOR, help_heading = HEADING)]
+    #[arg(long, value_name = "TIME", conflicts_with_all = GENERATOR_FLAGS, help_heading = HEADING)]
     at: Option<String>,
     /// Generate an id for each timestamp in a file or standard input
-    #[arg(long, conflicts_with_all = OF_A_GENERATOR, conflicts_with_all = ["at", "count"])]
+    #[arg(long, conflicts_with_all = GENERATOR_FLAGS, conflicts_with_all = ["at", "count"])]
     #[arg(help_heading = HEADING)]
     times: bool,
     /// Preserve the order of consecutive rows within the same millisecond
@@ -41,7 +41,8 @@ pub(crate) struct Backdated {
 }
 
 impl Backdated {
-    /// Whether the ids get a given time. Fails if a flag would have no effect.
+    /// Returns whether `--at` or `--times` was passed. Fails if a flag that needs them was passed
+    /// without them.
     pub(crate) fn is_wanted(&self) -> Result<bool, Failure> {
         if !self.times {
             if let Some(file) = self.source.files().first() {
@@ -80,13 +81,17 @@ impl Backdated {
         let at = self.at.as_deref().map(|text| of_flag(&times, "--at", text)).transpose()?;
         let ids = Backdater::new(scheme, &times, line, self.in_order);
         let ids = ids.map_err(|error| Failure::Usage(error.to_string()))?;
+
         stdout::check()?;
         let done = match at {
             Some(time) => write_at(&ids, time, count),
             None => self.write_each(&ids, &times, json),
         };
-        note_doubt(&times);
-        if let Some(step) = times.step_back().filter(|_| self.in_order) {
+
+        note_time_warning(&times);
+        if self.in_order
+            && let Some(step) = times.step_back()
+        {
             note(&format!(
                 "{step}; --repeated-hour gives all rows in that hour the same offset, so their \
                  ids are out of order. Export the times in UTC or with offsets"
@@ -96,6 +101,7 @@ impl Backdated {
     }
 
     fn write_each(&self, ids: &Backdater<'_>, times: &Times, json: bool) -> Result<(), Failure> {
+        // In `--times 2024-01-01`, the time is taken for a file name. Point to `--at` instead.
         for file in self.source.files().iter().filter(|file| !file.exists()) {
             let name = file.to_string_lossy();
             if let Some(hint) = at_hint(&name) {
@@ -104,6 +110,7 @@ impl Backdated {
                 );
             }
         }
+
         // `ids` answers each row as it is read, so only the rows without an id arrive here.
         let explain = |cell: &Value| Err(ids.refusal(times.parse(&cell.text)?));
         let output = self.new_column.output(json, false)?;
@@ -114,10 +121,11 @@ impl Backdated {
     }
 }
 
-/// Writes `count` ids of one time.
+/// Writes `count` ids that all have the same timestamp.
 fn write_at(ids: &Backdater<'_>, time: UnixTime, count: u64) -> Result<(), Failure> {
     let mut out = BufWriter::new(stdout::Lines::new());
     let mut text = Vec::new();
+
     for _ in 0..count {
         text.clear();
         if !ids.append(time, &mut text) {
@@ -125,5 +133,6 @@ fn write_at(ids: &Backdater<'_>, time: UnixTime, count: u64) -> Result<(), Failu
         }
         out.write_all(&text)?;
     }
+
     Ok(out.flush()?)
 }

@@ -43,6 +43,7 @@ pub(crate) fn recipe(name: &str, custom: &Custom) -> Result<(Recipe, Option<Sche
         }
         (None, None) => scheme(name).map(|scheme| (Recipe::of(scheme), scheme))?,
     };
+
     if custom.sets_time() && recipe.succession.is_some() {
         let name = recipe.scheme.name;
         return Err(usage(format!(
@@ -53,14 +54,17 @@ pub(crate) fn recipe(name: &str, custom: &Custom) -> Result<(Recipe, Option<Sche
     if custom.sets_time() {
         recipe.scheme.timebase = Some(timebase(&recipe.scheme, custom)?);
     }
+
     note_unrounded_epoch(&recipe.scheme);
     if custom.layout.is_some() {
         note_short_tick(&recipe.scheme);
     }
-    Ok((recipe, (custom.sets_time() || custom.layout.is_some()).then_some(original)))
+
+    let is_altered = custom.sets_time() || custom.layout.is_some();
+    Ok((recipe, is_altered.then_some(original)))
 }
 
-/// Whether the scheme's ids are hashes of names, so that no generator makes them.
+/// Returns whether the scheme's ids are hashes of names, which have no generator.
 pub(crate) fn is_from_names(entry: &Entry) -> bool {
     !entry.makes_ids()
 }
@@ -81,14 +85,15 @@ pub(crate) fn failure(scheme: &Scheme, error: BuildError) -> Failure {
     }
 }
 
-/// The entry of the catalog's scheme or the preset with this name.
+/// Looks up a scheme by name in the catalog and the presets.
 pub(crate) fn entry(name: &str) -> Result<&'static Entry, Failure> {
     idgen::find(name).ok_or_else(|| usage(format!("unknown scheme '{name}'")).tip(LIST_SCHEMES))
 }
 
 /// Looks up a scheme by name, among the catalog, the presets and the layouts of other systems.
 pub(crate) fn scheme(name: &str) -> Result<Scheme, Failure> {
-    match idgen_guess::find(name).filter(|_| idgen::find(name).is_none()) {
+    let foreign = if idgen::find(name).is_none() { idgen_guess::find(name) } else { None };
+    match foreign {
         Some(format) => format.scheme.ok_or_else(|| {
             usage(format!(
                 "idgen can decode {name} ids, but cannot generate them or change their layout"
@@ -108,6 +113,7 @@ pub(crate) fn described(name: Option<&str>, custom: &Custom) -> Result<Option<Sc
     if !custom.sets_time() {
         return name.map(scheme).transpose();
     }
+
     // If no scheme is named, `--epoch` and `--tick` apply to snowflake, as in `idgen generate`.
     let scheme = scheme(name.unwrap_or("snowflake"))?;
     if scheme.layout.tick_bits() == 0 {
@@ -115,6 +121,7 @@ pub(crate) fn described(name: Option<&str>, custom: &Custom) -> Result<Option<Sc
         return Err(usage(format!("{name} ids have no timestamp"))
             .tip(format!("omit {}", custom.time_flags())));
     }
+
     let scheme = Scheme { timebase: Some(timebase(&scheme, custom)?), ..scheme };
     note_unrounded_epoch(&scheme);
     Ok(Some(scheme))
@@ -143,13 +150,16 @@ fn timebase(scheme: &Scheme, custom: &Custom) -> Result<Timebase, Failure> {
     Timebase::try_new(epoch, tick.unwrap_or(Duration::from_millis(1))).map_err(usage)
 }
 
-/// Names the epoch that Sony's library would use, if the scheme has Sonyflake's fields and another
-/// epoch. The epoch is not rounded here, because ids that were made with it must keep their times.
+/// Warns if the scheme has Sonyflake's fields, and its epoch is not a whole number of ticks. Sony's
+/// library would round that epoch down. We do not, because existing ids must keep their times.
 fn note_unrounded_epoch(scheme: &Scheme) {
-    let kinds = scheme.layout.fields().iter().map(Field::kind).filter(|it| *it != Kind::Unused);
+    let kinds = scheme.layout.fields().iter().map(Field::kind).filter(|kind| *kind != Kind::Unused);
     let is_sonyflake =
         scheme.layout.width() == 64 && kinds.eq([Kind::Tick, Kind::Sequence, Kind::Node]);
-    let Some(base) = scheme.timebase.filter(|_| is_sonyflake) else { return };
+    if !is_sonyflake {
+        return;
+    }
+    let Some(base) = scheme.timebase else { return };
     let epoch = base.epoch().as_nanos();
     let excess = epoch.rem_euclid(base.tick_nanos().into());
     if excess > 0 {
@@ -162,12 +172,13 @@ fn note_unrounded_epoch(scheme: &Scheme) {
     }
 }
 
-/// Names the likely mistake if `--layout` begins with the number of its unused bits, as in `11:41:4:8`.
-/// That number is then read as a tick, which ends almost at the epoch.
+/// Warns if `--layout` seems to begin with the number of unused bits, as in `11:41:4:8`. That
+/// number is read as the width of the tick, so the layout runs out just after its epoch.
 fn note_short_tick(scheme: &Scheme) {
     let mut fields = scheme.layout.fields().iter().filter(|field| field.kind() != Kind::Unused);
     let (Some(first), Some(second)) = (fields.next(), fields.next()) else { return };
-    let (bits, next_bits) = (first.bits(), second.bits());
+    let bits = first.bits();
+    let next_bits = second.bits();
     let is_swapped = (first.kind(), second.kind()) == (Kind::Tick, Kind::Node) && bits < next_bits;
     if is_swapped && has_ended(scheme) {
         note(&format!(

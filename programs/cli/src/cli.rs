@@ -37,49 +37,61 @@ impl Cli {
         if let Some(command) = frequent(&words) {
             return Self { color: Color::Auto, command };
         }
+
         let mut root = help::grouped(Self::command());
         let matches = grammar::matches(&mut root, &words)
             .or_else(|error| neighbours::answer(&mut root, &mut words, error));
         let parsed = matches.and_then(|matches| Ok(Self::from_arg_matches(&matches)?));
+
         parsed.unwrap_or_else(|neighbours::Rejection { mut error, has_command }| {
             if error.kind() == ErrorKind::DisplayHelp {
                 let text = help::asked(&mut root, &words);
-                // A closed pipe is no failure.
+                // It is not an error if the reader has closed the pipe.
                 let _ = write!(anstream::stdout(), "{}", text.ansi());
                 std::process::exit(0);
             }
+
             if !has_command {
                 suggest_inspect(&mut error, &words);
             }
             suggest_at(&mut error, &words);
             suggest_number(&mut error);
             suggest_schemes_first(&mut error, &words);
-            // clap's error quotes the argument as it was typed, so it may be very long, or contain
-            // a password or control characters. Hide the password, and shorten and escape the rest.
-            let rendered = error.render().ansi().to_string();
-            let mut message = crate::exit::without_passwords(&rendered);
-            let mut is_changed = message != rendered;
-            for argument in env::args_os().skip(1) {
-                let argument = argument.to_string_lossy();
-                let (flag, value) = argument.split_once('=').unwrap_or_default();
-                for part in [&*argument, flag, value] {
-                    is_changed |= excerpt(part) != part;
-                    message = message.replace(part, &excerpt(part));
-                }
-            }
-            if !is_changed || !error.use_stderr() {
-                error.exit();
-            }
-            for line in anstream::adapter::strip_str(&message).to_string().lines() {
-                anstream::eprintln!("{}", escaped(line));
-            }
-            std::process::exit(error.exit_code())
+            exit_with(&error)
         })
     }
 }
 
-/// Parses the subcommands that scripts call in loops, without declaring all others. That would take half
-/// of a short run. Returns `None` for help, errors and global flags, which need the whole command.
+/// Prints clap's error and exits.
+///
+/// The error quotes an argument as it was typed, so it may be very long, or contain a password or
+/// control characters. This function hides the password, and shortens and escapes the rest.
+fn exit_with(error: &clap::Error) -> ! {
+    let rendered = error.render().ansi().to_string();
+    let mut message = crate::exit::without_passwords(&rendered);
+    let mut is_changed = message != rendered;
+
+    for argument in env::args_os().skip(1) {
+        let argument = argument.to_string_lossy();
+        let (flag, value) = argument.split_once('=').unwrap_or_default();
+        for part in [&*argument, flag, value] {
+            is_changed |= excerpt(part) != part;
+            message = message.replace(part, &excerpt(part));
+        }
+    }
+
+    if !is_changed || !error.use_stderr() {
+        error.exit();
+    }
+    for line in anstream::adapter::strip_str(&message).to_string().lines() {
+        anstream::eprintln!("{}", escaped(line));
+    }
+    std::process::exit(error.exit_code())
+}
+
+/// Parses the subcommands that scripts call in loops, without building the parsers of all the
+/// others, which would take half of a short run. Returns `None` for help, errors and global flags,
+/// because those need the complete parser.
 fn frequent(words: &[OsString]) -> Option<Command> {
     fn alone<A: clap::Args>(name: &'static str, words: &[OsString]) -> Option<A> {
         let subcommand = A::augment_args(clap::Command::new(name));
@@ -87,6 +99,7 @@ fn frequent(words: &[OsString]) -> Option<Command> {
         let matches = grammar::matches(&mut root, words).ok()?;
         A::from_arg_matches(matches.subcommand_matches(name)?).ok()
     }
+
     match words.get(1)?.to_str()? {
         "generate" => alone("generate", words).map(Command::Generate),
         "verify" => alone("verify", words).map(Command::Verify),
@@ -96,7 +109,8 @@ fn frequent(words: &[OsString]) -> Option<Command> {
 
 /// Adds the right command to the error for `idgen ID` or `idgen show ID`.
 fn suggest_inspect(error: &mut clap::Error, words: &[OsString]) {
-    let begins_with_flag = words.get(1).is_some_and(|it| it.as_encoded_bytes().starts_with(b"-"));
+    let begins_with_flag =
+        words.get(1).is_some_and(|word| word.as_encoded_bytes().starts_with(b"-"));
     let has_no_subcommand = error.kind() == ErrorKind::InvalidSubcommand
         || (error.kind() == ErrorKind::UnknownArgument && begins_with_flag);
     if has_no_subcommand
@@ -123,7 +137,8 @@ fn suggest_number(error: &mut clap::Error) {
     let is_not_integer =
         parse_error.is_some_and(|error| *error.kind() == IntErrorKind::InvalidDigit);
     let is_negative = error.kind() == ErrorKind::UnknownArgument
-        && matches!(error.get(ContextKind::InvalidArg), Some(ContextValue::String(flag)) if flag.parse::<i64>().is_ok());
+        && quoted(error, ContextKind::InvalidArg).is_some_and(|flag| flag.parse::<i64>().is_ok());
+    // `neighbours::answer` removes the usage line when it adds a tip of its own.
     let has_other_tool_tip = error.get(ContextKind::Usage).is_none();
 
     if is_not_integer {
@@ -136,9 +151,17 @@ fn suggest_number(error: &mut clap::Error) {
 /// Explains the order of the arguments in the error for `idgen convert ID`.
 fn suggest_schemes_first(error: &mut clap::Error, words: &[OsString]) {
     let is_convert = words.get(1).is_some_and(|word| word == "convert");
-    let is_id = matches!(error.get(ContextKind::InvalidValue), Some(ContextValue::String(value)) if inspect_hint(value).is_some());
+    let is_id = quoted(error, ContextKind::InvalidValue).and_then(inspect_hint).is_some();
     if is_convert && is_id {
         set_tip(error, "name the source and the target first, as in `idgen convert uuid hex ID`");
+    }
+}
+
+/// Returns the argument or value that the error quotes.
+fn quoted(error: &clap::Error, kind: ContextKind) -> Option<&str> {
+    match error.get(kind)? {
+        ContextValue::String(text) => Some(text),
+        _ => None,
     }
 }
 

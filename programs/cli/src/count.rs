@@ -3,7 +3,7 @@
 use idgen_input::prose;
 pub(crate) use idgen_input::prose::grouped;
 
-/// The number in groups of three digits, with its noun.
+/// Formats a number with thousands separators, followed by its noun.
 pub(crate) fn counted(number: impl Into<u128>, noun: &str) -> String {
     prose::counted(grouped(number.into()), noun)
 }

@@ -21,17 +21,19 @@ pub(crate) struct DataFlags {
 }
 
 impl DataFlags {
-    /// Fails unless the flags give one value for each data field, and nothing else.
+    /// Fails unless the flags provide exactly one value for each data field of the scheme.
     pub(crate) fn check(&self, scheme: &Scheme) -> Result<(), Failure> {
-        let is_known = |name| scheme.layout.data_fields().any(|it| it.name().as_str() == name);
+        let is_known =
+            |name| scheme.layout.data_fields().any(|field| field.name().as_str() == name);
         if let Some((name, _)) = self.values().find(|(name, _)| !is_known(*name)) {
             return Err(unknown(scheme, name));
         }
+
         let mut fields = scheme.layout.data_fields();
         fields.try_for_each(|field| self.check_field(scheme, field))
     }
 
-    /// The handle whose ids have these values.
+    /// Returns a generator that puts these values into its ids.
     pub(crate) fn apply(&self, ids: AnyIds) -> Result<AnyIds, Failure> {
         let filled = self.values().try_fold(ids, |ids, (name, value)| ids.with_field(name, value));
         filled.map_err(|error| Failure::Usage(error.to_string()))
@@ -46,7 +48,9 @@ impl DataFlags {
         let scheme = scheme.name;
         let name = field.name();
         let last = field.max();
-        let mut values = self.values().filter(|it| it.0 == name.as_str()).map(|it| it.1);
+
+        let mut values =
+            self.values().filter_map(|(given, value)| (given == name.as_str()).then_some(value));
         match (values.next(), values.next()) {
             (Some(value), None) if value <= last => Ok(()),
             (Some(value), None) => Err(Failure::usage(format!(
@@ -61,7 +65,7 @@ impl DataFlags {
     }
 }
 
-/// The flag that fills a data field.
+/// Returns the flag that sets a data field.
 fn flag(field: &Field) -> String {
     match field.name().as_str() {
         SHARD => "--shard N".into(),

@@ -1,4 +1,4 @@
-//! Prints the errors of rows, and folds those that repeat.
+//! Prints the errors of input rows, and summarises those that repeat.
 
 use std::mem::Discriminant;
 
@@ -20,7 +20,8 @@ pub(crate) struct RowErrors {
     kinds: Vec<Kind>,
 }
 
-/// Errors are of one kind if they have the same advice, and the same fault of the reader or none.
+/// A group of similar errors. Errors are similar if they have the same advice, and the same kind of
+/// reader fault (or none).
 struct Kind {
     fault: Option<Discriminant<Fault>>,
     advice: &'static str,
@@ -37,12 +38,15 @@ impl RowErrors {
         place: impl Fn() -> Option<String>,
     ) {
         let fault = fault.map(std::mem::discriminant);
+
         // Parsed text: errors with equal advice are folded, so different causes need different advice.
-        let known = self.kinds.iter().position(|it| (it.fault, it.advice) == (fault, why.advice));
+        let known =
+            self.kinds.iter().position(|kind| (kind.fault, kind.advice) == (fault, why.advice));
         let at = known.unwrap_or_else(|| {
             self.kinds.push(Kind { fault, advice: why.advice, count: 0, first: place() });
             self.kinds.len() - 1
         });
+
         self.kinds[at].count += 1;
         if self.shows_all || self.kinds[at].count <= SHOWN {
             let place = place().map(|place| place + ": ").unwrap_or_default();
@@ -54,17 +58,15 @@ impl RowErrors {
         self.kinds.iter().map(|kind| kind.count).sum()
     }
 
-    /// Prints the count of each kind that was folded. `otherwise` is the advice for refused values
-    /// that have none of their own.
+    /// Prints how many errors of each kind were not shown. `otherwise` is the advice for rejected
+    /// values that have no advice of their own.
     pub(crate) fn summarise(&self, otherwise: &'static str) {
         for kind in self.kinds.iter().filter(|kind| kind.count > SHOWN && !self.shows_all) {
             let first = kind.first.as_deref().unwrap_or("the first");
             let message = format!("{} like {first}", counted(kind.count - SHOWN, "more error"));
-            let has_none = kind.advice.is_empty() && kind.fault.is_none();
-            complain(&in_full(&Refusal {
-                message,
-                advice: if has_none { otherwise } else { kind.advice },
-            }));
+            let lacks_advice = kind.advice.is_empty() && kind.fault.is_none();
+            let advice = if lacks_advice { otherwise } else { kind.advice };
+            complain(&in_full(&Refusal { message, advice }));
         }
     }
 }

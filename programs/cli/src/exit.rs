@@ -62,6 +62,7 @@ impl From<io::Error> for Failure {
     }
 }
 
+/// Prints the failure, if there is one, and returns the exit code.
 pub(crate) fn code(done: Result<(), Failure>) -> ExitCode {
     match done {
         Ok(()) | Err(Failure::BrokenPipe) => ExitCode::SUCCESS,
@@ -92,7 +93,7 @@ pub(crate) fn note(message: &str) {
     print("note:", AnsiColor::Yellow, message);
 }
 
-/// Hides the passwords of the command line and of our variables in a message that may quote them.
+/// Hides any password from the command line or from an `IDGEN_` variable that the message quotes.
 pub(crate) fn without_passwords(message: &str) -> String {
     let ours =
         std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"IDGEN_"));
@@ -109,7 +110,9 @@ fn print(label: &str, color: AnsiColor, message: &str) {
     if let Some(width) = error_columns() {
         text = wrapped_message(&text, width);
     }
-    let (style, message) = (color.on_default().bold(), text.strip_prefix(label).unwrap_or(&text));
+
+    let style = color.on_default().bold();
+    let message = text.strip_prefix(label).unwrap_or(&text);
     // If standard error is closed, there is no other place for the message.
     let _ = writeln!(anstream::stderr(), "{style}{label}{style:#}{message}");
 }

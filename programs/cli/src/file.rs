@@ -41,10 +41,12 @@ impl Whole {
             let out = BufWriter::new(File::options().write(true).open(path)?);
             return Ok(Self { path: path.into(), out, temporary: None });
         }
+
         // A rename would replace even a read-only file, so check that the user may write to it.
         if existing.is_some() {
             File::options().write(true).open(path)?;
         }
+
         // If `path` is a symbolic link, resolve it, so that we replace its target and keep the
         // link.
         let path = if existing.is_some() { fs::canonicalize(path)? } else { path.into() };
@@ -52,6 +54,7 @@ impl Whole {
         if let Some(existing) = existing {
             temporary.as_file().set_permissions(existing.permissions())?;
         }
+
         let (file, temporary) = temporary.into_parts();
         Ok(Self { path, out: BufWriter::new(file), temporary: Some(temporary) })
     }
@@ -67,6 +70,7 @@ impl Whole {
         let Some(temporary) = self.temporary else { return Ok(()) };
         file.sync_all()?;
         temporary.persist(&self.path)?;
+
         // Sync the folder to make the rename durable. Not every system supports this.
         let _ = File::open(folder(&self.path)).and_then(|folder| folder.sync_all());
         Ok(())
@@ -102,7 +106,7 @@ fn folder(path: &Path) -> &Path {
     }
 }
 
-/// The error for a file that cannot be written.
+/// Returns a function that turns an I/O error into the failure to write `path`.
 pub(crate) fn cannot_write(path: &Path) -> impl Fn(io::Error) -> Failure {
     move |error| Failure::Data(format!("cannot write {}: {error}", path.display()))
 }

@@ -10,7 +10,7 @@ use crate::exit::{Failure, note};
 
 static OPENED: Mutex<BTreeMap<PathBuf, LockoutCheck>> = Mutex::new(BTreeMap::new());
 
-/// Returns the store in this folder, with a copy of its records in `replica`.
+/// Opens the store in `folder`. If `replica` is given, the store keeps a copy of its records there.
 pub(crate) fn open(folder: &Path, replica: Option<&Path>) -> Result<FileStore, Failure> {
     for path in std::iter::once(folder).chain(replica) {
         idgen::check_state_folder(path).map_err(|error| Failure::Usage(error.to_string()))?;

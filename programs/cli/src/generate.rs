@@ -21,7 +21,7 @@ use crate::data::DataFlags;
 use crate::exit::Failure;
 use crate::{choice, state, stdout};
 
-/// Ids generated at once.
+/// The number of ids that are generated in one batch.
 const BATCH: usize = 8_192;
 
 /// Output is buffered until it reaches this many bytes, or until the generator has to wait.
@@ -117,21 +117,25 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let scheme = recipe.scheme;
     let mut line = Line::new(&scheme, form(&arguments.form), arguments.json);
     line.prefix = prefix;
+
     if arguments.backdated.is_wanted()? {
         let way = "--at and --times cannot fill data fields; omit them, and pass --shard or --data";
         choice::refuse_data(&scheme, way)?;
         return arguments.backdated.run(&scheme, arguments.count, &line, arguments.json);
     }
+
     arguments.data_flags.check(&scheme)?;
     if arguments.stateless {
         recipe.settings.node = stateless_node(&recipe)?;
     }
+
     // Report mistakes before the command waits for a node id or records anything.
     recipe.check_settings().map_err(|error| choice::failure(&scheme, error))?;
     if arguments.count == 0 {
         return Ok(());
     }
     stdout::check()?;
+
     let ids = if arguments.stateless || !recipe.needs_node() {
         // Released versions leased a node id for a file with `like = "hlc"`, and took these flags.
         if arguments.custom.config.is_none() || scheme != Scheme::of::<Hlc>() {
@@ -142,8 +146,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         crate::namespace::lease(recipe, original, &arguments.state, arguments.window)?
     };
     let ids = arguments.data_flags.apply(ids)?;
+
     #[cfg(all(unix, feature = "stores"))]
     let _ending = arguments.state.address().map(|_| crate::signals::close_on_signal(&ids));
+
     let progress = progress(arguments.count);
     let done =
         write_ids(optimised(&ids), arguments.count, &line, &mut stdout::Lines::new(), &progress);
@@ -155,14 +161,14 @@ fn is_offered(entry: &Entry) -> bool {
     !choice::is_from_names(entry) && !has_ended(&entry.scheme)
 }
 
-/// Reads a number whose digits may be in groups of three, such as 1,000 or 1_000_000.
+/// Parses a number that may have thousands separators, such as 1,000 or 1_000_000.
 fn grouped(text: &str) -> Result<u64, ParseIntError> {
     let groups: Vec<_> = text.split([',', '_', ' ', '\'']).collect();
     let is_grouped = !groups[0].is_empty() && groups[1..].iter().all(|group| group.len() == 3);
     if is_grouped { groups.concat().parse() } else { text.parse() }
 }
 
-/// The requested scheme and settings, as [`choice::recipe`] returns them.
+/// Returns the requested scheme and settings, in the same form as [`choice::recipe`].
 fn recipe(arguments: &Arguments) -> Result<(Recipe, Option<Scheme>), Failure> {
     let name = arguments.scheme.as_deref().unwrap_or("snowflake");
     let (mut recipe, mut original) = choice::recipe(name, &arguments.custom)?;
@@ -171,6 +177,7 @@ fn recipe(arguments: &Arguments) -> Result<(Recipe, Option<Scheme>), Failure> {
         return Err(Failure::usage(format!("{name} ids have no timestamp"))
             .tip(format!("omit {}", custom.time_flags())));
     }
+
     if let Some(bits) = arguments.node_bits {
         if recipe.scheme.timebase.is_none() {
             return Err(Failure::usage(format!(
@@ -188,11 +195,13 @@ fn recipe(arguments: &Arguments) -> Result<(Recipe, Option<Scheme>), Failure> {
                  {name}` shows their current values"
             )));
         }
+
         original.get_or_insert(recipe.scheme);
         let layout = format!("41:{bits}:{}", 22 - bits).parse();
         recipe.scheme.layout = layout.map_err(|error| Failure::Usage(format!("{error}")))?;
         recipe.scheme.name = choice::CUSTOM;
     }
+
     recipe.settings = recipe.settings.overridden_by(Overrides {
         node: arguments.node,
         block_bits: arguments.block,
@@ -206,10 +215,12 @@ fn recipe(arguments: &Arguments) -> Result<(Recipe, Option<Scheme>), Failure> {
 /// Returns the node id to use with `--stateless`. The user must supply it, unless the layout has
 /// only one node id.
 fn stateless_node(recipe: &Recipe) -> Result<Option<u64>, Failure> {
-    let (scheme, node) = (&recipe.scheme, recipe.settings.node);
+    let scheme = &recipe.scheme;
+    let node = recipe.settings.node;
     if node.is_some() || !recipe.needs_node() {
         return Ok(node);
     }
+
     match Realm::of(*scheme).last_node() {
         0 => Ok(Some(0)),
         last => Err(Failure::usage("--stateless needs --node").tip(format!(
@@ -229,6 +240,7 @@ fn write_ids(
     let mut words = [0; BATCH];
     let mut text = Vec::with_capacity(2 * CHUNK);
     let mut left = count;
+
     while left > 0 {
         let batch = usize::try_from(left).map_or(BATCH, |left| left.min(BATCH));
         let made = match ids.try_fill_words(&mut words[..batch]) {
@@ -237,12 +249,14 @@ fn write_ids(
                 // The generator has to wait, so flush the ids that we already have.
                 write_out(&mut text, out)?;
                 words[0] = ids.generate_word().map_err(|error| {
-                    let (made, error) = (count - left, error.dated(ids.scheme().timebase));
+                    let made = count - left;
+                    let error = error.dated(ids.scheme().timebase);
                     Failure::Data(format!("stopped after {made} of {count} ids: {error}"))
                 })?;
                 1
             }
         };
+
         line.append_all(&words[..made], &mut text);
         left -= made as u64;
         progress.inc(made as u64);

@@ -1,4 +1,5 @@
-//! The flags and errors of commands that read ids, and the reading of configuration files.
+//! The flags and errors of subcommands that read ids, and helpers for configuration files and JSON
+//! output.
 
 use std::fs::File;
 use std::io::{self, Read, Write};
@@ -46,7 +47,7 @@ enum EncodingName {
 }
 
 impl Source {
-    /// The files of `--input`.
+    /// Returns the files that were passed with `--input`.
     pub(crate) fn files(&self) -> &[PathBuf] {
         &self.input
     }
@@ -55,11 +56,12 @@ impl Source {
         !self.input.is_empty()
     }
 
-    /// Opens each file in turn, or else standard input. A file comes with its name.
+    /// Opens each file in turn, or standard input if there are none. Each file is returned with its
+    /// name.
     pub(crate) fn open(
         &self,
     ) -> impl Iterator<Item = Result<(Option<String>, Box<dyn Read>), Failure>> {
-        let paths = self.input.iter().map(|path| Some(path).filter(|it| it.as_os_str() != "-"));
+        let paths = self.input.iter().map(|path| Some(path).filter(|path| path.as_os_str() != "-"));
         paths.chain(self.input.is_empty().then_some(None)).map(|path| {
             let Some(path) = path else { return Ok((None, Box::new(io::stdin().lock()) as _)) };
             let name = path.to_string_lossy().into_owned();
@@ -84,7 +86,7 @@ impl Source {
         }
     }
 
-    /// The same flags, but with another column or key.
+    /// Returns the same flags, but selecting another column or key.
     pub(crate) fn with(&self, name: &str) -> Self {
         let name = Some(name.to_owned());
         match self.key {
@@ -93,17 +95,17 @@ impl Source {
         }
     }
 
-    /// The selected column's table, if the selection is like `orders.id`.
+    /// Returns the table of the selected column, if it is written like `orders.id`.
     pub(crate) fn table(&self) -> Option<&str> {
         Some(self.column.as_ref()?.rsplit_once('.')?.0)
     }
 
-    /// Whether a column is selected by its number.
+    /// Returns whether a column is selected by its number.
     pub(crate) fn is_by_number(&self) -> bool {
         self.column.as_ref().is_some_and(|column| column.parse::<usize>().is_ok())
     }
 
-    /// The selected column or key.
+    /// Returns the selected column or key.
     pub(crate) fn selection(&self) -> Option<&str> {
         self.column.as_deref().or(self.key.as_deref())
     }
@@ -117,24 +119,26 @@ impl Source {
         }
     }
 
-    /// Whether a column or a key is selected.
+    /// Returns whether a column or a key is selected.
     pub(crate) fn selects(&self) -> bool {
         self.selection().is_some()
     }
 }
 
-/// The ids in an argument, which may be pasted JSON or a list.
+/// Extracts the ids from an argument, which may be a single id, a list, or pasted JSON.
 pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, Invalid>>, Failure> {
     if argument.contains(['.', '/']) && Path::new(argument).is_file() {
         let file = escaped(argument);
         return Err(Failure::data(format!("'{file}' is a file, but other arguments are not"))
             .tip("pass either ids or files, and check that each file exists"));
     }
+
     let single = Id::id(argument);
     let is_word = single.as_ref().is_ok_and(|id| !id.text.contains([' ', ',', ';', ':', '=']));
     if is_word && !source.selects() {
         return Ok(vec![single]);
     }
+
     let options = source.applied_to(Options::ids().searching()).encoding(Encoding::Utf8);
     let ids = Reader::new(argument.as_bytes(), &options)
         .and_then(|reader| reader.map(|record| Ok(record?.value)).collect::<Result<Vec<_>, _>>());
@@ -152,7 +156,7 @@ pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, I
     }
 }
 
-/// The error of a record, with its advice.
+/// Returns the error message and advice for an invalid record.
 pub(crate) fn refusal(invalid: &Invalid) -> Refusal {
     Refusal { message: invalid.to_string(), advice: advice(&invalid.fault) }
 }
@@ -196,7 +200,7 @@ pub(crate) fn unreadable(name: &str, error: &Error) -> Failure {
     }
 }
 
-/// The text of a configuration file.
+/// Reads the text of a configuration file.
 pub(crate) fn configuration_text(file: &Path) -> Result<String, Failure> {
     let opened = File::open(file).map_err(Error::from);
     let text = opened.and_then(|opened| read_text(opened, MAX_CONFIG_BYTES));
@@ -215,7 +219,7 @@ pub(crate) fn parsed_configuration(file: &Path, text: &str) -> Result<Validated,
     })
 }
 
-/// A record as one line of JSON.
+/// Formats a record as one line of JSON.
 pub(crate) fn json_line(record: &impl Serialize) -> String {
     // Cannot fail: records hold only strings, numbers, and lists of them.
     printable_json(serde_json::to_string(record).unwrap_or_default()) + "\n"
@@ -227,6 +231,7 @@ pub(crate) fn printable_json(json: String) -> String {
     if json.bytes().all(|byte| byte < 0x7F) {
         return json;
     }
+
     let printable = |character: char| match character.to_string() {
         text if character == '\n' || escaped(&text) == text => text,
         _ => format!("\\u{:04x}", u32::from(character)),

@@ -69,6 +69,7 @@ use cli::{Cli, Command};
 fn main() -> ExitCode {
     let cli = Cli::from_arguments();
     cli.color.choice().write_global();
+
     let done = match &cli.command {
         Command::Generate(arguments) => generate::run(arguments),
         Command::Inspect(arguments) => inspect::run(arguments),
@@ -113,6 +114,7 @@ fn main() -> ExitCode {
             stdout::print(script)
         }
     };
+
     folders::note_lockouts();
     exit::code(done)
 }

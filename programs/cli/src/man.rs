@@ -29,11 +29,12 @@ fn write_pages(command: &Command, folder: &Path) -> Result<(), Failure> {
     let source = concat!("idgen ", env!("CARGO_PKG_VERSION"));
     let man = Man::new(command.clone()).date(date()).source(source).manual("User Commands");
     fs::write(folder.join(man.get_filename()), page(command, &man)?)?;
+
     let shown = command.get_subcommands().filter(|subcommand| !subcommand.is_hide_set());
     shown.into_iter().try_for_each(|subcommand| write_pages(subcommand, folder))
 }
 
-/// The date of the pages: today's, unless the build of a package sets `SOURCE_DATE_EPOCH`.
+/// Returns the date for the pages: today, unless a package build sets `SOURCE_DATE_EPOCH`.
 fn date() -> String {
     let set = env::var("SOURCE_DATE_EPOCH").ok().and_then(|seconds| seconds.parse().ok());
     let time = set.map_or_else(|| SystemClock.wall(), UnixTime::from_seconds);
@@ -49,6 +50,7 @@ fn page(command: &Command, man: &Man) -> Result<Vec<u8>, Failure> {
     man.render_synopsis_section(&mut page)?;
     man.render_description_section(&mut page)?;
     man.render_options_section(&mut page)?;
+
     if command.get_subcommands().any(|subcommand| !subcommand.is_hide_set()) {
         man.render_subcommands_section(&mut page)?;
     }
@@ -63,15 +65,18 @@ fn page(command: &Command, man: &Man) -> Result<Vec<u8>, Failure> {
 fn after_help(text: &str) -> Roff {
     let mut roff = Roff::new();
     let mut last = "";
+
     for block in text.split("\n\n") {
         let (heading, block) = match block.split_once(':') {
             Some(("Examples", examples)) => ("EXAMPLES", examples),
             Some(("Exit codes", codes)) => ("EXIT STATUS", codes),
             _ => ("NOTES", block),
         };
+
         let control = if heading == last { "PP" } else { "SH" };
         roff.control(control, (heading != last).then_some(heading));
         last = heading;
+
         // Indented lines are commands or the content of a file, so they keep their line breaks.
         let literal = block.trim_start_matches('\n').starts_with(' ') && block.contains('\n');
         if literal {

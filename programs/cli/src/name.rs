@@ -65,16 +65,7 @@ pub(crate) struct Arguments {
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let output = arguments.new_column.output(arguments.json, !arguments.names.is_empty())?;
     let namer = Namer {
-        hash: match (&*arguments.scheme, arguments.namespace) {
-            ("uuid-v3", None) => Hash::Java,
-            (scheme, None) => {
-                return Err(Failure::usage(format!("{scheme} needs --namespace"))
-                    .tip("pass --namespace with dns, url, oid, x500 or a UUID"));
-            }
-            ("uuid-v3", Some(namespace)) => Hash::V3(namespace),
-            ("uuid-v5", Some(namespace)) => Hash::V5(namespace),
-            (_, Some(namespace)) => Hash::V8(namespace),
-        },
+        hash: hash(arguments)?,
         form: form(&arguments.form).unwrap_or(Form::Uuid),
         is_selected: arguments.source.selects(),
         is_quiet: arguments.raw.into(),
@@ -88,6 +79,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if arguments.raw && arguments.names.is_empty() {
         return arguments.source.open().try_for_each(|input| each_raw_line(input?, &answer));
     }
+
     if arguments.source.is_by_number() {
         note(
             "the first CSV row is hashed too; if it is a header, pass the column's name instead \
@@ -100,6 +92,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         answer(name.as_bytes())
     };
+
     if arguments.names.is_empty() {
         let mut all = |names: &[Value]| names.iter().map(|name| Ok(answer(&name.text))).collect();
         let quick = (!arguments.json).then_some(&namer as _);
@@ -107,14 +100,33 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             Rows { output, quick, trims_end: !arguments.source.selects(), ..Rows::default() };
         return rows.each_row(&arguments.source, Options::names(), &mut all);
     }
-    if let Some(file) =
-        arguments.names.iter().find(|it| it.contains('.') && Path::new(it).is_file())
-    {
+
+    note_likely_mistakes(arguments);
+    let text: String = arguments.names.iter().map(|name| answer(name)).collect();
+    stdout::print(text)
+}
+
+fn hash(arguments: &Arguments) -> Result<Hash, Failure> {
+    match (&*arguments.scheme, arguments.namespace) {
+        ("uuid-v3", None) => Ok(Hash::Java),
+        (scheme, None) => Err(Failure::usage(format!("{scheme} needs --namespace"))
+            .tip("pass --namespace with dns, url, oid, x500 or a UUID")),
+        ("uuid-v3", Some(namespace)) => Ok(Hash::V3(namespace)),
+        ("uuid-v5", Some(namespace)) => Ok(Hash::V5(namespace)),
+        (_, Some(namespace)) => Ok(Hash::V8(namespace)),
+    }
+}
+
+/// Warns if a name on the command line was probably meant as a file or as the namespace.
+fn note_likely_mistakes(arguments: &Arguments) {
+    let is_file = |name: &&String| name.contains('.') && Path::new(name).is_file();
+    if let Some(file) = arguments.names.iter().find(is_file) {
         note(&format!(
             "'{}' is hashed as a name; to hash the file's lines, put --input before it",
             excerpt(file)
         ));
     }
+
     if arguments.namespace.is_none()
         && let [first, _, ..] = &*arguments.names
         && matches!(&*first.to_lowercase(), "dns" | "url" | "oid" | "x500")
@@ -123,27 +135,28 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             "'{first}' is hashed as a name; to use it as the namespace, put --namespace before it"
         ));
     }
-    let text: String = arguments.names.iter().map(|name| answer(name)).collect();
-    stdout::print(text)
 }
 
 fn namespace(text: &str) -> Result<Namespace, UnknownNamespace> {
     bare(text).text.parse()
 }
 
-/// Prints the answer for the bytes of each line.
+/// Hashes the exact bytes of each line, and prints the results.
 fn each_raw_line(
     (file, bytes): (Option<String>, Box<dyn Read>),
     answer: &dyn Fn(&[u8]) -> String,
 ) -> Result<(), Failure> {
-    let (mut input, mut out) = (BufReader::new(bytes), stdout::Lines::new());
+    let mut input = BufReader::new(bytes);
+    let mut out = stdout::Lines::new();
     let file = file.as_deref().unwrap_or("standard input");
+
     for number in 1_u64.. {
         let mut line = Vec::new();
         let read = input.by_ref().take(MAX_LINE_BYTES as u64 + 1).read_until(b'\n', &mut line);
         if read.map_err(|error| input::unreadable(file, &error.into()))? == 0 {
             break;
         }
+
         let name = line.strip_suffix(b"\n").unwrap_or(&line);
         if name.len() > MAX_LINE_BYTES {
             return Err(Failure::Data(format!("line {number}: {}", Fault::LongLine)));
@@ -166,7 +179,7 @@ struct Record<'a> {
 fn record(arguments: &Arguments, name: &[u8], id: &str) -> String {
     input::json_line(&Record {
         scheme: &arguments.scheme,
-        namespace: arguments.namespace.map(|it| it.to_string()),
+        namespace: arguments.namespace.map(|namespace| namespace.to_string()),
         name: String::from_utf8_lossy(name).into_owned(),
         id,
     })

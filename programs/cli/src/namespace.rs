@@ -1,4 +1,5 @@
-//! Chooses the namespace of a scheme, so that all spellings of one scheme share their records.
+//! Chooses the namespace for a scheme, so that every way of specifying that scheme uses the same
+//! records.
 
 use std::time::Duration;
 
@@ -10,19 +11,21 @@ use crate::state::{State, failure, is_built_in};
 
 /// Returns the scheme and the namespace under which node ids are leased.
 ///
-/// If flags have made the scheme from an `original`, its namespace is named after its layout. But
-/// flags that spell out a scheme with a name mean that scheme's namespace.
+/// If flags have derived the scheme from an `original`, its namespace is named after its layout.
+/// The exception is flags that add up to a named scheme: they use that scheme's namespace.
 pub(crate) fn realm(
     scheme: Scheme,
     original: Option<Scheme>,
     state: &State,
 ) -> Result<Realm, Failure> {
-    let own = if original.is_some() { Realm::by_layout } else { Realm::of }(scheme);
+    let own = if original.is_some() { Realm::by_layout(scheme) } else { Realm::of(scheme) };
     if let Some(namespace) = state.namespace {
         return Ok(own.named(namespace));
     }
+
     let known = original.and_then(|original| spelled_out(scheme, original));
     let Some(known) = known.map(Realm::of) else { return Ok(own) };
+
     // Earlier versions named the namespace after the layout here too. Their processes may still
     // run, and may have reserved ticks that only these records show.
     let place = state.place()?;
@@ -30,7 +33,9 @@ pub(crate) fn realm(
     if place.is_lender() || earlier()?.is_none() {
         return Ok(known);
     }
-    let (own_name, known_name) = (own.namespace(), known.namespace());
+
+    let own_name = own.namespace();
+    let known_name = known.namespace();
     note(&format!(
         "these flags describe the scheme {known_name}, but their node ids are recorded in the \
          namespace {own_name}, so the ids can duplicate those of plain {known_name}. Stop all \
@@ -39,7 +44,8 @@ pub(crate) fn realm(
     Ok(own)
 }
 
-/// Leases a node id in the scheme's namespace, and warns of other namespaces with equal ids.
+/// Leases a node id in the scheme's namespace, and warns if another namespace can issue the same
+/// ids.
 pub(crate) fn lease(
     recipe: Recipe,
     original: Option<Scheme>,
@@ -50,15 +56,19 @@ pub(crate) fn lease(
     state.lease(recipe, realm, window)
 }
 
-/// The scheme with a name whose layout, epoch and tick length the flags have given.
+/// Returns the named scheme that has the same layout, epoch and tick length as `scheme`, if any.
 fn spelled_out(scheme: Scheme, original: Scheme) -> Option<Scheme> {
     let is_same = |other: &Scheme| Realm::of(*other).has_same_ids(&Realm::of(scheme));
     if is_same(&original) {
         return Some(original);
     }
+
     // A scheme from a file has its own namespaces.
-    let built_in = idgen::catalog().iter().chain(idgen::presets());
-    let built_in = built_in.filter(|_| is_built_in(original.name.as_str()));
-    // twitter and leaf differ only in the names of their fields. Let those decide.
-    built_in.map(|it| it.scheme).filter(is_same).min_by_key(|it| it.layout != scheme.layout)
+    if !is_built_in(original.name.as_str()) {
+        return None;
+    }
+
+    // twitter and leaf differ only in their field names, so prefer the scheme whose names match.
+    let built_in = idgen::catalog().iter().chain(idgen::presets()).map(|entry| entry.scheme);
+    built_in.filter(is_same).min_by_key(|known| known.layout != scheme.layout)
 }

@@ -69,7 +69,8 @@ pub(crate) struct NodeIds {
     custom: Custom,
     #[command(flatten)]
     pub(crate) state: state::State,
-    /// What the flags select. A configuration is read only once, because it may be a pipe.
+    /// The scheme that the flags select. It is cached, because the configuration file may be a
+    /// pipe, which can be read only once.
     #[arg(skip)]
     chosen: OnceCell<(Recipe, Option<Scheme>)>,
 }
@@ -85,9 +86,10 @@ impl NodeIds {
         Ok(self.choice()?.0)
     }
 
-    /// The realm that is in force, after all changes by vote.
+    /// Returns the realm that is in force, after all changes that the fleet has voted for.
     fn present(&self) -> Result<Realm, Failure> {
-        let (realm, place) = (self.realm()?, self.state.real_store()?);
+        let realm = self.realm()?;
+        let place = self.state.real_store()?;
         change::present(place.records(), &realm).map_err(|error| state::failure(&error))
     }
 
@@ -134,7 +136,7 @@ struct Release {
     forget: bool,
 }
 
-/// Whether generators of the scheme take node ids.
+/// Returns whether the scheme's generators need node ids.
 pub(crate) fn has_node_ids(entry: &Entry) -> bool {
     !choice::is_from_names(entry) && entry.needs_node()
 }
@@ -170,6 +172,14 @@ struct NodeRecord {
 
 impl NodeRecord {
     fn new(state: &NodeState, scheme: &Scheme, reserve: bool) -> Self {
+        // Without a holder, only a reserve's window still keeps other processes off the node id.
+        let is_blocking = reserve || state.holder.is_some();
+        let mark_time = state.written.and(scheme.timebase).map(|base| base.time_of(state.mark));
+        let seconds_left = match mark_time {
+            Some(end) if is_blocking => seconds_until(end),
+            _ => None,
+        };
+
         Self {
             node: state.block.first(),
             last: state.block.last(),
@@ -184,18 +194,8 @@ impl NodeRecord {
             damaged: state.damaged,
             term: state.term,
             mark: state.mark,
-            mark_time: scheme
-                .timebase
-                .filter(|_| state.written.is_some())
-                .map(|base| base.time_of(state.mark).to_string()),
-            seconds_left: state
-                .written
-                // The window of a reserve keeps its node id from others, even without a holder.
-                .filter(|_| reserve || state.holder.is_some())
-                .and(scheme.timebase)
-                .map(|base| base.time_of(state.mark).as_nanos() - SystemClock.wall().as_nanos())
-                .filter(|&nanos| nanos > 0)
-                .map(|nanos| (nanos / 100_000_000) as f64 / 10.0),
+            mark_time: mark_time.map(|time| time.to_string()),
+            seconds_left,
             written: state.written.map(|written| seconds(written).to_string()),
         }
     }
@@ -208,6 +208,7 @@ impl NodeRecord {
             (true, Some(process)) => format!("process {process}"),
             (true, None) => "held".into(),
         };
+
         let holder = match &self.host {
             Some(host) => format!("{holder} on {host}"),
             None => holder,
@@ -243,7 +244,7 @@ impl NodeRecord {
         }
     }
 
-    /// The time until the process's reserved ticks run out: `4.2 s`.
+    /// Formats the time until the reserved ticks run out, such as `4.2 s`.
     fn left(&self) -> String {
         self.seconds_left.map_or_else(|| "-".into(), |seconds| format!("{seconds:.1} s"))
     }
@@ -264,19 +265,26 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 impl Selection {
     fn nodes(&self) -> Result<Vec<NodeRecord>, Failure> {
         let realm = self.ids.present()?;
-        let (place, failed) = (self.ids.state.real_store()?, |error| state::failure(&error));
+        let place = self.ids.state.real_store()?;
+        let failed = |error| state::failure(&error);
+
         let states = place.node_store().nodes(&realm).map_err(failed)?;
         let fleet = place.records().fleet().map_err(failed)?;
-        let reserve = fleet.reserve().map(|it| realm.named(it.namespace(realm.namespace())));
-        let reserved =
-            reserve.map(|it| place.node_store().nodes(&it)).transpose().map_err(failed)?;
+        let reserved = match fleet.reserve() {
+            Some(reserve) => {
+                let reserve_realm = realm.named(reserve.namespace(realm.namespace()));
+                place.node_store().nodes(&reserve_realm).map_err(failed)?
+            }
+            None => Vec::new(),
+        };
+
         if let Door::Sealed { to, .. } = fleet.door {
             note(&format!("{place} is sealed, because its fleet has moved to {to}"));
         }
         place.warnings().iter().for_each(|warning| note(warning));
+
         let usual = states.iter().map(|state| NodeRecord::new(state, realm.scheme(), false));
-        let reserved =
-            reserved.iter().flatten().map(|it| NodeRecord::new(it, realm.scheme(), true));
+        let reserved = reserved.iter().map(|state| NodeRecord::new(state, realm.scheme(), true));
         Ok(usual.chain(reserved).collect())
     }
 }
@@ -286,23 +294,32 @@ fn list(selection: &Selection) -> Result<(), Failure> {
     if selection.json {
         return print(&format!("{}\n", serde_json::to_string_pretty(&nodes).unwrap_or_default()));
     }
+
     if nodes.is_empty() {
-        let (place, namespace) =
-            (selection.ids.state.real_store()?, selection.ids.realm()?.namespace());
+        let place = selection.ids.state.real_store()?;
+        let namespace = selection.ids.realm()?.namespace();
         let place_of = if place.folder().is_some() { "in" } else { "on" };
         return print(&format!(
             "no process has taken a node id of {namespace} {place_of} {place} yet\n"
         ));
     }
+
     let heading = ["node id", "holder", "left", "term", "next window from", "recorded"];
     let mut lines = vec![heading.map(String::from).to_vec()];
     lines.extend(nodes.iter().map(|node| {
         let (mark, written) = node.times();
         // Whole seconds, so that all columns fit a terminal.
         let mark = mark.split_once('.').map_or(mark.clone(), |(seconds, _)| format!("{seconds}Z"));
-        let (term, left) = (node.term.to_string(), node.left());
-        vec![node.node_ids(), node.holder_or_row(), left, term, mark, written.into()]
+        vec![
+            node.node_ids(),
+            node.holder_or_row(),
+            node.left(),
+            node.term.to_string(),
+            mark,
+            written.into(),
+        ]
     }));
+
     // If the table is too wide, drop the columns "recorded", "term" and "left", in that order.
     print(&aligned_within(columns(), lines, &[1, 4, 5], &[5, 3, 2]))
 }
@@ -312,6 +329,7 @@ fn show(one: &OneNode) -> Result<(), Failure> {
     let nodes = one.selection.nodes()?.into_iter();
     let around = nodes.filter(|node| (node.node..=node.last).contains(&one.node));
     let found = around.min_by_key(|node| (!node.reserve, node.last - node.node));
+
     let realm = one.selection.ids.realm()?;
     let node = found.ok_or_else(|| {
         let node = one.node;
@@ -327,9 +345,11 @@ fn show(one: &OneNode) -> Result<(), Failure> {
             "no process has taken node id {node} of {namespace} in this store yet"
         ))
     })?;
+
     if one.selection.json {
         return print(&format!("{}\n", serde_json::to_string_pretty(&node).unwrap_or_default()));
     }
+
     let window = match (&node.mark_time, &node.written) {
         (_, None) => "-".into(),
         (Some(time), _) => format!("from tick {}, {time}", node.mark),
@@ -357,7 +377,9 @@ fn release(arguments: &Release) -> Result<(), Failure> {
         ))
         .tip("check both (`date -u` shows the clock), then add --yes"));
     }
-    let (place, node) = (one.selection.ids.state.real_store()?, one.node);
+
+    let place = one.selection.ids.state.real_store()?;
+    let node = one.node;
     let was_held = match (place.folder(), *forget) {
         (Some(store), true) => store.forget(&realm, block).map(|()| true),
         (Some(store), false) => store.reset(&realm, block).map(|()| true),
@@ -368,6 +390,7 @@ fn release(arguments: &Release) -> Result<(), Failure> {
                 .tip("on a server, use another node id"));
         }
     };
+
     let namespace = realm.namespace();
     if !was_held.map_err(|error| state::failure(&error))? {
         return print(&format!("node id {node} of {namespace} has no holder on {place}\n"));
@@ -380,7 +403,14 @@ fn range(first: u64, last: u64) -> String {
     if first == last { first.to_string() } else { format!("{first}..={last}") }
 }
 
-/// The time, rounded down to a second.
+/// Returns the time from now until `end`, rounded down to a tenth of a second. Returns `None` if
+/// `end` has passed.
+fn seconds_until(end: UnixTime) -> Option<f64> {
+    let nanos = end.as_nanos() - SystemClock.wall().as_nanos();
+    (nanos > 0).then(|| (nanos / 100_000_000) as f64 / 10.0)
+}
+
+/// Rounds a time down to a whole second.
 fn seconds(time: UnixTime) -> UnixTime {
     let seconds = time.as_nanos().div_euclid(1_000_000_000);
     i64::try_from(seconds).map_or(time, UnixTime::from_seconds)

@@ -1,4 +1,4 @@
-//! Tells the operator on standard error about waits and problems with the lease of a node id.
+//! Prints notes about a node id's lease to standard error, such as waits and renewal problems.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -27,7 +27,8 @@ pub(crate) struct Notes {
 
 impl Notes {
     pub(crate) fn new(realm: Realm, place: &Place, is_chosen: bool, tells_scope: bool) -> Self {
-        let (is_folder, place) = (place.folder().is_some(), place.to_string());
+        let is_folder = place.folder().is_some();
+        let place = place.to_string();
         Self { realm, place, is_folder, is_chosen, tells_scope, first_start: Mutex::default() }
     }
 
@@ -103,7 +104,8 @@ impl Notes {
             Event::Damaged { error } => vec![error.to_string()],
             Event::OldRecord { block, written } => {
                 let written = written.to_string();
-                let (node, day) = (block.first(), written.split('T').next().unwrap_or(&written));
+                let node = block.first();
+                let day = written.split('T').next().unwrap_or(&written);
                 vec![format!("node id {node} was last used on {day}; if not, check the clock")]
             }
             _ => Vec::new(),

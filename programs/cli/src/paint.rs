@@ -16,22 +16,24 @@ const LINE_BITS: u32 = 64;
 /// The usual width of a terminal.
 const COLUMNS: usize = 80;
 
-/// A picture of an id: 64 bits per line, from the highest down, with the bit numbers above.
+/// Draws an id with 64 bits per line, from the highest bit down, and the bit numbers above them.
 pub(crate) fn bits(layout: &Layout, word: u128) -> String {
     let lines = u32::from(layout.width()).div_ceil(LINE_BITS);
     let row = |line| Row::new(layout, word, line * LINE_BITS);
     (0..lines).rev().map(|line| row(line).draw()).collect()
 }
 
-/// A line for each field: its colour, name, width, bit numbers and value.
+/// Returns one line for each field, with its colour, name, width, bit numbers and value.
 pub(crate) fn legend(scheme: &Scheme, word: u128) -> String {
     let fields = || scheme.fields(word);
     let widest = fields().map(|(field, _)| field.name().as_str().len()).max().unwrap_or(0);
     let longest = fields().map(|(_, value)| value.to_string().len()).max().unwrap_or(0);
+
     let mut legend = String::new();
     for (i, (field, value)) in fields().enumerate() {
         let style = style(i, field);
-        let (low, bits) = (u32::from(field.offset()), u32::from(field.bits()));
+        let low = u32::from(field.offset());
+        let bits = u32::from(field.bits());
         let unit = if bits == 1 { "bit " } else { "bits" };
         // Writing to a string cannot fail.
         let _ = writeln!(
@@ -61,10 +63,11 @@ struct Cell {
 }
 
 impl Row {
-    /// The line with the 64 bits from `lowest` upwards.
+    /// Creates the line for the 64 bits from bit `lowest` upwards.
     fn new(layout: &Layout, word: u128, lowest: u32) -> Self {
         let fields = layout.fields().iter().enumerate();
-        let cells: Vec<_> = fields.filter_map(|(i, f)| Cell::new(i, f, word, lowest)).collect();
+        let cells: Vec<_> =
+            fields.filter_map(|(index, field)| Cell::new(index, field, word, lowest)).collect();
         let padded = cells.iter().map(|cell| cell.bits.len() + 3).sum::<usize>() + 1;
         Self { cells, padding: usize::from(padded <= COLUMNS) }
     }
@@ -81,6 +84,7 @@ impl Row {
             format!("{pad}{style}{bits}{style:#}{pad}")
         });
         let rule = || self.cells.iter().map(|cell| "─".repeat(self.width(cell)));
+
         let numbers = join(numbers, " ", " ", " ");
         [
             numbers.trim_end(),
@@ -104,6 +108,7 @@ impl Cell {
         let offset = u32::from(field.offset());
         let from = offset.max(lowest);
         let to = (offset + u32::from(field.bits())).min(lowest + LINE_BITS);
+
         let value = field.of(word);
         let digit = |bit: u32| if value >> (bit - offset) & 1 == 1 { '1' } else { '0' };
         (from < to).then(|| Self {
@@ -120,7 +125,7 @@ fn join(cells: impl Iterator<Item = String>, left: &str, middle: &str, right: &s
     format!("{left}{}{right}", cells.join(middle))
 }
 
-/// The numbers of adjacent bits: `62..22`, or `63` for a single one.
+/// Formats a range of bit numbers, such as `62..22`, or `63` for a single bit.
 fn bit_numbers(low: u32, bits: u32) -> String {
     match bits {
         1 => low.to_string(),
@@ -128,7 +133,7 @@ fn bit_numbers(low: u32, bits: u32) -> String {
     }
 }
 
-/// The style of a field. Constant fields are dim.
+/// Returns the style of a field. Constant fields are dimmed.
 fn style(index: usize, field: &Field) -> Style {
     match field.kind() {
         Kind::Unused | Kind::Version(_) => Style::new().dimmed(),

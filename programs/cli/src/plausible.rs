@@ -18,7 +18,7 @@ pub(crate) struct SetGuess {
     pub(crate) others: Vec<(&'static str, usize)>,
 }
 
-/// Guesses from all these ids together; `None` if no format fits any id.
+/// Guesses one scheme for all these ids. Returns `None` if no format fits any of them.
 ///
 /// Each id comes with its text form, if that is known. `form` applies to the ids without a known
 /// form.
@@ -29,7 +29,9 @@ pub(crate) fn guess_set(
 ) -> Option<SetGuess> {
     let texts: Vec<_> = ids.iter().map(|(id, own)| Text { id, form: own.or(form) }).collect();
     let Verdict { format, spelling, certainty, others, .. } = Guesser::at(now).verdict(&texts)?;
-    let (name, plural) = (format.name(), if ids.len() == 1 { "" } else { "s" });
+
+    let name = format.name();
+    let plural = if ids.len() == 1 { "" } else { "s" };
     let mut sentence = format!("guessed from {} id{plural}: {name}, {certainty}", ids.len());
     // Choose a scheme that can parse the ids as they are written. UUIDs with swapped bytes need the
     // general scheme `uuid`, and Unix times need `number`.
@@ -43,8 +45,9 @@ pub(crate) fn guess_set(
         _ if name == "unix-time" => general("number"),
         _ => None,
     };
-    let (form, probability) = (spelling.form(), certainty.probability);
-    Some(SetGuess { name, scheme, form, probability, sentence, others })
+
+    let form = spelling.form();
+    Some(SetGuess { name, scheme, form, probability: certainty.probability, sentence, others })
 }
 
 /// Returns advice on restoring the byte order, if the ids look like UUIDs with swapped bytes.
@@ -55,14 +58,15 @@ pub(crate) fn swap_advice(ids: &[Text<'_>]) -> Option<String> {
     Some(format!("the bytes look swapped; restore them with `idgen convert --from-bytes {order}`"))
 }
 
-/// The name of an id's scheme, if the guess is likely and the id has that scheme's own text form.
+/// Returns the name of an id's scheme, if the guess is likely and the id is in that scheme's own
+/// text form.
 pub(crate) fn likely_scheme(id: &str) -> Option<String> {
     let verdict = Guesser::at(SystemClock.wall()).verdict(&[id.into()])?;
     let is_native = verdict.spelling == Spelling::Form(verdict.format.scheme?.text);
     (is_native && verdict.certainty.is_likely()).then(|| verdict.format.name().into())
 }
 
-/// Names the command that explains an id, if an argument looks like one.
+/// Returns advice to run `idgen inspect`, if the argument looks like an id.
 pub(crate) fn inspect_hint(argument: &str) -> Option<String> {
     let digits = argument.matches(char::is_numeric).count();
     let is_id = idgen::input::is_plain(argument)
@@ -80,39 +84,42 @@ pub(crate) fn looks_like_file(text: &str) -> bool {
     (has_extension || has_folder) && !text.contains([' ', '@']) && !text.contains("://")
 }
 
-/// Says what is wrong with a text that looks like a damaged UUID, ULID or ObjectId.
+/// Describes the damage, if a string looks like a damaged UUID, ULID or ObjectId.
 pub(crate) fn damage(text: &str) -> Option<String> {
-    // A prefix such as `req-` has a letter that is no hex digit.
+    // Skip a prefix such as `req-`. Unlike the first group of a UUID, it is short and not hex.
     let text = match text.split_once(['_', '-']) {
         Some((prefix, id)) if prefix.len() < 8 && !is_hex(prefix) => id,
         _ => text,
     };
+
     let groups: Vec<_> = text.split('-').map(str::len).collect();
     let digits = text.replace('-', "");
-    let (length, has_letter) = (digits.len(), digits.contains(char::is_alphabetic));
+    let length = digits.len();
+    let has_letter = digits.contains(char::is_alphabetic);
+
     let is_grouped = matches!(*groups, [8, 4, 4, ..] | [_, 4, 4, 4, 12]);
+    let is_like_uuid = is_grouped || (has_letter && matches!(length, 28..=36));
+    if is_hex(&digits) && is_like_uuid && length != 32 && length <= 36 {
+        return Some(format!("it has {length} hex digits, and a UUID has 32"));
+    }
+
+    let bad_digits = digits.matches(|digit| !is_hex_digit(digit)).count();
+    if groups == [8, 4, 4, 4, 12] && bad_digits == 1 {
+        return Some("it is grouped like a UUID, but one character is not a hex digit".into());
+    }
+
     let is_base32 =
         |byte: u8| matches!(byte, b'0'..=b'9' | b'A'..=b'Z') && !b"ILOU".contains(&byte);
-    let is_uuid = is_grouped || (has_letter && matches!(length, 28..=36));
-    if is_hex(&digits) && is_uuid && length != 32 && length <= 36 {
-        Some(format!("it has {length} hex digits, and a UUID has 32"))
-    } else if groups == [8, 4, 4, 4, 12] && digits.matches(|it| !is_hex_digit(it)).count() == 1 {
-        Some("it is grouped like a UUID, but one character is not a hex digit".into())
-    } else if matches!(length, 20..=25 | 27 | 28)
-        && has_letter
-        && text.starts_with("01")
-        && text.bytes().all(is_base32)
-    {
-        Some(format!("it has {length} characters, and a ULID has 26"))
-    } else if matches!(length, 22 | 23)
-        && has_letter
-        && is_hex(text)
-        && text.starts_with(['5', '6'])
-    {
-        Some(format!("it has {length} hex digits, and an ObjectId has 24"))
-    } else {
-        None
+    let is_like_ulid = has_letter && text.starts_with("01") && text.bytes().all(is_base32);
+    if is_like_ulid && matches!(length, 20..=25 | 27 | 28) {
+        return Some(format!("it has {length} characters, and a ULID has 26"));
     }
+
+    let is_like_object_id = has_letter && is_hex(text) && text.starts_with(['5', '6']);
+    if is_like_object_id && matches!(length, 22 | 23) {
+        return Some(format!("it has {length} hex digits, and an ObjectId has 24"));
+    }
+    None
 }
 
 fn is_hex(text: &str) -> bool {

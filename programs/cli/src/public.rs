@@ -1,4 +1,4 @@
-//! `idgen public`: encrypted texts of ids.
+//! `idgen public`: encrypts ids for use in URLs, and decrypts them.
 
 use clap::{Args, Subcommand};
 use idgen::input::excerpt;
@@ -24,7 +24,7 @@ Exit codes:
   1  data: a bad id or text
   2  usage: a bad flag, prefix or key";
 
-/// The least length of a key in hex digits.
+/// The minimum length of a key, in hex digits.
 const KEY_DIGITS: usize = 32;
 
 #[derive(Args, Debug)]
@@ -72,21 +72,23 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
             "put the key in {KEYS_VARIABLE}; it is never read from the command line"
         )));
     }
+
     let output = given.new_column.output(given.json, !given.ids.is_empty())?;
-    let usage = |error: &dyn std::error::Error| Failure::Usage(error.to_string());
     if given.prefix.starts_with(|first: char| first.is_ascii_digit()) {
         return Err(Failure::usage(
             "the first argument must be a prefix, such as order, but it starts with a digit",
         )
         .tip("put the prefix before the ids, as in `idgen public encode order 42`"));
     }
+
     let public = PublicIds::<Numbers>::from_env(&given.prefix).map_err(setup_failure)?;
     let name = given.scheme.as_deref().unwrap_or("number");
     let scheme = match idgen_guess::find(name).and_then(|format| format.scheme) {
         _ if given.custom.has_scheme() => choice::recipe(name, &given.custom)?.0.scheme,
         Some(scheme) => scheme,
-        None => idgen::Recipe::load_with_data(name).map_err(|error| usage(&error))?.scheme,
+        None => idgen::Recipe::load_with_data(name).map_err(Failure::usage)?.scheme,
     };
+
     let is_chosen = given.scheme.is_some() || given.custom.has_scheme();
     let hint = if is_chosen { "" } else { "; if the ids are not decimal numbers, pass --scheme" };
     let line = |id: &str, text: &str, result: &str| match given.json {
@@ -119,6 +121,7 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
             Ok(line(decoded.as_str(), &id.text, decoded.as_str()))
         }
     };
+
     let rows =
         Rows { output, advice: "check the prefix, --scheme and --column", ..Rows::default() };
     let mut rounding = Watch::default();
@@ -153,7 +156,8 @@ fn setup_failure(error: Error) -> Failure {
         .tip(format!("set {KEYS_VARIABLE} to your key; `idgen public key` creates a new one"))
 }
 
-/// Whether an argument holds a key. Errors quote arguments, and so would print it.
+/// Returns whether an argument contains a key. Error messages quote arguments, so they would leak
+/// it.
 fn has_key(given: &Conversion) -> bool {
     let keys = std::env::var(KEYS_VARIABLE).unwrap_or_default();
     let is_ours = |text: &str| {
@@ -162,7 +166,9 @@ fn has_key(given: &Conversion) -> bool {
     let is_hex = |text: &str| {
         text.split(|other: char| !other.is_ascii_hexdigit()).any(|run| run.len() >= KEY_DIGITS)
     };
-    // An id or the path of a file may have as many hex digits as a key.
+
+    // An id or a file path may have as many hex digits as a key, so compare those with the real
+    // keys.
     given.source.selection().into_iter().chain([&*given.prefix]).any(is_hex)
         || given.ids.iter().chain(&given.scheme).any(|text| is_ours(text))
         || given.custom.config.iter().any(|file| is_ours(&file.to_string_lossy()))

@@ -1,4 +1,4 @@
-//! Tells the user that the ids of an input were rounded, in the same words for every subcommand.
+//! Warns that the ids in an input were rounded, with the same wording in every subcommand.
 
 use idgen::Scheme;
 use idgen::text::Form;
@@ -7,10 +7,10 @@ use idgen_verify::{Rounded, Rounding};
 use crate::exit::note;
 use crate::input::Id;
 
-/// So many ids are ample evidence.
+/// The number of ids to examine, which is ample evidence.
 const SAMPLE: usize = 100;
 
-/// Watches the first decimal ids of an input.
+/// Collects the first decimal ids of an input.
 #[derive(Default)]
 pub(crate) struct Watch(Vec<u128>);
 
@@ -32,7 +32,7 @@ impl Watch {
     }
 }
 
-/// Says what has rounded the ids, with an example.
+/// Describes what rounded the ids, with an example.
 pub(crate) fn sentence(Rounded { by, is_certain, example, .. }: &Rounded) -> String {
     let were = if *is_certain { "were" } else { "may have been" };
     let cause = match by {

@@ -1,7 +1,7 @@
 //! Prints an answer for each row of the input, for the commands that map ids, names or times.
 //!
-//! **Invariant:** answer n belongs to row n. A row without an answer gets an empty line or cell.
-//! Only JSON and reports leave it out, and JSON has the number of each row instead.
+//! **Invariant:** output row n belongs to input row n. A row without an answer gets an empty line
+//! or cell. Only JSON and reports omit it, and JSON includes each row's number instead.
 
 use std::io::{self, IsTerminal, Read, Write};
 use std::mem;
@@ -41,8 +41,8 @@ impl NewColumn {
         self.add_column.is_some()
     }
 
-    /// The output that this flag and `--json` ask for. `has_arguments` tells that the values do not
-    /// come from a file or from standard input.
+    /// Returns the output format that this flag and `--json` select. `has_arguments` is true if the
+    /// values come from the command line, rather than from a file or standard input.
     pub(crate) fn output(&self, json: bool, has_arguments: bool) -> Result<Output<'_>, Failure> {
         match &self.add_column {
             Some(_) if json => {
@@ -58,7 +58,7 @@ impl NewColumn {
     }
 }
 
-/// The form of the answers.
+/// The format in which the answers are printed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Output<'a> {
     /// A line for each row.
@@ -66,27 +66,27 @@ pub(crate) enum Output<'a> {
     Lines,
     /// A line with a JSON object for each value.
     Json,
-    /// Text for a person.
+    /// Text for people to read.
     Report,
     /// The input, with a new column of this name.
     Column(&'a str),
 }
 
-/// How a command answers rows.
+/// Settings for how a subcommand answers the rows of its input.
 #[derive(Default)]
 pub(crate) struct Rows<'a> {
     pub(crate) output: Output<'a>,
-    /// Answers the usual values, which then do not reach the command's own function.
+    /// The fast path. Values that it answers never reach the subcommand's own function.
     pub(crate) quick: Option<&'a dyn Quick>,
-    /// Answers an empty row, an empty cell or a null. By default the first gets an empty line, and
-    /// the others also an error.
+    /// Answers an empty row, an empty cell or a null. By default, each gets an empty line, and an
+    /// empty cell or a null is also an error.
     pub(crate) empty: Option<&'a dyn Fn() -> Answer>,
-    /// Whether empty lines after the last value are no rows.
+    /// Whether to ignore empty lines after the last value.
     pub(crate) trims_end: bool,
     /// Whether to wait for full batches, so that they do not depend on how the input arrives. This is
     /// for answers that depend on the other values of a batch, and cannot be combined with `quick`.
     pub(crate) has_fixed_batches: bool,
-    /// The likely way out if many values are refused without advice of their own.
+    /// The advice to print if many values are rejected without advice of their own.
     pub(crate) advice: &'static str,
 }
 
@@ -103,17 +103,20 @@ impl Rows<'_> {
     ) -> Result<(), Failure> {
         let mut handle =
             |ids: &[Value]| handle(ids).into_iter().map(|answer| Ok(answer?)).collect();
+
         if given.is_empty() {
             return self.each_row(source, Options::ids().searching(), &mut handle);
         }
         if source.has_files() {
             return Err(Failure::Usage("pass either ids or --input, not both".into()));
         }
+
         let mut rows = Vec::new();
         for argument in given {
             let row = |id| Row { offset: 0, number: 0, start: None, content: Ok(id) };
             rows.extend(ids_in(argument, source)?.into_iter().map(row));
         }
+
         let mut printer = Printer::new(self, None, None);
         if rows.len() == 1 && self.output == Output::Lines {
             printer.output = Output::Report; // a single error needs no empty line
@@ -140,15 +143,11 @@ impl Rows<'_> {
         let options = source.applied_to(options);
         let mut first_header = None;
         let mut done = Ok(());
+
         for input in source.open() {
             let (file, bytes) = input?;
-            match self.each_row_of(
-                file.as_deref(),
-                bytes,
-                options.clone(),
-                &mut first_header,
-                handle,
-            ) {
+            let options = options.clone();
+            match self.each_row_of(file.as_deref(), bytes, options, &mut first_header, handle) {
                 Err(Failure::Reported) => done = Err(Failure::Reported),
                 Err(Failure::BrokenPipe) if done.is_err() => break,
                 other => other?,
@@ -157,6 +156,7 @@ impl Rows<'_> {
         done
     }
 
+    /// Prints the answers for one file, or for standard input if `file` is `None`.
     fn each_row_of(
         &self,
         file: Option<&str>,
@@ -173,14 +173,17 @@ impl Rows<'_> {
         if is_table {
             options = options.with_rows();
         }
+
         let failed = |error| unreadable(file.unwrap_or("standard input"), &error);
         let mut reader = Reader::new(bytes, &options).map_err(failed)?;
+
         let mut printer = Printer::new(self, file, Some(reader.unit()));
         printer.errors.shows_all = is_typed;
         printer.first_header = first_header.take();
         if is_table && reader.has_mark() && printer.first_header.is_none() {
             printer.print("\u{feff}".as_bytes())?; // Excel needs it to recognise UTF-8
         }
+
         let mut batch = Batch::of_rows(self.quick);
         batch.number_key = (self.output == Output::Json).then_some(reader.unit());
         let mut has_more = true;
@@ -215,7 +218,8 @@ impl Rows<'_> {
             for rows in batch.rows.chunk_by(|one, next| one.offset == next.offset) {
                 printer.print(&batch.text[written..rows[0].offset])?;
                 written = rows[0].offset;
-                // Make the batches about equally large, so that no id is left alone in the last batch.
+                // Make the batches about equally large, so that no id is left alone in the last
+                // batch.
                 // For example, 513 ids are split into 257 and 256.
                 for part in rows.chunks(rows.len().div_ceil(rows.len().div_ceil(BATCH))) {
                     printer.answer(part, handle)?;
@@ -226,10 +230,15 @@ impl Rows<'_> {
             batch.rows.clear();
             read.map_err(failed)?;
         }
+
         *first_header = printer.first_header.take();
         let done = printer.result();
-        reader.note().into_iter().chain(printer.account(batch.seen)).for_each(|it| note(&it));
-        reader.notes_about_names().iter().for_each(|doubt| note(doubt));
+        reader
+            .note()
+            .into_iter()
+            .chain(printer.row_counts(batch.seen))
+            .for_each(|text| note(&text));
+        reader.notes_about_names().iter().for_each(|warning| note(warning));
         done
     }
 }
@@ -240,7 +249,7 @@ struct Printer<'a> {
     output: Output<'a>,
     /// The input's name, unless it is standard input.
     file: Option<&'a str>,
-    /// What the numbers of the rows count; `None` for arguments.
+    /// What the row numbers count, such as `line`. `None` for arguments.
     unit: Option<&'static str>,
     skipped: Skipped,
     errors: RowErrors,
@@ -248,20 +257,19 @@ struct Printer<'a> {
     held_back: usize,
     /// The header of the output table. It may come from an earlier file.
     first_header: Option<Vec<u8>>,
-    /// Whether this file has had a header.
+    /// Whether a header was already seen in this file.
     has_header: bool,
     out: stdout::Lines,
 }
 
 impl<'a> Printer<'a> {
     fn new(rules: &'a Rows<'a>, file: Option<&'a str>, unit: Option<&'static str>) -> Self {
-        let skipped = Skipped::default();
         Self {
             rules,
             output: rules.output,
             file,
             unit,
-            skipped,
+            skipped: Skipped::default(),
             errors: RowErrors::default(),
             held_back: 0,
             first_header: None,
@@ -274,6 +282,7 @@ impl<'a> Printer<'a> {
         let values: Vec<_> = rows.iter().filter_map(value).cloned().collect();
         let mut answers = if values.is_empty() { Vec::new() } else { handle(&values) }.into_iter();
         let mut text = Vec::new();
+
         for row in rows {
             let answer = match (&row.content, self.rules.empty) {
                 (Ok(Ok(_)), _) => answers.next(),
@@ -286,18 +295,14 @@ impl<'a> Printer<'a> {
                 }
                 (Err(skip), empty) => {
                     self.skipped.add(*skip, 1);
-                    empty.filter(|_| *skip == Skip::Empty).map(|empty| empty())
+                    if *skip == Skip::Empty { empty.map(|empty| empty()) } else { None }
                 }
             };
+
             if let Some(Err(why)) = &answer {
+                // Print the earlier answers first, so that a terminal shows the error in its place.
                 let printed = self.write(&mem::take(&mut text));
-                let invalid = row.content.as_ref().ok().and_then(|value| value.as_ref().err());
-                let (file, unit) = (self.file, self.unit);
-                let place = || {
-                    let file = file.map(|name| format!(" of {name}")).unwrap_or_default();
-                    Some(format!("{} {}{file}", unit?, row.number))
-                };
-                self.errors.report(why, invalid.map(|it| &it.fault), place);
+                self.report(row, why);
                 printed.map_err(|error| self.failure(error))?;
             }
             self.append(row, answer.and_then(Result::ok).as_deref(), &mut text);
@@ -305,9 +310,21 @@ impl<'a> Printer<'a> {
         self.print(&text)
     }
 
-    /// Whether to print this header. Several files make one table, which needs its header only once.
+    /// Reports why a row has no answer.
+    fn report(&mut self, row: &Row, why: &Refusal) {
+        let invalid = row.content.as_ref().ok().and_then(|value| value.as_ref().err());
+        let place = || {
+            let file = self.file.map(|name| format!(" of {name}")).unwrap_or_default();
+            Some(format!("{} {}{file}", self.unit?, row.number))
+        };
+        self.errors.report(why, invalid.map(|invalid| &invalid.fault), place);
+    }
+
+    /// Returns whether to print this header. Several files form one table, which needs its header
+    /// only once.
     fn accept_header(&mut self, header: &Row) -> bool {
-        // A header that a file repeats stays, so that its lines match those of the output.
+        // If a file repeats its header, keep the copy, so that input and output lines still
+        // correspond.
         if self.has_header {
             return true;
         }
@@ -344,6 +361,7 @@ impl<'a> Printer<'a> {
                         "the table already has a column '{name}'; adding a second one with that name"
                     ));
                 }
+
                 text.extend(row.start.iter().flatten());
                 match cell.contains([',', ';', '\t', '|', '"', '\n']) {
                     true => text.extend(format!("\"{}\"", cell.replace('"', "\"\"")).bytes()),
@@ -353,7 +371,9 @@ impl<'a> Printer<'a> {
             }
             (_, Some(answer)) => {
                 text.extend_from_slice(answer.as_bytes());
-                if let Some(key) = self.unit.filter(|_| self.output == Output::Json) {
+                if self.output == Output::Json
+                    && let Some(key) = self.unit
+                {
                     Batch::add_number(key, row.number, text);
                 }
             }
@@ -366,7 +386,8 @@ impl<'a> Printer<'a> {
         self.write(text).map_err(|error| self.failure(error))
     }
 
-    /// If the reader has left, the command ends with the verdict on the rows so far.
+    /// Converts a write error. If the reader has closed the pipe, the rows so far decide the exit
+    /// code.
     fn failure(&self, error: io::Error) -> Failure {
         match error.into() {
             Failure::BrokenPipe => self.result().err().unwrap_or(Failure::BrokenPipe),
@@ -374,30 +395,33 @@ impl<'a> Printer<'a> {
         }
     }
 
-    /// Only an answer for a person has styles. Other answers bypass
-    /// the slow filter that removes styles.
+    /// Writes answers to standard output. Only reports contain colours, so other output bypasses
+    /// the slow filter that removes them.
     fn write(&mut self, text: &[u8]) -> io::Result<()> {
         if self.held_back > 0 && !text.is_empty() {
             self.skipped.add(Skip::Empty, self.held_back as u64);
             (0..mem::take(&mut self.held_back)).try_for_each(|_| self.out.write_all(b"\n"))?;
         }
+
         match self.output == Output::Report && text.contains(&b'\x1b') {
             true => stdout::Lines::new().styled().write_all(text),
             false => self.out.write_all(text),
         }
     }
 
-    /// The counts of all rows, unless only a table's header and borders were skipped.
-    fn account(&self, records: u64) -> Option<String> {
+    /// Returns a note with the row counts, if anything but a table's header and borders was
+    /// skipped.
+    fn row_counts(&self, records: u64) -> Option<String> {
         let has = |skip| self.skipped.of(skip) > 0;
         let is_notable = [Skip::Empty, Skip::Title, Skip::WithoutKey].into_iter().any(has)
             || (has(Skip::Decoration) && !has(Skip::Header));
+
         let errors = self.errors.count();
         let [read, invalid] = [records.saturating_sub(errors), errors].map(grouped);
         is_notable.then(|| format!("rows: {read} read, {invalid} invalid, {}", self.skipped))
     }
 
-    /// Reports the errors that were folded, and fails if there was any error.
+    /// Summarises the errors that were not shown, and fails if there was any error.
     fn result(&self) -> Result<(), Failure> {
         self.errors.summarise(self.rules.advice);
         if self.errors.count() == 0 { Ok(()) } else { Err(Failure::Reported) }
@@ -418,7 +442,7 @@ fn path_error(argument: &str) -> Option<Refusal> {
 
 fn has_column(header: &Row, name: &str) -> bool {
     let names = String::from_utf8_lossy(header.start.as_deref().unwrap_or_default());
-    names.split([',', ';', '\t', '|']).any(|it| it.trim_matches([' ', '"']) == name)
+    names.split([',', ';', '\t', '|']).any(|cell| cell.trim_matches([' ', '"']) == name)
 }
 
 fn value(row: &Row) -> Option<&Value> {

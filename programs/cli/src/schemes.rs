@@ -37,9 +37,12 @@ pub(crate) struct Arguments {
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let mut out = stdout::Lines::report().styled();
-    if let Some(format) = other_formats().find(|it| Some(it.name()) == arguments.name.as_deref()) {
+    if let Some(format) =
+        other_formats().find(|format| Some(format.name()) == arguments.name.as_deref())
+    {
         return Ok(out.write_all(other(format, arguments.json).as_bytes())?);
     }
+
     let named = arguments.name.as_deref().map(entry).transpose()?;
     let shown = match (named, arguments.json) {
         (Some(entry), true) => format!("{:#}\n", object(entry)),
@@ -69,34 +72,40 @@ const OPTIONAL: [usize; 4] = [4, 3, 5, 2];
 const ABOUT: usize = 8;
 const MIN_ABOUT_WIDTH: usize = 60;
 
-/// A table of all schemes, at most `width` characters wide.
+/// Renders a table of all schemes, at most `width` characters wide.
 fn table(width: usize) -> String {
     let mut rows = vec![COLUMNS.map(String::from)];
     rows.extend(idgen::catalog().iter().map(row));
     let widths: [usize; COLUMNS.len()] =
         std::array::from_fn(|i| rows.iter().map(|row| row[i].len()).max().unwrap_or(0));
     let shown = columns_within(widths, width);
+
     let mut table = String::new();
     for (number, row) in rows.iter().enumerate() {
         let mut line = String::new();
         for &i in &shown {
-            let (cell, width) = (&row[i], widths[i]);
+            let cell = &row[i];
+            let width = widths[i];
             line += &if NUMBERS.contains(&i) {
                 format!("{cell:>width$}  ")
             } else {
                 format!("{cell:<width$}  ")
             };
         }
+
         let bold = if number == 0 { anstyle::Style::new().bold() } else { anstyle::Style::new() };
         let about = summary(&row[ABOUT], width.saturating_sub(line.len()));
         table += &format!("{bold}{}{bold:#}", hanging(&line, line.len(), &about, width));
     }
+
     let mut notes = String::from(
-        "fits: J = a JavaScript number, B = a signed 64-bit integer (BIGINT). For details, run idgen schemes NAME.",
+        "fits: J = a JavaScript number, B = a signed 64-bit integer (BIGINT). For details, \
+         run idgen schemes NAME.",
     );
     if shown.len() + 1 < COLUMNS.len() {
         notes += " A wider terminal shows more columns.";
     }
+
     let names = |presets| {
         let formats = other_formats().filter(|format| is_preset(format) == presets);
         formats.map(Format::name).collect::<Vec<_>>().join(", ")
@@ -113,13 +122,14 @@ fn summary(text: &str, width: usize) -> Cow<'_, str> {
     if text.chars().count() <= width {
         return text.into();
     }
+
     let ends = text.match_indices([',', ';', ':']).map(|(end, _)| end);
     let clauses = ends.filter(|&end| text[end + 1..].starts_with(' ')).map(|end| &text[..end]);
     let fits = |clauses: &&str| clauses.chars().count() + MORE.chars().count() <= width;
     clauses.rev().find(fits).map_or(text.into(), |clauses| format!("{clauses}{MORE}").into())
 }
 
-/// The columns to show before the last one.
+/// Chooses the columns to show before the last one.
 fn columns_within(widths: [usize; COLUMNS.len()], width: usize) -> Vec<usize> {
     let mut shown: Vec<_> = ALWAYS.to_vec();
     let total = |shown: &[usize]| shown.iter().map(|&i| widths[i] + 2).sum::<usize>();
@@ -156,8 +166,10 @@ impl Counts {
 
 fn row(entry: &Entry) -> [String; COLUMNS.len()] {
     let Scheme { name, layout, .. } = &entry.scheme;
-    let (capacity, counts) = (entry.scheme.capacity(), Counts::new(&entry.scheme));
+    let capacity = entry.scheme.capacity();
+    let counts = Counts::new(&entry.scheme);
     let counted = |count: Option<u128>| count.map_or("-".into(), |count| count.to_string());
+
     [
         name.to_string(),
         layout.width().to_string(),
@@ -171,12 +183,12 @@ fn row(entry: &Entry) -> [String; COLUMNS.len()] {
     ]
 }
 
-/// The year of a date: `2089` for 2089-09-06, `10889` for +010889-08-02.
+/// Extracts the year from a date: `2089` from 2089-09-06, or `10889` from +010889-08-02.
 fn year(date: &str) -> String {
     date.split('-').next().unwrap_or(date).trim_start_matches(['+', '0']).to_owned()
 }
 
-/// The width of each field in bits, from the highest field down.
+/// Formats the width of each field in bits, from the highest field down.
 fn widths(scheme: &Scheme) -> String {
     let widths: Vec<_> =
         scheme.layout.fields().iter().map(|field| field.bits().to_string()).collect();
@@ -192,18 +204,24 @@ fn fits(entry: &Entry) -> &'static str {
     }
 }
 
+/// Describes a scheme from the catalog.
 fn full(entry: &Entry) -> String {
-    let (bold, width) = (anstyle::Style::new().bold(), columns());
-    let name = entry.scheme.name.as_str();
-    let title = hanging(&format!("{bold}{name}{bold:#}: "), name.len() + 2, entry.about, width);
-    let row = |label: &str, text| hanging(&format!("  {label:<12}"), 14, text, width);
-    let (source, relies_on) = (row("source", entry.source), row("relies on", entry.rests_on));
+    let title = title(entry.scheme.name.as_str(), entry.about);
+    let row = |label: &str, text| hanging(&format!("  {label:<12}"), 14, text, columns());
+    let source = row("source", entry.source);
+    let relies_on = row("relies on", entry.rests_on);
     format!("{title}\n{}\n{source}{relies_on}", describe(&entry.scheme))
+}
+
+fn title(name: &str, about: &str) -> String {
+    let bold = anstyle::Style::new().bold();
+    hanging(&format!("{bold}{name}{bold:#}: "), name.len() + 2, about, columns())
 }
 
 /// Describes a format that is not in the catalog.
 fn other(format: &Format, json: bool) -> String {
-    let (name, Format { about, source, scheme, .. }) = (format.name(), format);
+    let Format { about, source, scheme, .. } = format;
+    let name = format.name();
     if json {
         let timebase = scheme.and_then(|scheme| scheme.timebase);
         let object = json!({
@@ -217,13 +235,13 @@ fn other(format: &Format, json: bool) -> String {
         });
         return format!("{object:#}\n");
     }
-    let (bold, width) = (anstyle::Style::new().bold(), columns());
-    let title = hanging(&format!("{bold}{name}{bold:#}: "), name.len() + 2, about, width);
+
+    let title = title(name, about);
     let layout = scheme.as_ref().map(describe).unwrap_or_default();
-    format!("{title}\n{layout}{}", hanging("  source      ", 14, source, width))
+    format!("{title}\n{layout}{}", hanging("  source      ", 14, source, columns()))
 }
 
-/// A picture of the scheme's layout, and its limits.
+/// Draws the scheme's layout, and lists its limits.
 pub(crate) fn describe(scheme: &Scheme) -> String {
     let capacity = scheme.capacity();
     let mut shown = String::new();
@@ -231,15 +249,20 @@ pub(crate) fn describe(scheme: &Scheme) -> String {
         shown += &format!("  {}\n", line.trim_end());
     }
     shown += &format!("\n  layout      {}\n", scheme.layout);
+
     if let (Some(base), Some(last)) = (scheme.timebase, capacity.last) {
         shown += &format!("  epoch       {}\n  tick        {:?}\n", base.epoch(), base.tick());
         let over = if has_ended(scheme) { ", so it generates no more ids" } else { "" };
         shown += &format!("  last tick   {last}{over}\n");
-        let signed = capacity.last_signed.filter(|signed| *signed != last);
-        if let Some(signed) = signed.filter(|_| scheme.layout.width() == 64) {
+
+        if scheme.layout.width() == 64
+            && let Some(signed) = capacity.last_signed
+            && signed != last
+        {
             shown += &format!("  signed      negative as a signed integer after {signed}\n");
         }
     }
+
     if capacity.random_bits > 0 {
         shown += &format!("  random      {} bits\n", capacity.random_bits);
     }
@@ -247,10 +270,12 @@ pub(crate) fn describe(scheme: &Scheme) -> String {
         shown += &format!("  nodes       {}\n", grouped(counts.nodes));
         shown += &format!("  ids/tick    {} per node\n", grouped(counts.per_tick));
         if let Some(rate) = counts.per_second {
-            // The generators of UUIDs need no node id, and count in their own way.
+            // UUID generators need no node id and count differently, so this limit does not apply
+            // to them.
             let is_lower = |single: &u128| *single < rate && Recipe::of(*scheme).needs_node();
             let single = capacity.single_ids_per_second.filter(is_lower);
-            let single = single.map(|it| format!(" in batches, {} one by one", grouped(it)));
+            let single =
+                single.map(|single| format!(" in batches, {} one by one", grouped(single)));
             shown += &format!(
                 "  ids/s       {} per node{}\n",
                 grouped(rate),
@@ -258,18 +283,21 @@ pub(crate) fn describe(scheme: &Scheme) -> String {
             );
         }
     }
+
     let yes_no = |fits| if fits { "yes" } else { "no" };
     shown += &format!("  BIGINT      {}\n", yes_no(capacity.fits_i64));
     shown += &format!("  JavaScript  {}\n", yes_no(capacity.fits_javascript));
     shown
 }
 
-/// A scheme as a JSON object. Numbers that JavaScript might round are strings. Properties that the
-/// scheme does not have are null.
+/// Describes a scheme as a JSON object. Numbers that JavaScript might round are strings, and
+/// properties that the scheme does not have are null.
 fn object(entry: &Entry) -> Value {
     let Scheme { name, layout, timebase, text } = &entry.scheme;
-    let (capacity, counts) = (entry.scheme.capacity(), Counts::new(&entry.scheme));
+    let capacity = entry.scheme.capacity();
+    let counts = Counts::new(&entry.scheme);
     let per_second = counts.as_ref().and_then(|counts| counts.per_second);
+
     json!({
         "name": name.to_string(),
         "about": entry.about,

@@ -18,6 +18,7 @@ pub(crate) fn run_installed(arguments: &[std::ffi::OsString]) -> Result<(), Fail
     let program = sibling.filter(|path| path.exists()).unwrap_or_else(|| name.into());
     let mut server = std::process::Command::new(program);
     server.args(arguments);
+
     // Replace this process with the server, so that signals go straight to the server.
     #[cfg(unix)]
     let error = std::os::unix::process::CommandExt::exec(&mut server);
@@ -26,6 +27,7 @@ pub(crate) fn run_installed(arguments: &[std::ffi::OsString]) -> Result<(), Fail
         Ok(status) => std::process::exit(status.code().unwrap_or(1)),
         Err(error) => error,
     };
+
     Err(match error.kind() {
         std::io::ErrorKind::NotFound => Failure::usage("this build of idgen has no server").tip(
             format!("run `cargo serve` in the checkout, or {}", crate::exit::INSTALL_FULL_BUILD),

@@ -1,4 +1,5 @@
-//! Gives back a node id when a signal ends the command. A server would keep it for a minute.
+//! Releases the node id when a signal ends the command. Otherwise a server would keep it reserved
+//! for a minute.
 
 use std::sync::{Arc, Mutex};
 use std::thread;
@@ -12,10 +13,11 @@ use signal_hook::low_level::emulate_default_handler;
 /// process, so that the exit status is the signal's.
 pub(crate) struct Ending(Arc<Mutex<AnyIds>>);
 
-/// From now on, SIGTERM and SIGINT close the lease before they end the process.
+/// Installs a handler that closes the lease before SIGTERM or SIGINT ends the process.
 pub(crate) fn close_on_signal(ids: &AnyIds) -> Ending {
     let ending = Ending(Arc::new(Mutex::new(ids.clone())));
     let ids = Arc::clone(&ending.0);
+
     // If any of this fails, the signals end the process at once, as they do by default.
     if let Ok(mut signals) = Signals::new([SIGTERM, SIGINT]) {
         thread::spawn(move || {

@@ -91,8 +91,8 @@ pub(crate) struct Arguments {
     pub(crate) custom: Custom,
 }
 
-/// Whether `idgen sql` supports the scheme. The layout must suit the SQL function, and the ids that
-/// the scheme makes today must fit a BIGINT.
+/// Returns whether `idgen sql` supports the scheme. The layout must suit the SQL function, and
+/// today's ids must fit a BIGINT.
 fn has_function(entry: &Entry) -> bool {
     is_uuid_v7(&entry.scheme)
         || (Postgres::new(entry.scheme, 0).script().is_ok() && ended_at(&entry.scheme).is_none())
@@ -121,10 +121,12 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         // fingerprint of the layout, epoch and tick to the name, as is done for namespaces.
         recipe.scheme.name = Realm::by_layout(recipe.scheme).namespace();
     }
+
     if !arguments.times {
         let way = "the SQL function takes no arguments, so generate these ids in your app";
         choice::refuse_data(&recipe.scheme, way)?;
     }
+
     let script = match arguments.dialect {
         _ if arguments.times => times(arguments, &recipe)?,
         Dialect::Postgres if is_uuid_v7(&recipe.scheme) => uuid_v7(arguments, &recipe)?,
@@ -134,6 +136,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
                 .tip("add --times for functions that convert between ids and timestamps"));
         }
     };
+
     // Write to standard output directly. anstream strips escape sequences, so it would alter a
     // table or column name that contains one.
     stdout::print(&script)?;
@@ -147,6 +150,7 @@ fn times(arguments: &Arguments, recipe: &Recipe) -> Result<String, Failure> {
              predecessor's ids",
         );
     }
+
     let times = Times::of(recipe.scheme).map_err(|error| unsuitable(&error))?;
     match arguments.dialect {
         Dialect::Postgres => times.postgres(&arguments.schema).map_err(|error| unsuitable(&error)),
@@ -169,9 +173,10 @@ fn uuid_v7(arguments: &Arguments, recipe: &Recipe) -> Result<String, Failure> {
             Failure::usage(format!("{flag} does not apply to uuid-v7")).tip(format!("omit {flag}"))
         );
     }
+
     let default_of = arguments.table.as_deref().zip(arguments.column.as_deref());
     let generator =
-        postgres_uuid_v7(&arguments.schema, default_of).map_err(|it| unsuitable(&it))?;
+        postgres_uuid_v7(&arguments.schema, default_of).map_err(|error| unsuitable(&error))?;
     Ok(format!("{generator}\n{}", times(arguments, recipe)?))
 }
 
@@ -190,40 +195,22 @@ fn postgres(
         max_wait: arguments.max_wait,
         spread: arguments.spread.then_some(true),
     });
+
     if let Some(first) = settings.not_before {
-        if SystemClock.wall() < first {
-            return Err(choice::failure(
-                &scheme,
-                BuildError::NotBegun { scheme: scheme.name, first },
-            ));
-        }
-        note(&format!(
-            "the function does not know about the predecessor layout, so the database's clock \
-             must never show a time before {first}"
-        ));
+        check_successor_has_begun(&scheme, first)?;
     }
-    let bits = scheme.layout.node_bits();
-    let leases = if bits > 0 {
+
+    let has_node_field = scheme.layout.node_bits() > 0;
+    let leases = if has_node_field {
         Leases::read(arguments.store.as_deref(), arguments.state.as_deref())?
     } else {
         Leases::Unnamed
     };
     let node = match settings.node {
-        None if bits > 0 => {
-            let max = u64::MAX >> (u64::BITS - bits);
-            let mut tip = format!("pass --node N, with N from 0 to {max}");
-            // Choose none here: each database needs its own, and all would get the same.
-            if let Some(outside) = leases.outside(&scheme.layout, 1) {
-                tip += &format!("; prefer {outside}, which the store does not grant");
-            }
-            return Err(Failure::usage(format!(
-                "the {} function needs a node id of its own",
-                scheme.name
-            ))
-            .tip(tip));
-        }
+        None if has_node_field => return Err(missing_node(&scheme, &leases)),
         node => node.unwrap_or(0),
     };
+
     let mut function = Postgres::new(scheme, node).schema(&arguments.schema);
     if let (Some(table), Some(column)) = (&arguments.table, &arguments.column) {
         function = function.column(table, column);
@@ -239,37 +226,57 @@ fn postgres(
     }
     let function = function.spread(settings.spread);
     let script = function.script().map_err(|error| unsuitable(&error))?;
-    match ended_at(&scheme) {
-        None => {
-            if let Some(warning) =
-                leases.warning(&scheme.layout, &[node], "--node").filter(|_| bits > 0)
-            {
-                note(&format!(
-                    "the function does not lease its node id; {}",
-                    warning.lines().join("\n")
-                ));
-            }
-            if arguments.column.is_some() {
-                note(
-                    "read a new row's id with INSERT ... RETURNING; lastval() and the \
-                     lastInsertId() of PDO and Doctrine return another number, which can be an old \
-                     row's key",
-                );
-            }
-            Ok(script)
-        }
-        Some(last) => Err(Failure::data(format!(
+
+    if let Some(last) = ended_at(&scheme) {
+        return Err(Failure::data(format!(
             "{} ids stopped fitting a BIGINT after {last}, so every call of the function would \
              fail",
             scheme.name
         ))
-        .tip("choose a scheme with a later epoch or more tick bits")),
+        .tip("choose a scheme with a later epoch or more tick bits"));
     }
+
+    if has_node_field && let Some(warning) = leases.warning(&scheme.layout, &[node], "--node") {
+        note(&format!("the function does not lease its node id; {}", warning.lines().join("\n")));
+    }
+    if arguments.column.is_some() {
+        note(
+            "read a new row's id with INSERT ... RETURNING; lastval() and the lastInsertId() of \
+             PDO and Doctrine return another number, which can be an old row's key",
+        );
+    }
+    Ok(script)
+}
+
+/// Fails before `first`, the time at which a successor layout begins. After that time, only
+/// warns, because the SQL function cannot enforce it.
+fn check_successor_has_begun(scheme: &Scheme, first: UnixTime) -> Result<(), Failure> {
+    if SystemClock.wall() < first {
+        return Err(choice::failure(scheme, BuildError::NotBegun { scheme: scheme.name, first }));
+    }
+
+    note(&format!(
+        "the function does not know about the predecessor layout, so the database's clock must \
+         never show a time before {first}"
+    ));
+    Ok(())
+}
+
+/// Returns the error for a missing `--node`. We cannot choose a default: each database needs
+/// its own node id, and all of them would get the same one.
+fn missing_node(scheme: &Scheme, leases: &Leases) -> Failure {
+    let max = u64::MAX >> (u64::BITS - scheme.layout.node_bits());
+    let mut tip = format!("pass --node N, with N from 0 to {max}");
+    if let Some(outside) = leases.outside(&scheme.layout, 1) {
+        tip += &format!("; prefer {outside}, which the store does not grant");
+    }
+    Failure::usage(format!("the {} function needs a node id of its own", scheme.name)).tip(tip)
 }
 
 /// If the scheme's ids have outgrown a BIGINT, returns the start of the last tick that still
 /// fitted. Otherwise returns `None`.
 fn ended_at(scheme: &Scheme) -> Option<UnixTime> {
-    let (base, last) = (scheme.timebase?, scheme.capacity().last_signed?);
+    let base = scheme.timebase?;
+    let last = scheme.capacity().last_signed?;
     (base.nearest_tick(SystemClock.wall()) > base.nearest_tick(last)).then_some(last)
 }

@@ -38,7 +38,7 @@ pub(crate) struct State {
     pub(crate) namespace: Option<Name>,
 }
 
-/// The server at this address.
+/// Returns the store or the lender at this address.
 pub(crate) fn server(address: &str) -> Result<Place, Failure> {
     if !cfg!(feature = "stores") {
         let is_from_variable = default_server().is_some_and(|default| default == address);
@@ -52,7 +52,7 @@ pub(crate) fn server(address: &str) -> Result<Place, Failure> {
     Place::server(address).map_err(|error| Failure::Usage(error.to_string()))
 }
 
-/// Like `server`, but refuses a lender, also if there is no token for it.
+/// Like `server`, but rejects a lender, even if no token for it is configured.
 pub(crate) fn real_server(address: &str) -> Result<Place, Failure> {
     #[cfg(feature = "stores")]
     return match idgen::store::RemoteStore::connect(address) {
@@ -68,18 +68,19 @@ pub(crate) fn following(place: Place) -> Result<Place, Failure> {
     place.following().map_err(|error| Failure::Usage(error.to_string()))
 }
 
-/// The address in `$IDGEN_STORE`.
+/// Returns the address in `$IDGEN_STORE`, unless it is unset or blank.
 pub(crate) fn default_server() -> Option<String> {
     std::env::var(STORE_VARIABLE).ok().filter(|address| !address.trim().is_empty())
 }
 
 impl State {
-    /// The server of `--store`, the folder of `--state`, or the default store.
+    /// Returns the server of `--store`, the folder of `--state`, or the default store.
     pub(crate) fn place(&self) -> Result<Place, Failure> {
         self.place_or("")
     }
 
-    /// Like `place`, for a command that reads or changes the records. A lender does not show them.
+    /// Like `place`, for a subcommand that reads or changes the records, which a lender does not
+    /// expose.
     pub(crate) fn real_store(&self) -> Result<Place, Failure> {
         match self.address() {
             Some(address) if !address.trim().is_empty() => real_server(&address),
@@ -96,11 +97,13 @@ impl State {
         if let Some(address) = self.address() {
             return server(&address);
         }
+
         let folder = self.state.clone().or_else(idgen::state_folder).ok_or_else(|| {
             let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
             Failure::usage(format!("{home} is not set, so there is no default state folder"))
                 .tip(format!("pass --state DIR{alternative}"))
         })?;
+
         if self.is_variable_blank() && !HAS_NOTED_BLANK.swap(true, Relaxed) {
             note(&format!(
                 "{STORE_VARIABLE} is empty, so node ids and numbers are unique only within {}; \
@@ -111,19 +114,21 @@ impl State {
         Ok(folders::open(&folder, self.replica.as_deref())?.into())
     }
 
-    /// The address of the server, if the records are on one.
+    /// Returns the server's address, or `None` if the records are in a folder.
     pub(crate) fn address(&self) -> Option<String> {
-        let default =
-            || default_server().filter(|_| self.state.is_none() && self.replica.is_none());
-        self.store.clone().or_else(default)
+        let has_folder_flag = self.state.is_some() || self.replica.is_some();
+        match &self.store {
+            Some(address) => Some(address.clone()),
+            None if has_folder_flag => None,
+            None => default_server(),
+        }
     }
 
-    /// Whether `$IDGEN_STORE` applies, and is set but has no address. A deployment template leaves
-    /// it so if a value is missing, and each machine would then use its own folder.
+    /// Returns whether `$IDGEN_STORE` applies, and is set but blank. That happens when a deployment
+    /// template lacks a value, and each machine would then use its own folder.
     fn is_variable_blank(&self) -> bool {
-        (self.store.is_none() && self.state.is_none() && self.replica.is_none())
-            && std::env::var_os(STORE_VARIABLE).is_some()
-            && default_server().is_none()
+        let has_flag = self.store.is_some() || self.state.is_some() || self.replica.is_some();
+        !has_flag && std::env::var_os(STORE_VARIABLE).is_some() && default_server().is_none()
     }
 
     /// Fails if `$IDGEN_STORE` is blank, for a command that must not fall back on the folder.
@@ -170,23 +175,27 @@ impl State {
     ) -> Result<AnyIds, Failure> {
         let place = window.into_iter().try_fold(self.place_or(STATELESS)?, Place::with_window);
         let place = following(place.map_err(|error| Failure::Usage(error.to_string()))?)?;
-        if place.folder().is_some()
-            && recipe.settings.node.is_none()
-            && std::env::var_os(NODE_VARIABLE).is_some_and(|node| !node.is_empty())
-        {
+
+        let picks_node_in_folder = place.folder().is_some() && recipe.settings.node.is_none();
+        let has_node_variable =
+            std::env::var_os(NODE_VARIABLE).is_some_and(|node| !node.is_empty());
+        if picks_node_in_folder && has_node_variable {
             note(&format!(
                 "this command ignores {NODE_VARIABLE}, which is meant for your app, and takes a \
                  free node id from the state folder. Another machine may use the same one; to \
                  avoid that, pass --node N with a node id that no other process uses"
             ));
         }
-        // The operator needs to hear only once where a folder's node ids are unique.
+
+        // Explain where a folder's node ids are unique only once, while the folder is still unused.
         let is_unused = || place.records().namespaces().is_ok_and(|all| all.is_empty());
-        let tells_scope = place.folder().is_some() && recipe.settings.node.is_none() && is_unused();
+        let tells_scope = picks_node_in_folder && is_unused();
         let notes = Notes::new(realm, &place, recipe.settings.node.is_some(), tells_scope);
+
         let lease = place.lease_without_warning(recipe).in_realm(realm).when_idle(Idle::Auto);
         let ids = AnyIds::start(recipe, lease.watch(move |event: &Event| notes.print(event)));
         let ids = ids.map_err(|error| failed_start(&recipe.scheme, error))?;
+
         place.warnings().iter().for_each(|warning| note(warning));
         if self.namespace.is_none() && !place.is_lender() {
             // The lease has started, so a store that cannot list its namespaces is no reason to fail.
@@ -200,12 +209,12 @@ impl State {
     }
 }
 
-/// Whether a scheme of the catalog or a preset has this name.
+/// Returns whether a scheme in the catalog or a preset has this name.
 pub(crate) fn is_built_in(name: &str) -> bool {
     idgen::find(name).is_some()
 }
 
-/// Classifies the error of a generator's start for the exit code.
+/// Converts an error from starting a generator into the failure with the right exit code.
 pub(crate) fn failed_start(scheme: &Scheme, error: LeaseError) -> Failure {
     match error {
         LeaseError::Build(error) => choice::failure(scheme, *error),
@@ -215,7 +224,7 @@ pub(crate) fn failed_start(scheme: &Scheme, error: LeaseError) -> Failure {
     }
 }
 
-/// An error of the store, with advice.
+/// Converts a store error into a failure, with advice.
 pub(crate) fn failure(error: &StoreError) -> Failure {
     failure_or(error, "")
 }

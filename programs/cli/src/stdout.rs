@@ -3,7 +3,8 @@
 //! | a command prints | with | if the reader has left, as `head` does |
 //! |---|---|---|
 //! | any number of ids or rows | [`Lines::new`] | the write fails, so the command stops |
-//! | a report | [`print()`], [`print_styled`] or [`Lines::report`] | the command goes on to its verdict |
+//! | a report | [`print()`], [`print_styled`] or [`Lines::report`] | the command continues to its
+//! verdict |
 
 use std::io::{self, ErrorKind, IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,7 +13,8 @@ use anstream::AutoStream;
 
 use crate::exit::Failure;
 
-/// The system never mixes a write of this many bytes with other writes to the same pipe.
+/// The operating system never interleaves a write of up to this size with other writes to the same
+/// pipe.
 const PIPE_BUF: usize = if cfg!(target_os = "linux") { 4_096 } else { 512 };
 
 /// Whether standard output was closed at startup. Relaxed ordering is enough, because the flag is
@@ -23,7 +25,7 @@ static WAS_CLOSED: AtomicBool = AtomicBool::new(false);
 /// waits for its end, or for a flush.
 pub(crate) struct Lines {
     unfinished: Vec<u8>,
-    /// The most bytes in one write, unless a single line has more.
+    /// The maximum size of one write in bytes, unless a single line is longer.
     limit: usize,
     ignores_closed_pipe: bool,
 }
@@ -34,7 +36,7 @@ impl Lines {
         Self { unfinished: Vec::new(), limit, ignores_closed_pipe: false }
     }
 
-    /// Like `new`, but discards the text if the reader has left.
+    /// Like `new`, but discards the text if the reader has closed the pipe.
     pub(crate) fn report() -> Self {
         let mut lines = Self::new();
         lines.ignores_closed_pipe = true;
@@ -72,6 +74,7 @@ impl Write for Lines {
             self.unfinished.extend_from_slice(whole);
             self.flush()?;
         }
+
         self.unfinished.extend_from_slice(rest);
         Ok(text.len())
     }
@@ -113,7 +116,8 @@ pub(crate) fn check() -> Result<(), Failure> {
     Ok(())
 }
 
-/// Splits text after ends of lines. A piece has at most `limit` bytes, or else a single line.
+/// Splits text at line ends, into pieces of at most `limit` bytes. A longer line is a piece of its
+/// own.
 fn pieces(mut text: &[u8], limit: usize) -> impl Iterator<Item = &[u8]> {
     std::iter::from_fn(move || {
         let first_line_end = || text.iter().position(|&byte| byte == b'\n').map(|at| at + 1);
@@ -126,7 +130,7 @@ fn last_line_end(text: &[u8]) -> Option<usize> {
     text.iter().rposition(|&byte| byte == b'\n').map(|at| at + 1)
 }
 
-/// Some shells, and Node, make their pipes of sockets.
+/// Returns whether standard output is a pipe. Some shells, and Node, use sockets as pipes.
 #[cfg(unix)]
 fn is_pipe() -> bool {
     use rustix::fs::{FileType, fstat};
@@ -135,7 +139,7 @@ fn is_pipe() -> bool {
     matches!(kind, Ok(FileType::Fifo | FileType::Socket))
 }
 
-/// Other systems name no size up to which a write stays whole.
+/// Other systems do not document a size up to which a write is atomic.
 #[cfg(not(unix))]
 const fn is_pipe() -> bool {
     false

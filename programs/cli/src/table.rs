@@ -8,6 +8,7 @@ const GAP: usize = 2;
 pub(crate) fn aligned(lines: &[Vec<String>], left: &[usize]) -> String {
     let widths = widths(lines);
     let mut text = String::new();
+
     for (number, line) in lines.iter().enumerate() {
         let cells = line.iter().zip(&widths).enumerate().map(|(i, (cell, &width))| {
             if left.contains(&i) { format!("{cell:<width$}") } else { format!("{cell:>width$}") }
@@ -19,7 +20,7 @@ pub(crate) fn aligned(lines: &[Vec<String>], left: &[usize]) -> String {
     text
 }
 
-/// Like [`aligned`], but at most `width` characters wide. Leaves out the columns in `optional`, one
+/// Like [`aligned`], but at most `width` characters wide. Omits the columns in `optional`, one
 /// after the other, until the table fits.
 pub(crate) fn aligned_within(
     width: usize,
@@ -29,6 +30,7 @@ pub(crate) fn aligned_within(
 ) -> String {
     let widths = widths(&lines);
     let mut shown: Vec<_> = (0..widths.len()).collect();
+
     for omitted in optional {
         let total = shown.iter().map(|&i| widths[i] + GAP).sum::<usize>();
         if total.saturating_sub(GAP) <= width {
@@ -36,6 +38,7 @@ pub(crate) fn aligned_within(
         }
         shown.retain(|i| i != omitted);
     }
+
     let kept = |line: Vec<String>| {
         let cells = line.into_iter().enumerate().filter(|(i, _)| shown.contains(i));
         cells.map(|(_, cell)| cell).collect()
@@ -45,7 +48,7 @@ pub(crate) fn aligned_within(
     aligned(&lines, &left)
 }
 
-/// The width of each column.
+/// Returns the width of each column.
 fn widths(lines: &[Vec<String>]) -> Vec<usize> {
     let columns = lines.iter().map(Vec::len).max().unwrap_or(0);
     let width = |i: usize| {

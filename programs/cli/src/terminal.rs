@@ -1,4 +1,4 @@
-//! Asks the operator on the terminal.
+//! Prompts the operator on the terminal.
 
 use std::io::{self, IsTerminal, Write};
 
@@ -10,7 +10,7 @@ pub(crate) fn has_terminal() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 
-/// Asks on the terminal. The end of the input ends the command.
+/// Prints a question, and reads the answer. Fails if the input ends first.
 pub(crate) fn ask(question: &str) -> Result<String, Failure> {
     write!(anstream::stderr(), "{} ", escaped(question))?;
     let mut answer = String::new();

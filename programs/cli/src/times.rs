@@ -1,4 +1,4 @@
-//! The flags that say how to read times, for every command that takes one.
+//! The flags that control how timestamps are parsed, for every subcommand that reads them.
 
 use clap::{Args, ValueEnum};
 use idgen::UnixTime;
@@ -7,7 +7,7 @@ use idgen_loops::time::{Format, Refusal, RepeatedHour, Rules, Times, Unit};
 
 use crate::exit::{Failure, note};
 
-/// The answer to a flag that asks for times in another zone.
+/// The tip for a flag that asks to print times in another zone.
 pub(crate) const ONLY_UTC: &str = "idgen prints times only in UTC; convert them with \
     `TZ=Europe/Berlin date -d TIME`";
 
@@ -82,6 +82,7 @@ impl TimeFlags {
             Pass::Earlier => RepeatedHour::Earlier,
             Pass::Later => RepeatedHour::Later,
         });
+
         let format = self.time_format.clone().unwrap_or_default();
         Times::new(
             Rules { zone: self.zone.clone(), format, unit, repeated_hour },
@@ -90,7 +91,7 @@ impl TimeFlags {
     }
 }
 
-/// Reads the time that is the value of a flag.
+/// Parses the time that was passed as the value of `flag`.
 pub(crate) fn of_flag(times: &Times, flag: &str, text: &str) -> Result<UnixTime, Failure> {
     times.parse(text).map_err(|Refusal { message, advice }| {
         let failure = Failure::usage(format!("{flag}: {message}"));
@@ -107,12 +108,12 @@ pub(crate) fn is_time(text: &str) -> bool {
     Times::new(Rules::default(), SystemClock.wall()).read(text).is_ok()
 }
 
-/// Prints the reader's warning, if it has one.
-pub(crate) fn note_doubt(times: &Times) {
+/// Prints the time parser's warning, if it has one.
+pub(crate) fn note_time_warning(times: &Times) {
     times.warning().into_iter().for_each(note);
 }
 
-/// The message with its advice.
+/// Joins a message and its advice into one line.
 pub(crate) fn in_full(Refusal { message, advice }: &Refusal) -> String {
     if advice.is_empty() { message.clone() } else { format!("{message}; {advice}") }
 }

@@ -1,7 +1,7 @@
-//! Keeps the node ids of a database apart from those that a store leases.
+//! Checks that the node ids used by a database do not overlap those that a store leases.
 //!
-//! A database takes no lease for the node ids of `idgen migrate` and `idgen sql`. Only the store's
-//! range can keep processes away from them.
+//! The SQL from `idgen migrate` and `idgen sql` uses fixed node ids, without a lease. Only the
+//! store's node id range can stop other processes from leasing the same ones.
 //!
 //! **Invariant:** this module only reads the store. The operator changes the range.
 
@@ -29,13 +29,13 @@ pub(crate) enum Leases {
     Known(Box<Grants>),
 }
 
-/// What a store grants.
+/// The node ids that a store grants.
 pub(crate) struct Grants {
-    /// The store's address, without its password and its terms.
+    /// The store's address, without its password and its fleet options.
     place: String,
-    /// The address for advised commands, without the fleet's terms.
+    /// The address to use in suggested commands, without the fleet options.
     address: String,
-    /// The terms of the address.
+    /// The fleet options in the address.
     named: FleetTerms,
     nodes: Nodes,
     reserve: Option<Reserve>,
@@ -56,14 +56,15 @@ pub(crate) struct Warning {
 }
 
 impl Leases {
-    /// Reads the store of `--store` or `--state`, or else that of `IDGEN_STORE`. Only a store that a
-    /// flag names must be readable.
+    /// Reads the store that `--store` or `--state` names, or else the one in `IDGEN_STORE`. An
+    /// unreadable store is an error only if a flag names it.
     pub(crate) fn read(flag: Option<&str>, folder: Option<&Path>) -> Result<Self, Failure> {
         if let Some(folder) = folder {
             let place = Place::from(crate::folders::open(folder, None)?);
             let grants = Grants::read(place.records()).map_err(|error| state::failure(&error))?;
             return Ok(Self::Known(Box::new(grants)));
         }
+
         let Some(address) = flag.map(String::from).or_else(state::default_server) else {
             return Ok(Self::Unnamed);
         };
@@ -71,7 +72,9 @@ impl Leases {
             let place = state::real_server(&address)?;
             Grants::read(place.records()).map_err(|error| state::failure(&error))
         };
-        // A store's client blocks, which the thread of an async caller must not do.
+
+        // Store clients block, which is not allowed on the thread of an async caller. So use a new
+        // thread.
         let read = std::thread::scope(|scope| scope.spawn(read).join());
         match read.unwrap_or_else(|panic| std::panic::resume_unwind(panic)) {
             Err(failure) if flag.is_none() => match failure.one_line() {
@@ -82,23 +85,28 @@ impl Leases {
         }
     }
 
-    /// The store's address, if it was read.
+    /// Returns the store's address, if the store was read.
     #[cfg(feature = "migrate")]
     pub(crate) fn place(&self) -> Option<&str> {
         self.grants().map(|grants| &*grants.place)
     }
 
-    /// The node ids of a layout that the store grants. `None` if it grants none, or is not known.
+    /// Returns the layout's node ids that the store grants, or `None` if it grants none or is
+    /// unknown.
     pub(crate) fn granted(&self, layout: &Layout) -> Option<RangeInclusive<u64>> {
         self.grants()?.nodes.of(layout).ok()
     }
 
-    /// Names the node ids of a layout that the store does not grant, if there are at least `count`.
+    /// Describes the layout's node ids that the store does not grant, if there are at least
+    /// `count`.
     pub(crate) fn outside(&self, layout: &Layout, count: usize) -> Option<String> {
-        let (granted, all) = (self.granted(layout)?, Nodes::All.of(layout).ok()?);
+        let granted = self.granted(layout)?;
+        let all = Nodes::All.of(layout).ok()?;
         let below = granted.start().checked_sub(1).map(|end| 0..=end);
         let above = granted.end().checked_add(1).map(|start| start..=*all.end());
-        let parts: Vec<_> = below.into_iter().chain(above).filter(|it| !it.is_empty()).collect();
+        let parts: Vec<_> =
+            below.into_iter().chain(above).filter(|part| !part.is_empty()).collect();
+
         let has_enough = parts.iter().cloned().flatten().take(count).count() == count;
         let parts: Vec<_> = parts.iter().map(|part| format!("{part:?}")).collect();
         has_enough.then(|| parts.join(" and "))
@@ -111,10 +119,13 @@ impl Leases {
             Self::Known(_) => self.granted(layout)?,
             _ => Nodes::All.of(layout).ok()?,
         };
-        let mut shared: Vec<_> = used.iter().copied().filter(|it| granted.contains(it)).collect();
+
+        let mut shared: Vec<_> =
+            used.iter().copied().filter(|node| granted.contains(node)).collect();
         shared.sort_unstable();
         let in_use = self.grants().map_or(&[][..], |grants| &grants.used);
         let range = narrowed(&granted, *shared.first()?..=*shared.last()?, in_use);
+
         let shared: Vec<_> = shared.iter().map(u64::to_string).collect();
         let lease =
             format!("another process may lease {} and generate the same ids", shared.join(" or "));
@@ -128,6 +139,7 @@ impl Leases {
             }
             Self::Known(grants) => grants,
         };
+
         let mut what = format!("{} grants {granted:?}, so {lease}", grants.place);
         if let Some(outside) = self.outside(layout, used.len()) {
             what += &format!(
@@ -139,6 +151,7 @@ impl Leases {
                  them"
             );
         }
+
         let range = range.and_then(|range| grants.narrowed_to(range, &granted));
         Some(Warning {
             what,
@@ -157,7 +170,8 @@ impl Leases {
 
 impl Grants {
     fn read(records: &dyn Records) -> Result<Self, StoreError> {
-        let (fleet, named) = (records.fleet()?, records.named_terms());
+        let fleet = records.fleet()?;
+        let named = records.named_terms();
         let mut schemes = Vec::new();
         let mut used = Vec::new();
         for name in records.likely_namespaces()? {
@@ -165,20 +179,24 @@ impl Grants {
                 && let Some(contents) = records.contents(name)?
             {
                 schemes.extend(contents.layout().map(|layout| (name, layout)));
-                used.extend(contents.layout().filter(|_| !contents.nodes.is_empty()));
+                if !contents.nodes.is_empty() {
+                    used.extend(contents.layout());
+                }
             }
         }
+
         // An unused store takes its range and its reserve from the address of its first process.
         let (nodes, reserve) = match fleet.nodes {
             None if schemes.is_empty() => (named.nodes, named.reserve),
             nodes => (nodes, fleet.reserve()),
         };
         let nodes = nodes.unwrap_or(Nodes::All);
+
         let address = records.address_with(FleetTerms::default());
         Ok(Self { place: records.place(), address, named, nodes, reserve, schemes, used })
     }
 
-    /// The store's new range, if a layout that has `granted` is to keep only `kept`.
+    /// Returns the store's new range, which reduces a layout's node ids from `granted` to `kept`.
     fn narrowed_to(
         &self,
         kept: RangeInclusive<u64>,
@@ -195,17 +213,19 @@ impl Grants {
         }
     }
 
-    /// The steps that give the store this range.
+    /// Returns the instructions for changing the store to this range.
     fn steps(&self, range: Nodes) -> Vec<String> {
         let flag = |terms: FleetTerms| flag_for(&terms.address(&self.address));
         let mut bare = self.named;
         bare.nodes = None;
         bare.reserve = None;
-        let (present, bare) = (flag(self.named), flag(bare));
+        let present = flag(self.named);
+        let bare = flag(bare);
         let narrow = format!(
             "run `idgen store range {range} {bare}`; if it lists affected processes, add --yes"
         );
         let deploy = "deploy the address that the last command prints".to_owned();
+
         if Path::new(&self.place).is_absolute() {
             return vec![narrow];
         }
@@ -224,31 +244,39 @@ impl Grants {
         ]
     }
 
-    /// Says what this range takes from the namespaces whose layouts differ in size from `own`.
+    /// Describes how many node ids this range takes from namespaces whose node field is not as wide
+    /// as that of `own`.
     fn cost(&self, range: Nodes, own: &Layout) -> String {
         let count = |nodes: Nodes, layout| {
             nodes.of(layout).map_or(0, |nodes| u128::from(nodes.end() - nodes.start()) + 1)
         };
+
         let mut losers = BTreeMap::<_, Vec<_>>::new();
         for (name, layout) in &self.schemes {
-            let (before, after) = (count(self.nodes, layout), count(range, layout));
+            let before = count(self.nodes, layout);
+            let after = count(range, layout);
             if after < before && layout.node_bits() != own.node_bits() {
                 losers.entry((before, after)).or_default().push(name.as_str());
             }
         }
+
         let mut text = format!(
             "the range applies to all schemes of the store, so none gets a node id outside {range}"
         );
         for ((before, after), names) in losers.into_iter().rev() {
-            let (before, after) = (grouped(before), grouped(after));
-            text += &format!("; {after} of {before} remain for {}", names.join(", "));
+            text += &format!(
+                "; {} of {} remain for {}",
+                grouped(after),
+                grouped(before),
+                names.join(", ")
+            );
         }
         text
     }
 }
 
 impl Warning {
-    /// The warning, its numbered steps and their cost, each as a line.
+    /// Returns the warning, its numbered steps and their cost, one per line.
     pub(crate) fn lines(&self) -> Vec<String> {
         let joint = if self.steps.is_empty() { "" } else { "; to prevent that:" };
         let mut lines = vec![format!("{}{joint}", self.what)];
@@ -258,7 +286,7 @@ impl Warning {
     }
 }
 
-/// The warning for a store of which nothing is known.
+/// Returns the warning for a store that could not be read.
 fn unknown(what: String, kept: Option<RangeInclusive<u64>>) -> Warning {
     let Some(kept) = kept else { return Warning { what, steps: Vec::new(), cost: None } };
     let range = Nodes::Range(*kept.start(), *kept.end());
@@ -270,10 +298,10 @@ fn unknown(what: String, kept: Option<RangeInclusive<u64>>) -> Warning {
     Warning { what, steps, cost: Some(cost) }
 }
 
-/// The part of `granted` to keep, on one side of the `taken` node ids.
+/// Chooses the part of `granted` to keep: either below or above the `taken` node ids.
 ///
-/// A range applies to all schemes. So it must leave node ids to the layouts that are `in_use`, and
-/// should leave the most to snowflakes, which are the default.
+/// A range applies to all schemes. So it must leave some node ids for each layout that is `in_use`,
+/// and should leave as many as possible for snowflake, the default scheme.
 fn narrowed(
     granted: &RangeInclusive<u64>,
     taken: RangeInclusive<u64>,
@@ -286,6 +314,7 @@ fn narrowed(
     let stops_ids = |range: &RangeInclusive<u64>| {
         in_use.iter().any(|layout| count(range, layout) == 0 && count(granted, layout) > 0)
     };
+
     let below = taken.start().checked_sub(1).map(|end| *granted.start()..=end);
     let above = taken.end().checked_add(1).map(|start| start..=*granted.end());
     let sides = above.into_iter().chain(below).filter(|side| !side.is_empty() && !stops_ids(side));

@@ -1,4 +1,4 @@
-//! `idgen validate`: lists every fault of a configuration file, or describes its scheme.
+//! `idgen validate`: lists every error in a configuration file, or describes its scheme.
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -45,12 +45,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let text = configuration_text(&arguments.file)?;
     let mut out = stdout::Lines::report().styled();
     let config = validate_config(&text);
+
     if let Ok(config) = &config
         && config.entry().is_none()
         && let Ok(blueprint) = Blueprint::new(config.scheme)
     {
         blueprint.warnings().iter().for_each(|warning| note(warning));
     }
+
     match config {
         Ok(_) if arguments.json => Ok(writeln!(out, "[]")?),
         Ok(config) => {
@@ -84,7 +86,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
 }
 
-/// Whether all tables of the file are those of the server's settings.
+/// Returns whether every table in the file belongs to the server's settings.
 fn is_for_server(text: &str) -> bool {
     const TABLES: [&str; 5] = ["limits", "tokens", "anonymous", "tls", "sequences"];
     let mut tables = text.lines().filter_map(|line| line.trim().strip_prefix('[')).peekable();

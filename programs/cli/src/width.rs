@@ -8,18 +8,18 @@ use terminal_size::{Height, Width};
 /// The width to use if there is no terminal and `$COLUMNS` is not set.
 const DEFAULT_COLUMNS: usize = 80;
 
-/// The least width of wrapped text beside a label, even if the terminal is too narrow for it.
+/// The minimum width of wrapped text beside a label, even if the terminal is too narrow for it.
 const MIN_TEXT_COLUMNS: usize = 20;
 
-/// The width of the terminal on standard output. For a pipe or a file it is `$COLUMNS`, or 80, so
-/// that redirected output does not depend on the terminal.
+/// Returns the width of the terminal on standard output. For a pipe or a file, returns `$COLUMNS`
+/// or 80, so that redirected output does not depend on the terminal.
 pub(crate) fn columns() -> usize {
     let terminal = width_of(terminal_size::terminal_size_of(io::stdout()));
     let variable = || std::env::var("COLUMNS").ok()?.parse().ok().filter(|&width| width > 0);
     terminal.or_else(variable).unwrap_or(DEFAULT_COLUMNS)
 }
 
-/// The width of the terminal on standard error; `None` if it is a pipe or a file.
+/// Returns the width of the terminal on standard error, or `None` for a pipe or a file.
 pub(crate) fn error_columns() -> Option<usize> {
     width_of(terminal_size::terminal_size_of(io::stderr()))
 }
@@ -63,6 +63,7 @@ pub(crate) fn fitted_to(text: &str, width: usize) -> String {
         if line[indent..].contains("   ") {
             return fitted_row(line, indent, width);
         }
+
         let rest = width.saturating_sub(indent + CONTINUATION_INDENT).max(MIN_TEXT_COLUMNS);
         // `< 1 s` stays together.
         let mut lines = wrapped_message(&line[indent..].replace("< 1 s", "<\u{a0}1\u{a0}s"), rest);
@@ -77,12 +78,12 @@ pub(crate) fn fitted_to(text: &str, width: usize) -> String {
 #[cfg(feature = "migrate")]
 fn fitted_row(row: &str, indent: usize, width: usize) -> String {
     let (others, last) = row.split_at(row.rfind("  ").map_or(0, |gap| gap + 2));
-    let (others, start) = match others.chars().count() {
-        start if start + MIN_TEXT_COLUMNS <= width => (others.to_owned(), start),
-        _ => (
-            format!("{}\n{}", others.trim_end(), " ".repeat(indent + CONTINUATION_INDENT)),
-            indent + CONTINUATION_INDENT,
-        ),
+    let start = others.chars().count();
+    let (others, start) = if start + MIN_TEXT_COLUMNS <= width {
+        (others.to_owned(), start)
+    } else {
+        let start = indent + CONTINUATION_INDENT;
+        (format!("{}\n{}", others.trim_end(), " ".repeat(start)), start)
     };
     let lines = wrapped_message(last, width.saturating_sub(start).max(MIN_TEXT_COLUMNS));
     format!("{others}{}\n", lines.replace('\n', &format!("\n{:start$}", "")))

@@ -1,8 +1,8 @@
 //! Bar charts as HTML tables: a row per bar, drawn as inline SVG. The style sheet sets the colours.
 
-use idgen_input::html::escaped;
-
 use std::fmt::Write as _;
+
+use idgen_input::html::escaped;
 
 /// What a bar stands for, which selects its colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -11,7 +11,7 @@ pub(super) enum Kind {
     First,
     /// A scheme that uses random bits. In the chart of text forms: the time to read an id.
     Second,
-    /// A basic processor operation, which is shown as a lower bound.
+    /// A basic CPU operation, which is shown as a lower bound.
     Limit,
 }
 
@@ -32,7 +32,7 @@ pub(super) enum Scale {
     Log,
 }
 
-/// Horizontal bars, one below the other. The longest bar fills its column, whatever the page's
+/// Renders horizontal bars, one below the other. The longest bar fills its column at any page
 /// width.
 pub(super) fn bars(title: &str, bars: &[Bar], scale: Scale) -> String {
     let greatest = bars.iter().map(|bar| bar.value).fold(f64::MIN_POSITIVE, f64::max);
@@ -44,6 +44,7 @@ pub(super) fn bars(title: &str, bars: &[Bar], scale: Scale) -> String {
             (value.log10() - first_power) / (greatest.log10() - first_power).max(1e-9) * 100.0
         }
     };
+
     let mut grid = String::new();
     if scale == Scale::Log {
         let mut power = first_power;
@@ -54,6 +55,7 @@ pub(super) fn bars(title: &str, bars: &[Bar], scale: Scale) -> String {
             power += 1.0;
         }
     }
+
     let mut table = format!("<table class=\"bars\" aria-label=\"{}\">\n", escaped(title));
     for bar in bars {
         let class = match bar.kind {
@@ -61,7 +63,8 @@ pub(super) fn bars(title: &str, bars: &[Bar], scale: Scale) -> String {
             Kind::Second => "second",
             Kind::Limit => "limit",
         };
-        let (label, text) = (escaped(&bar.label), escaped(&bar.text));
+        let label = escaped(&bar.label);
+        let text = escaped(&bar.text);
         let length = percent(bar.value).max(0.5);
         let _ = writeln!(
             table,

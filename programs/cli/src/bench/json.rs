@@ -24,6 +24,7 @@ pub(super) fn object(report: &Report) -> Value {
             "checked_ids": result.checked,
         })
     });
+
     let forms = report.forms.iter().map(|result| {
         json!({
             "form": result.form.name(),
@@ -31,6 +32,7 @@ pub(super) fn object(report: &Report) -> Value {
             "read_ns": { "64": result.read[0], "128": result.read[1] },
         })
     });
+
     json!({
         "idgen": env!("CARGO_PKG_VERSION"),
         "at": report.at.to_string(),

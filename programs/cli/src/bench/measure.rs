@@ -24,7 +24,7 @@ const BATCH: usize = 256;
 /// How many ids are checked before a scheme is measured. Fewer are checked if its capacity is low.
 const CHECKED: u64 = 100_000;
 
-/// The checked ids come in this many batches, each with other data.
+/// The checked ids are generated in this many batches, each with different data.
 const CHECKED_BATCHES: usize = 8;
 
 /// Numbers of threads for the measurement of steady rates.
@@ -53,20 +53,24 @@ impl Subject {
         Ok(Self { scheme: entry.scheme, about: entry.about, needs_node: entry.needs_node() })
     }
 
-    /// The highest rate that the layout allows for one node id, in single ids per second. It is `None`
-    /// if the scheme keeps no time, or uses random bits instead of node ids.
+    /// Returns the highest rate that the layout allows for one node id, in single ids per second.
+    /// Returns `None` if the scheme has no timestamp, or uses random bits instead of node ids.
     fn limit(self) -> Option<f64> {
-        let rate = self.scheme.capacity().single_ids_per_second;
-        rate.filter(|_| self.needs_node).map(|rate| rate as f64)
+        if !self.needs_node {
+            return None;
+        }
+        self.scheme.capacity().single_ids_per_second.map(|rate| rate as f64)
     }
 
-    /// A scheme from a file or from flags.
+    /// Creates the subject for a scheme from a file or from flags. Fails if it is too slow to
+    /// measure.
     pub(super) fn own(scheme: Scheme) -> Result<Self, Failure> {
         // The generator may take a sequence from the random bits.
-        let layout = Blueprint::new(scheme).map_or(scheme.layout, |it| *it.line());
+        let layout = Blueprint::new(scheme).map_or(scheme.layout, |blueprint| *blueprint.line());
         let rate = Scheme { layout, ..scheme }.capacity().single_ids_per_second;
+
         let is_slow = scheme.timebase.is_some_and(|base| base.tick() > LONGEST_TICK)
-            || rate.is_some_and(|it| it < LEAST_IDS_PER_SECOND);
+            || rate.is_some_and(|rate| rate < LEAST_IDS_PER_SECOND);
         if is_slow {
             return Err(Failure::Usage(format!(
                 "{} would mostly wait for the clock; a benchmark needs a tick of at most \
@@ -75,6 +79,7 @@ impl Subject {
                 scheme.name
             )));
         }
+
         Ok(Self { scheme, about: "your own scheme", needs_node: Recipe::of(scheme).needs_node() })
     }
 }
@@ -117,7 +122,8 @@ fn sustained_time(quick: bool) -> Duration {
 
 /// Returns the total number of steps in the benchmark, which is the length of the progress bar.
 pub(super) fn turns(schemes: usize, quick: bool) -> u64 {
-    let (rounds, schemes) = (u64::from(plan(quick).rounds), schemes as u64);
+    let rounds = u64::from(plan(quick).rounds);
+    let schemes = schemes as u64;
     (schemes + 1) * 2 * rounds
         + schemes * (1 + THREADS.len() as u64)
         + rounds * 4 * Form::ALL.len() as u64
@@ -131,7 +137,7 @@ pub(super) struct Schemes {
     pub(super) limits: Limits,
 }
 
-/// The times of basic processor operations, measured alongside the schemes as lower bounds.
+/// The times of basic CPU operations, measured alongside the schemes as lower bounds.
 pub(super) struct Limits {
     /// Nanoseconds for an atomic addition. A shared generator takes at least this long per single
     /// id.
@@ -159,7 +165,8 @@ pub(super) fn schemes(
     quick: bool,
     progress: &ProgressBar,
 ) -> Result<Schemes, Failure> {
-    let (mut candidates, mut left_out) = (Vec::new(), Vec::new());
+    let mut candidates = Vec::new();
+    let mut left_out = Vec::new();
     for &subject in subjects {
         progress.set_message(format!("{}: checking its ids", subject.scheme.name));
         progress.inc(1);
@@ -172,6 +179,7 @@ pub(super) fn schemes(
             Err(failure) => return Err(failure),
         }
     }
+
     let errors = FirstError::default();
     progress.set_message("single ids");
     let addition = timing::addition();
@@ -180,6 +188,7 @@ pub(super) fn schemes(
         let make = move |calls| timing::single_ids(&candidate.next_turn(), calls, errors);
         Contender::timing(candidate.name(), 1, make).at_most(single_burst(candidate.subject))
     });
+
     progress.set_message("batches");
     let memset = timing::memset(BATCH);
     let (bulk, memset) = in_rounds(&candidates, quick, progress, memset, |candidate| {
@@ -190,6 +199,7 @@ pub(super) fn schemes(
         let fill = move |calls| timing::batches(&candidate.next_turn(), &mut words, calls, errors);
         Contender::timing(candidate.name(), batch as u64, fill).at_most(burst / batch as u64)
     });
+
     let mut schemes = Vec::new();
     for ((candidate, one), bulk) in candidates.iter().zip(one).zip(bulk) {
         let limit = candidate.subject.limit();
@@ -200,6 +210,7 @@ pub(super) fn schemes(
             let rate = sustained(&candidate.next_turn(), &errors, threads, sustained_time(quick));
             limit.map_or(rate, |limit| rate.min(limit))
         });
+
         let Candidate { subject, checked, .. } = *candidate;
         schemes.push(SchemeResult {
             scheme: subject.scheme,
@@ -212,6 +223,7 @@ pub(super) fn schemes(
             checked,
         });
     }
+
     match errors.into_message() {
         Some(error) => {
             Err(Failure::Data(format!("a generator failed during the measurement: {error}")))
@@ -225,16 +237,16 @@ impl Candidate {
         self.subject.scheme.name.to_string()
     }
 
-    /// The handle for the next turn. If the ids need data, it has other values than the last one.
+    /// Returns the generator for the next turn. If the ids need data, each turn uses different
+    /// values.
     fn next_turn(&self) -> AnyIds {
         self.turns.set(self.turns.get() + 1);
         self.ids.with_any_data(self.turns.get()).0
     }
 }
 
-/// Measures all generators in turns. `limit` is a basic processor operation, which is measured with
-/// them as a lower bound. Returns each generator's nanoseconds per id, and the nanoseconds of
-/// `limit`.
+/// Measures all generators in turns. `limit` is a basic CPU operation, which is measured with them
+/// as a lower bound. Returns each generator's nanoseconds per id, and the nanoseconds of `limit`.
 ///
 /// Each round is stretched to at least the longest tick of any scheme. This way, every generator
 /// starts each round in a fresh tick, with its full capacity available.
@@ -250,9 +262,13 @@ fn in_rounds<'m>(
     let ticks = bounded.filter_map(|candidate| candidate.subject.scheme.timebase);
     let tick =
         ticks.map(|base| base.tick_nanos()).max().map_or(Duration::ZERO, Duration::from_nanos);
+
     // Let the clock catch up: the generators may have run ahead of it while their ids were checked.
     SystemClock.wait(tick * 20);
-    let (mut turn, mut began, turns) = (0, SystemClock.monotonic(), contenders.len());
+
+    let turns = contenders.len();
+    let mut turn = 0;
+    let mut began = SystemClock.monotonic();
     let figures = compare(&mut contenders, &plan(quick), || {
         progress.inc(1);
         turn += 1;
@@ -261,6 +277,7 @@ fn in_rounds<'m>(
             began = SystemClock.monotonic();
         }
     });
+
     let mut nanos: Vec<_> = figures.iter().map(Figures::nanos).collect();
     let limit = nanos.pop().unwrap_or(0.0);
     (nanos, limit)
@@ -275,6 +292,7 @@ fn generator(subject: Subject) -> Result<AnyIds, Failure> {
         // that limit.
         settings.start = Start::Granted(Window::from_start(0));
     }
+
     let mut recipe = Recipe::of(subject.scheme);
     recipe.settings = settings;
     AnyIds::without_lease(recipe).map_err(|error| Failure::Data(error.to_string()))
@@ -307,10 +325,12 @@ fn single_burst(subject: Subject) -> u64 {
 /// even without the data. Returns how many ids were checked.
 fn check(scheme: &Scheme, ids: &AnyIds) -> Result<usize, Failure> {
     let is_limited = Method::of(scheme).is_ok_and(Method::needs_lease);
-    let rate = scheme.capacity().ids_per_second.filter(|_| is_limited);
+    let rate = if is_limited { scheme.capacity().ids_per_second } else { None };
+
     // Check at most as many ids as the layout allows in 1/8 s.
     let count = rate.map_or(CHECKED, |rate| u64::try_from(rate / 8).unwrap_or(CHECKED));
     let count = usize::try_from(count.clamp(1, CHECKED)).unwrap_or(1);
+
     let mut words = vec![0; count];
     let failed = |fault: String| Failure::Data(format!("{}: {fault}", scheme.name));
     let data_mask = scheme.layout.data_mask();
@@ -324,6 +344,7 @@ fn check(scheme: &Scheme, ids: &AnyIds) -> Result<usize, Failure> {
         }
         part.iter_mut().for_each(|word| *word &= !data_mask);
     }
+
     let last = words[count - 1];
     if let Some(time) = scheme.time(last) {
         let millis = u64::try_from(time.as_millis()).unwrap_or(0);
@@ -333,12 +354,14 @@ fn check(scheme: &Scheme, ids: &AnyIds) -> Result<usize, Failure> {
     Ok(count)
 }
 
-/// Ids per second on this many threads: the median of three runs, each of which lasts about `time`.
+/// Measures the ids per second on this many threads, as the median of three runs of about `time`
+/// each.
 fn sustained(ids: &AnyIds, errors: &FirstError, threads: u32, time: Duration) -> f64 {
     let rate = |calls| {
         let took = timing::threads(ids, threads, calls, errors);
         (took, Figures::rate_of(calls, took))
     };
+
     // Find out how many calls it takes to fill `time`, by starting small and scaling up.
     let mut calls = 1_000;
     let first = loop {
@@ -349,6 +372,7 @@ fn sustained(ids: &AnyIds, errors: &FirstError, threads: u32, time: Duration) ->
         let scale = time.as_secs_f64() / took.as_secs_f64().max(1e-6);
         calls = if scale < 8.0 { calls.saturating_mul(2) } else { calls.saturating_mul(8) };
     };
+
     median(vec![first, rate(calls).1, rate(calls).1])
 }
 
@@ -358,6 +382,7 @@ pub(super) fn forms(quick: bool, progress: &ProgressBar) -> Vec<FormResult> {
     let mut contenders = timing::text_forms();
     let figures = compare(&mut contenders, &plan(quick), || progress.inc(1));
     let nanos: Vec<_> = figures.iter().map(Figures::nanos).collect();
+
     let (each, _) = nanos.as_chunks::<4>();
     let result = |(form, [write, read, wide_write, wide_read]): (Form, &[f64; 4])| FormResult {
         form,

@@ -74,17 +74,20 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     use idgen::clock::{Clock, SystemClock};
 
     let subjects = subjects(arguments)?;
+
     // Open the output files first, so that an unwritable file is reported before the long
     // measurement. Append mode leaves an existing file intact until the results replace it.
     let json_file = arguments.json.clone().flatten();
     for file in [&json_file, &arguments.html].into_iter().flatten() {
         OpenOptions::new().append(true).create(true).open(file).map_err(cannot_write(file))?;
     }
+
     let length = measure::turns(subjects.len(), arguments.quick);
     // `AndClear` removes the bar even if we return early with an error.
     let progress = ProgressBar::new(length).with_finish(ProgressFinish::AndClear);
     let style = crate::progress::style("{bar:30} {msg}, {eta} left");
     progress.set_style(style);
+
     let at = SystemClock.wall();
     let named = !arguments.scheme.is_empty()
         || arguments.custom.has_scheme()
@@ -93,6 +96,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         measure::schemes(&subjects, named, arguments.quick, &progress)?;
     let forms = measure::forms(arguments.quick, &progress);
     progress.finish_and_clear();
+
     let report = Report {
         machine: Machine::here(),
         at,
@@ -102,12 +106,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         limits,
         forms,
     };
+
     if let Some(file) = &json_file {
         file::write(file, &format!("{:#}\n", json::object(&report)))?;
     }
     if let Some(file) = &arguments.html {
         file::write(file, &page::html(&report))?;
     }
+
     let text = match arguments.json {
         Some(None) => format!("{:#}\n", json::object(&report)),
         _ => table::text(&report),
@@ -115,24 +121,25 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     stdout::print_styled(&text)
 }
 
-/// The schemes to measure.
+/// Returns the schemes to measure.
 fn subjects(Arguments { scheme: names, custom, .. }: &Arguments) -> Result<Vec<Subject>, Failure> {
     let own = |name: &str| Subject::own(choice::recipe(name, custom)?.0.scheme);
     let built_in = |name: &String| Subject::of(entry(name)?);
     if custom.has_scheme() {
         return [own("")].into_iter().chain(names.iter().map(built_in)).collect();
     }
+
     match (names.is_empty(), custom.sets_time()) {
         (true, true) => Ok(vec![own("snowflake")?]),
         (false, true) => names.iter().map(|name| own(name)).collect(),
         (true, false) => {
-            idgen::catalog().iter().filter(|it| it.makes_ids()).map(Subject::of).collect()
+            idgen::catalog().iter().filter(|entry| entry.makes_ids()).map(Subject::of).collect()
         }
         (false, false) => names.iter().map(built_in).collect(),
     }
 }
 
-/// A rate with a metric prefix, such as `4.10 M`.
+/// Formats a rate with a metric prefix, such as `4.10 M`.
 fn rate(per_second: f64) -> String {
     match per_second {
         ..1e3 => digits(per_second),

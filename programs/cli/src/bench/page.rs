@@ -12,6 +12,7 @@ pub(super) fn html(report: &Report) -> String {
     let time = escaped(&report.at.to_string());
     let day = time.split('T').next().unwrap_or(&time);
     let machine = escaped(&report.machine.to_string());
+
     let sections = [
         summary(report),
         single_ids(report),
@@ -24,6 +25,7 @@ pub(super) fn html(report: &Report) -> String {
         method(report),
     ]
     .concat();
+
     let main = format!(
         "<header>\n<h1>How fast ids are generated</h1>\n<p>{machine}<br>idgen {version}, \
          <time datetime=\"{time}\">{day}</time>{quick}</p>\n</header>\n{sections}",
@@ -34,7 +36,7 @@ pub(super) fn html(report: &Report) -> String {
     Page { title: &title, style, main: &main, has_style_attributes: true }.html()
 }
 
-/// The colour of a scheme, which shows whether node ids or random bits make its ids unique.
+/// Returns a scheme's colour, which shows whether node ids or random bits make its ids unique.
 fn kind(result: &SchemeResult) -> Kind {
     if result.needs_node { Kind::First } else { Kind::Second }
 }
@@ -47,12 +49,12 @@ const LEGEND: &str = "<p class=\"legend\"><span><i class=\"first\"></i>unique by
     <span><i class=\"second\"></i>unique by random bits</span> \
     <span><i class=\"limit\"></i>CPU limit</span></p>\n";
 
-/// The heading of a column.
+/// Renders a column heading.
 fn heading(name: &str) -> String {
     format!("<th scope=\"col\">{name}</th>")
 }
 
-/// A table that scrolls sideways if the page is too narrow for it.
+/// Renders a table that scrolls sideways if the page is too narrow for it.
 fn table(headings: &str, rows: &str) -> String {
     format!(
         "<div class=\"wide\" tabindex=\"0\"><table>\n<thead><tr>{headings}</tr></thead>\n\
@@ -68,10 +70,12 @@ fn summary(report: &Report) -> String {
     let best_rate = |result: &SchemeResult| result.sustained.into_iter().fold(0.0, f64::max);
     let highest_rate =
         report.schemes.iter().max_by(|one, other| best_rate(one).total_cmp(&best_rate(other)));
+
     let card = |value: String, what: &str, result: &SchemeResult| {
         let name = result.scheme.name;
         format!("<div><strong>{value}</strong><span>{what}: {name}</span></div>\n")
     };
+
     let (Some(one), Some(bulk), Some(highest_rate)) =
         (fastest(|result| result.one), fastest(|result| result.bulk), highest_rate)
     else {
@@ -97,6 +101,7 @@ fn by_scheme(
         let text = format!("{} ns", digits(nanos));
         Bar { label, value: nanos, text, kind }
     };
+
     let schemes = report.schemes.iter();
     let mut rows: Vec<_> = schemes
         .map(|result| bar(result.scheme.name.to_string(), nanos(result), kind(result)))
@@ -141,11 +146,14 @@ fn threads(report: &Report) -> String {
         let percent = shade.percent(per_second);
         format!("<td class=\"heat\" style=\"--share:{percent:.0}%\">{}</td>", rate(per_second))
     };
+
     let row = |result: &SchemeResult| {
         let cells: String = result.sustained.into_iter().map(cell).collect();
-        let (name, capacity) = (result.scheme.name, capacity_text(result));
+        let name = result.scheme.name;
+        let capacity = capacity_text(result);
         format!("<tr><th scope=\"row\">{name}</th>{cells}<td>{capacity}</td></tr>\n")
     };
+
     let rows: String = report.schemes.iter().map(row).collect();
     let counts = THREADS.map(|threads| heading(&threads.to_string())).concat();
     let headings = [heading("threads"), counts, heading("capacity")].concat();
@@ -193,6 +201,7 @@ fn text_forms(report: &Report) -> String {
         }
         format!("<h3>{title}</h3>\n{}", bars(title, &rows, Scale::Linear))
     };
+
     let legend = "<p class=\"legend\"><span><i class=\"first\"></i>write</span> \
         <span><i class=\"second\"></i>read</span></p>\n";
     section(
@@ -206,9 +215,11 @@ fn text_forms(report: &Report) -> String {
 fn capacities(report: &Report) -> String {
     let bar = |result: &SchemeResult| {
         let value = result.limit?;
-        let (label, text) = (result.scheme.name.to_string(), format!("{}/s", rate(value)));
+        let label = result.scheme.name.to_string();
+        let text = format!("{}/s", rate(value));
         Some(Bar { label, value, text, kind: Kind::First })
     };
+
     let mut rows: Vec<_> = report.schemes.iter().filter_map(bar).collect();
     if rows.is_empty() {
         return String::new();
@@ -236,6 +247,7 @@ fn schemes(report: &Report) -> String {
             escaped(result.about),
         )
     };
+
     let rows: String = report.schemes.iter().map(row).collect();
     let headings = ["scheme", "bits", "text", "sorts", "checked"].map(heading).concat();
     section(
@@ -246,12 +258,13 @@ fn schemes(report: &Report) -> String {
     )
 }
 
-/// The values of the charts as tables, so that readers can copy the numbers.
+/// Renders the charts' values as tables, so that readers can copy the numbers.
 fn numbers(report: &Report) -> String {
     let row = |name: &str, numbers: &[f64]| {
         let cells: String = numbers.iter().map(|&n| format!("<td>{}</td>", digits(n))).collect();
         format!("<tr><th scope=\"row\">{name}</th>{cells}</tr>\n")
     };
+
     let schemes = report
         .schemes
         .iter()
@@ -260,6 +273,7 @@ fn numbers(report: &Report) -> String {
         let nanos = [result.write[0], result.read[0], result.write[1], result.read[1]];
         row(result.form.name(), &nanos)
     });
+
     format!(
         "<section>\n<details>\n<summary>The charts as numbers, in nanoseconds</summary>\n{}{}\
          </details>\n</section>\n",

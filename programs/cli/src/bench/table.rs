@@ -10,6 +10,7 @@ pub(super) fn text(report: &Report) -> String {
     let width = columns();
     let machine = format!("{}, idgen {}", report.machine, env!("CARGO_PKG_VERSION"));
     let mut text = hanging("", 0, &machine, width) + "\n";
+
     let mut heading = ["scheme", "one ns", "batch ns"].map(String::from).to_vec();
     heading.extend(THREADS.map(|threads| format!("{threads} thr/s")));
     heading.push("limit/s".into());
@@ -20,6 +21,7 @@ pub(super) fn text(report: &Report) -> String {
     lines.push(vec!["(memory)".into(), String::new(), digits(memset)]);
     text += &aligned(&lines, &[0]);
     text.push('\n');
+
     for (label, about) in [
         (
             "one, batch",
@@ -33,12 +35,14 @@ pub(super) fn text(report: &Report) -> String {
         text += &hanging(&format!("  {label:<10}  "), 14, about, width);
     }
     text.push('\n');
+
     for why in &report.left_out {
         text += &hanging("skipped: ", 9, why, width);
     }
     if !report.left_out.is_empty() {
         text.push('\n');
     }
+
     let mut lines =
         vec![["form", "64-bit write", "read", "128-bit write", "read"].map(String::from).to_vec()];
     lines.extend(report.forms.iter().map(|result| {
@@ -60,7 +64,7 @@ pub(super) fn capacity_text(result: &SchemeResult) -> String {
     result.limit.map_or("-".into(), rate)
 }
 
-/// How the ids sort.
+/// Describes how the ids sort.
 pub(super) fn order(result: &SchemeResult) -> &'static str {
     if result.scheme.layout.tick_bits() == 0 {
         "none"

@@ -26,10 +26,12 @@ use crate::rounding::Watch;
 use crate::rows::{NewColumn, Rows};
 use crate::spelling::{Unread, word_of};
 
-/// The number of ids at the start of the input that decide about alphabets and warnings.
+/// The number of ids at the start of the input that are examined to choose an alphabet and to find
+/// mistakes.
 const FIRST_IDS: usize = 100;
 
-/// The start of 2000. A backfill gives ULIDs to old rows, but seldom to older ones.
+/// The start of the year 2000. Backfills create ULIDs for old rows, but rarely for rows older than
+/// this.
 const OLDEST_ULID: UnixTime = UnixTime::from_seconds(946_684_800);
 
 pub(crate) const EXAMPLES: &str = "\
@@ -118,6 +120,7 @@ impl ByteOrder {
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    // Short UUIDs have two alphabets. Prepare a converter for each, and let the first ids decide.
     let names = match &*arguments.from {
         SHORT_UUID => Codec::of_short_uuids(&[]).map(|(codec, _)| codec.name).into(),
         name => vec![name],
@@ -125,10 +128,12 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let own = own_scheme([&arguments.from, &arguments.to], &arguments.custom)?;
     let all =
         names.iter().map(|from| converter(arguments, from, own)).collect::<Result<Vec<_>, _>>()?;
-    let chosen = Chosen(Cell::new(all.first().filter(|_| all.len() == 1)));
+    let chosen = Chosen(Cell::new(if let [only] = &*all { Some(only) } else { None }));
     let quick: &dyn Quick = if all.len() == 1 { &all[0] } else { &chosen };
-    let (mut first, mut rounding) = (Vec::new(), Watch::default());
     let quick = (!arguments.json).then_some(quick);
+
+    let mut first = Vec::new();
+    let mut rounding = Watch::default();
     let output = arguments.new_column.output(arguments.json, !arguments.ids.is_empty())?;
     let rows = Rows {
         output,
@@ -140,12 +145,17 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         first.extend(ids.iter().take(FIRST_IDS - first.len()).map(|id| id.text.clone()));
         rounding.see(ids);
         if chosen.0.get().is_none() {
-            let [(best, most), (_, other)] = Codec::of_short_uuids(&texts(&first));
-            let is_best = |it: &&Converter| it.from.codec.is_some_and(|it| it.name == best.name);
-            chosen.0.set(all.iter().find(is_best).filter(|_| most > other));
+            let [(best, best_count), (_, other_count)] = Codec::of_short_uuids(&texts(&first));
+            let is_best = |converter: &&Converter| {
+                converter.from.codec.is_some_and(|codec| codec.name == best.name)
+            };
+            if best_count > other_count {
+                chosen.0.set(all.iter().find(is_best));
+            }
         }
         ids.iter().map(|id| answer(arguments, chosen.0.get(), id)).collect()
     });
+
     if let Some(warning) = warning(arguments, &all[0].from, &texts(&first)) {
         note(&warning);
     }
@@ -157,7 +167,7 @@ fn texts(ids: &[String]) -> Vec<&str> {
     ids.iter().map(String::as_str).collect()
 }
 
-/// The converter, once the first ids have told their alphabet.
+/// The converter, once the first ids have revealed their alphabet.
 struct Chosen<'a>(Cell<Option<&'a Converter>>);
 
 impl Quick for Chosen<'_> {
@@ -175,6 +185,7 @@ fn converter(arguments: &Arguments, from: &str, own: Option<Scheme>) -> Result<C
         )
         .tip("omit --upper"));
     }
+
     for (flag, order, side) in [
         ("--from-bytes", arguments.from_bytes, &mut from),
         ("--to-bytes", arguments.to_bytes, &mut to),
@@ -185,6 +196,7 @@ fn converter(arguments: &Arguments, from: &str, own: Option<Scheme>) -> Result<C
         }
         side.swap = order.map(ByteOrder::swap);
     }
+
     let conversion = conversion(&from.scheme, &to.scheme, arguments.namespace.as_deref())?;
     Ok(Converter { from, to, conversion, upper: arguments.upper, braces: arguments.braces })
 }
@@ -197,11 +209,13 @@ fn answer(arguments: &Arguments, converter: Option<&Converter>, id: &Id) -> Resu
              (Python) or flickr58 (npm)"
         )
     })?;
+
     let (word, tail) = read(&converter.from, id, arguments.from == "decimal")?;
     let mut out = Vec::new();
     let done = converter.append(word, tail, &mut out);
     done.map_err(|error| conversion_error(converter, word, id, &*error))?;
     let converted = String::from_utf8_lossy(&out);
+
     if !arguments.json {
         return Ok(converted.into_owned() + "\n");
     }
@@ -243,32 +257,42 @@ fn warning(arguments: &Arguments, from: &Side, ids: &[&str]) -> Option<String> {
             ));
         }
     }
+
     let may_be_swapped = from.scheme.name.as_str() == "uuid" && arguments.from_bytes.is_none();
-    let ids: Vec<_> = ids.iter().filter(|_| may_be_swapped).map(|&id| id.into()).collect();
-    // A correct id can look more usual after a swap, by chance.
-    swap_advice(&ids).filter(|_| !ids.iter().all(|it| is_correct_as_written(it.id)))
+    if !may_be_swapped {
+        return None;
+    }
+
+    // A correct id can look more plausible after a swap, by chance.
+    if ids.iter().all(|id| is_correct_as_written(id)) {
+        return None;
+    }
+    swap_advice(&ids.iter().map(|&id| id.into()).collect::<Vec<_>>())
 }
 
-/// Whether a text is a UUID with the variant and a version of RFC 9562, or a ULID with a likely time.
+/// Returns whether a string is a UUID with the variant and a version from RFC 9562, or a ULID with
+/// a plausible time.
 fn is_correct_as_written(text: &str) -> bool {
     let now = SystemClock.wall();
     let any = Format::of(Scheme::of::<AnyUuid>());
-    idgen_guess::read(&any, text.into(), now).and_then(|it| it.word).is_some_and(|word| {
-        let is_uuid = (word >> 62) & 0b11 == 0b10 && matches!((word >> 76) & 0xf, 1..=8);
-        is_uuid
-            || Scheme::of::<Ulid>()
-                .time(word)
-                .is_some_and(|time| (OLDEST_ULID..=now).contains(&time))
-    })
+    let Some(word) = idgen_guess::read(&any, text.into(), now).and_then(|reading| reading.word)
+    else {
+        return false;
+    };
+
+    let is_uuid = (word >> 62) & 0b11 == 0b10 && matches!((word >> 76) & 0xf, 1..=8);
+    is_uuid
+        || Scheme::of::<Ulid>().time(word).is_some_and(|time| (OLDEST_ULID..=now).contains(&time))
 }
 
-/// Parses an id as its side writes it.
+/// Parses an id in the source's notation. Returns its word, and the tail that only a KSUID has.
 fn read(side: &Side, id: &Id, is_explicitly_decimal: bool) -> Result<(u128, u32), String> {
     // With `--from-bytes`, the version bits of a given UUID are not in their usual place. So parse
     // it as a UUID of any version. The converter checks the version after it has undone the swap.
     let layout = side.swap.map_or(side.scheme.layout, |_| Scheme::of::<AnyUuid>().layout);
     let scheme = Scheme { layout, ..side.scheme };
     let name = scheme.name.as_str();
+
     let is_other = |recorded: &&str| *recorded != name && idgen_guess::find(recorded).is_some();
     if let Some(recorded) = id.scheme.as_deref().filter(is_other)
         && !matches!(name, "uuid" | "number")
@@ -277,26 +301,28 @@ fn read(side: &Side, id: &Id, is_explicitly_decimal: bool) -> Result<(u128, u32)
             "the record's scheme is {recorded}, not {name}; convert from {recorded} instead"
         ));
     }
+
     let shown = || excerpt(&id.text);
     if let Some(codec) = &side.codec {
         let refusal =
             || format!("'{}' is not a valid {} id{}", shown(), codec.name, other_codec(id));
         return codec.parse(&id.text).ok_or_else(refusal);
     }
+
     let word = word_of(id, &scheme, is_explicitly_decimal).map_err(|why| match why {
         Unread::MayBeHex => {
             format!("'{}' may be hex or decimal; pass hex or decimal as the source scheme", shown())
         }
         Unread::Invalid(error) => {
             let advice = swap_advice(&[id.text.as_str().into()]);
-            let advice = advice.map_or_else(|| other_codec(id), |it| format!("; {it}"));
+            let advice = advice.map_or_else(|| other_codec(id), |advice| format!("; {advice}"));
             format!("'{}' is not a valid {name} id: {error}{advice}", shown())
         }
     })?;
     Ok((word, 0))
 }
 
-/// A hint at the FROM that would read this id, to be appended to an error.
+/// Returns a hint to append to an error, if another source encoding would accept this id.
 fn other_codec(id: &Id) -> String {
     let ranked = Guesser::at(SystemClock.wall()).rank(id.text.as_str().into());
     let name = ranked.first().map(|best| best.format.name());

@@ -1,4 +1,4 @@
-//! Works out what FROM and TO of `idgen convert` mean.
+//! Resolves the FROM and TO arguments of `idgen convert`.
 
 use clap::builder::PossibleValue;
 use idgen::Scheme;
@@ -21,12 +21,13 @@ enum Named<'a> {
     /// The scheme of `--config` or `--layout`.
     Own(&'a Scheme),
     Form(Form),
-    /// A codec that is only another way to write ids.
+    /// A codec that is only an encoding, and does not imply a scheme.
     Codec(&'static Codec),
 }
 
 pub(super) fn side_names() -> Vec<PossibleValue> {
-    let mut values = names(|_| true, |it| it.scheme.is_some() || it.name() == SHORT_UUID);
+    let mut values =
+        names(|_| true, |format| format.scheme.is_some() || format.name() == SHORT_UUID);
     values.extend(codec_names(|_| true));
     let forms = Form::ALL.into_iter().filter(|form| *form != Form::Uuid);
     values.extend(forms.map(|form| PossibleValue::new(form.name()).help("a text form")));
@@ -34,7 +35,8 @@ pub(super) fn side_names() -> Vec<PossibleValue> {
     values
 }
 
-/// The names for TO. The parser still accepts `shortuuid`, so that [`sides`] can name its two alphabets.
+/// Returns the names for TO. The parser still accepts `shortuuid`, so that [`sides`] can explain
+/// its two alphabets.
 pub(super) fn target_names() -> Vec<PossibleValue> {
     let hide_short_uuid = |value: PossibleValue| {
         let is_short_uuid = value.get_name() == SHORT_UUID;
@@ -43,7 +45,7 @@ pub(super) fn target_names() -> Vec<PossibleValue> {
     side_names().into_iter().map(hide_short_uuid).collect()
 }
 
-/// The scheme that the flags describe. FROM or TO must stand for it.
+/// Returns the scheme that `--config` or `--layout` defines. Fails unless FROM or TO refers to it.
 pub(super) fn own_scheme(names: [&str; 2], custom: &Custom) -> Result<Option<Scheme>, Failure> {
     match (names.contains(&CUSTOM.as_str()), custom.has_scheme()) {
         (true, true) => described(None, custom),
@@ -61,7 +63,7 @@ pub(super) fn own_scheme(names: [&str; 2], custom: &Custom) -> Result<Option<Sch
     }
 }
 
-/// The sides of a conversion. `to_form` is the value of `--form`.
+/// Resolves both sides of a conversion. `to_form` is the value of `--form`.
 pub(super) fn sides(
     from: &str,
     to: &str,
@@ -72,13 +74,15 @@ pub(super) fn sides(
         return Err(usage("short UUIDs have two alphabets, so shortuuid is ambiguous as a target")
             .tip("convert to base57 for Python's shortuuid, or to flickr58 for npm's short-uuid"));
     }
+
     let names = [from, to].map(|name| match (form(name), Codec::find(name), &own) {
         (.., Some(own)) if name == CUSTOM.as_str() => Named::Own(own),
         (Some(form), ..) if form != Form::Uuid => Named::Form(form),
         (_, Some(codec), _) if codec.is_form() => Named::Codec(codec),
         _ => Named::Ids(name),
     });
-    // A side that is only a way to write ids takes its scheme from the other side.
+
+    // A side that is only an encoding takes its scheme from the other side.
     let common = match names {
         [Named::Own(own), _] | [_, Named::Own(own)] => plain(*own),
         [Named::Ids(name), _] | [_, Named::Ids(name)] => ids(name)?,
@@ -94,10 +98,12 @@ pub(super) fn sides(
             )));
         }
     };
+
     let from = written(common, names[0])?;
     let to = written(common, names[1])?;
     let to = to_form.map_or(Ok(to), |form| written(to, Named::Form(form)))?;
-    // A file may change a built-in scheme, and keep its name.
+
+    // A configuration file can change a built-in scheme's layout and keep its name.
     let [one, other] = [&from, &to].map(|side| (side.scheme.layout, side.scheme.timebase));
     if own.is_some() && from.scheme.name == to.scheme.name && one != other {
         let name = from.scheme.name;
@@ -106,7 +112,9 @@ pub(super) fn sides(
              cannot be converted"
         )));
     }
-    let [from_tail, to_tail] = [&from, &to].map(|side| side.codec.is_some_and(|it| it.has_tail()));
+
+    let [from_tail, to_tail] =
+        [&from, &to].map(|side| side.codec.is_some_and(|codec| codec.has_tail()));
     if from_tail != to_tail {
         return Err(usage("a KSUID has 160 bits, so it can be converted only to hex and back"));
     }
@@ -124,7 +132,7 @@ fn plain(scheme: Scheme) -> Side {
     Side { scheme, codec: None, swap: None }
 }
 
-/// The ids of `side`, written as `how` says.
+/// Applies the scheme or encoding in `how` to `side`.
 fn written(side: Side, how: Named<'_>) -> Result<Side, Failure> {
     match (how, side.codec) {
         (Named::Ids(name), _) => ids(name),
@@ -134,8 +142,10 @@ fn written(side: Side, how: Named<'_>) -> Result<Side, Failure> {
         }
         (Named::Form(text), _) => Ok(plain(Scheme { text, ..side.scheme })),
         (Named::Codec(codec), _) => {
-            let [has, needs] = [&side.scheme, &codec.scheme].map(|it| it.layout.width());
-            let (name, codec_name) = (side.scheme.name, codec.name);
+            let has = side.scheme.layout.width();
+            let needs = codec.scheme.layout.width();
+            let name = side.scheme.name;
+            let codec_name = codec.name;
             if has != needs {
                 return Err(usage(&format!(
                     "{codec_name} encodes {needs} bits, but {name} ids have {has}"
@@ -169,6 +179,7 @@ pub(super) fn conversion(
             ));
         }
     };
+
     if namespace.is_some() && !matches!(conversion, Conversion::Wrap(_) | Conversion::Unwrap(_)) {
         return Err(Failure::Usage(
             "--namespace works only for conversions between uuid-v8 and a 64-bit scheme".into(),

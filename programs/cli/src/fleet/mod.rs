@@ -62,39 +62,49 @@ enum Action {
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.action {
         Action::Propose(arguments) => propose::run(arguments),
-        Action::Status { ids, write, json } => {
-            ids.state.refuse_blank_variable()?;
-            let (place, realm) = (ids.state.real_store()?, ids.realm()?);
-            let status = change::status(place.records(), &realm).map_err(|it| failure(&it))?;
-            if status.contents.is_none() && status.configuration.is_none() {
-                return Err(Failure::data(format!(
-                    "{place} has no records of {}",
-                    status.realm.namespace()
-                ))
-                .tip("check the scheme and the store"));
-            }
-            if let Some(path) = write {
-                write_file(ids, &status, path)?;
-            }
-            print(&if *json { show::json(&status) } else { show::status(&status) })
-        }
-        Action::Abort(ids) => {
-            ids.state.refuse_blank_variable()?;
-            let (place, realm) = (ids.state.real_store()?, ids.realm()?);
-            let aborted = change::abort(place.records(), &realm).map_err(|it| failure(&it))?;
-            let (number, old) = (aborted.configuration.number, aborted.configuration.replaces);
-            print(&format!("configuration {number} is aborted; {old} continues unchanged\n"))
-        }
+        Action::Status { ids, write, json } => status(ids, write.as_deref(), *json),
+        Action::Abort(ids) => abort(ids),
     }
+}
+
+fn status(ids: &NodeIds, file: Option<&Path>, json: bool) -> Result<(), Failure> {
+    ids.state.refuse_blank_variable()?;
+    let place = ids.state.real_store()?;
+    let realm = ids.realm()?;
+
+    let status = change::status(place.records(), &realm).map_err(|error| failure(&error))?;
+    if status.contents.is_none() && status.configuration.is_none() {
+        let namespace = status.realm.namespace();
+        return Err(Failure::data(format!("{place} has no records of {namespace}"))
+            .tip("check the scheme and the store"));
+    }
+
+    if let Some(path) = file {
+        write_file(ids, &status, path)?;
+    }
+    print(&if json { show::json(&status) } else { show::status(&status) })
+}
+
+fn abort(ids: &NodeIds) -> Result<(), Failure> {
+    ids.state.refuse_blank_variable()?;
+    let place = ids.state.real_store()?;
+    let realm = ids.realm()?;
+
+    let aborted = change::abort(place.records(), &realm).map_err(|error| failure(&error))?;
+    let number = aborted.configuration.number;
+    let old = aborted.configuration.replaces;
+    print(&format!("configuration {number} is aborted; {old} continues unchanged\n"))
 }
 
 fn write_file(ids: &NodeIds, status: &Status, path: &Path) -> Result<(), Failure> {
     let both = status.succession.ok_or_else(|| {
         Failure::Data("no layout change has been committed, so there is no file to write".into())
     })?;
+
     let recipe = ids.recipe()?;
     let both = change::for_file(both, &recipe.scheme, recipe.succession);
     let text = successor_configuration(&both, &fitting_settings(&both, recipe.settings));
+
     if !crate::file::has_content(path) {
         crate::file::write(path, &text)?;
     } else if std::fs::read_to_string(path).ok().as_ref() != Some(&text) {
@@ -104,27 +114,32 @@ fn write_file(ids: &NodeIds, status: &Status, path: &Path) -> Result<(), Failure
         ))
         .tip("choose another file"));
     }
-    let (file, at) = (quoted(&path.display().to_string()), both.change());
+
+    let file = quoted(&path.display().to_string());
+    let at = both.change();
     note(&format!("wrote {file}; deploy it from {at} on, and pass it to `idgen inspect --config`"));
     Ok(())
 }
 
-/// The settings without those that the new layout cannot take, with a note for each. With such a
-/// setting, the file would not load.
+/// Removes the settings that the new layout does not support, and prints a note for each. A file
+/// with such a setting would not load.
 fn fitting_settings(both: &Succession, mut settings: Settings) -> Settings {
     let new = both.successor();
-    let leave_out = |key: &str, why: &dyn Display| note(&format!("the file omits {key}: {why}"));
+    let omit = |key: &str, why: &dyn Display| note(&format!("the file omits {key}: {why}"));
     let realm = Realm::of(*new);
+
     if let Err(error) = realm.block(0, settings.block_bits) {
-        leave_out("block-bits", &error);
+        omit("block-bits", &error);
         settings.block_bits = 0;
     }
     if let Some(Err(error)) = settings.node.map(|node| realm.block(node, settings.block_bits)) {
-        leave_out("node, so a process takes a free node id", &error);
+        omit("node, so a process takes a free node id", &error);
         settings.node = None;
     }
-    if let (true, Err(error)) = (settings.spread, new.spread_offsets()) {
-        leave_out("spread", &error);
+    if settings.spread
+        && let Err(error) = new.spread_offsets()
+    {
+        omit("spread", &error);
         settings.spread = false;
     }
     settings

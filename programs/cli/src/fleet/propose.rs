@@ -11,7 +11,7 @@ use idgen::lease::StoreError;
 use idgen::lease::change::{Proposal, Stage, Vote, Voter};
 use idgen::lease::fleet::{Nodes, Records};
 use idgen::plan::successor_name;
-use idgen::{Recipe, UnixTime};
+use idgen::{Place, Recipe, UnixTime};
 
 use super::{print, show};
 use crate::arguments::{layout, span};
@@ -20,7 +20,7 @@ use crate::exit::{Failure, note};
 use crate::nodes::NodeIds;
 use crate::state::failure;
 
-/// The time between two counts of the ballots.
+/// How long to wait before counting the ballots again.
 const COUNT_EVERY: Duration = Duration::from_millis(500);
 
 #[derive(Args, Debug)]
@@ -64,9 +64,12 @@ impl Arguments {
     fn proposal(&self) -> Result<Proposal, Failure> {
         let mut proposal = Proposal::default();
         proposal.settings = self.ids.recipe()?.settings;
+        proposal.layout = self.new_layout;
+        proposal.tick = self.new_tick;
+        proposal.nodes = self.nodes;
+        proposal.window = self.window;
+
         let later = |span: Duration| SystemClock.wall().as_nanos() + span.as_nanos().cast_signed();
-        (proposal.layout, proposal.tick) = (self.new_layout, self.new_tick);
-        (proposal.nodes, proposal.window) = (self.nodes, self.window);
         proposal.at = self.at.or(self.within.map(later).map(UnixTime::from_nanos));
         proposal.gap = self.gap.unwrap_or(proposal.gap);
         proposal.wait = self.wait.unwrap_or(proposal.wait);
@@ -77,7 +80,9 @@ impl Arguments {
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let ids = &arguments.ids;
     ids.state.refuse_blank_variable()?;
-    let (place, realm, proposal) = (ids.state.real_store()?, ids.realm()?, arguments.proposal()?);
+    let place = ids.state.real_store()?;
+    let realm = ids.realm()?;
+    let proposal = arguments.proposal()?;
     let store = place.records();
     let records = || store.contents(realm.namespace()).map_err(|error| failure(&error));
     if !ids.recipe()?.needs_node() && records()?.is_none() {
@@ -90,37 +95,32 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if proposal.layout.is_some() || proposal.tick.is_some() {
         check_room(&ids.recipe()?, store)?;
     }
+
     let mut vote = Vote::open(store, &realm, &proposal).map_err(|error| failure(&error))?;
     print(&show::proposed(vote.configuration(), vote.realm()))?;
     note(&format!("the holders vote at their next renewal; waiting up to {:?}", proposal.wait));
     let stage = decide(&mut vote, store, arguments.leave_behind)?;
     print(&show::ballots(vote.voters()))?;
-    let (yes, all, new) = (vote.in_favour(), vote.voters().len(), vote.configuration());
+
+    let yes = vote.in_favour();
+    let all = vote.voters().len();
+    let new = vote.configuration();
     let others = vote.voters().iter().filter_map(|voter| consequence(&vote, voter));
     let others: String = others.map(|line| format!("\n  {line}")).collect();
     let result = format!("{yes} of {} can follow", counted(all as u64, "holder"));
+
     if stage == Stage::Committed {
         print(&format!("committed: {result}, and will at {}{others}\n", new.at))?;
         if new.ids.is_some() {
             note("from then on, deploy the file that `idgen fleet status --write FILE` writes");
         }
-        match place
-            .remote()
-            .filter(|_| proposal.window.is_some())
-            .map(|it| (it, it.address_to_deploy()))
-        {
-            Some((store, Ok(address))) => {
-                note(crate::store::deployment(store, &address).trim_end())
-            }
-            _ if proposal.window.is_none() => {}
-            _ => note(
-                "if the window grows, pass --window to every process, or add window= to its \
-                 address",
-            ),
+        if proposal.window.is_some() {
+            note_new_window(&place);
         }
         return Ok(());
     }
-    let way = match 2 * yes > all {
+
+    let tip = match 2 * yes > all {
         _ if vote.is_late(store) => {
             "the vote had to end early, because the change was scheduled too soon; choose a later \
              time"
@@ -135,12 +135,24 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         "the proposal was aborted, and nothing has changed: {result}. If it were \
          committed:{others}"
     ))
-    .tip(way))
+    .tip(tip))
 }
 
-/// Fails if other ids may lie just above those of the recipe, where a new layout would begin.
+/// Tells the operator how to deploy a changed window.
+fn note_new_window(place: &Place) {
+    if let Some(store) = place.remote()
+        && let Ok(address) = store.address_to_deploy()
+    {
+        note(crate::store::deployment(store, &address).trim_end());
+    } else {
+        note("if the window grows, pass --window to every process, or add window= to its address");
+    }
+}
+
+/// Fails if the range just above the recipe's ids, where a new layout would begin, may be in use.
 fn check_room(recipe: &Recipe, store: &dyn Records) -> Result<(), Failure> {
-    let (name, planned) = (recipe.scheme.name, successor_name(recipe.scheme.name));
+    let name = recipe.scheme.name;
+    let planned = successor_name(name);
     if recipe.succession.is_some_and(|earlier| !earlier.keeps_order()) {
         return Err(Failure::usage(format!(
             "{name} uses the range below older ids, so no layout can follow it"
@@ -157,15 +169,15 @@ fn check_room(recipe: &Recipe, store: &dyn Records) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Counts until the vote is over, and decides. Waits for a store that is away, as long as there is
-/// time.
+/// Counts the ballots until the vote is over, and then decides. If the store is unreachable,
+/// retries for as long as there is time.
 fn decide(vote: &mut Vote, store: &dyn Records, leave_behind: bool) -> Result<Stage, Failure> {
-    let mut is_away = false;
+    let mut is_unreachable = false;
     loop {
         let is_over = vote.count(store);
         match is_over.and_then(|over| over.then(|| vote.decide(store, leave_behind)).transpose()) {
             Ok(Some(stage)) => return Ok(stage),
-            Ok(None) => is_away = false,
+            Ok(None) => is_unreachable = false,
             Err(error @ StoreError::Server { .. }) if vote.is_late(store) => {
                 return Err(Failure::data(error).tip(
                     "when the store is reachable again, check `idgen fleet status`, and run \
@@ -173,7 +185,7 @@ fn decide(vote: &mut Vote, store: &dyn Records, leave_behind: bool) -> Result<St
                 ));
             }
             Err(error @ StoreError::Server { .. }) => {
-                if !std::mem::replace(&mut is_away, true) {
+                if !std::mem::replace(&mut is_unreachable, true) {
                     note(&format!("{error}; trying again"));
                 }
             }
@@ -183,7 +195,7 @@ fn decide(vote: &mut Vote, store: &dyn Records, leave_behind: bool) -> Result<St
     }
 }
 
-/// What the change does to a holder that has not voted for it.
+/// Describes what the change would do to a holder that has not voted for it.
 fn consequence(vote: &Vote, voter: &Voter) -> Option<String> {
     let what = match &voter.ballot {
         Some(ballot) if ballot.is_yes => return None,

@@ -1,4 +1,4 @@
-//! Configurations and ballots, as text and as JSON.
+//! Formats configurations and ballots as text and as JSON.
 
 use idgen::Scheme;
 use idgen::input::escaped;
@@ -15,15 +15,17 @@ pub(super) fn node_ids(voter: &Voter) -> String {
     }
 }
 
-/// The lines that describe a configuration with this realm.
+/// Returns the labels and values that describe a configuration.
 fn details(configuration: Option<&Configuration>, realm: &Realm) -> Vec<(&'static str, String)> {
     let Scheme { layout, timebase, .. } = realm.scheme();
     let mut rows =
         vec![("namespace", realm.namespace().to_string()), ("layout", layout.to_string())];
+
     if let (Some(base), Some(last)) = (timebase, realm.scheme().capacity().last) {
         rows.extend([("tick", format!("{:?}", base.tick())), ("epoch", base.epoch().to_string())]);
         rows.push(("ends", last.to_string()));
     }
+
     if let Some(Configuration { window, nodes, .. }) = configuration {
         let all = || "all that the store grants".into();
         rows.push(("node ids", nodes.as_ref().map_or_else(all, |nodes| format!("{nodes:?}"))));
@@ -45,7 +47,8 @@ pub(super) fn proposed(new: &Configuration, old: &Realm) -> String {
     described("proposed", new, old)
 }
 
-/// A table of holders, with the two columns that `cells` returns. Empty without a holder.
+/// Renders a table of holders, with the two columns that `cells` returns. Returns an empty string
+/// if there are no holders.
 fn table(voters: &[Voter], heading: &str, cells: impl Fn(&Voter) -> [String; 2]) -> String {
     let mut lines = vec![["node id", "holder", heading, "reason"].map(String::from).to_vec()];
     lines.extend(voters.iter().map(|voter| {
@@ -73,7 +76,7 @@ const fn stage_name(stage: Stage) -> &'static str {
     }
 }
 
-/// Whether the holders' ballots are about the next configuration.
+/// Returns whether the holders' ballots are about the next configuration.
 fn has_votes(status: &Status) -> bool {
     let is_open = |stage| stage != Stage::Aborted || status.configuration.is_none();
     status.change.as_ref().is_some_and(|change| is_open(change.stage))
@@ -81,23 +84,31 @@ fn has_votes(status: &Status) -> bool {
 
 /// Splits the holders of the previous configuration into those that voted for the change, and the others.
 fn idle_and_stopped(voters: &[Voter]) -> (Vec<Voter>, Vec<Voter>) {
-    voters.iter().cloned().partition(|voter| voter.ballot.as_ref().is_some_and(|it| it.is_yes))
+    voters
+        .iter()
+        .cloned()
+        .partition(|voter| voter.ballot.as_ref().is_some_and(|ballot| ballot.is_yes))
 }
 
 pub(super) fn status(status: &Status) -> String {
     let Status { realm, configuration, contents, change, holders, left_behind, .. } = status;
+
     let mut rows = details(configuration.as_ref(), realm);
     let mut text = match configuration {
-        Some(it) => format!("configuration {}, in force since {}\n", it.number, it.at),
+        Some(current) => {
+            format!("configuration {}, in force since {}\n", current.number, current.at)
+        }
         None => {
-            let window =
-                contents.iter().map(|it| it.margins.map_or(it.reach, |it| it.longest_window));
+            let window = contents.iter().map(|contents| {
+                contents.margins.map_or(contents.reach, |margins| margins.longest_window)
+            });
             rows.extend(window.map(|window| ("window", format!("{window:?}"))));
             "configuration 0, in force\n".into()
         }
     };
     rows.push(("holders", holders.len().to_string()));
     text += &lines(&rows);
+
     if let Some(change) = change {
         text += &format!("\n{}", described(stage_name(change.stage), &change.configuration, realm));
     }
@@ -106,6 +117,7 @@ pub(super) fn status(status: &Status) -> String {
     } else if configuration.is_some() {
         text += &table(holders, "applied", |voter| answer(voter, ["yes", "follows"]));
     }
+
     let (idle, stopped) = idle_and_stopped(left_behind);
     for (voters, heading) in [
         (idle, "These holders are idle or paused, and will switch before their next id:"),
@@ -115,6 +127,7 @@ pub(super) fn status(status: &Status) -> String {
             text += &format!("\n{heading}{}", ballots(&voters));
         }
     }
+
     format!("{}\n", text.trim_end().replace("\n\n\n", "\n\n"))
 }
 
@@ -122,29 +135,33 @@ pub(super) fn json(status: &Status) -> String {
     let configuration = |configuration: Option<&Configuration>, realm: &Realm| {
         let base = realm.scheme().timebase;
         json!({
-            "number": configuration.map_or(0, |it| it.number),
-            "from": configuration.map(|it| it.at.to_string()),
+            "number": configuration.map_or(0, |known| known.number),
+            "from": configuration.map(|known| known.at.to_string()),
             "namespace": realm.namespace().as_str(),
             "layout": realm.scheme().layout.to_string(),
             "epoch": base.map(|base| base.epoch().to_string()),
             "tick_nanos": base.map(|base| base.tick_nanos()),
-            "nodes": configuration.and_then(|it| it.nodes.clone()).map(|it| it.into_inner()),
-            "window_seconds": configuration.map(|it| it.window.as_secs_f64()),
+            "nodes": configuration.and_then(|known| known.nodes.clone()).map(|nodes| nodes.into_inner()),
+            "window_seconds": configuration.map(|known| known.window.as_secs_f64()),
         })
     };
+
     let voters = |voters: &[Voter], key: &str| -> Value {
         let voter = |Voter { node, ballot, .. }: &Voter| {
-            let (is_yes, reason) = ballot.as_ref().map(|it| (it.is_yes, &it.reason)).unzip();
+            let (is_yes, reason) =
+                ballot.as_ref().map(|ballot| (ballot.is_yes, &ballot.reason)).unzip();
             json!({ "node": node.first, "last": node.last(), "holder": node.holder, key: is_yes, "reason": reason })
         };
         voters.iter().map(voter).collect()
     };
+
     let next = status.change.as_ref().map(|change| {
         let new = &change.configuration;
         let mut next = configuration(Some(new), &new.realm(&status.realm));
         next["stage"] = stage_name(change.stage).into();
         next
     });
+
     let (idle, stopped) = idle_and_stopped(&status.left_behind);
     let all = json!({
         "configuration": configuration(status.configuration.as_ref(), &status.realm),

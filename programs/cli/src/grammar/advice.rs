@@ -1,4 +1,4 @@
-//! Checks that each command that a message of the workspace prints is a command line of today.
+//! Checks that every `idgen` command quoted in a message of the workspace still parses.
 
 #![allow(clippy::unwrap_used, reason = "a test ends where it fails")]
 
@@ -24,11 +24,13 @@ fn sources(path: &Path) -> Vec<PathBuf> {
     }
     match fs::read_dir(path) {
         Ok(entries) => entries.flat_map(|entry| sources(&entry.unwrap().path())).collect(),
-        Err(_) => Vec::from_iter(path.extension().filter(|it| *it == "rs").map(|_| path.into())),
+        Err(_) => Vec::from_iter(
+            path.extension().filter(|extension| *extension == "rs").map(|_| path.into()),
+        ),
     }
 }
 
-/// The commands in backticks, outside of comments and tests.
+/// Extracts the commands in backticks, outside of comments and tests.
 fn commands(source: &str) -> Vec<String> {
     let code = source.split("#[cfg(test)]\nmod tests {").next().unwrap();
     let lines = code.lines().map(str::trim_start).filter(|line| !line.starts_with("//"));
@@ -37,13 +39,14 @@ fn commands(source: &str) -> Vec<String> {
     starts.map(|start| start.split_once('`').unwrap().0.into()).collect()
 }
 
-/// Whether the line parses, with some sample for each placeholder. A message may name only the start
-/// of a command.
+/// Returns whether the line parses, with some sample for each placeholder. A message may quote only
+/// the start of a command.
 fn parses(root: &mut Command, line: &str) -> bool {
     if let Some((before, rest)) = line.split_once('{') {
         let after = rest.split_once('}').unwrap().1;
         return SAMPLES.iter().any(|sample| parses(root, &format!("{before}{sample}{after}")));
     }
+
     let words = line.split_whitespace().map(|word| if word == "N" { "1" } else { word });
     let words: Vec<_> = ["idgen"].into_iter().chain(words).map(Into::into).collect();
     super::matches(root, &words).err().is_none_or(|error| match error.kind() {
@@ -62,6 +65,7 @@ fn each_command_in_a_message_parses() {
     let files = FOLDERS.iter().flat_map(|folder| sources(&workspace.join(folder)));
     let mut lines: Vec<_> =
         files.flat_map(|file| commands(&fs::read_to_string(file).unwrap())).collect();
+
     let remedies = [
         Remedy::Recover,
         Remedy::NewFleet,
@@ -74,12 +78,15 @@ fn each_command_in_a_message_parses() {
         Remedy::Resume,
         Remedy::Confirm,
     ];
-    lines.extend(remedies.iter().flat_map(|it| commands(&it.text("--store redis://cache"))));
+    lines
+        .extend(remedies.iter().flat_map(|remedy| commands(&remedy.text("--store redis://cache"))));
+
     lines.sort_unstable();
     lines.dedup();
     assert!(lines.len() >= 60, "{lines:#?}");
+
     let mut root = Cli::command();
-    // If the subcommand itself is a placeholder, the source says too little.
+    // A command whose subcommand is a placeholder cannot be checked.
     let is_open = |line: &str| {
         line.starts_with('{') || line.starts_with("migrate {") || line.starts_with("sequence {")
     };

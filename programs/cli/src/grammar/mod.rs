@@ -1,17 +1,20 @@
-//! One grammar for all subcommands: a scheme, a file or a store is an argument or a flag.
+//! Lets every subcommand accept a scheme, a file or a store either as a positional argument or as a
+//! flag.
 //!
-//! Each subcommand declares one spelling. This module rewrites the other spelling into that one, by
-//! rules that look only at clap's tree. So a new subcommand follows them too.
+//! Each subcommand declares only one of the two spellings. This module rewrites the other spelling
+//! into that one. Its rules look only at clap's definitions, so they apply to a new subcommand
+//! automatically.
 //!
 //! **Invariant:** a command line that worked in a release keeps its meaning.
 
 use std::ffi::{OsStr, OsString};
+use std::iter::Peekable;
 use std::path::Path;
 
 use clap::{Arg, ArgAction, ArgMatches, Command};
 
-/// Flags that show that the input is a table or a log, which no argument can be.
-const OF_A_TABLE: [&str; 6] = ["column", "key", "encoding", "add_column", "time_column", "times"];
+/// Flags that imply that the input is a table or a log, so positional arguments must be files.
+const TABLE_FLAGS: [&str; 6] = ["column", "key", "encoding", "add_column", "time_column", "times"];
 
 /// Parses a command line in any spelling.
 pub(crate) fn matches(root: &mut Command, words: &[OsString]) -> Result<ArgMatches, clap::Error> {
@@ -25,7 +28,9 @@ pub(crate) fn matches(root: &mut Command, words: &[OsString]) -> Result<ArgMatch
         let words = line.into_words();
         root.try_get_matches_from_mut(words)
     };
-    // A sequence may have a name that looks like an address.
+
+    // A sequence's name may look like an address. So treat an address as `--store` only if the line
+    // does not parse as it is.
     parse(false).or_else(|error| if error.use_stderr() { parse(true) } else { Err(error) })
 }
 
@@ -49,9 +54,10 @@ enum Part<'a> {
 
 impl<'a> Line<'a> {
     fn new(mut command: &'a Command, words: &'a [OsString]) -> Self {
-        let (words, rest) = words.split_at(words.iter().take_while(|it| *it != "--").count());
+        let (words, rest) = words.split_at(words.iter().take_while(|word| *word != "--").count());
         let mut line =
             Self { declared: command.get_arguments().collect(), parts: Vec::new(), rest };
+
         let mut words = words.iter().cloned().peekable();
         line.parts.push(Part::Other(None, words.next().into_iter().collect()));
         while let Some(word) = words.next() {
@@ -66,59 +72,79 @@ impl<'a> Line<'a> {
                 line.parts.push(Part::Value(word));
                 continue;
             }
-            let text = word.to_string_lossy().into_owned();
-            let (name, attached) =
-                text.split_once('=').map_or((&*text, None), |it| (it.0, Some(it.1)));
-            let arg = line.flag(name);
-            let is_scheme =
-                name == "--scheme" && arg.is_none() && line.position("scheme").is_some();
-            let takes_value = is_scheme || arg.is_some_and(|arg| arg.get_action().takes_values());
-            let takes_flag = arg.is_some_and(Arg::is_allow_hyphen_values_set);
-            let value = words.next_if(|next| {
-                takes_value && attached.is_none() && (takes_flag || !is_flag(next))
-            });
-            line.parts.push(match attached.map(Into::into).or(value.clone()) {
-                Some(scheme) if is_scheme => Part::Scheme(scheme),
-                _ => Part::Other(arg, [word].into_iter().chain(value).collect()),
-            });
+
+            line.push_flag(word, &mut words);
         }
         line
     }
 
+    /// Adds a flag. If the flag takes a value that is not attached with `=`, takes the
+    /// value from `rest`.
+    fn push_flag(&mut self, word: OsString, rest: &mut Peekable<impl Iterator<Item = OsString>>) {
+        let text = word.to_string_lossy().into_owned();
+        let (name, attached) = match text.split_once('=') {
+            Some((name, value)) => (name, Some(value)),
+            None => (&*text, None),
+        };
+
+        let arg = self.flag(name);
+        let is_scheme = name == "--scheme" && arg.is_none() && self.position("scheme").is_some();
+        let takes_value = is_scheme || arg.is_some_and(|arg| arg.get_action().takes_values());
+        let allows_hyphen = arg.is_some_and(Arg::is_allow_hyphen_values_set);
+        let value = rest
+            .next_if(|next| takes_value && attached.is_none() && (allows_hyphen || !is_flag(next)));
+
+        self.parts.push(match attached.map(Into::into).or(value.clone()) {
+            Some(scheme) if is_scheme => Part::Scheme(scheme),
+            _ => Part::Other(arg, [word].into_iter().chain(value).collect()),
+        });
+    }
+
     /// Turns an address into `--store`, or the path of a folder into `--state`.
     fn store_as_flag(&mut self) {
-        // Beside a migration's database, an address could mean either.
+        // `idgen migrate` also takes a database address, so a bare address would be ambiguous.
         let has_database = self.flag("--database").is_some_and(Arg::is_global_set);
         if has_database || self.is_given(&["store", "state"]) {
             return;
         }
+
         let is_address = |text: &str| text.contains("://") || text.starts_with("sqlite:");
         let is_folder =
             |text: &str| text.contains(std::path::is_separator) && Path::new(text).is_dir();
-        let own = ["url", "address"].into_iter().filter(|id| self.position(id).is_some()).count();
-        let [address, folder] = [(&is_address as &dyn Fn(&str) -> bool, own), (&is_folder, 0)]
-            .map(|(fits, own)| self.values().into_iter().filter(|it| fits(&it.1)).nth(own));
-        match (address, folder) {
-            (Some((at, _)), _) => self.make_flag(at, "--store"),
-            (_, Some((at, _))) => self.make_flag(at, "--state"),
-            _ => {}
+
+        // Some subcommands take addresses of their own, such as the source of a takeover. Skip
+        // those.
+        let own_addresses =
+            ["url", "address"].into_iter().filter(|id| self.position(id).is_some()).count();
+        let values = self.values();
+        let address = values.iter().filter(|(_, text)| is_address(text)).nth(own_addresses);
+
+        if let Some((at, _)) = address {
+            self.make_flag(*at, "--store");
+        } else if let Some((at, _)) = values.iter().find(|(_, text)| is_folder(text)) {
+            self.make_flag(*at, "--state");
         }
     }
 
-    /// Turns files into `--input`, unless they stand among ids.
+    /// Turns file arguments into `--input`, unless they are mixed with ids.
     fn files_as_flags(&mut self) {
-        let has_table = self.is_given(&OF_A_TABLE);
-        // Any text is a name, so `idgen name` hashes the name of a file.
+        let has_table = self.is_given(&TABLE_FLAGS);
+        // Any string is a valid name, so `idgen name` hashes a file's name instead of reading the
+        // file.
         if self.position("files").is_some() || (self.position("names").is_some() && !has_table) {
             return;
         }
+
         let is_file = |text: &str| {
-            // A file may be named after an id, and nearly every id has a digit.
+            // A file may be named after an id. Nearly every id has a digit, so an argument with a
+            // digit must also look like a path.
             let is_path = has_table
-                || text.contains(|it| it == '.' || std::path::is_separator(it))
+                || text.contains(|letter| letter == '.' || std::path::is_separator(letter))
                 || !text.contains(char::is_numeric);
-            text == "-" || (is_path && Path::new(text).metadata().is_ok_and(|it| !it.is_dir()))
+            text == "-"
+                || (is_path && Path::new(text).metadata().is_ok_and(|found| !found.is_dir()))
         };
+
         let mut values = self.values();
         values.drain(..self.required_positionals().min(values.len()));
         if self.has_list() {
@@ -132,29 +158,38 @@ impl<'a> Line<'a> {
                 false => is_file(text) && text.contains('.'),
             });
         }
+
         values.into_iter().for_each(|(at, _)| self.make_flag(at, "--input"));
     }
 
     /// Makes the scheme an argument or a flag, whichever the subcommand declares.
     fn scheme_as_declared(&mut self) {
         if let Some(position) = self.position("scheme") {
-            let Some(at) = self.parts.iter().position(|it| matches!(it, Part::Scheme(_))) else {
+            let Some(at) = self.parts.iter().position(|part| matches!(part, Part::Scheme(_)))
+            else {
                 return;
             };
             let scheme = self.parts.remove(at);
             let at = self.values().get(position).map_or(self.parts.len(), |(at, _)| *at);
             return self.parts.insert(at, scheme);
         }
+
         let Some(flag) = self.flag("--scheme") else { return };
-        let is_settled = self.is_given(&[flag.get_id().as_str(), "config", "layout"]);
-        let most = if self.has_list() { usize::from(!is_settled) } else { usize::MAX };
+
+        // Among a list of ids, only the first scheme name counts, and only if no flag has chosen
+        // one.
+        let has_scheme = self.is_given(&[flag.get_id().as_str(), "config", "layout"]);
+        let max_schemes = if self.has_list() { usize::from(!has_scheme) } else { usize::MAX };
+
         let is_listed =
-            |text: &str| flag.get_possible_values().iter().any(|it| it.get_name() == text);
+            |text: &str| flag.get_possible_values().iter().any(|value| value.get_name() == text);
+        let is_input_file =
+            |text: &str| self.position("files").is_some() && Path::new(text).exists();
         let values = self.values().into_iter().skip(self.required_positionals());
-        let is_meant = |text: &str| self.position("files").is_none() || !Path::new(text).exists();
         let schemes =
-            values.filter(|(_, text)| (is_scheme(text) || is_listed(text)) && is_meant(text));
-        for (at, _) in schemes.take(most).collect::<Vec<_>>() {
+            values.filter(|(_, text)| (is_scheme(text) || is_listed(text)) && !is_input_file(text));
+
+        for (at, _) in schemes.take(max_schemes).collect::<Vec<_>>() {
             self.make_flag(at, "--scheme");
         }
     }
@@ -167,14 +202,15 @@ impl<'a> Line<'a> {
         words.chain(self.rest.iter().cloned()).collect()
     }
 
-    /// Makes a value the value of this flag, if the subcommand has the flag.
+    /// Turns the positional argument at index `at` into the value of a flag, if the subcommand has
+    /// that flag.
     fn make_flag(&mut self, at: usize, name: &str) {
         if let (Some(arg), Part::Value(value)) = (self.flag(name), &self.parts[at]) {
             self.parts[at] = Part::Other(Some(arg), vec![name.into(), value.clone()]);
         }
     }
 
-    /// The positional arguments, each with its index in `parts`.
+    /// Returns the positional arguments, each with its index in `parts`.
     fn values(&self) -> Vec<(usize, String)> {
         let value = |(at, part): (usize, &Part<'_>)| match part {
             Part::Value(word) => Some((at, word.to_string_lossy().into_owned())),
@@ -202,23 +238,24 @@ impl<'a> Line<'a> {
 
     fn required_positionals(&self) -> usize {
         let is_named = |arg: &Arg| {
-            arg.get_id() == "scheme" && self.parts.iter().any(|it| matches!(it, Part::Scheme(_)))
+            arg.get_id() == "scheme"
+                && self.parts.iter().any(|part| matches!(part, Part::Scheme(_)))
         };
         self.positionals().filter(|arg| arg.is_required_set() && !is_named(arg)).count()
     }
 
-    /// Whether the last argument takes any number of ids, names or files.
+    /// Returns whether the last positional argument takes any number of ids, names or files.
     fn has_list(&self) -> bool {
         self.positionals().any(|arg| matches!(arg.get_action(), ArgAction::Append))
     }
 }
 
-/// Whether a flag is written like this, such as `--count` or `-n`.
+/// Returns whether `name`, such as `--count` or `-n`, refers to this flag.
 pub(crate) fn is_called(arg: &Arg, name: &str) -> bool {
     match name.strip_prefix("--") {
         Some(long) => {
             arg.get_long() == Some(long)
-                || arg.get_all_aliases().is_some_and(|it| it.contains(&long))
+                || arg.get_all_aliases().is_some_and(|aliases| aliases.contains(&long))
         }
         None => arg.get_short().is_some_and(|short| name.chars().eq(['-', short])),
     }

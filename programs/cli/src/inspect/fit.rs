@@ -18,15 +18,15 @@ use crate::count::counted;
 use crate::exit::{Failure, note};
 use crate::input::{self, Id, Source, refusal, unreadable};
 use crate::stdout;
-use crate::times::{in_full, note_doubt};
+use crate::times::{in_full, note_time_warning};
 use crate::width::{columns, hanging};
 
-/// Only the start of a table is read, and only this many of its rows are used.
+/// Limits on how much of a table is read, and on how many of its rows are used.
 const MAX_BYTES: u64 = 1 << 24;
 const MAX_READ_ROWS: usize = 200_000;
 const MAX_ROWS: usize = 300;
 
-/// Without `--all`, at most this many ways are shown.
+/// Without `--all`, at most this many results are shown.
 const SHOWN: usize = 3;
 
 /// A time as a person or a database wrote it.
@@ -38,7 +38,7 @@ struct Recorded {
 }
 
 impl Recorded {
-    /// Unlike other times, this one may lack a zone, as most columns do.
+    /// Parses a time. Unlike other times, it may lack a zone, as it does in most columns.
     fn parse(times: &Times, text: &str) -> Result<Self, String> {
         let Reading { time, is_local, step_seconds } =
             times.read(text).map_err(|why| in_full(&why))?;
@@ -54,7 +54,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Some(name) => of_table(&arguments.source, name, &times)?,
         None => of_arguments(arguments, &times)?,
     };
-    note_doubt(&times);
+    note_time_warning(&times);
     let dated = pairs.iter().map(|&(ref id, Recorded { time, precision, is_local })| {
         let text = Text { id: &id.text, form: id.form.or(form(&arguments.form)) };
         Dated { text, time, precision, is_local }
@@ -67,6 +67,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         )
         .tip("the ids may contain no timestamp, or the times may not be their creation times"));
     };
+
     if best.known.is_none() && pairs.iter().any(|(_, time)| time.is_local) {
         note(
             "the times have no time zone, so these flags decode ids to that same local time, \
@@ -74,8 +75,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         );
     }
     let least = if arguments.all { 0.0 } else { best.probability / 100.0 };
-    fits.retain(|it| it.probability >= least);
+    fits.retain(|fit| fit.probability >= least);
     fits.truncate(if arguments.all { usize::MAX } else { SHOWN });
+
     let show =
         |fit: &Fit| if arguments.json { record(fit, pairs.len()) } else { text(fit, pairs.len()) };
     let shown =
@@ -87,12 +89,14 @@ fn of_arguments(arguments: &Arguments, times: &Times) -> Result<Vec<(Id, Recorde
     let at: Result<Vec<_>, _> =
         arguments.at.iter().map(|text| Recorded::parse(times, text)).collect();
     let at = at.map_err(|why| Failure::Usage(format!("--at: {why}")))?;
+
     let mut ids = Vec::new();
     for argument in &arguments.ids {
         for id in input::ids_in(argument, &arguments.source)? {
             ids.push(id.map_err(|invalid| Failure::Data(invalid.to_string()))?);
         }
     }
+
     if ids.len() != arguments.at.len() {
         return Err(Failure::usage(format!(
             "found {}, but --at was passed {}",
@@ -104,7 +108,7 @@ fn of_arguments(arguments: &Arguments, times: &Times) -> Result<Vec<(Id, Recorde
     Ok(ids.into_iter().zip(at).collect())
 }
 
-/// Reads both columns of the input, and returns some rows from all parts of what was read.
+/// Reads the id column and the time column, and returns a sample of evenly spaced rows.
 fn of_table(source: &Source, name: &str, parser: &Times) -> Result<Vec<(Id, Recorded)>, Failure> {
     let mut inputs = source.open();
     let (Some(input), None) = (inputs.next(), inputs.next()) else {
@@ -112,45 +116,39 @@ fn of_table(source: &Source, name: &str, parser: &Times) -> Result<Vec<(Id, Reco
     };
     let (file, input) = input?;
     let failed = |error: Error| unreadable(file.as_deref().unwrap_or("standard input"), &error);
+
     let mut bytes = Vec::new();
     input.take(MAX_BYTES).read_to_end(&mut bytes).map_err(|error| failed(error.into()))?;
-    let is_cut = bytes.len() as u64 == MAX_BYTES;
-    let column = |source: &Source, options: Options| {
-        let mut reader = Reader::new(&*bytes, &source.applied_to(options))?;
-        let mut records: VecDeque<Record> = VecDeque::new();
-        while records.len() < MAX_READ_ROWS {
-            match reader.read(&mut records) {
-                Ok(true) => {}
-                Err(error) if !is_cut => return Err(error),
-                _ => break,
-            }
-        }
-        // The last record may be cut.
-        records.truncate(
-            MAX_READ_ROWS.min(records.len() - usize::from(is_cut && !records.is_empty())),
-        );
-        Ok(records)
-    };
-    let ids =
-        column(&if source.selects() { source.clone() } else { source.with("id") }, Options::ids());
-    let beside = source
+    let column = |source: &Source, options| read_column(&bytes, &source.applied_to(options));
+
+    let id_source = if source.selects() { source.clone() } else { source.with("id") };
+    let ids = column(&id_source, Options::ids()).map_err(failed)?;
+
+    // In a dump with several tables, prefer the time column of the ids' own table.
+    let own_table = source
         .table()
         .and_then(|table| column(&source.with(&format!("{table}.{name}")), Options::times()).ok());
-    let times = beside.map_or_else(|| column(&source.with(name), Options::times()), Ok);
-    let (ids, times) = (ids.map_err(failed)?, times.map_err(failed)?);
+    let times = match own_table {
+        Some(times) => times,
+        None => column(&source.with(name), Options::times()).map_err(failed)?,
+    };
     let invalid = ids.iter().find_map(|record| {
-        let invalid = record.value.as_ref().err().filter(|it| it.fault != Fault::Empty)?;
+        let invalid =
+            record.value.as_ref().err().filter(|invalid| invalid.fault != Fault::Empty)?;
         Some(format!("record {}: {}", record.number, in_full(&refusal(invalid))))
     });
+
     let rows = paired(ids, times);
     let step = rows.len().div_ceil(MAX_ROWS).max(1);
-    let (mut pairs, mut faults) = (Vec::new(), Vec::new());
+    let mut pairs = Vec::new();
+    let mut faults = Vec::new();
     for (number, id, time) in rows.into_iter().step_by(step) {
         match Recorded::parse(parser, &time) {
             Ok(time) => pairs.push((id, time)),
             Err(error) => faults.push(format!("record {number}: {error}")),
         }
     }
+
     match faults.first() {
         Some(fault) if faults.len() >= pairs.len() => Err(Failure::Data(fault.clone())),
         None if pairs.is_empty() => {
@@ -161,11 +159,35 @@ fn of_table(source: &Source, name: &str, parser: &Times) -> Result<Vec<(Id, Reco
     }
 }
 
+/// Reads the selected column from the first bytes of a table.
+fn read_column(bytes: &[u8], options: &Options) -> Result<VecDeque<Record>, Error> {
+    let is_truncated = bytes.len() as u64 == MAX_BYTES;
+    let mut reader = Reader::new(bytes, options)?;
+
+    let mut records = VecDeque::new();
+    while records.len() < MAX_READ_ROWS {
+        match reader.read(&mut records) {
+            Ok(true) => {}
+            Err(error) if !is_truncated => return Err(error),
+            _ => break,
+        }
+    }
+
+    // The last record of truncated input may be incomplete.
+    if is_truncated {
+        records.pop_back();
+    }
+    records.truncate(MAX_READ_ROWS);
+    Ok(records)
+}
+
 /// Returns the number, the id and the time of each row that has both.
 fn paired(ids: VecDeque<Record>, times: VecDeque<Record>) -> Vec<(u64, Id, String)> {
-    // Tables and JSON have a record for each row. In a log, only the line tells the row.
+    // Tables and JSON yield one record per row in both columns. In a log, a line may lack one of
+    // the two, so match the records by line number.
     let is_in_step = ids.len() == times.len();
     let key = |(at, record): (u64, Record)| (if is_in_step { at } else { record.number }, record);
+
     let mut times: HashMap<_, _> = (0..).zip(times).map(key).collect();
     let pair = |(key, id): (u64, Record)| {
         Some((id.number, id.value.ok()?, times.remove(&key)?.value.ok()?.text))
@@ -173,7 +195,7 @@ fn paired(ids: VecDeque<Record>, times: VecDeque<Record>) -> Vec<(u64, Id, Strin
     (0..).zip(ids).map(key).filter_map(pair).collect()
 }
 
-/// The flags that decode the ids.
+/// Returns the flags that decode the ids.
 fn flags(fit: &Fit) -> String {
     let time = fit.scheme.and_then(|scheme| Some((scheme, scheme.timebase?)));
     match (fit.known, time) {
@@ -190,9 +212,12 @@ fn flags(fit: &Fit) -> String {
     }
 }
 
-/// The number of bits below the time, in an unknown system.
+/// Returns the number of bits below the timestamp, if the ids are from an unknown system.
 fn shift(fit: &Fit) -> Option<u8> {
-    Some(fit.scheme.filter(|_| fit.known.is_none())?.layout.field("tick")?.offset())
+    if fit.known.is_some() {
+        return None;
+    }
+    Some(fit.scheme?.layout.field("tick")?.offset())
 }
 
 fn text(fit: &Fit, ids: usize) -> String {
@@ -206,6 +231,7 @@ fn text(fit: &Fit, ids: usize) -> String {
     rows.extend(shift(fit).map(|bits| {
         ("shift", format!("{bits} bits; their split into node id and sequence is a guess"))
     }));
+
     let row =
         |(label, text): &(&str, String)| hanging(&format!("  {label:<6} "), 9, text, columns());
     format!("{BOLD}{}{BOLD:#}\n\n{}", flags(fit), rows.iter().map(row).collect::<String>())

@@ -109,19 +109,25 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             Failure::usage(format!("{flag} applies only to the times of --at or --time-column"));
         return Err(if flag == "--zone" { failure.tip(ONLY_UTC) } else { failure });
     }
+
     let output = match arguments.new_column.output(arguments.json, !arguments.ids.is_empty())? {
         Output::Lines => Output::Report,
         output => output,
     };
     let mut inspector = Inspector::new(arguments, output)?;
+
+    // The fast path handles only JSON output for a known format.
     let Inspector { format, form, view: View { now, .. }, .. } = inspector;
     let is_known = arguments.json && inspector.guesser.is_none() && inspector.succession.is_none();
-    let quick = format.as_ref().filter(|_| is_known);
-    let quick = quick.map(|format| KnownJson { format, form, now });
+    let quick = match &format {
+        Some(format) if is_known => Some(KnownJson { format, form, now }),
+        _ => None,
+    };
     // Earlier ids help to guess the scheme of piped ids. Ids that are typed at a terminal are
     // unrelated to each other, so do not remember those.
     let remembered = if io::stdin().is_terminal() { 0 } else { REMEMBERED };
     let mut set = Vec::new();
+
     let advice = "check the scheme, the text form, and the column or key that you selected";
     let has_fixed_batches = matches!(output, Output::Column(_)) && inspector.guesser.is_some();
     let rows = Rows {
@@ -131,15 +137,17 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         advice,
         ..Rows::default()
     };
+
     let mut rounding = Watch::default();
     let done = rows.each_id(&arguments.ids, &arguments.source, |ids| {
         rounding.see(ids);
         set.drain(..set.len().saturating_sub(remembered));
         set.extend_from_slice(ids);
-        // Ids from a pipe may be younger than this process.
+        // Ids from a pipe may have been generated after this process started.
         inspector.set_now(arguments);
         inspector.inspect(&set, set.len() - ids.len())
     });
+
     inspector.column.note();
     if let Some(scheme) = inspector.first_scheme.get().copied().flatten() {
         rounding.note(&scheme);
@@ -171,16 +179,22 @@ impl<'a> Inspector<'a> {
             _ => with_succession(name, &arguments.custom)
                 .map(|(scheme, succession)| (scheme.map(Format::of), succession))?,
         };
-        let view = View { now: UnixTime::EPOCH, all: arguments.all, width: columns() };
-        let form = form(&arguments.form);
-        let (column, first_scheme) = Default::default();
-        let mut inspector =
-            Self { format, succession, guesser: None, form, output, view, column, first_scheme };
+
+        let mut inspector = Self {
+            format,
+            succession,
+            guesser: None,
+            form: form(&arguments.form),
+            output,
+            view: View { now: UnixTime::EPOCH, all: arguments.all, width: columns() },
+            column: Column::default(),
+            first_scheme: OnceCell::new(),
+        };
         inspector.set_now(arguments);
         Ok(inspector)
     }
 
-    /// Reads the clock, from which ages and guesses count.
+    /// Updates the current time, on which ages and guesses depend.
     fn set_now(&mut self, arguments: &Arguments) {
         let now = arguments.now.unwrap_or_else(|| SystemClock.wall());
         self.view.now = now;
@@ -202,6 +216,7 @@ impl<'a> Inspector<'a> {
         };
         ranked.iter_mut().for_each(|readings| idgen_guess::put_layout_first(readings));
         self.column.see(&ranked);
+
         let answer = |i: usize| {
             if let Some(both) = &self.succession {
                 return self.of_either(both, texts[i]);
@@ -210,13 +225,13 @@ impl<'a> Inspector<'a> {
             match (&self.format, &set[i].scheme, guessed) {
                 (None, Some(name), _) => self.recorded(name, texts[i], set[i].is_from_link),
                 (None, _, Some(found))
-                    if self.output == Output::Report
-                        && Certainty::of(found).probability < 0.01
-                        && Certainty::of(found).unknown > 0.99 =>
+                    if self.output == Output::Report && is_implausible(found) =>
                 {
-                    let (id, name) = (excerpt(texts[i].id), found[0].format.name());
+                    let id = excerpt(texts[i].id);
+                    let name = found[0].format.name();
                     Ok(format!(
-                        "unknown {id}\n\n  No known format is likely. To decode it anyway, add --scheme {name}\n"
+                        "unknown {id}\n\n  No known format is likely. To decode it anyway, add \
+                         --scheme {name}\n"
                     ))
                 }
                 (.., Some(found)) => self.show(texts[i], found, Some(Certainty::of(found))),
@@ -231,22 +246,29 @@ impl<'a> Inspector<'a> {
     fn of_either(&self, both: &Succession, text: Text<'_>) -> Result<String, String> {
         let any = Format::of(both.any_word());
         let found = self.read(&any, text)?;
+
         // A text can be valid in several forms, such as base 58 and base 62. Unless it has the
         // scheme's own form, prefer the one that gives the latest time that is not in the future.
-        let is_settled =
+        let is_form_known =
             text.form.is_some() || found.spelling.form() == Some(both.successor().text);
         let timed = |form| {
-            let word = both.any_word().parse_as(text.id, form).ok().filter(|_| !is_settled)?;
+            let word = both.any_word().parse_as(text.id, form).ok()?;
             Some((both.time(word)?, word, Some(form)))
         };
-        let others: Vec<_> = Form::ALL.into_iter().filter_map(timed).collect();
+        let others: Vec<_> = if is_form_known {
+            Vec::new()
+        } else {
+            Form::ALL.into_iter().filter_map(timed).collect()
+        };
         let past = others.iter().filter(|(time, ..)| *time <= self.view.now);
         let (word, form) = match past.max_by_key(|(time, ..)| *time) {
             Some(&(_, word, form)) if others.len() > 1 => (Some(word), form),
             _ => (found.word, found.spelling.form()),
         };
+
         let scheme = word.and_then(|word| both.scheme_of(word)).ok_or_else(|| {
-            let (old, new) = (both.predecessor().scheme.name, both.successor().name);
+            let old = both.predecessor().scheme.name;
+            let new = both.successor().name;
             let shown = excerpt(text.id);
             let way = match both.predecessor().since {
                 Some(since) => {
@@ -256,6 +278,7 @@ impl<'a> Inspector<'a> {
             };
             format!("'{shown}' is outside the ids of both {old} and {new}; {way}")
         })?;
+
         let format = Format::of(scheme);
         let mut reading = self.read(&format, Text { form, ..text })?;
         if others.len() > 1 {
@@ -272,6 +295,7 @@ impl<'a> Inspector<'a> {
             let name = excerpt(name);
             format!("the record's scheme '{name}' is unknown; pass --layout, --config or --scheme")
         })?;
+
         let mut reading = self.read(format, text)?;
         if reading.time.is_some() && !is_from_link {
             let note = "the scheme comes from the record; if the id was generated with --epoch or \
@@ -301,7 +325,13 @@ impl<'a> Inspector<'a> {
     }
 }
 
-/// Explains why a text is not an id of the format, or of any format if none is given.
+/// Returns whether the id almost certainly has none of the formats that can decode it.
+fn is_implausible(readings: &[Reading<'_>]) -> bool {
+    let certainty = Certainty::of(readings);
+    certainty.probability < 0.01 && certainty.unknown > 0.99
+}
+
+/// Explains why a string is not an id of the format, or of any format if `format` is `None`.
 fn refusal(text: Text<'_>, format: Option<&Format>) -> String {
     let shown = excerpt(text.id);
     let suffix = text.id.rsplit_once('_').map(|(_, digits)| digits);
@@ -309,6 +339,7 @@ fn refusal(text: Text<'_>, format: Option<&Format>) -> String {
         Some(width) if width == digits.len() => typed::decode::<u64>(text.id).err(),
         _ => typed::decode::<u128>(text.id).err(),
     });
+
     match (format, typed_fault) {
         (Some(format @ Format { scheme: None, about, .. }), _) => {
             format!("'{shown}' is not a valid {} id ({about})", format.name())
@@ -320,7 +351,8 @@ fn refusal(text: Text<'_>, format: Option<&Format>) -> String {
                 None => scheme.parse_as(text.id, text.form.unwrap_or(scheme.text)),
             };
             let fault = parsed.err().map(|error| format!(": {error}")).unwrap_or_default();
-            let advice = swap_advice(&[text]).map(|it| format!("; {it}")).unwrap_or_default();
+            let advice =
+                swap_advice(&[text]).map(|advice| format!("; {advice}")).unwrap_or_default();
             format!("'{shown}' is not a valid {} id{fault}{advice}", scheme.name)
         }
         (None, None) => unrecognised(text),

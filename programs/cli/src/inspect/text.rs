@@ -26,8 +26,9 @@ impl View {
     pub(super) fn show(&self, answer: &Answer<'_>) -> String {
         let in_full = if self.all { answer.readings.len() } else { 1 };
         let shown: Vec<_> = (0..in_full).map(|rank| self.full(answer, rank)).collect();
-        // The guess already counts the formats that give its time.
-        let others = answer.readings[in_full..].iter().filter(|it| !has_first_time(answer, it));
+        // Formats that give the same time as the first are already included in its probability.
+        let others =
+            answer.readings[in_full..].iter().filter(|other| !has_first_time(answer, other));
         shown.join("\n") + &self.others(&others.collect::<Vec<_>>())
     }
 
@@ -37,37 +38,43 @@ impl View {
         let reading = &answer.readings[rank];
         let mut shown =
             format!("{BOLD}{} {}{BOLD:#}\n\n", reading.format.name(), answer.id(reading));
+
         let mut rows = Vec::new();
         if !reading.format.about.is_empty() {
             rows.push(("format", reading.format.about.to_owned()));
         }
         rows.extend(reading.note.clone().map(|note| ("note", note)));
         rows.extend(answer.given.prefix().map(|prefix| ("prefix", prefix.to_owned())));
+
         // Some ids are older than their system's layout. Early tweets, for example, were simply
         // numbered. Such an id has no time, and splitting it into fields would give nonsense. So
         // hide the fields if the scheme has a time but this id does not.
-        let has_fields = |it: &idgen::Scheme| it.timebase.is_none() || reading.time.is_some();
+        let has_fields =
+            |scheme: &idgen::Scheme| scheme.timebase.is_none() || reading.time.is_some();
         if let Some((scheme, word)) = word(reading).filter(|(scheme, _)| has_fields(scheme)) {
             let layout = &scheme.layout;
             shown += &format!("{}\n{}\n", paint::bits(layout, word), paint::legend(scheme, word));
             if layout.node_bits() > 0 {
-                let (node, last) = (layout.unpack(word).node, scheme.capacity().nodes - 1);
+                let node = layout.unpack(word).node;
+                let last = scheme.capacity().nodes - 1;
                 rows.push(("node id", format!("{node} of 0..={last}")));
             }
         }
+
         rows.extend(self.times(answer, rank).into_iter().map(|time| ("time", time)));
         rows.extend(contents(reading));
         if let Some(guess) = &answer.guess {
-            rows.push((
-                "guess",
-                if rank == 0 { guess.to_string() } else { percent(reading.probability) },
-            ));
-            rows.extend(shares(answer).filter(|_| rank == 0).map(|shares| ("sum of", shares)));
-            rows.push(("why", reading.why()));
             if rank == 0 {
+                rows.push(("guess", guess.to_string()));
+                rows.extend(shares(answer).map(|shares| ("sum of", shares)));
+                rows.push(("why", reading.why()));
                 rows.push(("unknown", unknown(guess.unknown, reading)));
+            } else {
+                rows.push(("guess", percent(reading.probability)));
+                rows.push(("why", reading.why()));
             }
         }
+
         let widest = rows.iter().map(|(label, _)| label.len()).fold(8, usize::max);
         for (label, text) in rows {
             shown += &hanging(&format!("  {label:<widest$}  "), widest + 4, &text, self.width);
@@ -75,11 +82,15 @@ impl View {
         shown
     }
 
-    /// The time of a reading. If the first reading has rivals, the times of all of them follow in the
-    /// same way, because the bits do not decide between them.
+    /// Formats the time of a reading. If other formats are about as likely as the first reading,
+    /// their times are listed too, because the id alone does not tell which is right.
     fn times(&self, answer: &Answer<'_>, rank: usize) -> Vec<String> {
-        let rivals = answer.guess.as_ref().filter(|_| rank == 0).map_or(&[][..], |it| &it.rivals);
-        let others = answer.readings.iter().filter(|it| rivals.contains(&it.format.name()));
+        let rivals = match &answer.guess {
+            Some(guess) if rank == 0 => &guess.rivals[..],
+            _ => &[],
+        };
+        let others = answer.readings.iter().filter(|other| rivals.contains(&other.format.name()));
+        // Group the formats that give the same time.
         let mut times: Vec<(UnixTime, Vec<&str>)> = Vec::new();
         for reading in [&answer.readings[rank]].into_iter().chain(others) {
             let Some(time) = reading.time else { continue };
@@ -88,6 +99,7 @@ impl View {
                 None => times.push((time, vec![reading.format.name()])),
             }
         }
+
         let row = |(time, names): (UnixTime, Vec<&str>)| {
             let age = Age { time, now: self.now };
             match rivals {
@@ -98,15 +110,18 @@ impl View {
         times.into_iter().map(row).collect()
     }
 
-    /// A table of the less probable formats: name, probability, time and reasons.
+    /// Renders a table of the less probable formats, with their names, probabilities, times and
+    /// reasons.
     fn others(&self, readings: &[&Reading<'_>]) -> String {
         let (listed, rest) = readings.split_at(readings.len().min(OTHERS));
         let Some(widest) = listed.iter().map(|other| other.format.name().len()).max() else {
             return String::new();
         };
+
         let mut table = String::from("\n  it could also be\n");
         for other in listed {
-            let (name, percent) = (other.format.name(), percent(other.probability));
+            let name = other.format.name();
+            let percent = percent(other.probability);
             let label = format!("    {BOLD}{name:<widest$}{BOLD:#}  {percent:>5}  ");
             let time = other.time.map(|time| format!("{time}: ")).unwrap_or_default();
             table += &hanging(&label, widest + 13, &(time + &other.why()), self.width);
@@ -122,15 +137,16 @@ fn has_first_time(answer: &Answer<'_>, reading: &Reading<'_>) -> bool {
     reading.time.is_some() && reading.time == answer.readings[0].time
 }
 
-/// The share of each format in the guess, if several give the same time.
+/// Lists each format's share of the guess, if several formats give the same time.
 fn shares(answer: &Answer<'_>) -> Option<String> {
-    let alike = answer.readings.iter().filter(|it| has_first_time(answer, it));
-    let shares: Vec<_> =
-        alike.map(|it| format!("{} {}", it.format.name(), percent(it.probability))).collect();
+    let alike = answer.readings.iter().filter(|reading| has_first_time(answer, reading));
+    let shares: Vec<_> = alike
+        .map(|reading| format!("{} {}", reading.format.name(), percent(reading.probability)))
+        .collect();
     (shares.len() > 1).then(|| shares.join(", "))
 }
 
-/// Rows for the parts, and the id in each form.
+/// Returns the rows for the id's fields, and for the id in each text form.
 fn contents(reading: &Reading<'_>) -> Vec<(&'static str, String)> {
     let mut rows = Vec::new();
     rows.extend(reading.fields.iter().map(|(name, value)| (*name, value.to_string())));
@@ -147,7 +163,7 @@ fn contents(reading: &Reading<'_>) -> Vec<(&'static str, String)> {
     rows
 }
 
-/// Says how probable a system is that idgen does not know.
+/// Describes the probability that the id comes from a system that idgen does not know.
 fn unknown(probability: f64, best: &Reading<'_>) -> String {
     let is_narrow = word(best).is_some_and(|(scheme, _)| scheme.layout.width() == 64);
     let advice =

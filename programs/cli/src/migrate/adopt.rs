@@ -1,4 +1,4 @@
-//! `idgen migrate adopt`: takes in what the app has changed during a migration.
+//! `idgen migrate adopt`: updates a running migration with the app's schema changes.
 
 use std::sync::Arc;
 
@@ -33,9 +33,11 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
     });
     let mut migration =
         Migration::open(address, &arguments.name, options).await.map_err(failure)?;
+
     let adopted = migration.adopt(&plan::declared(&arguments.reference)).await;
     progress.clear();
     let (names, findings) = adopted.map_err(failure)?;
+
     findings.iter().for_each(|finding| exit::note(&finding.what));
     exit::note(&match names.is_empty() {
         true => "the schema has no changes to adopt".into(),

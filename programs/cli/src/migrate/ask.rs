@@ -6,7 +6,7 @@ use idgen::input::escaped;
 
 use crate::exit::Failure;
 
-/// Asks the operator to confirm `what` by typing the migration's name, unless `--yes` was given.
+/// Asks the operator to confirm `what` by typing the migration's name, unless `--yes` was passed.
 /// Call this before changing anything.
 pub(super) fn confirm(name: &str, what: &str, yes: bool) -> Result<(), Failure> {
     if yes {
@@ -15,6 +15,7 @@ pub(super) fn confirm(name: &str, what: &str, yes: bool) -> Result<(), Failure> 
     if !io::stdin().is_terminal() {
         return Err(Failure::usage(what).tip("use --yes to confirm"));
     }
+
     write!(anstream::stderr(), "note: {}. Type {} to continue: ", escaped(what), escaped(name))?;
     let mut answer = String::new();
     io::stdin().read_line(&mut answer)?;

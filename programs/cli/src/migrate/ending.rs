@@ -1,4 +1,4 @@
-//! `idgen migrate rename` and `forget`: what follows the last phase.
+//! `idgen migrate rename` and `forget`: the steps after the last phase.
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
@@ -27,17 +27,21 @@ pub(super) async fn rename(address: &str, arguments: &Rename) -> Result<(), Fail
         with_operator(Options { accepted: arguments.accept.clone(), ..Options::default() });
     let mut migration =
         Migration::open(address, &arguments.name, options).await.map_err(failure)?;
+
     let steps = migration.steps_to_rename().map_err(failure)?;
     if arguments.dry_run {
         return show::steps(migration.phase().name(), "renamed", &steps);
     }
+
     let key = migration.plan().key();
-    let (old, new) = (key.column.name.clone(), key.new.clone());
+    let old = key.column.name.clone();
+    let new = key.new.clone();
     let what = format!(
         "after {new} is renamed to {old}, every query that uses the new column names will fail"
     );
     note_subscribers(&migration);
     ask::confirm(&arguments.name, &what, arguments.yes)?;
+
     migration.rename().await.map_err(failure)?;
     exit::note(&format!(
         "renamed {new} to {old}; the columns that reference it have their old names too"
@@ -45,14 +49,16 @@ pub(super) async fn rename(address: &str, arguments: &Rename) -> Result<(), Fail
     Ok(())
 }
 
-/// Prints what logical subscribers must do first. It only warns, because a consumer may need nothing.
+/// Prints what logical replication subscribers must do first. This is only a warning, because a
+/// subscriber may not need any change.
 pub(super) fn note_subscribers(migration: &Migration) {
     if let Some(steps) = migration.subscriber_steps() {
         exit::note(&steps);
     }
 }
 
-/// Names the lookup and the table of the mapping, if they exist and the operator may read them.
+/// Prints the names of the view and the table that map old ids to new ids, if they exist and the
+/// operator may read them.
 pub(super) async fn note_mapping(migration: &mut Migration, json: bool) {
     if !json && let Ok(Some(view)) = migration.lookup().await {
         exit::note(&format!("apps can look up the new_id of each old_id in the view {view}"));
@@ -70,10 +76,12 @@ pub(super) async fn forget(mut migration: Migration, drop_mapping: bool) -> Resu
     if drop_mapping {
         return migration.forget_with_mapping().await.map_err(failure);
     }
+
     let mapping = migration.mapping().await.map_err(failure)?;
     // The view is broken if an earlier release has run the last phase.
     let lookup = migration.lookup().await.ok().flatten();
     migration.forget().await.map_err(failure)?;
+
     if let Some(table) = mapping {
         let with =
             lookup.map(|view| format!(", together with the view {view}")).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! `idgen migrate export`: the old and the new id of every row, as CSV.
+//! `idgen migrate export`: writes the old and the new id of every row as CSV.
 
 use std::io::{self, BufWriter, IsTerminal, Write};
 use std::path::PathBuf;
@@ -34,6 +34,7 @@ pub(super) async fn run(migration: &mut Migration, arguments: &Arguments) -> Res
         let mut out = BufWriter::new(stdout::Lines::new());
         write_pairs(migration, &mut out, arguments, Failure::from).await?
     };
+
     exit::note(&written);
     if !arguments.spreadsheet {
         exit::note(
@@ -57,7 +58,9 @@ async fn write_pairs(
     let field = if arguments.spreadsheet { text_cell } else { field };
     let is_shown = arguments.output.is_none() && io::stdout().is_terminal();
     let field = |id: &str| if is_shown { field(&escaped(id)) } else { field(id) };
-    let (mut pairs, mut write_error) = (0_u64, None);
+
+    let mut pairs = 0_u64;
+    let mut write_error = None;
     let mut each = |old: String, new: String| {
         match writeln!(out, "{}{},{}", std::mem::take(&mut title), field(&old), field(&new)) {
             Ok(()) => pairs += 1,
@@ -68,12 +71,14 @@ async fn write_pairs(
         }
         Ok(())
     };
+
     let left_out = migration.export(&mut each).await;
     if let Some(error) = write_error {
         return Err(write_failure(error));
     }
     let left_out = left_out.map_err(failure)?;
     out.write_all(title.as_bytes()).and_then(|()| out.flush()).map_err(write_failure)?;
+
     let written = match pairs {
         1 => "1 pair was written".into(),
         _ => format!("{pairs} pairs were written"),
@@ -85,7 +90,7 @@ async fn write_pairs(
     })
 }
 
-/// A field of CSV.
+/// Formats a CSV field, with quotes if it needs them.
 fn field(text: &str) -> String {
     if text.contains([',', '"', '\n', '\r']) { quoted(text) } else { text.into() }
 }
@@ -106,6 +111,7 @@ fn text_cell(text: &str) -> String {
         [other] if !is_literal(other) => format!("CHAR({})", u32::from(*other)),
         _ => quoted(&String::from_iter(part)),
     });
+
     let formula = parts.collect::<Vec<_>>().join("&");
     if text.is_empty() { String::new() } else { field(&format!("={formula}")) }
 }

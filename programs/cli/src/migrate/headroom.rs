@@ -1,4 +1,4 @@
-//! `idgen migrate headroom`: how full each integer key and each reference is.
+//! `idgen migrate headroom`: reports how full each integer key and each reference is.
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -33,6 +33,7 @@ struct Entry<'a> {
 pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Failure> {
     let began = SystemClock.monotonic();
     let mut all = Headroom::read_at(address).await.map_err(failure)?;
+
     if !arguments.over.is_zero() {
         tokio::time::sleep(arguments.over).await;
         let ago = SystemClock.monotonic().saturating_sub(began);
@@ -42,6 +43,7 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
             column.compare(&earlier, ago);
         }
     }
+
     if arguments.json {
         let entry =
             |column| Entry { column, used: column.used(), seconds_left: column.seconds_left() };
@@ -51,25 +53,33 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
 }
 
 fn table(all: &[Headroom]) -> String {
-    let has_schemas = all.iter().any(|it| it.schema != all[0].schema);
+    let has_schemas = all.iter().any(|column| column.schema != all[0].schema);
+
     let mut text = format!("{:>7}  {:<12}  column\n", "used", "runs out");
-    for it in all {
-        let used = it.used().map_or("unknown".into(), |used| format!("{:.1}%", used * 100.0));
-        let schema = it.schema.as_ref().filter(|_| has_schemas).map(|schema| format!("{schema}."));
-        let key = it.refers_to.as_ref().map(|key| format!(", refers to {key}")).unwrap_or_default();
-        let left =
-            it.last.filter(|_| it.used() >= Some(0.99)).map(|last| (it.greatest - last).max(0));
-        let left = left.map(|left| format!(", {left} left")).unwrap_or_default();
-        let name = format!(
-            "{}{}.{} ({}){key}{left}",
-            schema.unwrap_or_default(),
-            it.table,
-            it.column,
-            it.sql_type
-        );
-        let _ = writeln!(text, "{used:>7}  {:<12}  {}", runs_out(it), escaped(&name));
+    for column in all {
+        let used = column.used().map_or("unknown".into(), |used| format!("{:.1}%", used * 100.0));
+        let name = described(column, has_schemas);
+        let _ = writeln!(text, "{used:>7}  {:<12}  {}", runs_out(column), escaped(&name));
     }
     text + "\nReferences without a foreign key are not listed; `idgen migrate plan` looks for them.\n"
+}
+
+/// Formats a column's name and type, the key that it refers to, and what is left if it is nearly
+/// full.
+fn described(column: &Headroom, shows_schema: bool) -> String {
+    let mut text = format!("{}.{} ({})", column.table, column.column, column.sql_type);
+    if shows_schema && let Some(schema) = &column.schema {
+        text = format!("{schema}.{text}");
+    }
+    if let Some(key) = &column.refers_to {
+        text += &format!(", refers to {key}");
+    }
+
+    let is_nearly_full = column.used() >= Some(0.99);
+    if is_nearly_full && let Some(last) = column.last {
+        text += &format!(", {} left", (column.greatest - last).max(0));
+    }
+    text
 }
 
 fn runs_out(column: &Headroom) -> String {

@@ -236,6 +236,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         })?,
     };
     idgen_migrate::session::warnings_about(&address).iter().for_each(|warning| exit::note(warning));
+
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     runtime.block_on(act(&address, &arguments.action))
 }
@@ -249,6 +250,7 @@ async fn act(address: &str, action: &Action) -> Result<(), Failure> {
                 .map_err(failure)
         }
     };
+
     match action {
         Action::Headroom(arguments) => headroom::run(address, arguments).await,
         Action::Adopt(arguments) => adopt::run(address, arguments).await,
@@ -317,15 +319,19 @@ async fn advance(address: &str, arguments: &Advance) -> Result<(), Failure> {
         quiet: arguments.quiet,
         ..options(&arguments.movement, &progress)
     };
-    let (dismissed, arguments) = (&arguments.dismiss, &arguments.movement);
+
+    let dismissed = &arguments.dismiss;
+    let arguments = &arguments.movement;
     let mut migration =
         Migration::open(address, &arguments.name, options).await.map_err(failure)?;
+
     if arguments.dry_run {
         let (to, mut steps) = migration.steps_on().map_err(failure)?;
         steps.extend(migration.work_on().map_err(failure)?);
         return show::steps(migration.phase().name(), to.name(), &steps);
     }
-    // An interrupted command may have finished its work, so repeating it is no mistake.
+
+    // An interrupted run may have finished its work, so repeating it is not an error.
     let is_there = arguments.to == Some(migration.phase()) && migration.under_way().is_none();
     if is_there && dismissed.is_empty() {
         exit::note(&format!("{} is already at {}", arguments.name, migration.phase()));
@@ -340,6 +346,7 @@ async fn advance(address: &str, arguments: &Advance) -> Result<(), Failure> {
             format!("advancing to {last} permanently drops the {dropped} of {}", arguments.name);
         ask::confirm(&arguments.name, &what, arguments.yes)?;
     }
+
     for column in dismissed {
         migration.dismiss(column).await.map_err(failure)?;
     }
@@ -348,16 +355,19 @@ async fn advance(address: &str, arguments: &Advance) -> Result<(), Failure> {
         progress.clear();
         show::evidence(&evidence, arguments.json)?;
     }
+
     ending::note_mapping(&mut migration, arguments.json).await;
     Ok(())
 }
 
 /// Returns the phase at which `advance` should stop, or an error if it cannot be reached.
 fn target_phase(migration: &Migration, arguments: &Move) -> Result<Phase, Failure> {
-    let (name, phase) = (&arguments.name, migration.phase());
+    let name = &arguments.name;
+    let phase = migration.phase();
     let end = migration.plan().phases().last().unwrap_or(phase);
     let last = arguments.to.or(migration.plan().phases().find(|next| *next > phase)).unwrap_or(end);
     check_phase(migration, last)?;
+
     if phase == end && end.is_destructive() {
         return Err(Failure::usage(format!("{name} is already at {phase}, the last phase"))
             .tip("once no app uses the migration, remove it with `idgen migrate forget`"));
@@ -377,7 +387,7 @@ fn target_phase(migration: &Migration, arguments: &Move) -> Result<Phase, Failur
     Ok(last)
 }
 
-/// Checks that a widening has this phase.
+/// Fails if the migration only widens its columns, and so has no such phase.
 fn check_phase(migration: &Migration, phase: Phase) -> Result<(), Failure> {
     let phases: Vec<_> = migration.plan().phases().map(Phase::name).collect();
     if !migration.plan().widens() || phases.contains(&phase.name()) {
@@ -394,10 +404,12 @@ async fn roll_back(address: &str, arguments: &Move) -> Result<(), Failure> {
     let progress = Arc::default();
     let mut migration =
         Migration::open(address, name, options(arguments, &progress)).await.map_err(failure)?;
+
     if arguments.dry_run {
         let (to, steps) = migration.steps_back().map_err(failure)?;
         return show::steps(migration.phase().name(), to.name(), &steps);
     }
+
     let last = match arguments.to {
         Some(to) => to,
         // Without `--to`, go back by one phase. This fails if the migration cannot go back.
@@ -414,6 +426,7 @@ async fn roll_back(address: &str, arguments: &Move) -> Result<(), Failure> {
     if migration.phase() == last && migration.under_way().is_none() {
         return Ok(());
     }
+
     // If an earlier rollback was interrupted, it must be finished first. Refuse if that would go
     // back further than the requested phase, `last`.
     let (next, _) = migration.steps_back().map_err(failure)?;
@@ -423,6 +436,7 @@ async fn roll_back(address: &str, arguments: &Move) -> Result<(), Failure> {
         ))
         .tip(format!("finish that rollback with --to {next}")));
     }
+
     let drops_ids = !migration.plan().widens();
     if last == Phase::Planned && drops_ids {
         let what = format!(
@@ -431,6 +445,7 @@ async fn roll_back(address: &str, arguments: &Move) -> Result<(), Failure> {
         );
         ask::confirm(name, &what, arguments.yes)?;
     }
+
     while migration.phase() > last || migration.under_way().is_some() {
         let (to, _) = migration.steps_back().map_err(failure)?;
         let evidence = migration.roll_back().await.map_err(failure)?;

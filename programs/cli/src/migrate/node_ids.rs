@@ -24,9 +24,11 @@ pub(super) struct Report {
     keeps_triggers: bool,
 }
 
-/// Parses `BACKFILL,TRIGGERS`.
+/// Parses the value of `--node-ids`: `BACKFILL,TRIGGERS`.
 pub(super) fn pair(text: &str) -> Result<(u64, u64), String> {
-    let numbers = text.split_once(',').and_then(|(a, b)| a.parse().ok().zip(b.parse().ok()));
+    let numbers = text
+        .split_once(',')
+        .and_then(|(first, second)| first.parse().ok().zip(second.parse().ok()));
     match numbers {
         Some((0, _)) => {
             Err("the backfill cannot use node id 0, because it could then generate the id 0".into())
@@ -36,7 +38,8 @@ pub(super) fn pair(text: &str) -> Result<(u64, u64), String> {
     }
 }
 
-/// Gives the target the operator's node ids, or else node ids that the store does not grant.
+/// Sets the target's node ids: those that the operator passed, or else two that the store does not
+/// grant.
 pub(super) fn choose(
     target: Target,
     given: Option<(u64, u64)>,
@@ -58,17 +61,22 @@ fn usage(error: TargetError) -> Failure {
 }
 
 impl Report {
-    /// Returns `None` for a widening, which makes no ids.
+    /// Returns `None` for a migration to bigint, which generates no ids.
     pub(super) fn of(plan: &Plan, leases: &Leases) -> Result<Option<Self>, Failure> {
         let Some(used) = plan.node_ids() else { return Ok(None) };
         let layout = plan.target.lanes().map_err(usage)?.scheme().layout;
         let is_uuid = plan.target.is_uuid();
-        let warning = leases.warning(&layout, &[used.backfill, used.triggers], "--node-ids");
+
+        // UUIDs end in random bits, so sharing a node id does not cause duplicates.
+        let warning = match is_uuid {
+            true => None,
+            false => leases.warning(&layout, &[used.backfill, used.triggers], "--node-ids"),
+        };
+
         Ok(Some(Self {
             used,
             store: leases.place().map(String::from),
-            // UUIDs end in random bits, so an equal node id gives no equal ids.
-            warning: warning.filter(|_| !is_uuid),
+            warning,
             is_uuid,
             keeps_triggers: plan.keep_key,
         }))
@@ -84,6 +92,7 @@ impl Report {
         let mut text = format!(
             "\n  node ids:\n  - {backfill} for the backfill, and {triggers} for the triggers{kept}\n"
         );
+
         match (&self.warning, &self.store) {
             (Some(warning), _) => {
                 for (number, line) in warning.lines().iter().enumerate() {

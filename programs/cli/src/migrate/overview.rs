@@ -12,13 +12,14 @@ use idgen_migrate::plan::{Estimate, Finding, Leg, Order, Plan, Risk, Timeline, r
 /// How many entries of one list the short plan shows.
 const FEW: usize = 4;
 
-/// The plan in about a screen: the verdict, the weightiest findings, and each phase's cost.
+/// Formats the plan to fit about one screen: the verdict, the most serious findings, and the cost
+/// of each phase.
 pub(super) fn short(plan: &Plan, node_ids: &str, timeline: &Timeline, course: &[Leg]) -> String {
     let last = "--steps prints every finding, each step with its locks, and the assumptions.";
     format!("{}{node_ids}\n{timeline:#}{}{last}\n", summary(plan, FEW), cost(plan, course))
 }
 
-/// The plan with every finding and every step.
+/// Formats the plan with every finding and every step.
 pub(super) fn whole(
     plan: &Plan,
     node_ids: &str,
@@ -30,6 +31,7 @@ pub(super) fn whole(
     for leg in course {
         let _ = write!(text, "\n{leg}");
     }
+
     text += "\nAssumptions:\n";
     for assumption in estimate.to_string().lines() {
         let _ = writeln!(text, "  - {assumption}");
@@ -37,13 +39,15 @@ pub(super) fn whole(
     text + &cost(plan, course)
 }
 
-/// What an operator still needs to know once the migration has started.
+/// Formats what the operator still needs to know once the migration has started.
 pub(super) fn started(plan: &Plan) -> String {
-    let to_do: Vec<_> = plan.findings.iter().filter(|it| it.risk == Risk::Care).cloned().collect();
+    let to_do: Vec<_> =
+        plan.findings.iter().filter(|finding| finding.risk == Risk::Care).cloned().collect();
     let mut text = format!("{}  {}\n", title(plan), escaped(&order(plan)));
-    // One --accept covers every finding of its name, so show what it has covered.
-    let stops = plan.findings.iter().filter(|it| it.risk == Risk::Stop);
-    let accepted: Vec<_> = stops.filter_map(|it| it.what.split(": ").next()).collect();
+
+    // One `--accept` covers every finding with that name, so list the findings that it covered.
+    let stops = plan.findings.iter().filter(|finding| finding.risk == Risk::Stop);
+    let accepted: Vec<_> = stops.filter_map(|finding| finding.what.split(": ").next()).collect();
     if !accepted.is_empty() {
         let _ = write!(text, "\n  you accepted:\n{}", listed(&accepted, FEW));
     }
@@ -56,6 +60,7 @@ fn title(plan: &Plan) -> String {
         true => "bigint".into(),
         false => format!("{} ids in {}", plan.target.scheme, escaped(&plan.key().new)),
     };
+
     format!(
         "{bold}{}{bold:#}: {} of {} becomes {new}\n",
         escaped(&plan.name),
@@ -75,11 +80,12 @@ fn verdict(all: &[Finding]) -> String {
     }
 }
 
-/// Everything above the timeline. Each list has at most `most` entries.
+/// Formats everything above the timeline. Each list has at most `most` entries.
 fn summary(plan: &Plan, most: usize) -> String {
     let mut text = format!("{}{}\n", title(plan), verdict(&plan.findings));
     text += &findings(&plan.findings, most);
     let _ = writeln!(text, "\n{}  {}", tables(plan, most), escaped(&order(plan)));
+
     let breakages = plan.breakages();
     if !breakages.is_empty() {
         text += "\n  in an app that is not changed:\n";
@@ -93,8 +99,11 @@ fn summary(plan: &Plan, most: usize) -> String {
 fn cost(plan: &Plan, course: &[Leg]) -> String {
     let megabytes = room(course).max(1_000_000) / 1_000_000;
     let mut text = format!("\nThe migration temporarily needs {megabytes} MB more space.\n");
-    let copied = course.iter().find(|leg| leg.phase == Phase::Swapped && plan.is_rebuilt());
-    if let Some(leg) = copied {
+
+    let swap = course.iter().find(|leg| leg.phase == Phase::Swapped);
+    if plan.is_rebuilt()
+        && let Some(leg) = swap
+    {
         let _ = writeln!(
             text,
             "The phases swapped and contracted copy the tables, which blocks all writes \
@@ -119,15 +128,18 @@ fn tables(plan: &Plan, most: usize) -> String {
         .collect();
     let [name_width, rows_width, size_width] =
         [0, 1, 2].map(|i| sizes.iter().map(|cells| cells[i].chars().count()).max().unwrap_or(0));
+
     let mut text = String::new();
     for (number, [name, rows, size]) in sizes.iter().enumerate() {
-        let columns: Vec<_> = plan.carriers_of(number).map(|c| c.column.name.as_str()).collect();
+        let columns: Vec<_> =
+            plan.carriers_of(number).map(|carrier| carrier.column.name.as_str()).collect();
         let _ = writeln!(
             text,
             "  {name:<name_width$}   {rows:>rows_width$}   {size:>size_width$}  {}",
             escaped(&columns.join(", "))
         );
     }
+
     if plan.tables.len() > most {
         let _ = writeln!(text, "  and {}", counted(plan.tables.len() - most, "more table"));
     }
@@ -158,7 +170,7 @@ fn order(plan: &Plan) -> String {
     }
 }
 
-/// The findings by kind, the most serious first.
+/// Formats the findings by kind, the most serious first.
 fn findings(all: &[Finding], most: usize) -> String {
     let mut kinds = BTreeMap::<_, Vec<_>>::new();
     for finding in all {
@@ -170,6 +182,7 @@ fn findings(all: &[Finding], most: usize) -> String {
         };
         kinds.entry((Reverse(finding.risk), heading)).or_default().push(finding.what.as_str());
     }
+
     kinds
         .iter()
         .map(|((_, heading), found)| format!("\n  {heading}:\n{}", listed(found, most)))
@@ -188,7 +201,9 @@ pub(super) fn listed(findings: &[&str], most: usize) -> String {
             None => groups.push((advice, vec![escaped(what)])),
         }
     }
-    let (mut text, mut shown) = (String::new(), 0);
+
+    let mut text = String::new();
+    let mut shown = 0;
     for (advice, group) in groups.iter().take(most) {
         let group = &group[..group.len().min(most)];
         let joint = match group.len() {
@@ -199,6 +214,7 @@ pub(super) fn listed(findings: &[&str], most: usize) -> String {
         let _ = writeln!(text, "  - {}{joint}{}", group.join("\n  - "), escaped(advice));
         shown += group.len();
     }
+
     if shown < findings.len() {
         let _ = writeln!(text, "  - and {} more, which --steps lists", findings.len() - shown);
     }

@@ -114,7 +114,7 @@ fn rate(text: &str) -> Result<f64, String> {
     }
 }
 
-/// The value of `--to` that is no scheme.
+/// The only value of `--to` that is not a scheme.
 const BIGINT: &str = "bigint";
 
 fn targets() -> Vec<PossibleValue> {
@@ -123,12 +123,12 @@ fn targets() -> Vec<PossibleValue> {
     schemes.into_iter().chain([bigint]).collect()
 }
 
-/// Whether a migration can use this scheme for new ids. Its ids must not have run out.
+/// Returns whether a migration can use this scheme for new ids. Its ids must not have run out.
 fn is_target(entry: &Entry) -> bool {
     is_source(entry) && !has_ended(&entry.scheme)
 }
 
-/// Whether a migration can read the order and the time of rows from ids of this scheme.
+/// Returns whether a migration can read the order and the time of rows from this scheme's ids.
 fn is_source(entry: &Entry) -> bool {
     target_of(entry).is_ok()
 }
@@ -145,10 +145,10 @@ fn target(name: &str) -> Result<Target, Failure> {
 }
 
 pub(super) fn wish(arguments: &Request) -> Result<Wish, Failure> {
-    wish_beside(arguments, &leases(arguments)?)
+    wish_with_leases(arguments, &leases(arguments)?)
 }
 
-/// Reads the store's range, unless the migration makes no ids.
+/// Reads the store's range, unless the migration generates no ids.
 fn leases(arguments: &Request) -> Result<Leases, Failure> {
     match (arguments.to == BIGINT, arguments.node_ids) {
         (false, _) => Leases::read(arguments.store.as_deref(), arguments.state.as_deref()),
@@ -160,7 +160,7 @@ fn leases(arguments: &Request) -> Result<Leases, Failure> {
     }
 }
 
-fn wish_beside(arguments: &Request, leases: &Leases) -> Result<Wish, Failure> {
+fn wish_with_leases(arguments: &Request, leases: &Leases) -> Result<Wish, Failure> {
     let widens = arguments.to == BIGINT;
     if !widens && has_ended(&choice::entry(&arguments.to)?.scheme) {
         return Err(Failure::usage(format!(
@@ -169,6 +169,7 @@ fn wish_beside(arguments: &Request, leases: &Leases) -> Result<Wish, Failure> {
         ))
         .tip("choose another scheme for --to"));
     }
+
     let wish = Wish {
         name: arguments.name.clone(),
         table: arguments.table.clone(),
@@ -187,7 +188,8 @@ fn wish_beside(arguments: &Request, leases: &Leases) -> Result<Wish, Failure> {
 
 async fn plan(address: &str, arguments: &Arguments) -> Result<(Plan, Option<Report>), Failure> {
     let leases = leases(&arguments.request)?;
-    let wish = wish_beside(&arguments.request, &leases)?;
+    let wish = wish_with_leases(&arguments.request, &leases)?;
+
     let mut session = Session::connect(address).await.map_err(failure)?;
     let mut plan = survey_with(&mut session, &wish, &links(&arguments.request), &SystemClock)
         .await
@@ -199,7 +201,10 @@ async fn plan(address: &str, arguments: &Arguments) -> Result<(Plan, Option<Repo
 }
 
 pub(super) fn links(arguments: &Request) -> Links {
-    arguments.dismiss.iter().fold(declared(&arguments.reference), |links, it| links.dismiss(it))
+    arguments
+        .dismiss
+        .iter()
+        .fold(declared(&arguments.reference), |links, column| links.dismiss(column))
 }
 
 /// Parses the values of `--reference`.
@@ -225,6 +230,7 @@ pub(super) async fn start(address: &str, arguments: &Start) -> Result<(), Failur
     let options =
         with_operator(Options { accepted: arguments.accept.clone(), ..Options::default() });
     Migration::begin(address, &plan, options).await.map_err(failure)?;
+
     print_plan(&plan, node_ids.as_ref(), &arguments.plan, true)?;
     if !arguments.plan.json {
         show::started(&plan.name, "advance");
@@ -244,12 +250,14 @@ fn print_plan(
         measured: arguments.rate.is_some(),
         ..basis
     };
+
     let estimate = Estimate::of(plan, basis);
     let course = plan.course(basis).map_err(failure)?;
     let timeline = Timeline::of(plan, &course);
     if let Some(file) = &arguments.svg {
         file::write(file, &timeline.svg())?;
     }
+
     if !arguments.json {
         let node_ids = node_ids.map(Report::text).unwrap_or_default();
         return show::prose(&match (arguments.steps, is_started) {
@@ -258,6 +266,7 @@ fn print_plan(
             (false, true) => overview::started(plan) + &node_ids,
         });
     }
+
     let object = json!({
         "plan": plan,
         "estimate": estimate,

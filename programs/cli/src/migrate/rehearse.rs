@@ -29,12 +29,14 @@ pub(super) struct Arguments {
 }
 
 pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Failure> {
-    let (wish, links) = (plan::wish(&arguments.request)?, plan::links(&arguments.request));
+    let wish = plan::wish(&arguments.request)?;
+    let links = plan::links(&arguments.request);
     let probes = match &arguments.probe {
         Some(file) => std::fs::read_to_string(file)
             .map_err(|error| Failure::Usage(format!("cannot read {}: {error}", file.display())))?,
         None => String::new(),
     };
+
     let progress = Arc::<Progress>::default();
     let options =
         with_operator(Options { watch: progress.clone(), duty: Some(1.0), ..Options::default() });
@@ -48,6 +50,7 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
     )
     .await;
     progress.clear();
+
     let report = report.map_err(failure)?;
     if arguments.json {
         show::object(&report)?;
@@ -58,20 +61,24 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
 }
 
 fn text(report: &Rehearsal) -> String {
-    let (planned, others): (Vec<_>, Vec<_>) = report.differences.iter().partition(|it| it.planned);
+    let (planned, others): (Vec<_>, Vec<_>) =
+        report.differences.iter().partition(|difference| difference.planned);
     let mut text = format!(
         "The rehearsal found {} and {}; {} stayed the same.\n",
         counted(others.len(), "difference"),
         counted(report.obstacles.len(), "obstacle"),
         counted(report.same, "answer")
     );
-    for it in others {
-        let [object, before, after] = [&it.object, &it.before, &it.after].map(|it| escaped(it));
+
+    for difference in others {
+        let [object, before, after] =
+            [&difference.object, &difference.before, &difference.after].map(|text| escaped(text));
         let _ = write!(text, "\n  {object}\n  - before: {before}\n  - after: {after}\n");
     }
+
     let planned = planned
         .iter()
-        .map(|it| format!("{} was {}, and is {}", it.object, it.before, it.after))
+        .map(|change| format!("{} was {}, and is {}", change.object, change.before, change.after))
         .collect();
     for (heading, lines) in [
         ("would stop the real migration", &report.obstacles),

@@ -99,6 +99,7 @@ pub(super) async fn act(address: &str, action: &Action) -> Result<(), Failure> {
             let name = name.as_ref().unwrap_or(&source.name);
             let options = with_operator(Options::default());
             Change::begin(address, name, &source, *size, options).await.map_err(failure)?;
+
             show::prose(&described(&source))?;
             show::started(name, "segments advance");
             Ok(())
@@ -110,6 +111,7 @@ pub(super) async fn act(address: &str, action: &Action) -> Result<(), Failure> {
             if movement.dry_run {
                 return print_dry_run(&change, (to, steps));
             }
+
             if to == Stage::Guarded {
                 exit::note(&format!("checking for {quiet:?} that no client takes single numbers"));
             }
@@ -160,6 +162,7 @@ fn print_state(found: &Found, json: bool) -> Result<(), Failure> {
         counted(found.claims, "segment"),
         counted(found.size, "number")
     );
+
     show::checks(&mut text, &found.checks);
     for step in &found.steps {
         let _ = writeln!(text, "  {} ({} ms)", escaped(&step.title), step.millis);

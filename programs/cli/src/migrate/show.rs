@@ -39,7 +39,7 @@ pub(super) fn all(migrations: &[(String, Phase)], json: bool) -> Result<(), Fail
     print(&lines.collect::<String>())
 }
 
-/// The SQL of steps, as a script.
+/// Prints the steps as an SQL script.
 pub(super) fn steps(from: &str, to: &str, steps: &[Step]) -> Result<(), Failure> {
     let mut text = format!("-- {from} -> {to}\n");
     if steps.is_empty() {
@@ -51,11 +51,13 @@ pub(super) fn steps(from: &str, to: &str, steps: &[Step]) -> Result<(), Failure>
             text += "-- once for each chunk; ? is a bound, the pairs of rows and new ids, or a value \
                 for the ledger\n";
         }
+
         let (begin, end) = if step.transaction { ("BEGIN;\n", "COMMIT;\n") } else { ("", "") };
         let (before, after) = match &step.frame {
             Some((before, after)) => (format!("{before};\n"), format!("{after};\n")),
             None => Default::default(),
         };
+
         text += &before;
         text += begin;
         for statement in &step.sql {
@@ -78,6 +80,7 @@ pub(super) fn evidence(evidence: &Evidence, json: bool) -> Result<(), Failure> {
     if evidence.checks.iter().any(|check| !check.open) {
         text += "  entered the phase anyway, because you accepted each closed check\n";
     }
+
     if !evidence.steps.is_empty() {
         let _ = writeln!(
             text,
@@ -123,6 +126,7 @@ fn summary(report: &Report) -> String {
         makers.trigger,
         report.digest
     );
+
     for reference in &report.references {
         let _ = writeln!(
             text,
@@ -131,6 +135,7 @@ fn summary(report: &Report) -> String {
             escaped(&reference.column)
         );
     }
+
     let _ = writeln!(
         text,
         "  the ids that the backfill wrote are unchanged in {} of {}",
@@ -144,6 +149,7 @@ fn summary(report: &Report) -> String {
             counted(report.edited, "row")
         );
     }
+
     for (name, found) in report.faults() {
         let _ = writeln!(text, "  fault {name}: {}", escaped(&found));
     }
@@ -154,6 +160,7 @@ pub(super) fn status(name: &str, status: &Status, json: bool) -> Result<(), Fail
     if json {
         return object(status);
     }
+
     let bold = anstyle::Style::new().bold();
     let name = escaped(name);
     let paused = if status.paused { ", paused" } else { "" };
@@ -163,6 +170,7 @@ pub(super) fn status(name: &str, status: &Status, json: bool) -> Result<(), Fail
         status.phase,
         unfinished.unwrap_or_default()
     );
+
     let or_none = |phase: Option<Phase>| phase.map_or("none".into(), |phase| phase.to_string());
     let _ = writeln!(
         text,
@@ -170,6 +178,7 @@ pub(super) fn status(name: &str, status: &Status, json: bool) -> Result<(), Fail
         or_none(status.back),
         or_none(status.next)
     );
+
     checks(&mut text, &status.gate);
     for check in &status.unasked {
         let _ = match &check.last {
@@ -184,6 +193,7 @@ pub(super) fn status(name: &str, status: &Status, json: bool) -> Result<(), Fail
             ),
         };
     }
+
     for pass in &status.passes {
         let rate = pass.rows_per_second.map(|rate| format!(", {rate:.0} rows/s per worker"));
         let _ = writeln!(
@@ -200,6 +210,7 @@ pub(super) fn status(name: &str, status: &Status, json: bool) -> Result<(), Fail
     if let Some(filling) = &status.filling {
         text += &progress(filling);
     }
+
     for instance in &status.instances {
         let _ = writeln!(
             text,
@@ -210,6 +221,7 @@ pub(super) fn status(name: &str, status: &Status, json: bool) -> Result<(), Fail
             instance.compared
         );
     }
+
     for entry in &status.trail {
         let at = idgen::UnixTime::from_millis(entry.at_millis);
         let _ = writeln!(text, "  {at}  {}  {}", entry.event, escaped(&entry.who));
@@ -217,7 +229,7 @@ pub(super) fn status(name: &str, status: &Status, json: bool) -> Result<(), Fail
     prose(&text)
 }
 
-/// The progress of a backfill, on one line.
+/// Formats the progress of a backfill as one line.
 fn progress(filling: &Filling) -> String {
     let rate = match filling.rows_per_second {
         Some(rate) => format!("{rate:.0} rows/s in the last minute"),
@@ -233,6 +245,7 @@ fn progress(filling: &Filling) -> String {
         }
         None => String::new(),
     };
+
     let rows = counted(filling.rows_left, "row");
     format!("  {rate}; {rows} left{}{lag}\n", left.unwrap_or_default())
 }

@@ -42,18 +42,21 @@ pub(super) struct Arguments {
 }
 
 pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Failure> {
-    let (schema, options) = (&arguments.schema, with_operator(Options::default()));
+    let schema = &arguments.schema;
+    let options = with_operator(Options::default());
     let views = match arguments.drop {
         true => Views::remove(address, schema, options).await,
         false => Views::create(address, schema, &arguments.names, options).await,
     };
     let mut views = views.map_err(failure)?;
+
     if !arguments.table.is_empty() {
         views.add_tables(&arguments.table).await.map_err(failure)?;
     }
     if arguments.all_tables {
         views.add_all_tables().await.map_err(failure)?;
     }
+
     if arguments.drop && !arguments.dry_run && !views.warnings().is_empty() {
         ask::confirm(schema, &views.warnings().join("; "), arguments.yes)?;
     } else {
@@ -62,11 +65,13 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
     if arguments.dry_run {
         return show::steps("tables", "views", views.steps());
     }
+
     let role = match arguments.role.is_some() || !arguments.names.is_empty() {
         true => views.role_statements(arguments.role.as_deref()).await.map_err(failure)?,
         false => Vec::new(),
     };
     views.apply().await.map_err(failure)?;
+
     if !role.is_empty() {
         show::print(&format!("{ROLE_COMMENT}{};\n", role.join(";\n")))?;
     }

@@ -55,6 +55,7 @@ impl Watch for Progress {
             shown.column = what.to_owned();
             shown.status = None;
         }
+
         let bar = shown.status.get_or_insert_with(|| {
             status_line("{msg:32!} {wide_bar} {pos}/{len} rows  {rate}  {eta} left")
         });
@@ -71,7 +72,7 @@ impl Watch for Progress {
     fn gate(&self, into: Phase, reason: &str) {
         // Print the reason only if it has changed. Ignore the numbers in it, because times and
         // counts change with every call.
-        let without_numbers = reason.replace(|c: char| c.is_ascii_digit() || c == '.', "");
+        let without_numbers = reason.replace(|part: char| part.is_ascii_digit() || part == '.', "");
         if self.shown().gate != without_numbers {
             self.shown().gate = without_numbers;
             self.step(&format!("waiting to enter {into}: {reason}"));

@@ -1,7 +1,7 @@
-//! Answers a command line that has the words of another tool.
+//! Handles a command line that uses another tool's subcommands or flags.
 //!
-//! If all such words are plain synonyms, the command runs with ours. Otherwise the error prints the
-//! command that does the job, or says that idgen has none.
+//! If every such word is an exact synonym of ours, the command runs. Otherwise the error suggests
+//! the equivalent idgen command, or says that there is none.
 //!
 //! **Invariant:** only a line that does not parse gets here, so no working line changes its meaning.
 
@@ -22,7 +22,7 @@ use crate::times::is_time;
 /// Why a command line is not run.
 pub(crate) struct Rejection {
     pub(crate) error: clap::Error,
-    /// Whether the error's tips already have the whole command that does the job.
+    /// Whether the error's tips already contain the complete equivalent command.
     pub(crate) has_command: bool,
 }
 
@@ -32,17 +32,19 @@ impl From<clap::Error> for Rejection {
     }
 }
 
-/// Tries `words` again in our words, which then replace them. Or adds advice to their error.
+/// Translates a command line that did not parse. If the translation is exact, it replaces `words`
+/// and is parsed instead. Otherwise it becomes a tip in the error.
 pub(crate) fn answer(
     root: &mut Command,
     words: &mut Vec<OsString>,
     mut error: clap::Error,
 ) -> Result<ArgMatches, Rejection> {
     let texts: Option<VecDeque<_>> =
-        words.iter().skip(1).map(|it| Some(it.to_str()?.into())).collect();
+        words.iter().skip(1).map(|word| Some(word.to_str()?.into())).collect();
     let Some(given) = texts.filter(|texts| error.use_stderr() && !texts.is_empty()) else {
         return Err(error.into());
     };
+
     let line = Translation::of(root, given);
     let ours: Vec<_> =
         words.iter().take(1).cloned().chain(line.words.iter().map(Into::into)).collect();
@@ -51,14 +53,16 @@ pub(crate) fn answer(
         *words = ours;
         return Ok(parsed?);
     }
+
     let works = line.fit == Fit::Near && parsed.is_ok();
     let command = match works {
         true => Some(format!("run `idgen {}`", line.for_a_shell())),
         false => line.lacks_generate.then(|| "to generate ids, begin with `idgen generate`".into()),
     };
+
     let tips: Vec<_> = command.into_iter().chain(line.remarks).map(Into::into).collect();
     if !tips.is_empty() {
-        // clap's own tips go by spelling, and would point elsewhere.
+        // clap's own suggestions are based on spelling, and would contradict ours.
         for kind in [
             ContextKind::SuggestedArg,
             ContextKind::SuggestedSubcommand,
@@ -72,7 +76,7 @@ pub(crate) fn answer(
     Err(Rejection { error, has_command: works })
 }
 
-/// How well our words replace the user's, from best to worst.
+/// How well the translation matches what the user asked for, from best to worst.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 enum Fit {
     #[default]
@@ -81,7 +85,7 @@ enum Fit {
     Nothing,
 }
 
-/// A command line in our words, without the program's name.
+/// A command line translated to idgen's subcommands and flags, without the program's name.
 #[derive(Default)]
 struct Translation {
     words: Vec<String>,
@@ -99,6 +103,7 @@ impl Translation {
     fn of(root: &Command, mut given: VecDeque<String>) -> Self {
         let mut line = Self::default();
         line.name_subcommand(root, &mut given);
+
         let mut command = root;
         while let Some(word) = given.pop_front() {
             if word == "--" {
@@ -113,6 +118,7 @@ impl Translation {
                 line.value(command, word);
             }
         }
+
         if let Some(scheme) = line.scheme.take() {
             // A plain `uuid` leaves the version open.
             if line.words.get(1).is_some_and(|word| word == "uuid") {
@@ -124,10 +130,14 @@ impl Translation {
         line
     }
 
-    /// Makes `--from` and `--to` the first arguments. Without `--from`, the first id may tell it.
+    /// Turns `--from` and `--to` into the first two arguments. Without `--from`, guesses the source
+    /// scheme from the first id.
     fn insert_sides(&mut self) {
         let [from, to] = std::mem::take(&mut self.sides);
-        let guessed = || likely_scheme(self.words.get(1).filter(|_| to.is_some())?);
+        let guessed = || {
+            to.as_ref()?;
+            likely_scheme(self.words.get(1)?)
+        };
         if let Some(from) = from.or_else(guessed) {
             self.words.insert(1, from);
         }
@@ -136,7 +146,8 @@ impl Translation {
         }
     }
 
-    /// Puts our subcommand at the start of `given`. Most other tools have none, and only generate.
+    /// Puts our subcommand at the start of `given`. Most other tools have no subcommands, and only
+    /// generate ids.
     fn name_subcommand(&mut self, root: &Command, given: &mut VecDeque<String>) {
         let is_ours = |word: &String| root.find_subcommand(word).is_some();
         let listed = meanings(SUBCOMMANDS, &given[0]).next();
@@ -149,11 +160,15 @@ impl Translation {
             self.lacks_generate = idgen_guess::own_name(&given[0]).is_some_and(is_generated);
             given.push_front("generate".into());
         }
+
         if given[0] == "generate" && given.iter().any(|word| is_name_flag(word)) {
             self.fit = self.fit.max(Fit::Near);
             given[0] = "name".into();
             self.scheme = Some("uuid-v5".into());
-            if !given.iter().any(|it| it == "-n" || it.starts_with("--n") && !is_name_flag(it)) {
+
+            let is_namespace_flag =
+                |word: &String| word == "-n" || (word.starts_with("--n") && !is_name_flag(word));
+            if !given.iter().any(is_namespace_flag) {
                 self.take(Meaning::Near("", "the namespace is dns, url, oid, x500 or a UUID"));
                 given.insert(1, "--namespace=dns".into());
             }
@@ -162,9 +177,13 @@ impl Translation {
 
     /// Translates a flag, and takes its value from `rest`.
     fn flag(&mut self, command: &Command, word: String, rest: &mut VecDeque<String>) {
-        let (name, attached) = word.split_once('=').map_or((&*word, None), |it| (it.0, Some(it.1)));
+        let (name, attached) = match word.split_once('=') {
+            Some((name, value)) => (name, Some(value)),
+            None => (&*word, None),
+        };
         let next = attached.or(rest.front().map(String::as_str)).map(str::to_owned);
         let mut take_value = || attached.map(str::to_owned).or_else(|| rest.pop_front());
+
         if command.get_name() == "name" && is_name_flag(name) {
             self.fit = self.fit.max(Fit::Near);
             return self.words.extend(take_value());
@@ -178,6 +197,8 @@ impl Translation {
             self.sides[usize::from(name == "--to")] = take_value();
             return;
         }
+
+        // A flag such as `--ulid` names a scheme.
         let own = find_flag(command, name);
         if let Some(scheme) = name.strip_prefix("--").and_then(idgen_guess::own_name)
             && own.is_none()
@@ -186,17 +207,21 @@ impl Translation {
             self.fit = self.fit.max(Fit::Near);
             return self.words.extend(["--scheme".into(), scheme.into()]);
         }
+
+        // A row for the flag and its value wins. A row for the flag alone applies only if we have
+        // no flag of that name.
         let next = next.unwrap_or_default();
         let applies = |meaning: &Meaning| applies(*meaning, command);
         let with_kind = |kind| meanings(FLAGS, &format!("{name} {kind}")).find(applies);
-        let with_time = || with_kind("T").filter(|_| is_time(&next));
+        let with_time = || if is_time(&next) { with_kind("T") } else { None };
         let by_value = with_kind(kind_of(&next)).or_else(with_time);
-        let by_name = || meanings(FLAGS, name).find(applies).filter(|_| own.is_none());
+        let by_name = || if own.is_none() { meanings(FLAGS, name).find(applies) } else { None };
         let Some(meaning) = by_value.or_else(by_name) else {
-            let has_value = own.is_some_and(|it| it.get_action().takes_values());
+            let has_value = own.is_some_and(|arg| arg.get_action().takes_values());
             let value = if has_value && attached.is_none() { take_value() } else { None };
             return self.words.extend([word].into_iter().chain(value));
         };
+
         let Some(ours) = self.take(meaning) else { return };
         let value = if by_value.is_some() || ours.contains("{}") { take_value() } else { None };
         let value = value.as_deref().unwrap_or_default();
@@ -208,7 +233,7 @@ impl Translation {
         }
     }
 
-    /// Translates an argument that is no flag.
+    /// Translates a positional argument.
     fn value(&mut self, command: &Command, word: String) {
         let scheme = idgen_guess::own_name(&word);
         match (command.get_name(), scheme) {
@@ -232,7 +257,7 @@ impl Translation {
         self.words.push(word);
     }
 
-    /// Records how well a meaning fits, and returns our words for it.
+    /// Records how well a meaning fits, and returns our replacement for it.
     fn take(&mut self, meaning: Meaning) -> Option<&'static str> {
         let (fit, ours, remark) = match meaning {
             Meaning::Same(ours) => (Fit::Same, Some(ours), ""),
@@ -240,8 +265,9 @@ impl Translation {
             Meaning::Scheme(ours) => (Fit::Near, Some(ours), ""),
             Meaning::Nothing(remark) => (Fit::Nothing, None, remark),
         };
+
         self.fit = self.fit.max(fit);
-        if !remark.is_empty() && !self.remarks.iter().any(|it| it == remark) {
+        if !remark.is_empty() && !self.remarks.iter().any(|known| known == remark) {
             self.remarks.push(remark.into());
         }
         ours
@@ -253,10 +279,12 @@ impl Translation {
 }
 
 fn meanings(rows: &'static [Row], word: &str) -> impl Iterator<Item = Meaning> {
-    rows.iter().filter(move |(words, _)| words.split(", ").any(|it| it == word)).map(|row| row.1)
+    rows.iter()
+        .filter(move |(words, _)| words.split(", ").any(|listed| listed == word))
+        .map(|(_, meaning)| *meaning)
 }
 
-/// Whether a subcommand has what a meaning leads to.
+/// Returns whether the subcommand supports the replacement that a meaning stands for.
 fn applies(meaning: Meaning, command: &Command) -> bool {
     match meaning {
         Meaning::Same(ours) | Meaning::Near(ours, _) => match ours.split_whitespace().next() {
@@ -266,7 +294,7 @@ fn applies(meaning: Meaning, command: &Command) -> bool {
         Meaning::Scheme(_) => matches!(command.get_name(), "generate" | "name"),
         // In a subcommand that handles no single ids, `--size` or `--output` means something else.
         Meaning::Nothing(_) => {
-            ["--form", "--node"].iter().any(|it| find_flag(command, it).is_some())
+            ["--form", "--node"].iter().any(|flag| find_flag(command, flag).is_some())
         }
     }
 }
@@ -276,14 +304,17 @@ fn find_flag<'c>(command: &'c Command, name: &str) -> Option<&'c clap::Arg> {
 }
 
 fn is_generated(scheme: &str) -> bool {
-    idgen::catalog().iter().chain(idgen::presets()).any(|it| it.scheme.name.as_str() == scheme)
+    idgen::catalog()
+        .iter()
+        .chain(idgen::presets())
+        .any(|entry| entry.scheme.name.as_str() == scheme)
 }
 
 fn is_name_flag(word: &str) -> bool {
     NAME_FLAGS.contains(&word.split('=').next().unwrap_or(word))
 }
 
-/// The value of a flag, as [`FLAGS`] writes it.
+/// Classifies a flag's value in the notation of [`FLAGS`].
 fn kind_of(value: &str) -> &str {
     match value.as_bytes() {
         [b'@', ..] => "@",
@@ -292,9 +323,9 @@ fn kind_of(value: &str) -> &str {
     }
 }
 
-/// Quotes a word, if a shell would read it as more than text.
+/// Quotes a word if it contains characters that are special to a shell.
 fn quoted(word: &str) -> Cow<'_, str> {
-    let is_plain = |it: char| it.is_ascii_alphanumeric() || "-_./:=@+,".contains(it);
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:=@+,".contains(letter);
     match !word.is_empty() && word.chars().all(is_plain) {
         true => word.into(),
         false => format!("'{}'", word.replace('\'', r"'\''")).into(),

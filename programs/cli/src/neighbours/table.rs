@@ -1,24 +1,26 @@
-//! The words of neighbouring tools, and what each means in idgen.
+//! The subcommands and flags of similar tools, and their equivalents in idgen.
 //!
 //! They come from uuidgen, OSSP's uuid, the commands for ULIDs and NanoIDs, and snowflake libraries.
 
 use self::Meaning::{Near, Nothing, Same, Scheme};
 use crate::times::ONLY_UTC;
 
-/// What idgen has for a word. In our words, `{}` stands for the value of the other tool's flag.
+/// idgen's equivalent of another tool's word. In a replacement, `{}` stands for the value of that
+/// tool's flag.
 #[derive(Clone, Copy)]
 pub(super) enum Meaning {
-    /// Our words mean just the same, so the command runs with them.
+    /// The replacement means exactly the same, so the command runs with it.
     Same(&'static str),
-    /// Our words do the job, but the user must see them. The second text tells the difference.
+    /// The replacement is close, so it is only suggested. The second string explains the
+    /// difference.
     Near(&'static str, &'static str),
     /// The flag chooses this scheme.
     Scheme(&'static str),
-    /// No words can take the place of this one. The text says what to do.
+    /// There is no replacement. The string says what to do instead.
     Nothing(&'static str),
 }
 
-/// The words of a row are separated by commas.
+/// The other tools' words, separated by commas, and their meaning.
 pub(super) type Row = (&'static str, Meaning);
 
 pub(super) const SUBCOMMANDS: &[Row] = &[
@@ -37,7 +39,7 @@ pub(super) const SUBCOMMANDS: &[Row] = &[
     ("sort", Nothing("idgen does not sort ids; `sort -n` puts decimal ids in time order")),
 ];
 
-/// A row applies only if the subcommand has the flag that it leads to, and the first such row counts.
+/// The first applicable row wins. A row applies only if the subcommand has the replacement flag.
 ///
 /// A flag may be followed by the value that it must have. `N` is any number, `T` is a time, and `@` is
 /// uuidgen's name of a namespace.
@@ -94,7 +96,7 @@ pub(super) const FLAGS: &[Row] = &[
     ("--start-time, --custom-epoch, --twepoch, --base-time", Near("--epoch {}", ONE_EPOCH)),
 ];
 
-/// These give `idgen name` its names.
+/// The flags with which other tools pass a name to hash.
 pub(super) const NAME_FLAGS: [&str; 2] = ["--name", "-N"];
 
 /// `--hex` means the digits of the result in some tools, and those of the name in uuidgen.
@@ -110,7 +112,8 @@ pub(super) const SIDES: Meaning =
 const OUTPUTS: &str = "idgen prints one id per line to standard output; pass --json for JSON, or \
     --form to choose the encoding";
 
-const SHARDS: &str = "in instagram ids, the shard is the node id, so pass --node; --shard is for generating ids of the scheme sharded";
+const SHARDS: &str = "in instagram ids, the shard is the node id, so pass --node; \
+    --shard is for generating ids of the scheme sharded";
 
 const NO_NANOID: &str = "idgen does not generate NanoIDs, or ids with a custom length or \
     alphabet; for a short random id, run `idgen generate uuid-v4 --form base62`";
@@ -123,7 +126,7 @@ const STRIDE: &str =
 
 const ONE_EPOCH: &str = "ids with different epochs can be equal, so never change a column's epoch";
 
-/// Advice for a format that idgen can inspect, but not generate.
+/// Returns advice for a format that idgen can decode, but not generate.
 pub(super) fn not_generated(name: &str) -> String {
     match name {
         "nanoid" => NO_NANOID.into(),

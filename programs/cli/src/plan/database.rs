@@ -8,7 +8,7 @@ use idgen::plan::{Architecture, Plan};
 use idgen::sql::Postgres;
 use idgen_migrate::session::{Engine, Session};
 
-use super::timing::{PATIENCE, median};
+use super::timing::{TIMEOUT, median};
 use crate::choice;
 use crate::exit::Failure;
 
@@ -19,10 +19,12 @@ pub(super) fn measure(plan: &mut Plan, address: Option<&str>) -> Result<(), Fail
     let connecting = Session::connect(address.unwrap_or("sqlite::memory:"));
     let mut session = runtime.block_on(connecting).map_err(failed)?;
     let engine = session.engine();
+
     let mut run = |sql: &str| {
-        let answer = runtime.block_on(tokio::time::timeout(PATIENCE, session.run(sql)));
-        answer.map_err(|_| failed(format!("no answer in {PATIENCE:?}")))?.map_err(failed)
+        let answer = runtime.block_on(tokio::time::timeout(TIMEOUT, session.run(sql)));
+        answer.map_err(|_| failed(format!("no answer in {TIMEOUT:?}")))?.map_err(failed)
     };
+
     let (create, next, method) = match engine {
         Engine::Postgres => (
             "CREATE TEMPORARY SEQUENCE idgen_plan",
@@ -40,6 +42,7 @@ pub(super) fn measure(plan: &mut Plan, address: Option<&str>) -> Result<(), Fail
             "a temporary SQLite table; pass --database-url to measure a server",
         ),
     };
+
     run(create)?;
     let time = median(Duration::ZERO, &mut || run(next))?;
     plan.set_latency(Architecture::DatabaseSequence, time, method);

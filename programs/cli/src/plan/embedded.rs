@@ -19,7 +19,7 @@ const MAX_BATCH: u16 = 1_024;
 const LONGEST_TICK: Duration = Duration::from_secs(1);
 
 pub(super) fn measure(plan: &mut Plan) -> Result<(), Failure> {
-    let Some(scheme) = plan.answer.scheme.filter(|_| plan.setup.configuration.is_some()) else {
+    let (Some(scheme), Some(_)) = (plan.answer.scheme, &plan.setup.configuration) else {
         return Ok(());
     };
     let tick = scheme.timebase.map_or(Duration::ZERO, |base| base.tick());
@@ -27,6 +27,7 @@ pub(super) fn measure(plan: &mut Plan) -> Result<(), Failure> {
         note("the generator was not measured, because its tick is longer than a second");
         return Ok(());
     }
+
     let mut recipe = Recipe::of(scheme);
     let node = recipe.needs_node().then_some(0);
     recipe.settings = plan.answer.settings;
@@ -37,14 +38,19 @@ pub(super) fn measure(plan: &mut Plan) -> Result<(), Failure> {
     if scheme.timebase.is_none() && node.is_some() {
         recipe.settings.start = Start::Granted(Window::from_start(0));
     }
+
     let ids = AnyIds::without_lease(recipe).map_err(|error| failed_start(&scheme, error))?;
     let mut fields = scheme.layout.data_fields();
-    let ids =
-        fields.try_fold(ids, |ids, it| ids.with_field(it.name().as_str(), 0)).map_err(stalled)?;
+    let ids = fields
+        .try_fold(ids, |ids, field| ids.with_field(field.name().as_str(), 0))
+        .map_err(stalled)?;
 
     // Keep a batch small enough for one tick, so that waiting for the next tick is not counted as
     // latency.
-    let batch = plan.capacity.sequence.map_or(MAX_BATCH, |it| 1 << it.bits.min(MAX_BATCH.ilog2()));
+    let batch = plan
+        .capacity
+        .sequence
+        .map_or(MAX_BATCH, |sequence| 1 << sequence.bits.min(MAX_BATCH.ilog2()));
     plan.measured_rate = Some(rate(idgen_loops::optimised(&ids), batch, SPAN.max(2 * tick))?);
     let mut single_calls = || idgen_loops::timing::discard(&ids, batch).map_err(stalled);
     let time = median(tick, &mut single_calls)? / batch.into();
@@ -56,7 +62,9 @@ pub(super) fn measure(plan: &mut Plan) -> Result<(), Failure> {
 fn rate(ids: &dyn ErasedGenerator, batch: u16, span: Duration) -> Result<f64, Failure> {
     let mut words = vec![0; batch.into()];
     ids.fill_words(&mut words).map_err(|failed| stalled(failed.error))?;
-    let (start, mut made) = (SystemClock.monotonic(), 0.0);
+
+    let start = SystemClock.monotonic();
+    let mut made = 0.0;
     loop {
         ids.fill_words(black_box(&mut words)).map_err(|failed| stalled(failed.error))?;
         made += f64::from(batch);

@@ -137,7 +137,8 @@ impl Demand {
         load.imbalance = self.imbalance.unwrap_or(load.imbalance);
         load.surge = self.surge.unwrap_or(load.surge);
         load.restarts = self.restarts.or(load.restarts);
-        load.window_seconds = self.window.map_or(load.window_seconds, |it| it.as_secs_f64());
+        load.window_seconds =
+            self.window.map_or(load.window_seconds, |window| window.as_secs_f64());
     }
 }
 
@@ -169,6 +170,7 @@ impl Costs {
         load.copies = self.copies.unwrap_or(load.copies);
         load.batch = self.batch.unwrap_or(load.batch);
         load.server_rate = self.server_rate.unwrap_or(load.server_rate);
+
         let prices = &mut load.prices;
         prices.gigabyte_month = self.storage_price.unwrap_or(prices.gigabyte_month);
         prices.million_requests = self.request_price.unwrap_or(prices.million_requests);

@@ -87,6 +87,7 @@ pub(crate) fn run(arguments: &PlanArguments) -> Result<(), Failure> {
     if let Some(change) = arguments.successor.change(&arguments.custom)? {
         return run_successor(arguments, &change);
     }
+
     let mut plan = plan(arguments)?;
     if arguments.case_study {
         plan.case_study = case_study::claims();
@@ -94,6 +95,7 @@ pub(crate) fn run(arguments: &PlanArguments) -> Result<(), Failure> {
     if arguments.measure {
         measure(&mut plan, arguments)?;
     }
+
     if let Some(path) = &arguments.write {
         let title = &plan.answer.title;
         let Some(text) = &plan.setup.configuration else {
@@ -104,6 +106,7 @@ pub(crate) fn run(arguments: &PlanArguments) -> Result<(), Failure> {
         };
         write_configuration(text, &configured(text, title)?, path)?;
     }
+
     show(arguments, &plan.report(), || plan.to_json())
 }
 
@@ -133,7 +136,7 @@ fn load(arguments: &PlanArguments) -> Result<Load, Failure> {
     let mut load = match arguments.demand.rate {
         Some(rate) => Load::new(rate),
         None if arguments.case_study => case_study::load(),
-        // The layout is given, so only the load's years and wishes count.
+        // The layout is given, so only the years and the requirements matter, and any rate will do.
         None if arguments.successor.new_layout.is_some() => Load::new(1.0),
         None => {
             return Err(Failure::usage("--rate is required").tip(
@@ -141,6 +144,7 @@ fn load(arguments: &PlanArguments) -> Result<Load, Failure> {
             ));
         }
     };
+
     arguments.demand.apply(&mut load);
     arguments.wishes.apply(&mut load);
     arguments.costs.apply(&mut load);
@@ -159,7 +163,8 @@ fn planner(arguments: &PlanArguments) -> Planner<'_> {
 
 fn plan(arguments: &PlanArguments) -> Result<Plan, Failure> {
     check_scheme_name(arguments.scheme.as_deref())?;
-    let (load, planner) = (load(arguments)?, planner(arguments));
+    let load = load(arguments)?;
+    let planner = planner(arguments);
     let planned = if arguments.custom.config.is_some() {
         let (chosen, _) = choice::recipe("", &arguments.custom)?;
         planner.check(&load, chosen.scheme, chosen.settings)

@@ -1,5 +1,5 @@
 //! Measures the latency of a request to a ticket server (a central server that hands out ids). If
-//! the user gives no URL of a running `idgen serve`, we start a minimal counter server on the
+//! the user passes no URL of a running `idgen serve`, we start a minimal counter server on the
 //! loopback interface and measure that instead.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -10,7 +10,7 @@ use std::time::Duration;
 use idgen::input::excerpt;
 use idgen::plan::{Architecture, Plan};
 
-use super::timing::{PATIENCE, median};
+use super::timing::{TIMEOUT, median};
 use crate::exit::Failure;
 
 /// The most bytes to read from one HTTP response. A response with one id is much shorter.
@@ -31,10 +31,12 @@ pub(super) fn measure(plan: &mut Plan, url: Option<&str>) -> Result<(), Failure>
 
 fn time_server(url: &str) -> Result<Duration, Failure> {
     let host = url.strip_prefix("http://").unwrap_or(url).trim_end_matches('/');
-    let is_plain = host.chars().all(|it| it.is_ascii_alphanumeric() || ".-_:[]".contains(it));
+    let is_plain =
+        host.chars().all(|letter| letter.is_ascii_alphanumeric() || ".-_:[]".contains(letter));
     if !is_plain || !host.contains(':') {
         return Err(Failure::Usage("--server-url must have the form http://HOST:PORT".into()));
     }
+
     let mut connection = BufReader::new(connect(host).map_err(failed)?);
     let request = format!("GET /v1/ids HTTP/1.1\r\nHost: {host}\r\n\r\n");
     median(Duration::ZERO, &mut || {
@@ -51,6 +53,7 @@ fn read_answer(answer: &mut dyn BufRead) -> io::Result<()> {
     if !line.starts_with("HTTP/1.1 200") {
         return Err(io::Error::other(format!("it answered '{}'", excerpt(line.trim()))));
     }
+
     let mut length: Option<u16> = None;
     while !line.trim().is_empty() {
         line.clear();
@@ -59,6 +62,7 @@ fn read_answer(answer: &mut dyn BufRead) -> io::Result<()> {
             length = value.trim().parse().ok();
         }
     }
+
     let length =
         length.ok_or_else(|| io::Error::other("it does not respond like `idgen serve`"))?;
     answer.read_exact(&mut vec![0; length.into()])
@@ -77,6 +81,7 @@ fn start_counter() -> io::Result<TcpStream> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let client = connect(&listener.local_addr()?.to_string())?;
     let (mut server, _) = listener.accept()?;
+
     thread::Builder::new().spawn(move || {
         (1_u64..).try_for_each(|number| {
             server.read_exact(&mut [0])?;
@@ -89,17 +94,17 @@ fn start_counter() -> io::Result<TcpStream> {
 fn connect(host: &str) -> io::Result<TcpStream> {
     let mut stream = Err(io::Error::other("its host name does not resolve to an address"));
     for address in host.to_socket_addrs()? {
-        stream = stream.or_else(|_| TcpStream::connect_timeout(&address, PATIENCE));
+        stream = stream.or_else(|_| TcpStream::connect_timeout(&address, TIMEOUT));
     }
     let stream = stream?;
     stream.set_nodelay(true)?;
-    stream.set_read_timeout(Some(PATIENCE))?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
     Ok(stream)
 }
 
 fn failed(error: io::Error) -> Failure {
     let why = match error.kind() {
-        io::ErrorKind::WouldBlock => format!("no answer in {PATIENCE:?}"),
+        io::ErrorKind::WouldBlock => format!("no answer in {TIMEOUT:?}"),
         _ => error.to_string(),
     };
     Failure::Data(format!("cannot measure the ticket server: {why}"))

@@ -16,8 +16,8 @@ use crate::choice;
 use crate::exit::{Failure, note};
 use crate::input::configuration_text;
 
-/// Flags of `idgen plan` that mean nothing for a successor.
-const OTHERS: [&str; 14] = [
+/// The flags of `idgen plan` that do not apply to a successor.
+const CONFLICTING_FLAGS: [&str; 14] = [
     "scheme",
     "config",
     "layout",
@@ -39,7 +39,7 @@ const OTHERS: [&str; 14] = [
 pub(super) struct Successor {
     /// Plan the layout that follows this one: a name from idgen schemes, a configuration file, or
     /// bits such as 41:10:12 with --epoch and --tick
-    #[arg(long, value_name = "OLD", conflicts_with_all = OTHERS)]
+    #[arg(long, value_name = "OLD", conflicts_with_all = CONFLICTING_FLAGS)]
     #[arg(value_parser = crate::arguments::scheme_or_other)]
     successor_of: Option<String>,
     /// The earliest old id that was ever issued; needed if no room remains above the old ids
@@ -70,10 +70,11 @@ pub(super) struct Successor {
 }
 
 impl Successor {
-    /// The requested change; `None` without `--successor-of`.
+    /// Returns the requested change, or `None` without `--successor-of`.
     pub(super) fn change(&self, custom: &Custom) -> Result<Option<Change>, Failure> {
         let Some(old) = &self.successor_of else { return Ok(None) };
         let old = predecessor(old, custom)?;
+
         if let Some(id) = self.first_id.filter(|&id| old.scheme.layout.check(id.into()).is_err())
             && id.cast_signed() < 0
         {
@@ -83,14 +84,20 @@ impl Successor {
             ))
             .tip("pass the smallest id that is not negative"));
         }
+
         let mut change = Change::of(old.scheme);
         change.settings = old.settings;
-        (change.first_id, change.last_id) = (self.first_id, self.last_id);
-        (change.at, change.after_end) = (self.change_at, self.after_end);
-        (change.layout, change.tick) = (self.new_layout, self.new_tick);
+        change.first_id = self.first_id;
+        change.last_id = self.last_id;
+        change.at = self.change_at;
+        change.after_end = self.after_end;
+        change.layout = self.new_layout;
+        change.tick = self.new_tick;
         change.gap = self.gap.unwrap_or(change.gap);
+
         if let Some(earlier) = old.succession {
-            let (name, oldest) = (old.scheme.name, earlier.predecessor().scheme.name);
+            let name = old.scheme.name;
+            let oldest = earlier.predecessor().scheme.name;
             if !earlier.keeps_order() {
                 return Err(Failure::usage(format!(
                     "{name} already uses the range below the {oldest} ids, so no layout can \
@@ -98,6 +105,7 @@ impl Successor {
                 ))
                 .tip("switch to wider ids with `idgen migrate`"));
             }
+
             let least = earlier.parts().map(|(_, ids)| *ids.start()).min();
             let least = least.and_then(|id| u64::try_from(id).ok()).unwrap_or(0);
             change.first_id = Some(self.first_id.map_or(least, |id| id.min(least)));
@@ -117,6 +125,7 @@ fn predecessor(value: &str, custom: &Custom) -> Result<Recipe, Failure> {
         let scheme = choice::described(name, custom)?;
         scheme.map(Recipe::of).ok_or_else(|| Failure::Usage("name a scheme".into()))
     };
+
     let format = idgen_guess::find(value);
     if format.is_some_and(|format| format.scheme.is_none()) {
         return Err(Failure::usage(format!(
@@ -127,6 +136,7 @@ fn predecessor(value: &str, custom: &Custom) -> Result<Recipe, Failure> {
     if idgen::find(value).is_some() || format.is_some() {
         return described(Some(value), custom);
     }
+
     if Path::new(value).exists() {
         if custom.sets_time() {
             return Err(Failure::usage(format!(
@@ -138,6 +148,7 @@ fn predecessor(value: &str, custom: &Custom) -> Result<Recipe, Failure> {
         return read_config(&configuration_text(Path::new(value))?)
             .map_err(|error| Failure::Data(format!("in {value}:\n{error}")));
     }
+
     match layout(value) {
         Ok(bits) if custom.epoch.is_some() => {
             described(None, &Custom { layout: Some(bits), ..custom.clone() })

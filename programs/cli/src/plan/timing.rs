@@ -1,4 +1,4 @@
-//! The median time of a call.
+//! Measures the median time of a call.
 
 use std::time::Duration;
 
@@ -9,8 +9,8 @@ use crate::exit::Failure;
 /// How long each measurement runs.
 pub(super) const SPAN: Duration = Duration::from_millis(300);
 
-/// How long a server may take to answer.
-pub(super) const PATIENCE: Duration = Duration::from_secs(5);
+/// How long to wait for a server to respond.
+pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Limits the calls in one measurement, so that a server in production gets little extra load.
 const MAX_CALLS: usize = 1_000;

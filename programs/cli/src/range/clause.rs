@@ -1,4 +1,4 @@
-//! A range of ids as an SQL condition.
+//! Building blocks for writing a range of ids as an SQL condition.
 
 use clap::ValueEnum;
 use idgen::sql::{NamePart, split_name};
@@ -56,8 +56,8 @@ impl Column {
     }
 }
 
-/// An id as a text literal. If a dialect is given, the literal compares by bytes, regardless of the
-/// column's collation.
+/// Formats an id as a string literal. If a dialect is given, the literal compares by bytes,
+/// regardless of the column's collation.
 pub(super) fn text_literal(id: &str, dialect: Option<Dialect>) -> String {
     match dialect {
         None => format!("'{id}'"),

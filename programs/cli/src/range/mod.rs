@@ -1,4 +1,4 @@
-//! `idgen range`: the first and the last id of a time range, for index scans.
+//! `idgen range`: prints the first and the last id of a time range, for index scans.
 
 mod clause;
 mod layouts;
@@ -21,7 +21,7 @@ use crate::choice::{LIST_SCHEMES, with_succession};
 use crate::exit::{Failure, note};
 use crate::input;
 use crate::stdout;
-use crate::times::{TimeFlags, note_doubt, of_flag};
+use crate::times::{TimeFlags, note_time_warning, of_flag};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -115,12 +115,12 @@ impl Period {
     fn of(arguments: &Arguments) -> Result<Self, Failure> {
         let times = arguments.time_flags.reader();
         let read = |flag, text: &Option<String>| {
-            text.as_ref().map(|it| of_flag(&times, flag, it)).transpose()
+            text.as_ref().map(|text| of_flag(&times, flag, text)).transpose()
         };
         let Arguments { from, to, at, .. } = arguments;
         let period =
             Self { from: read("--from", from)?, to: read("--to", to)?, at: read("--at", at)? };
-        note_doubt(&times);
+        note_time_warning(&times);
 
         // Without --sql, a date is a usual way to ask for the first id of a day.
         if let Some(at) = at
@@ -146,6 +146,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let scheme = scheme.ok_or_else(|| Failure::usage("a scheme is required").tip(LIST_SCHEMES))?;
     let prefix = arguments.prefix.as_deref().map(Prefix::try_new).transpose();
     let prefix = prefix.map_err(|error| Failure::Usage(format!("--prefix: {error}")))?;
+
     let ranges = match &succession {
         Some(both) => ranges_of_both(both, &period)?,
         None => vec![ends(&scheme, &period)?],
@@ -153,6 +154,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if ranges.len() > 1 && arguments.sql.is_none() {
         note(&format!("the ids from this period form {} separate ranges", ranges.len()));
     }
+
     let text = Text { scheme, succession, codec, form: form(&arguments.form), prefix };
     let shown = match &arguments.sql {
         Some(column) => clause(&text, column, &ranges, arguments.column_type, arguments.dialect)?,
@@ -164,21 +166,24 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     stdout::print(shown)
 }
 
-/// Whether `idgen range` supports the scheme: the ids of a time range must be contiguous.
+/// Returns whether `idgen range` supports the scheme, which requires the ids of a time range to be
+/// contiguous.
 fn has_ranges(entry: &Entry) -> bool {
     entry.scheme.words_between(UnixTime::EPOCH, UnixTime::EPOCH).is_ok()
 }
 
 fn range_names() -> Vec<PossibleValue> {
     let has_time = |format: &Format| {
-        format.scheme.is_some_and(|it| it.timebase.is_some() && it.layout.is_time_ordered())
+        format
+            .scheme
+            .is_some_and(|scheme| scheme.timebase.is_some() && scheme.layout.is_time_ordered())
     };
     let mut values = names(has_ranges, has_time);
     values.extend(codec_names(|codec| codec.scheme.timebase.is_some()));
     values
 }
 
-/// The codec that writes the ids, if they are those of another system.
+/// Returns the codec that writes the ids, if they belong to another system.
 fn codec(arguments: &Arguments) -> Result<Option<Codec>, Failure> {
     let Some(codec) = arguments.scheme.as_deref().and_then(Codec::find) else { return Ok(None) };
     let unsupported = match form(&arguments.form) {
@@ -191,7 +196,7 @@ fn codec(arguments: &Arguments) -> Result<Option<Codec>, Failure> {
     Err(Failure::usage(format!("{unsupported} cannot be used with {} ids", codec.name)))
 }
 
-/// The first and the last id of the requested time.
+/// Returns the first and the last id of the requested period.
 fn ends(scheme: &Scheme, period: &Period) -> Result<[u128; 2], Failure> {
     let words = match (period.at, period.from, period.to) {
         (Some(at), ..) => scheme.words_at(at).map_err(|error| match error {
@@ -233,7 +238,7 @@ fn no_ids_between(scheme: &Scheme, from: UnixTime, to: UnixTime) -> Failure {
     }
 }
 
-/// The first and the last id of each range of the requested time, in both layouts.
+/// Returns the first and the last id of each range in the requested period, across both layouts.
 fn ranges_of_both(both: &Succession, period: &Period) -> Result<Vec<[u128; 2]>, Failure> {
     let words = |scheme: &Scheme| -> Result<Option<RangeInclusive<u128>>, TimeRangeError> {
         match period.from.zip(period.to) {
@@ -241,14 +246,17 @@ fn ranges_of_both(both: &Succession, period: &Period) -> Result<Vec<[u128; 2]>, 
             None => Ok(period.at.and_then(|at| scheme.words_at(at).ok())),
         }
     };
+
     let begin = period.from.or(period.at);
     if let Some(since) = both.predecessor().since.filter(|&since| begin < Some(since)) {
         return Err(Failure::data(format!("ids from before {since} have an older layout"))
             .tip("for that period, pass the earlier file to --config"));
     }
+
     let ranges = layouts::ranges(both, words).map_err(|error| Failure::Usage(error.to_string()))?;
     if ranges.is_empty() {
-        let (old, new) = (both.predecessor().scheme.name, both.successor().name);
+        let old = both.predecessor().scheme.name;
+        let new = both.successor().name;
         return Err(Failure::Data(format!("neither {old} nor {new} has ids from that period")));
     }
     Ok(ranges)
@@ -272,6 +280,10 @@ impl Text<'_> {
         self.form.unwrap_or(self.scheme.text)
     }
 
+    fn form_name(&self) -> &'static str {
+        self.codec.map_or(self.form().name(), |codec| codec.name)
+    }
+
     /// Writes the first and the last id of a range.
     fn write(&self, [first, last]: [u128; 2]) -> [String; 2] {
         match &self.codec {
@@ -288,20 +300,23 @@ impl Text<'_> {
         }
     }
 
-    /// The id in decimal. It is negative if an old layout has overflowed into the sign bit.
+    /// Formats the id in decimal. It is negative if an old layout has overflowed into the sign bit.
     fn number(&self, word: u128) -> String {
         let is_signed = self.succession.is_some_and(|both| both.predecessor().is_signed);
-        let signed = u64::try_from(word).ok().filter(|_| is_signed);
-        signed.map_or_else(|| word.to_string(), |word| word.cast_signed().to_string())
+        match u64::try_from(word) {
+            Ok(word) if is_signed => word.cast_signed().to_string(),
+            _ => word.to_string(),
+        }
     }
 
-    /// Whether the texts sort in the order of the ids. Typed ids do, as all have the same length.
+    /// Returns whether the strings sort in the order of the ids. Typed ids do, because they all
+    /// have the same length.
     fn sorts(&self) -> bool {
         self.codec.map_or(self.prefix.is_some() || self.form().sorts(), |codec| codec.sorts())
     }
 }
 
-/// The range as an SQL condition, with literals of the column's type.
+/// Formats the ranges as an SQL `WHERE` clause, with literals of the column's type.
 fn clause(
     text: &Text<'_>,
     column: &Column,
@@ -309,79 +324,20 @@ fn clause(
     kind: Option<ColumnType>,
     dialect: Option<Dialect>,
 ) -> Result<String, Failure> {
-    let (scheme, form) = (&text.scheme, text.form());
-    let is_narrow = scheme.layout.width() == 64;
-    let usual = if is_narrow { ColumnType::Integer } else { ColumnType::Uuid };
     let is_guessed = kind.is_none();
-    let kind = kind.unwrap_or(if text.codec.is_some() { ColumnType::Text } else { usual });
-    if let Some(codec) = text.codec.filter(|_| kind == ColumnType::Uuid) {
-        return Err(Failure::usage(format!("{} ids are not UUIDs", codec.name))
-            .tip("choose another --column-type, such as text"));
+    let kind = kind.unwrap_or(match text.scheme.layout.width() {
+        _ if text.codec.is_some() => ColumnType::Text,
+        64 => ColumnType::Integer,
+        _ => ColumnType::Uuid,
+    });
+    check_column_type(text, kind)?;
+    let column = column.written(dialect).map_err(Failure::usage)?;
+
+    if kind == ColumnType::Text {
+        check_collation(text, dialect)?;
     }
-    // A notation with both letter cases has the same demands on a collation as base 62.
-    let has_cases = |codec: Codec| text.form.is_none() && codec.has_cases();
-    let form_name = text.codec.map_or(form.name(), |codec| codec.name);
-    if kind != ColumnType::Text && (text.form.is_some() || text.prefix.is_some()) {
-        let flag = if text.prefix.is_some() { "--prefix" } else { "--form" };
-        return Err(Failure::usage(format!("{flag} works only for a text column"))
-            .tip(format!("pass --column-type text, or omit {flag}")));
-    }
-    let name = scheme.name;
-    if is_narrow != (kind == ColumnType::Integer) && kind != ColumnType::Text {
-        let bits = scheme.layout.width();
-        let fitting = if is_narrow { "integer" } else { "uuid, binary" };
-        return Err(Failure::usage(format!(
-            "{name} ids have {bits} bits and do not fit this --column-type"
-        ))
-        .tip(format!("choose {fitting} or text")));
-    }
-    if kind == ColumnType::Text && !text.sorts() {
-        let way = match text.codec.filter(Codec::is_form) {
-            Some(codec) => {
-                format!("store them as numbers, and use `idgen range {}`", codec.scheme.name)
-            }
-            None => "store them in a form that sorts, such as base32 or hex, and pass it as --form"
-                .into(),
-        };
-        return Err(Failure::usage(format!(
-            "{form_name} strings do not sort in the order of the ids"
-        ))
-        .tip(way));
-    }
-    let column = column.written(dialect).map_err(|why| Failure::Usage(why.into()))?;
-    if kind == ColumnType::Text && dialect.is_none() {
-        if text.prefix.is_none()
-            && text.codec.map_or(matches!(form, Form::Base58 | Form::Base62), has_cases)
-        {
-            return Err(Failure::usage(format!(
-                "{form_name} strings need a collation that compares bytes, and most collations do \
-                 not"
-            ))
-            .tip("add --dialect postgres, mysql or sqlite to get a clause with such a collation"));
-        }
-        note(
-            "this clause needs a collation that sorts 0-9 before A-Z; pass --dialect to include \
-             one",
-        );
-    } else if kind == ColumnType::Text {
-        note(
-            "this clause compares bytes, so the stored ids must have the same letter case as its \
-             bounds",
-        );
-    }
-    // Only PostgreSQL's usual column for these ids is a UUID, and a wrong type selects no row.
-    let is_doubtful =
-        matches!(dialect, Some(Dialect::Mysql | Dialect::Sqlite)) || form != Form::Uuid;
-    if is_guessed && kind == ColumnType::Uuid && is_doubtful {
-        let own = if form == Form::Uuid {
-            ""
-        } else {
-            ", or --column-type text for the scheme's own text form"
-        };
-        note(&format!(
-            "this clause assumes that the column stores {name} ids as UUIDs with hyphens; add \
-             --column-type binary for BINARY(16) or BLOB{own}"
-        ));
+    if is_guessed && kind == ColumnType::Uuid {
+        note_assumed_uuid(text, dialect);
     }
     let condition = |ends: &[u128; 2]| {
         let [first, last] = literals(text, *ends, kind, dialect);
@@ -394,14 +350,106 @@ fn clause(
     })
 }
 
-/// The ends of a range as SQL literals.
+/// Fails if a column of this type cannot hold the ids in a way that a range can select.
+fn check_column_type(text: &Text<'_>, kind: ColumnType) -> Result<(), Failure> {
+    if kind == ColumnType::Text {
+        return check_sorts(text);
+    }
+    if kind == ColumnType::Uuid
+        && let Some(codec) = text.codec
+    {
+        return Err(Failure::usage(format!("{} ids are not UUIDs", codec.name))
+            .tip("choose another --column-type, such as text"));
+    }
+    if text.form.is_some() || text.prefix.is_some() {
+        let flag = if text.prefix.is_some() { "--prefix" } else { "--form" };
+        return Err(Failure::usage(format!("{flag} works only for a text column"))
+            .tip(format!("pass --column-type text, or omit {flag}")));
+    }
+
+    let name = text.scheme.name;
+    let bits = text.scheme.layout.width();
+    if (bits == 64) != (kind == ColumnType::Integer) {
+        let fitting = if bits == 64 { "integer" } else { "uuid, binary" };
+        return Err(Failure::usage(format!(
+            "{name} ids have {bits} bits and do not fit this --column-type"
+        ))
+        .tip(format!("choose {fitting} or text")));
+    }
+    Ok(())
+}
+
+/// Fails if the ids' strings do not sort in the order of the ids.
+fn check_sorts(text: &Text<'_>) -> Result<(), Failure> {
+    if text.sorts() {
+        return Ok(());
+    }
+
+    let tip = match text.codec.filter(Codec::is_form) {
+        Some(codec) => {
+            format!("store them as numbers, and use `idgen range {}`", codec.scheme.name)
+        }
+        None => {
+            "store them in a form that sorts, such as base32 or hex, and pass it as --form".into()
+        }
+    };
+    let form_name = text.form_name();
+    Err(Failure::usage(format!("{form_name} strings do not sort in the order of the ids")).tip(tip))
+}
+
+/// Says what a text column's collation must do. Fails if a usual collation would select wrong rows.
+fn check_collation(text: &Text<'_>, dialect: Option<Dialect>) -> Result<(), Failure> {
+    if dialect.is_some() {
+        note(
+            "this clause compares bytes, so the stored ids must have the same letter case as its \
+             bounds",
+        );
+        return Ok(());
+    }
+
+    let is_case_sensitive = match text.codec {
+        Some(codec) => text.form.is_none() && codec.has_cases(),
+        None => matches!(text.form(), Form::Base58 | Form::Base62),
+    };
+    if text.prefix.is_none() && is_case_sensitive {
+        return Err(Failure::usage(format!(
+            "{} strings need a collation that compares bytes, and most collations do not",
+            text.form_name()
+        ))
+        .tip("add --dialect postgres, mysql or sqlite to get a clause with such a collation"));
+    }
+
+    note("this clause needs a collation that sorts 0-9 before A-Z; pass --dialect to include one");
+    Ok(())
+}
+
+/// Warns if the default column type may be wrong, because a clause for the wrong type selects no
+/// rows. Only PostgreSQL usually stores these ids in a UUID column.
+fn note_assumed_uuid(text: &Text<'_>, dialect: Option<Dialect>) {
+    let is_uuid_form = text.form() == Form::Uuid;
+    let lacks_uuid_type = matches!(dialect, Some(Dialect::Mysql | Dialect::Sqlite));
+    if is_uuid_form && !lacks_uuid_type {
+        return;
+    }
+
+    let name = text.scheme.name;
+    let own =
+        if is_uuid_form { "" } else { ", or --column-type text for the scheme's own text form" };
+    note(&format!(
+        "this clause assumes that the column stores {name} ids as UUIDs with hyphens; add \
+         --column-type binary for BINARY(16) or BLOB{own}"
+    ));
+}
+
+/// Formats the ends of a range as SQL literals.
 fn literals(
     text: &Text<'_>,
     ends: [u128; 2],
     kind: ColumnType,
     dialect: Option<Dialect>,
 ) -> [String; 2] {
-    let hex = Text { codec: text.codec.map(|it| it.in_hex()), form: Some(Form::Hex), ..*text };
+    let hex =
+        Text { codec: text.codec.map(|codec| codec.in_hex()), form: Some(Form::Hex), ..*text };
     match kind {
         ColumnType::Integer => ends.map(|word| text.number(word)),
         ColumnType::Uuid => {
@@ -412,7 +460,7 @@ fn literals(
     }
 }
 
-/// The range as a JSON object.
+/// Formats a range as one line of JSON.
 fn record(text: &Text<'_>, ends: [u128; 2]) -> String {
     let scheme = &text.scheme;
     let ids = text.write(ends);
@@ -425,6 +473,7 @@ fn record(text: &Text<'_>, ends: [u128; 2]) -> String {
             scheme: own.map(|own| own.name.to_string()),
         }
     });
+
     let form = if text.prefix.is_some() { Form::Base32 } else { text.form() };
     let form = if text.codec.is_some() && text.form.is_none() { "native" } else { form.name() };
     let prefix = text.prefix.map(Prefix::as_str);

@@ -1,4 +1,4 @@
-//! The flags that say where sequences are kept, and which numbers a sequence has.
+//! The flags that say where sequences are stored, and which numbers a sequence issues.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -22,7 +22,7 @@ pub(crate) struct Location {
 }
 
 impl Location {
-    /// Whether a flag or one of our variables names the store or the folder.
+    /// Returns whether a flag or one of our environment variables names the store or the folder.
     pub(super) fn is_named(&self) -> bool {
         let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
         self.store.is_some()
@@ -31,23 +31,32 @@ impl Location {
             || is_set(idgen::STATE_VARIABLE)
     }
 
-    /// With a blank `$IDGEN_STORE`, the default folder serves only if `is_in_use` says so of its
-    /// sequences. A new sequence there could repeat the numbers of the store that was meant.
+    /// Returns the store or the folder that holds the sequences.
+    ///
+    /// If `$IDGEN_STORE` is blank, the operator probably meant a store, and a new sequence in the
+    /// default folder could repeat that store's numbers. So the folder is then accepted only if
+    /// `is_in_use` returns true for its sequences.
     pub(crate) fn place(&self, is_in_use: impl Fn(&Sequences) -> bool) -> Result<Place, Failure> {
         // clap does not detect the conflict if one flag is before the subcommand and one after it.
         if self.store.is_some() && self.state.is_some() {
             return Err(Failure::Usage("pass either --store or --state, not both".into()));
         }
-        let (store, state) = (self.store.clone(), self.state.clone());
-        let state = State { store, state, replica: None, namespace: None };
+
+        let state = State {
+            store: self.store.clone(),
+            state: self.state.clone(),
+            replica: None,
+            namespace: None,
+        };
         if let Err(refusal) = state.refuse_blank_variable() {
             let folder = idgen::state_folder().map(|path| Place::in_folder(path).sequence_store());
             if !folder.is_some_and(|folder| is_in_use(&Sequences::new(folder, Options::new()))) {
                 return Err(refusal);
             }
         }
+
         let place = state.place()?;
-        // A command lasts only a moment, so it need not follow a move while it runs.
+        // Check once whether the fleet has moved. The command is too short-lived to keep watching.
         match state::following(place.clone())?.next() {
             Some(next) if next.follow().map_err(|error| state::failure(&error))? => {
                 Ok(next.next_store().clone().into())
@@ -82,7 +91,7 @@ impl Shape {
         self.limit.map_or(options, |limit| options.limit(limit))
     }
 
-    /// Sets the next number, and changes the stride as far as the flags allow.
+    /// Sets the next number. Changes the stride too, if `--change-stride` was passed.
     pub(super) fn set(&self, sequences: &Sequences, name: &str, next: u64) -> Result<(), Error> {
         match self.change_stride {
             true => sequences.change_stride(name, next),
@@ -119,7 +128,8 @@ pub(crate) struct KindFlags {
 
 impl KindFlags {
     pub(crate) fn kind(&self) -> Result<Option<Kind>, Failure> {
-        let (cycle, dated) = (self.cycle.as_ref(), self.format.clone().zip(self.zone.clone()));
+        let cycle = self.cycle.as_ref();
+        let dated = self.format.clone().zip(self.zone.clone());
         let has_dated_flag = self.per.is_some() || self.zone.is_some();
         Ok(match (cycle.zip(self.reuse_after), dated) {
             (Some((numbers, wait)), _) if !has_dated_flag => Some(Kind::cycle(numbers, wait)?),
@@ -137,7 +147,7 @@ impl KindFlags {
             (None, None) if !has_dated_flag && self.reuse_after.is_none() => {
                 self.ordered.then_some(Kind::Ordered)
             }
-            // clap does not require a flag that would conflict with another.
+            // clap skips a `requires` rule if the required flag would conflict with another one.
             _ => {
                 let why = "--reuse-after works only with --cycle, and --per and --zone only with --format";
                 return Err(Failure::Usage(format!(

@@ -139,7 +139,7 @@ enum Action {
 }
 
 impl Action {
-    /// Whether the store already has the sequences that the command is about.
+    /// Returns whether the store already has the sequences that the command refers to.
     fn finds_its_sequences(&self, sequences: &Sequences) -> bool {
         match self {
             Self::Show { name, .. }
@@ -159,6 +159,7 @@ impl Action {
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let place = arguments.location.place(|folder| arguments.action.finds_its_sequences(folder))?;
     place.warnings().iter().for_each(|warning| note(warning));
+
     let site = &Site::new(&place);
     let sequences = &match &arguments.action {
         Action::Create { shape, .. } | Action::Set { shape, .. } => {
@@ -166,6 +167,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         _ => site.sequences(Options::new(), false),
     };
+
     match &arguments.action {
         Action::Confirm { .. } | Action::Resume { .. } | Action::TakeOver(_)
             if site.is_lender() =>
@@ -206,10 +208,12 @@ fn list(site: &Site, all: &[Status], json: bool) -> Result<(), Failure> {
         let all = all.iter().map(|status| show::json(site, status));
         return print(&serde_json::Value::from_iter(all).to_string());
     }
+
     if !all.is_empty() {
         print(&show::table(all))?;
         all.iter().for_each(|status| explain(site, status));
     }
+
     if may_lack_sequences(site)? {
         note(&may_lack(site));
     } else if all.is_empty() {
@@ -231,6 +235,7 @@ fn show(site: &Site, sequences: &Sequences, name: &str, json: bool) -> Result<()
         }
         status => status,
     };
+
     let status = site.checked(status)?;
     match json {
         true => print(&show::json(site, &status).to_string()),
@@ -244,12 +249,13 @@ fn explain(site: &Site, status: &Status) {
     }
 }
 
-/// Whether the store may have lost whole sequences. This only reads. A lender does not tell, and
-/// refuses to create a sequence in that case.
+/// Returns whether the store may have lost whole sequences. This changes nothing. For a lender,
+/// returns `false`: it does not reveal this, and itself refuses to create a sequence in that case.
 fn may_lack_sequences(site: &Site) -> Result<bool, Failure> {
     if site.is_lender() {
         return Ok(false);
     }
+
     let survey = site.checked(moving::survey(&*site.store))?;
     let may_lack = survey.loss.is_some() || (survey.is_blank && site.store.may_come_back_empty());
     Ok(may_lack && !survey.is_sealed)
@@ -276,11 +282,13 @@ fn create(
     if shape.change_stride {
         return Err(Failure::Usage("--change-stride works only with `idgen sequence set`".into()));
     }
+
     // After the store has lost data, this name may belong to a sequence that was lost, and starting
     // at 1 would repeat its numbers. `create_with` fails in that case, so the operator has to
-    // give `--first`.
+    // pass `--first`.
     let status = site.checked(sequences.create_with(name, kind, first))?.status();
     site.note_write();
+
     if may_lack_sequences(site)? {
         note(&may_lack(site));
     }
@@ -298,6 +306,7 @@ fn next(
     stdout::check()?;
     let texts = site.checked(sequences.take_texts_unbuffered(name, count))?;
     let mut out = BufWriter::new(stdout::Lines::new());
+
     match texts.as_numbers() {
         _ if json => texts.iter().try_for_each(|text| {
             let record = serde_json::json!({ "sequence": name, "id": text.to_string() });
@@ -318,8 +327,13 @@ fn set(
     kind: Option<&Kind>,
 ) -> Result<Status, Failure> {
     let before = sequences.status(name);
-    let may_be_intact = before.as_ref().is_ok_and(|it| it.is_stale() && it.kind.reuses_numbers())
-        && Recovery::examine(site.store.clone(), false).is_ok_and(|it| it.may_be_intact());
+    // A cycle that has stopped must wait after `set`. If the store may be intact, `resume` avoids
+    // that wait.
+    let may_be_intact = before
+        .as_ref()
+        .is_ok_and(|found| found.is_stale() && found.kind.reuses_numbers())
+        && Recovery::examine(site.store.clone(), false).is_ok_and(|found| found.may_be_intact());
+
     site.checked(match kind {
         Some(_) if shape.change_stride => {
             return Err(Failure::usage("--change-stride cannot change the kind of a sequence")
@@ -329,8 +343,10 @@ fn set(
         None => shape.set(sequences, name, next),
     })?;
     site.note_write();
+
     let status = site.checked(sequences.status(name))?;
     let Status { next, stride, limit, .. } = status;
+
     if before.is_err() && kind.is_none() {
         note(&format!(
             "'{name}' is a plain sequence, because no flag chose another kind; until it issues a \
@@ -353,6 +369,8 @@ fn set(
     if before.as_ref().is_ok_and(|before| before.is_stale() && before.next == next) {
         note(NOTHING_LOST);
     }
+
+    // Warn about the state that this command has replaced.
     match before {
         Ok(Status { kind: Kind::Ordered, .. }) => {}
         Ok(Status { error: Some(Error::Stopped { .. }), .. }) => note(&format!(
@@ -370,6 +388,7 @@ fn set(
              {limit}"
         )),
     }
+
     if may_lack_sequences(site)? {
         note(&may_lack(site));
     }
@@ -391,13 +410,15 @@ fn confirm(site: &Site, sequences: &Sequences, none_missing: bool) -> Result<(),
     let is_volatile = site.store.may_come_back_empty();
     let is_likely_loss = match survey.loss {
         Some(Loss::Restored | Loss::UnsafeSettings) => true,
-        // A volatile store shows this also while it is new.
+        // A new, empty store that does not persist its data also reports this loss.
         Some(Loss::Forgotten) => !is_volatile || survey.was_confirmed,
         _ => false,
     };
+
     if is_likely_loss && !none_missing {
         return Err(Failure::Data(may_lack(site)));
     }
+
     site.checked(sequences.confirm())?;
     if survey.loss == Some(Loss::NewIncarnation) && !none_missing {
         note(
@@ -410,8 +431,9 @@ fn confirm(site: &Site, sequences: &Sequences, none_missing: bool) -> Result<(),
 }
 
 fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<(), Failure> {
-    let is_resumable =
-        |it: &Status| matches!(it.error, Some(Error::Stopped { loss: Loss::NewIncarnation, .. }));
+    let is_resumable = |status: &Status| {
+        matches!(status.error, Some(Error::Stopped { loss: Loss::NewIncarnation, .. }))
+    };
     if !nothing_was_lost
         && has_terminal()
         && site.checked(sequences.list())?.iter().any(is_resumable)
@@ -425,6 +447,7 @@ fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<
             return Err(Failure::Data("nothing has changed".into()));
         }
     }
+
     let resumed =
         if nothing_was_lost { sequences.declare_nothing_lost() } else { sequences.resume() };
     if let Err(error @ Error::Stopped { loss: Loss::Restored, .. }) = &resumed {
@@ -432,6 +455,7 @@ fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<
             "add --nothing-was-lost only if all writers were stopped before the backup was made",
         ));
     }
+
     let resumed = site.checked(resumed)?;
     for Status { name, next, .. } in resumed.iter().filter(|one| one.state != State::Exhausted) {
         print(&show::continues(name, *next))?;
@@ -439,12 +463,15 @@ fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<
     if !nothing_was_lost {
         resumed.iter().for_each(note_wait);
     }
-    let (may_lack_any, place) = (may_lack_sequences(site)?, &site.place);
+
+    let may_lack_any = may_lack_sequences(site)?;
+    let place = &site.place;
     match (resumed.is_empty(), may_lack_any) {
         (true, true) => return Err(Failure::Data(may_lack(site))),
         (true, false) => note(&format!("no sequence in {place} was stopped")),
         (false, _) => site.note_write(),
     }
+
     if !resumed.is_empty() && !nothing_was_lost {
         note(NOTHING_LOST);
     }

@@ -1,4 +1,4 @@
-//! Sequences as text and as JSON.
+//! Formats sequences as text and as JSON.
 
 use idgen::input::escaped;
 use idgen::sequence::{Kind, Status};
@@ -22,6 +22,7 @@ pub(super) fn table(all: &[Status]) -> String {
     let mut heading = ["name", "state", "next", "stride", "limit"].map(String::from).to_vec();
     let has_kinds = all.iter().any(|status| status.kind != Kind::Plain);
     heading.extend(has_kinds.then(|| "kind".into()));
+
     let lines = all.iter().map(|status| {
         let mut line = vec![escaped(&status.name).to_string(), status.state.to_string()];
         if has_record(status) {
@@ -46,6 +47,7 @@ pub(super) fn details(status: &Status) -> String {
         ("limit", status.limit.to_string()),
         ("remaining", if_current(status, grouped(status.remaining))),
     ];
+
     let kind = (status.kind != Kind::Plain).then(|| escaped(&status.kind.to_string()).to_string());
     let more = [
         kind.map(|kind| ("kind", kind)),
@@ -56,17 +58,20 @@ pub(super) fn details(status: &Status) -> String {
     lines.map(|(label, value)| format!("{label:<11}{value}\n")).collect::<Vec<_>>().concat()
 }
 
-/// A sequence's status as JSON. The numbers are strings, so that JavaScript keeps every digit.
+/// Formats a sequence's status as JSON. The numbers are strings, so that JavaScript keeps every
+/// digit.
 pub(super) fn json(site: &Site, status: &Status) -> Value {
     let if_known = |text: String| has_record(status).then_some(text);
+    let if_current = |number: String| if status.is_stale() { None } else { if_known(number) };
+    let stale_next = if status.is_stale() { if_known(status.next.to_string()) } else { None };
     json!({
         "name": status.name,
         "state": status.state.name(),
-        "next": if_known(status.next.to_string()).filter(|_| !status.is_stale()),
-        "stale_next": if_known(status.next.to_string()).filter(|_| status.is_stale()),
+        "next": if_current(status.next.to_string()),
+        "stale_next": stale_next,
         "stride": if_known(status.stride.to_string()),
         "limit": if_known(status.limit.to_string()),
-        "remaining": if_known(status.remaining.to_string()).filter(|_| !status.is_stale()),
+        "remaining": if_current(status.remaining.to_string()),
         "kind": if_known(status.kind.to_string()),
         "period": status.period,
         "free_at": status.free_at.map(|time| time.to_string()),
@@ -74,7 +79,7 @@ pub(super) fn json(site: &Site, status: &Status) -> Value {
     })
 }
 
-/// Hides a stale number, which an operator could take for a safe one.
+/// Hides a stale number, which an operator could mistake for a safe one.
 fn if_current(status: &Status, number: String) -> String {
     if status.is_stale() { "unknown".into() } else { number }
 }

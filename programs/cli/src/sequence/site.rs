@@ -1,4 +1,4 @@
-//! The store that a command acts on. Every change of a sequence and every advice names it.
+//! The store that a subcommand acts on. Every confirmation and every suggested command names it.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -23,8 +23,12 @@ pub(crate) struct Site {
 impl Site {
     pub(crate) fn new(place: &Place) -> Self {
         if place.is_lender() {
-            let (store, folder) = (place.sequence_store(), idgen::state_folder());
-            return Self { store, flag: "--store", place: place.to_string(), folder };
+            return Self {
+                store: place.sequence_store(),
+                flag: "--store",
+                place: place.to_string(),
+                folder: idgen::state_folder(),
+            };
         }
         match place.present() {
             Source::Folder(store) => {
@@ -40,17 +44,19 @@ impl Site {
         }
     }
 
-    /// Whether the store is an idgen server, which does not show the records of its own store.
+    /// Returns whether the store is an idgen server, which does not expose the records of its own
+    /// store.
     pub(crate) fn is_lender(&self) -> bool {
         self.store.server().is_some()
     }
 
-    /// The store's sequences. `is_unrelated` skips the look into the machine's state folder.
+    /// Opens the store's sequences. Unless `is_unrelated`, they are checked against sequences of
+    /// the same name in this machine's state folder.
     pub(crate) fn sequences(&self, options: Options, is_unrelated: bool) -> Sequences {
         let store = Arc::clone(&self.store);
-        match self.folder.as_ref().filter(|_| !is_unrelated) {
-            Some(folder) => Sequences::after_folder(folder, store, options),
-            None => Sequences::new(store, options),
+        match &self.folder {
+            Some(folder) if !is_unrelated => Sequences::after_folder(folder, store, options),
+            _ => Sequences::new(store, options),
         }
     }
 
@@ -58,7 +64,7 @@ impl Site {
         error.message_for(self.flag, &self.place)
     }
 
-    /// A command that acts on this store.
+    /// Formats a remedy as a command that acts on this store.
     pub(crate) fn command(&self, remedy: &Remedy) -> String {
         remedy.text(&format!("{} {}", self.flag, quoted(&self.place)))
     }

@@ -91,15 +91,19 @@ pub(super) fn run(action: &Action, site: &Site) -> Result<(), Failure> {
     };
     let target = Target { site, name: name.as_deref(), settings };
     source.warnings().iter().for_each(|warning| note(warning));
+
     let report = source.inspect().map_err(|error| failure(&error))?;
     report.counters.iter().for_each(|counter| target.note_wider_stride(counter));
     let report = site.checked(target.adjusted(report))?;
     let checked = report.counters.iter().map(|counter| target.check(counter, report.was_stopped));
     let lines = checked.collect::<Result<Vec<_>, _>>()?;
+
     if settings.dry_run {
         note(&format!("nothing has changed; this would be the result in {}", site.place));
         return print_result(&report, &lines);
     }
+
+    // Stop the old counter only now that all checks have passed.
     site.checked(target.sequences(Options::new()).check_writable())?;
     let report = source.stop().map_err(|error| failure(&error))?;
     let lines: Result<Vec<_>, _> = target
@@ -109,6 +113,7 @@ pub(super) fn run(action: &Action, site: &Site) -> Result<(), Failure> {
         Failure::data(format!("{}\n{}", site.message(&error), report.effect))
             .tip("to finish, repeat the command with --force")
     })?;
+
     site.note_write();
     print_result(&report, &lines)
 }
@@ -149,6 +154,7 @@ impl Target<'_> {
                     counter.stride = existing.stride;
                 }
             }
+
             counter.stride = self.settings.shape.stride.unwrap_or(counter.stride);
             counter.limit = self.settings.shape.limit.unwrap_or(counter.limit);
             counter.next = counter.stride.round_up(counter.next);
@@ -158,7 +164,8 @@ impl Target<'_> {
 
     /// Warns if `--stride` has numbers that the old counter skipped.
     fn note_wider_stride(&self, counter: &Counter) {
-        let (name, old) = (&counter.name, counter.stride);
+        let name = &counter.name;
+        let old = counter.stride;
         if let Some(wanted) = self.settings.shape.stride.filter(|&wanted| !old.contains(wanted)) {
             note(&format!(
                 "'{name}' had the stride {old}; if another site issues the numbers in between, \
@@ -183,12 +190,15 @@ impl Target<'_> {
 
     /// Checks that the counter can be continued, and returns the message for a dry run.
     fn check(&self, counter: &Counter, was_stopped: bool) -> Result<String, Failure> {
-        let (Counter { name, next, limit, .. }, place) = (counter, &self.site.place);
+        let Counter { name, next, limit, .. } = counter;
+        let place = &self.site.place;
         let existing = self.site.checked(self.existing(name))?;
         self.site.checked(self.check_numbers(counter, existing.as_ref()))?;
+
         let existing = existing.map(|status| status.next);
         let is_done = was_stopped && existing >= Some(*next);
         let is_fresh = !was_stopped && existing.is_none();
+
         if next > limit && !is_done {
             return Err(Failure::data(format!(
                 "'{name}' would continue at {next}, past its limit {limit}"
@@ -215,9 +225,13 @@ impl Target<'_> {
     fn write(&self, counter: &Counter) -> Result<String, Error> {
         let Counter { name, next, stride, limit, .. } = counter;
         let existing = self.existing(name)?.map(|status| status.next);
-        if let Some(later) = existing.filter(|existing| existing >= next && !self.settings.force) {
+        if let Some(later) = existing
+            && later >= *next
+            && !self.settings.force
+        {
             return Ok(continues(name, later));
         }
+
         // Call `set_next` even if the next number does not change. It stops running processes from
         // giving their buffered numbers back to the store. The old counter may have issued some of
         // those numbers, so the store must not hand them out again.

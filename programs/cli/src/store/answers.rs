@@ -9,7 +9,7 @@ use idgen::sequence::{Kind, Stride};
 use crate::exit::Failure;
 use crate::sequence::flags::KindFlags;
 
-/// What follows the name of a sequence.
+/// What the operator knows about a sequence: its greatest issued number, and its flags.
 #[derive(Args)]
 struct Known {
     greatest: u64,
@@ -23,10 +23,13 @@ struct Known {
     kind: KindFlags,
 }
 
-/// Parses `NAME=N`, and the flags after it. The name ends at the first `=` that a number follows.
+/// Parses `NAME=N`, and the flags after it. The name ends at the first `=` that is followed by a
+/// number.
 pub(super) fn issued(text: &str) -> Result<Issued, Failure> {
     let mut splits = text.match_indices('=').map(|(at, _)| (&text[..at], &text[at + 1..]));
-    let is_number = |rest: &str| rest.split(' ').next().is_some_and(|it| it.parse::<u64>().is_ok());
+    let is_number =
+        |rest: &str| rest.split(' ').next().is_some_and(|word| word.parse::<u64>().is_ok());
+
     let (name, rest) = splits.find(|(_, rest)| is_number(rest)).ok_or_else(|| {
         Failure::Usage(format!("'{text}' is not of the form NAME=NUMBER, such as orders=48213"))
     })?;
@@ -61,21 +64,25 @@ pub(super) fn issued_of(name: &str, text: &str) -> Result<Issued, Failure> {
 
     let Known { greatest, plain, stride, limit, kind } = flags(text)?;
     let mut issued = Issued::new(name, greatest);
-    (issued.stride, issued.limit) = (stride, limit);
+    issued.stride = stride;
+    issued.limit = limit;
     issued.kind = kind.kind()?.or(plain.then_some(Kind::Plain));
     Ok(issued)
 }
 
-/// Parses a text as a shell and clap would parse a command line.
+/// Parses a string as a shell and clap would parse a command line.
 pub(super) fn flags<T: Args>(text: &str) -> Result<T, Failure> {
     let refuse = |why: &str| Failure::Usage(format!("in '{text}': {why}"));
     let line = if cfg!(windows) { with_escaped_separators(text) } else { text.into() };
     let words = shlex::split(&line).ok_or_else(|| refuse("a quote is not closed"))?;
+
     let command = T::augment_args(Command::new("").no_binary_name(true).disable_help_flag(true));
-    command.try_get_matches_from(words).and_then(|it| T::from_arg_matches(&it)).map_err(|error| {
-        let message = error.to_string();
-        refuse(message.trim_start_matches("error: ").split("\n\n").next().unwrap_or_default())
-    })
+    command.try_get_matches_from(words).and_then(|matches| T::from_arg_matches(&matches)).map_err(
+        |error| {
+            let message = error.to_string();
+            refuse(message.trim_start_matches("error: ").split("\n\n").next().unwrap_or_default())
+        },
+    )
 }
 
 /// Doubles the backslashes of unquoted Windows paths, which would be read as escapes and dropped.

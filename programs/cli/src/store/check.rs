@@ -1,4 +1,4 @@
-//! `idgen store check`: one report on a store, as text or as JSON.
+//! `idgen store check`: reports on a store, as text or as JSON.
 
 use anstyle::{AnsiColor, Style};
 use clap::Args;
@@ -35,6 +35,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Source::Server(store) => (store.address().to_owned(), store.check()),
         Source::Folder(folder) => (store.to_string(), check::folder(folder)),
     };
+
     // If the namespaces could not be listed, the findings say so already.
     if let Some(at) = findings.iter().rposition(|finding| finding.topic == "namespaces") {
         let found = overlaps_with_advice(store.records(), None, &is_built_in).unwrap_or_default();
@@ -42,25 +43,29 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             found.iter().map(|[fact, advice]| Finding::warning("namespaces", fact, advice));
         findings.splice(at + 1..at + 1, warnings);
     }
+
     let level = findings.iter().map(|finding| finding.level).max().unwrap_or(Level::Ok);
     let has_passed = level < if arguments.strict { Level::Warning } else { Level::Fault };
+
     let report = if arguments.json {
         let findings = findings.iter().map(|Finding { topic, level, fact, remedy, .. }| {
             json!({ "topic": topic, "level": level.name(), "fact": fact, "remedy": remedy })
         });
-        let (level, findings) = (level.name(), findings.collect::<Vec<_>>());
-        let all =
-            json!({ "store": place, "level": level, "passed": has_passed, "findings": findings });
+        let findings: Vec<_> = findings.collect();
+        let all = json!({ "store": place, "level": level.name(), "passed": has_passed, "findings": findings });
         format!("{all:#}\n")
     } else {
         text(&place, &findings)
     };
+
     stdout::print_styled(&report)?;
     if has_passed { Ok(()) } else { Err(Failure::Reported) }
 }
 
 fn text(place: &str, findings: &[Finding]) -> String {
-    let (bold, width, indent) = (Style::new().bold(), columns(), LEVEL + TOPIC);
+    let bold = Style::new().bold();
+    let width = columns();
+    let indent = LEVEL + TOPIC;
     let mut text = format!("{bold}{}{bold:#}\n\n", escaped(place));
     for Finding { topic, level, fact, remedy, .. } in findings {
         let color = match level {
@@ -76,16 +81,17 @@ fn text(place: &str, findings: &[Finding]) -> String {
             text += &hanging(&label, indent + 3, &escaped(remedy), width);
         }
     }
-    let count = |level: Level, one: &str, many: &str| match findings
-        .iter()
-        .filter(|finding| finding.level == level)
-        .count()
-    {
-        0 => format!("no {one}"),
-        1 => format!("1 {one}"),
-        count => format!("{count} {many}"),
-    };
-    let (faults, warnings) =
-        (count(Level::Fault, "fault", "faults"), count(Level::Warning, "warning", "warnings"));
+
+    let faults = count(findings, Level::Fault, "fault");
+    let warnings = count(findings, Level::Warning, "warning");
     format!("{text}\n{bold}{faults}, {warnings}{bold:#}\n")
+}
+
+/// Formats the number of findings with this level, such as `no fault` or `2 warnings`.
+fn count(findings: &[Finding], level: Level, noun: &str) -> String {
+    match findings.iter().filter(|finding| finding.level == level).count() {
+        0 => format!("no {noun}"),
+        1 => format!("1 {noun}"),
+        count => format!("{count} {noun}s"),
+    }
 }

@@ -145,9 +145,9 @@ fn in_schema(store: RemoteStore, schema: Option<&str>) -> Result<RemoteStore, Fa
 }
 
 fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
-    let (realm, store) = (ids.realm()?, server(ids)?);
+    let realm = ids.realm()?;
+    let store = server(ids)?;
     let done = store.init(&realm).map_err(|error| state::failure(&error))?;
-    let (namespace, place) = (realm.namespace(), store.records().place());
     let address = deployed(&store)?;
     if done.is_restored && store.records().named_terms().place.is_none() {
         note(
@@ -178,6 +178,8 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
     if done.is_identity_new {
         note_folder(&store);
     }
+
+    let namespace = realm.namespace();
     if *json {
         let object = serde_json::json!({
             "fleet": done.fleet.id,
@@ -188,6 +190,8 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
         });
         return print(&format!("{object}\n"));
     }
+
+    let place = store.records().place();
     print(&match (done.is_restored, done.is_new, done.is_identity_new) {
         (true, ..) => format!("{place} had lost the fleet's identity; it is now restored\n"),
         (_, true, _) => format!("{place} is ready for node ids of {namespace}\n"),
@@ -215,8 +219,8 @@ fn note_no_reserve(address: &str) {
     ));
 }
 
-/// Warns if this machine's state folder has sequences. They may belong to the fleet, and a replica
-/// on another machine would begin them at 1.
+/// Warns if this machine's state folder has sequences. If they belong to the fleet, a process on
+/// another machine would begin them at 1 again.
 fn note_folder(store: &RemoteStore) {
     let Some(folder) = idgen::state_folder() else { return };
     let local = Arc::new(FileSequences::new(&folder));

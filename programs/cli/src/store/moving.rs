@@ -48,8 +48,10 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
 
     print(&report(&from, &to, &moved))?;
+
     let nodes = |fleet: &Fleet| fleet.nodes.unwrap_or(Nodes::All);
-    let (old, new) = (nodes(&moved.node_ids.source), nodes(&moved.node_ids.fleet));
+    let old = nodes(&moved.node_ids.source);
+    let new = nodes(&moved.node_ids.fleet);
     if old != Nodes::All && old != new {
         note(&format!(
             "the node id range changed from {old} to {new}; make sure that no other store grants \
@@ -59,6 +61,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if let Some(copied) = &moved.sequences {
         explain(copied, &moved.address);
     }
+
     let was_durable = matches!(&from, Source::Server(source) if source.is_durable());
     if was_durable && !to.is_durable() {
         note(&format!(
@@ -68,6 +71,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             flag_for(&moved.address)
         ));
     }
+
     print(&deployment(&to, &moved.address))?;
     if moved.node_ids.fleet.id.is_none() {
         let init = format!("`idgen store setup {}`", flag_for(&moved.address));
@@ -75,6 +79,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             "better still, deploy the address with a fleet identity that {init} prints\n"
         ))?;
     }
+
     let place = from.place();
     print(&match from {
         Source::Folder(_) => {
@@ -99,6 +104,7 @@ fn source(Arguments { from, replica, .. }: &Arguments) -> Result<Source, Failure
             None => connect(from).map(Source::Server),
         };
     }
+
     if !Path::new(from).is_dir() {
         // The text is not shown, because it may be a mistyped address with a password.
         return Err(Failure::Usage(
@@ -118,10 +124,12 @@ fn connect(address: &str) -> Result<RemoteStore, Failure> {
 }
 
 fn report(from: &Source, to: &RemoteStore, moved: &Moved) -> String {
-    let (from, to) = (from.place(), to.records().place());
+    let from = from.place();
+    let to = to.records().place();
     if moved.node_ids.was_complete {
         return format!("{from} has already moved to {to}; nothing has changed\n");
     }
+
     let mut text = format!("{from} is sealed, and {to} has its records:\n");
     for copied in moved.node_ids.namespaces.iter().filter(|copied| copied.records > 0) {
         let left = (copied.begins.as_millis() - SystemClock.wall().as_millis() + 999) / 1_000;
@@ -138,11 +146,12 @@ fn report(from: &Source, to: &RemoteStore, moved: &Moved) -> String {
             if left > 0 { format!("in {left} s") } else { "immediately".into() }
         );
     }
+
     let sequences = moved.sequences.as_ref().map_or(0, |copied| copied.sequences.len());
     text + &format!("  {}\n", counted(sequences as u64, "sequence"))
 }
 
-/// Tells what the operator still has to do for the sequences.
+/// Tells the operator what still has to be done for the sequences.
 fn explain(copied: &Copied, place: &str) {
     for name in copied.merged.iter().map(|name| escaped(name)) {
         note(&format!("both stores had the sequence '{name}', so its numbers may have repeated"));

@@ -33,15 +33,21 @@ pub(super) struct Arguments {
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { nodes, yes, store, state, replica } = arguments;
-    let (store, state, replica) = (store.clone(), state.clone(), replica.clone());
-    let state = State { store, state, replica, namespace: None };
+    let state = State {
+        store: store.clone(),
+        state: state.clone(),
+        replica: replica.clone(),
+        namespace: None,
+    };
     state.refuse_blank_variable()?;
     let place = state.real_store()?;
-    let (records, failed) = (place.records(), |error| state::failure(&error));
+    let records = place.records();
+    let failed = |error| state::failure(&error);
     let Some(nodes) = *nodes else {
         let present = records.fleet().map_err(failed)?.nodes.unwrap_or(Nodes::All);
         return print(&format!("{place} grants {}\n", present.option()));
     };
+
     let effects = fleet::effects(records, nodes).map_err(failed)?;
     let consequences = consequences(&effects, nodes != Nodes::All);
     if !yes && !consequences.is_empty() {
@@ -53,11 +59,13 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         .tip("to go ahead, add --yes"));
     }
     consequences.iter().for_each(|line| note(line));
+
     fleet::set_range(records, nodes).map_err(failed)?;
     if let Some(wait) = effects.iter().map(|effect| effect.settles_in).max() {
         note(&format!("waiting {} s, until all earlier windows have ended", wait.as_secs()));
         SystemClock.wait(wait);
     }
+
     print(&format!("{place} grants {} from now on\n", nodes.option()))?;
     if let Some(store) = place.remote() {
         note(deployment(store, &deployed(store)?).trim_end());
@@ -65,8 +73,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Names the namespaces and the holders that a change stops. `restricts` says whether it leaves fewer
-/// than all node ids.
+/// Lists the namespaces and the holders that a change would stop. `restricts` is true if the change
+/// leaves fewer than all node ids.
 pub(super) fn consequences(effects: &[Effect], restricts: bool) -> Vec<String> {
     let mut lines = Vec::new();
     for Effect { namespace, refusal, holders, outside, .. } in effects {

@@ -1,4 +1,4 @@
-//! What `idgen store recover` tells the operator: its findings, its plan, and what the plan costs.
+//! The output of `idgen store recover`: its findings, its plan, and the plan's side effects.
 
 use std::collections::BTreeSet;
 
@@ -9,11 +9,13 @@ use idgen::store::recovery::{Answers, Issued, Recovery};
 use crate::exit::note;
 use crate::sequence::show::has_record;
 
-const LAST_INT: u64 = (1 << 31) - 1;
+const MAX_INT_32: u64 = (1 << 31) - 1;
 
 pub(super) fn findings(Recovery { lost_terms, found, .. }: &Recovery) -> String {
-    let terms =
-        lost_terms.iter().map(|it| format!("  the store {}; the address restores that\n", it.fact));
+    let terms = lost_terms
+        .iter()
+        .map(|term| format!("  the store {}; the address restores that\n", term.fact));
+
     let loss = match found.loss {
         _ if found.was_replica => {
             "a replica may have taken over, and even a planned failover loses writes"
@@ -29,20 +31,27 @@ pub(super) fn findings(Recovery { lost_terms, found, .. }: &Recovery) -> String 
         Some(Loss::Damaged) => "a record is damaged",
         Some(_) => "the store has lost writes, and whole sequences may be missing",
     };
-    let sequences = found.sequences.iter().map(|it| match has_record(it) {
-        true => format!("  {} is {} ({})\n", escaped(&it.name), it.state, shape(it)),
-        false => format!("  the record {} cannot be read, so its sequence is missing\n", it.name),
+
+    let sequences = found.sequences.iter().map(|status| match has_record(status) {
+        true => format!("  {} is {} ({})\n", escaped(&status.name), status.state, shape(status)),
+        false => {
+            format!("  the record {} cannot be read, so its sequence is missing\n", status.name)
+        }
     });
     terms.chain([format!("  {loss}\n")]).chain(sequences).collect()
 }
 
-/// Warns of an answer that may be a typo, and of a leap that an application may not expect.
+/// Warns about an answer that may be a typo, and about skipped numbers that an application may not
+/// expect.
 pub(super) fn warn(Issued { name, greatest, .. }: &Issued, found: &[Status], planned: &[Status]) {
     let Some(new) = find(planned, name) else { return };
+
     let old = find(found, name).filter(|old| old.period == new.period);
     let old = old.filter(|old| !matches!(old.kind, Kind::Cycle { .. }));
     let reserved = old.map_or(0, |old| old.next.saturating_sub(old.stride.step()));
-    let (name, next) = (escaped(name), new.next);
+
+    let name = escaped(name);
+    let next = new.next;
     if reserved > *greatest {
         note(&format!(
             "the store shows '{name}' reserved up to {reserved}, but you answered {greatest}. \
@@ -50,12 +59,13 @@ pub(super) fn warn(Issued { name, greatest, .. }: &Issued, found: &[Status], pla
              and recover again if it is wrong"
         ));
     }
+
     if next > new.limit {
-        return; // an exhausted sequence makes no leap
+        return; // an exhausted sequence skips nothing
     }
-    if (*greatest..next).contains(&LAST_INT) {
+    if (*greatest..next).contains(&MAX_INT_32) {
         note(&format!(
-            "'{name}' skips past {LAST_INT}, the maximum of a 32-bit column; see --skip"
+            "'{name}' skips past {MAX_INT_32}, the maximum of a 32-bit column; see --skip"
         ));
     }
     if new.kind.is_widened_by(next) && next.ilog10() > (*greatest).max(1).ilog10() {
@@ -99,19 +109,23 @@ pub(super) fn warn_of_original(holders: &[String]) {
     }
 }
 
-/// The numbers at which sequences would continue with `--all-stopped`, where they differ.
+/// Lists the sequences that would continue at a different number with `--all-stopped`.
 pub(super) fn savings(recovery: &Recovery, planned: &[Status], answers: &Answers) -> String {
     let mut stopped = answers.clone();
-    (stopped.skip, stopped.all_stopped) = (None, true);
+    stopped.skip = None;
+    stopped.all_stopped = true;
     let others = recovery.found.rehearse(&stopped).unwrap_or_default();
+
     let pairs = planned.iter().zip(&others);
-    let differing = pairs.filter(|(it, other)| it.next != other.next && it.free_at.is_none());
+    let differing =
+        pairs.filter(|(status, other)| status.next != other.next && status.free_at.is_none());
     let line = |(_, Status { name, next, .. }): (_, &Status)| {
         format!("  with --all-stopped, {} would continue at {next}\n", escaped(name))
     };
     differing.map(line).collect()
 }
 
+/// Describes the state of the sequences and of id generation after the recovery.
 pub(super) fn outcome(
     recovery: &Recovery,
     sequences: &[Status],
@@ -131,29 +145,32 @@ pub(super) fn outcome(
             .unwrap_or_default();
         format!("  {name} continues at {}{wait} ({})\n", status.next, shape(status))
     });
-    let windows = match recovery.found.noticed {
-        Some(_) => {
-            "  id generation waits once for this loss; if the store was restored again since, run \
-             the recovery again\n"
-        }
-        None => "  new windows start after any that the store may have lost\n",
-    };
-    let assumed = recovery.window().map(|it| {
-        let seconds = it.as_secs_f64();
-        format!("  each namespace waits for a window of at least {seconds} s; see --window\n")
-    });
-    let more = [
-        (is_server, windows),
-        (assumed.is_some(), assumed.as_deref().unwrap_or_default()),
-        (
-            !answers.none_missing,
-            "  new sequences cannot be created until you recover with --none-missing\n",
-        ),
-    ];
-    let more = more.into_iter().filter(|it| it.0 && !answers.nothing_was_lost);
-    lines.chain(more.map(|it| it.1.into())).collect()
+    let mut text: String = lines.collect();
+    if answers.nothing_was_lost {
+        return text;
+    }
+
+    if is_server {
+        text += match recovery.found.noticed {
+            Some(_) => {
+                "  id generation waits once for this loss; if the store was restored again since, \
+                 run the recovery again\n"
+            }
+            None => "  new windows start after any that the store may have lost\n",
+        };
+    }
+    if let Some(window) = recovery.window() {
+        let seconds = window.as_secs_f64();
+        text +=
+            &format!("  each namespace waits for a window of at least {seconds} s; see --window\n");
+    }
+    if !answers.none_missing {
+        text += "  new sequences cannot be created until you recover with --none-missing\n";
+    }
+    text
 }
 
+/// Describes a sequence's kind, and its stride and limit if they are not the defaults.
 fn shape(Status { kind, stride, limit, .. }: &Status) -> String {
     let stride = (*stride != Stride::ALL).then(|| format!(", stride {stride}"));
     let has_limit = matches!(kind, Kind::Plain | Kind::Ordered) && *limit < MAX_NUMBER;

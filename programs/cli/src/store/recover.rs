@@ -1,4 +1,5 @@
-//! `idgen store recover`: says what a store has lost, asks for the rest, and goes on safely.
+//! `idgen store recover`: reports what a store has lost, asks for what it cannot know, and resumes
+//! safely.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -29,13 +30,13 @@ const MISSING: &str = "  any sequence that is not listed here would begin at 1 a
 
 const KIND: &str = "--plain or the flags of its kind, and any --stride and --limit";
 
-/// Redis changes its replication id when it frees its backlog. On a former replica, that cannot be
-/// told from another failover.
+/// Redis changes its replication id when it frees its backlog. On a former replica, that looks like
+/// another failover.
 const BACKLOG: &str = "if this server has no replica for the length of its repl-backlog-ttl (an \
     hour by default), sequences stop again; connect a replica, or run CONFIG SET repl-backlog-ttl \
     0";
 
-/// The most sequences that an error names.
+/// The maximum number of sequences that an error names.
 const MOST_NAMES: usize = 20;
 
 #[derive(Args, Debug)]
@@ -81,19 +82,22 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let (place, mut answers) = (arguments.location.place(|_| false)?, arguments.answers()?);
+    let place = arguments.location.place(|_| false)?;
+    let mut answers = arguments.answers()?;
     let place = place.real_store().map_err(|error| crate::state::failure(&error))?;
-    let (site, server) = (Site::new(&place), place.remote());
+    let site = Site::new(&place);
+    let server = place.remote();
     let role = match (arguments.new_fleet, arguments.moved_here) {
         (false, false) => Role::Same,
         (true, _) if server.is_some() => Role::NewFleet,
-        _ if server.is_some_and(|it| it.fleet_id().is_some()) => Role::MovedHere,
+        _ if server.is_some_and(|server| server.fleet_id().is_some()) => Role::MovedHere,
         _ => {
             let flag = if arguments.new_fleet { "--new-fleet" } else { "--moved-here" };
             return Err(Failure::usage(format!("{flag} needs the fleet's server address"))
                 .tip("pass --store with the deployed address, including fleet="));
         }
     };
+
     let mut recovery = site.checked(Recovery::examine(&place.present(), role))?;
     if let Some(window) = arguments.window {
         if server.is_none() {
@@ -102,6 +106,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         recovery = recovery.assume_window(window);
     }
+
     print(&format!("{place}:\n{}", findings(&recovery)))?;
     answers.nothing_was_lost |=
         role == Role::NewFleet && answers.issued.is_empty() && recovery.found.may_be_intact();
@@ -112,6 +117,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if may_ask {
         interview(&recovery, &mut answers)?;
     }
+
+    // Check the plan, and warn about it, before anything is written.
     let planned = rehearse(&site, &recovery, &answers)?;
     answers.issued.iter().for_each(|issued| warn(issued, &recovery.found.sequences, &planned));
     if answers.all_stopped && !answers.issued.is_empty() {
@@ -120,6 +127,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if role == Role::NewFleet && !site.checked(recovery.is_known_copy())? {
         warn_of_original(&site.checked(recovery.holders())?);
     }
+
     if !arguments.yes {
         let plan = outcome(&recovery, &planned, &answers, server.is_some());
         print(&format!("after the recovery:\n{plan}{}", savings(&recovery, &planned, &answers)))?;
@@ -132,14 +140,15 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             return Err(Failure::Data("nothing has changed".into()));
         }
     }
+
     let done = site.checked(recovery.run(&answers))?;
     print(&format!("recovered:\n{}", outcome(&recovery, &done, &answers, server.is_some())))?;
     if recovery.found.was_replica {
         note(BACKLOG);
     }
-    match server.filter(|_| role != Role::Same) {
-        Some(server) => print(&deployment(server, &deployed(server)?)),
-        None => Ok(()),
+    match server {
+        Some(server) if role != Role::Same => print(&deployment(server, &deployed(server)?)),
+        _ => Ok(()),
     }
 }
 
@@ -150,14 +159,16 @@ impl Arguments {
         if let Some(path) = &self.issued_file {
             answers.issued.extend(issued_in_file(path)?);
         }
-        (answers.skip, answers.all_stopped) = (self.skip, self.all_stopped);
-        (answers.nothing_was_lost, answers.none_missing) =
-            (self.nothing_was_lost, self.none_missing);
+
+        answers.skip = self.skip;
+        answers.all_stopped = self.all_stopped;
+        answers.nothing_was_lost = self.nothing_was_lost;
+        answers.none_missing = self.none_missing;
         Ok(answers)
     }
 }
 
-/// Asks for the answers that no flag has given.
+/// Prompts for the answers that were not passed as flags.
 fn interview(recovery: &Recovery, answers: &mut Answers) -> Result<(), Failure> {
     let found = &recovery.found;
     if !answers.nothing_was_lost && answers.issued.is_empty() && found.may_be_intact() {
@@ -166,13 +177,15 @@ fn interview(recovery: &Recovery, answers: &mut Answers) -> Result<(), Failure> 
     if answers.nothing_was_lost {
         return Ok(());
     }
+
     for Status { name, kind, .. } in
-        found.unanswered(answers).into_iter().filter(|it| has_record(it))
+        found.unanswered(answers).into_iter().filter(|status| has_record(status))
     {
         let what = if kind.reuses_numbers() { "count in the current period" } else { "number" };
         let question = format!("Greatest {what} that '{name}' has issued:");
-        answers.issued.push(insist(|| issued_of(name, &ask(&question)?))?);
+        answers.issued.push(until_valid(|| issued_of(name, &ask(&question)?))?);
     }
+
     while !answers.none_missing {
         let name = ask("Name of a sequence that is missing above, or Enter if none is:")?;
         answers.none_missing = name.is_empty();
@@ -180,17 +193,18 @@ fn interview(recovery: &Recovery, answers: &mut Answers) -> Result<(), Failure> 
             let question = format!("Its greatest issued number, then {KIND}:");
             answers
                 .issued
-                .push(insist(|| with_kind(recovery, issued_of(&name, &ask(&question)?)?))?);
+                .push(until_valid(|| with_kind(recovery, issued_of(&name, &ask(&question)?)?))?);
         }
     }
+
     if answers.skip.is_none() && !answers.all_stopped && !answers.issued.is_empty() {
         answers.all_stopped = agrees("Are all processes of the fleet stopped?")?;
     }
     Ok(())
 }
 
-/// Asks again after an answer that cannot be read.
-fn insist(ask: impl Fn() -> Result<Issued, Failure>) -> Result<Issued, Failure> {
+/// Repeats a prompt until its answer can be parsed.
+fn until_valid(ask: impl Fn() -> Result<Issued, Failure>) -> Result<Issued, Failure> {
     loop {
         match ask() {
             Err(Failure::Usage(why)) => note(&why),
@@ -199,9 +213,12 @@ fn insist(ask: impl Fn() -> Result<Issued, Failure>) -> Result<Issued, Failure> 
     }
 }
 
+/// Fails if the answer lacks the sequence's kind, and the store has no record that tells it.
 fn with_kind(recovery: &Recovery, issued: Issued) -> Result<Issued, Failure> {
     let Issued { name, kind, .. } = &issued;
-    if kind.is_some() || recovery.found.sequences.binary_search_by(|it| it.name.cmp(name)).is_ok() {
+    if kind.is_some()
+        || recovery.found.sequences.binary_search_by(|status| status.name.cmp(name)).is_ok()
+    {
         return Ok(issued);
     }
     Err(Failure::Usage(format!(
@@ -209,11 +226,12 @@ fn with_kind(recovery: &Recovery, issued: Issued) -> Result<Issued, Failure> {
     )))
 }
 
-/// Tries the recovery without a write, and names the flags that it lacks.
+/// Simulates the recovery without writing. If it would fail, the error names the flags to add.
 fn rehearse(site: &Site, recovery: &Recovery, answers: &Answers) -> Result<Vec<Status>, Failure> {
     let found = &recovery.found;
-    answers.issued.iter().try_for_each(|it| with_kind(recovery, it.clone()).map(drop))?;
-    let names = Vec::from_iter(found.unanswered(answers).iter().map(|it| it.name.as_str()));
+    answers.issued.iter().try_for_each(|issued| with_kind(recovery, issued.clone()).map(drop))?;
+
+    let names = Vec::from_iter(found.unanswered(answers).iter().map(|status| status.name.as_str()));
     if !names.is_empty() {
         let mut listed = names[..names.len().min(MOST_NAMES)].join(", ");
         let mut tip =

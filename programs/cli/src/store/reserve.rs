@@ -47,6 +47,7 @@ pub(super) fn run(Arguments { outage, percent, yes, store }: &Arguments) -> Resu
         Failure::usage("a reserve needs a server; a state folder needs none")
             .tip("pass --store URL, or set IDGEN_STORE")
     })?;
+
     match outage {
         None => show(&store),
         Some(Outage::Off) => end(&store),
@@ -67,8 +68,10 @@ fn show(store: &RemoteStore) -> Result<(), Failure> {
 }
 
 fn open(store: &RemoteStore, reserve: Reserve, is_confirmed: bool) -> Result<(), Failure> {
-    let (records, failed) = (store.records(), |error| failure(&error));
+    let records = store.records();
     let place = records.place();
+    let failed = |error| failure(&error);
+
     let lines = match records.fleet().map_err(failed)?.reserve() {
         None => consequences(&effects_of_reserve(records, reserve).map_err(failed)?, true),
         Some(_) => Vec::new(),
@@ -81,6 +84,7 @@ fn open(store: &RemoteStore, reserve: Reserve, is_confirmed: bool) -> Result<(),
         .tip("to go ahead, add --yes"));
     }
     lines.iter().for_each(|line| note(line));
+
     let from = store.open_reserve(reserve).map_err(failed)?;
     let address = deployed(store)?;
     for shortfall in shortfalls(records).map_err(failed)? {
@@ -93,6 +97,7 @@ fn open(store: &RemoteStore, reserve: Reserve, is_confirmed: bool) -> Result<(),
     if from > records.wall() {
         note(&format!("processes can use the reserve from {from} on"));
     }
+
     print(&format!("{place} has {reserve}\n"))?;
     print(&deployment(store, &address))
 }

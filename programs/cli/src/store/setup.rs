@@ -26,8 +26,11 @@ Examples:
 
 const OUTAGE: Duration = Duration::from_secs(3_600);
 
-/// The topics of a check that the setup, or a recovery after it, takes care of.
-const RECORDS: [&str; 3] = ["identity", "namespaces", "sequences"];
+/// The topics whose findings the setup, or a recovery after it, resolves by itself.
+const RESOLVED_TOPICS: [&str; 3] = ["identity", "namespaces", "sequences"];
+
+/// The topics that are worth a note even if the check could not determine their state.
+const CRITICAL_TOPICS: [&str; 3] = ["tables", "compaction", "losses"];
 
 const CAVEAT: &str = "after restoring the server's files, you must then run `idgen store recover` \
     first, or numbers repeat";
@@ -67,24 +70,29 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Failure::usage("this command needs a server; a state folder needs no setup")
             .tip("pass an address such as postgres://app@db/shop or redis://cache")
     })?;
-    let store = RemoteStore::connect(&address).map_err(|it| Failure::Usage(it.to_string()))?;
+    let store =
+        RemoteStore::connect(&address).map_err(|error| Failure::Usage(error.to_string()))?;
     let store = in_schema(store, arguments.schema.as_deref())?;
     if arguments.no_reserve && store.records().named_reserve().is_some() {
         return Err(Failure::Usage(
             "--no-reserve conflicts with outage= in the address; remove one of them".into(),
         ));
     }
+
     let failed = |error| failure(&error);
     store.create_file().map_err(failed)?;
     let restarts = examine(&store)?;
     let realms = arguments.realms(&address)?;
     let store = with_durability(store, &restarts, arguments.durable)?;
+
     let built_in = idgen::catalog().iter().chain(idgen::presets());
-    let built_in = built_in.filter(|it| has_node_ids(it)).map(|it| Realm::of(it.scheme));
-    let reserve = Reserve::new(OUTAGE).ok().filter(|_| !arguments.no_reserve);
+    let built_in =
+        built_in.filter(|entry| has_node_ids(entry)).map(|entry| Realm::of(entry.scheme));
+    let reserve = if arguments.no_reserve { None } else { Reserve::new(OUTAGE).ok() };
     let done = store.set_up(&realms, &Vec::from_iter(built_in), reserve).map_err(failed)?;
 
-    let (address, fleet) = (deployed(&store)?, store.records().fleet().map_err(failed)?);
+    let address = deployed(&store)?;
+    let fleet = store.records().fleet().map_err(failed)?;
     match (done, fleet.reserve()) {
         (Setup::Founded, Some(reserve)) => note(&format!(
             "with {reserve}, id generation continues while the server is unreachable; the reserve \
@@ -115,10 +123,12 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
              address",
         );
     }
+
     print(&match arguments.json {
         true => format!("{}\n", serde_json::json!({ "address": address, "fleet": fleet.id })),
         false => format!("{STORE_VARIABLE}={}\n", quoted(&address)),
     })?;
+
     if done == Setup::Occupied {
         return Err(Failure::data("this store is already set up; nothing was changed").tip(
             "use the printed address, because yours would create a second fleet if the server \
@@ -140,46 +150,57 @@ impl Arguments {
     }
 }
 
-/// Reports what the server's check has found, and fails on a fault.
+/// Checks the server, and prints the findings that matter for the setup. Fails if any is a fault.
 fn examine(store: &RemoteStore) -> Result<Restarts, Failure> {
     let mut findings = store.check();
     let restarts = Restarts::of(&findings);
-    // The setup restores the terms together with a lost identity.
-    let is_lost = findings.iter().any(|it| (it.topic, it.level) == ("identity", Level::Fault));
-    findings.retain(|it| match (it.topic, it.level) {
-        ("range" | "reserve", level) => {
-            level == Level::Fault && !is_lost && is_named(store, it.topic)
-        }
-        // Only the first setup says it, so that a deployment which repeats the setup stays quiet.
-        ("connections", _) => store.fleet_id().is_none(),
-        (topic, Level::Unknown) => ["tables", "compaction", "losses"].contains(&topic),
-        (topic, level) => level != Level::Ok && !RECORDS.contains(&topic),
-    });
+
+    let has_lost_identity =
+        findings.iter().any(|finding| finding.topic == "identity" && finding.level == Level::Fault);
+    findings.retain(|finding| matters_for_setup(finding, store, has_lost_identity));
     for Finding { topic, level, fact, remedy, .. } in &findings {
         let report = if *level == Level::Fault { complain } else { note };
         let remedy = remedy.as_ref().map(|remedy| format!("; {remedy}")).unwrap_or_default();
         report(&format!("{topic}: {fact}{remedy}"));
     }
-    if findings.iter().any(|it| it.level == Level::Fault) {
+
+    if findings.iter().any(|finding| finding.level == Level::Fault) {
         Err(Failure::Reported)
     } else {
         Ok(restarts)
     }
 }
 
-/// A term that the address leaves out is no fault here, because the printed address has it.
-fn is_named(store: &RemoteStore, topic: &str) -> bool {
-    topic == "range" || store.records().named_reserve().is_some()
+/// Returns whether the setup should report a finding of the check.
+fn matters_for_setup(finding: &Finding, store: &RemoteStore, has_lost_identity: bool) -> bool {
+    // If the server has lost its identity, the setup restores it together with the range and the
+    // reserve. So a mismatch with the address matters only if the identity is intact.
+    let is_mismatch = finding.level == Level::Fault && !has_lost_identity;
+
+    match finding.topic {
+        "range" => is_mismatch,
+        // An address without a reserve is fine here, because the printed address will have it.
+        "reserve" => is_mismatch && store.records().named_reserve().is_some(),
+        // Report the connection limit only on the first setup, so that a deployment that repeats
+        // the setup stays quiet.
+        "connections" => store.fleet_id().is_none(),
+        topic if finding.level == Level::Unknown => CRITICAL_TOPICS.contains(&topic),
+        topic => finding.level != Level::Ok && !RESOLVED_TOPICS.contains(&topic),
+    }
 }
 
-/// Adds `durable=true` if the operator wants it. Otherwise says what a restart does to sequences.
+/// Adds `durable=true` if the operator wants it. Otherwise explains what a restart does to
+/// sequences.
 fn with_durability(
     store: RemoteStore,
     restarts: &Restarts,
     is_wanted: bool,
 ) -> Result<RemoteStore, Failure> {
+    // If the address already has `durable=true` or a fleet, the operator has made this choice
+    // before.
     let is_settled =
         idgen::sequence::SequenceStore::is_durable(&store) || store.fleet_id().is_some();
+
     match restarts {
         Restarts::Lossy(change) if is_wanted => {
             return Err(Failure::data(

@@ -1,4 +1,4 @@
-//! Checks the ids of all worker processes for duplicates and disorder.
+//! Checks the ids from all worker processes for duplicates and ordering errors.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ pub(super) struct Found {
     pub(super) examples: Vec<String>,
 }
 
-/// The files with the ids, one per generator.
+/// Returns the files with the ids, one per generator.
 pub(super) fn files(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
     let entries = fs::read_dir(folder.join("ids"))?;
     let mut files = entries.map(|entry| Ok(entry?.path())).collect::<std::io::Result<Vec<_>>>()?;
@@ -32,12 +32,14 @@ pub(super) fn check(scheme: &Scheme, folder: &Path) -> Result<Found, Failure> {
     options.folder = folder.into();
     // The workers write each id as a binary integer as wide as the layout.
     let format = if scheme.layout.width() == 64 { Format::U64_LE } else { Format::U128_LE };
+
     let mut checker = Checker::new(*scheme, options);
     let failed = |error: idgen_verify::Error| Failure::Data(error.to_string());
     for file in files(folder)? {
         checker.check_file(file, format).map_err(failed)?;
     }
     let report = checker.finish().map_err(failed)?;
+
     Ok(Found {
         ids: report.ids,
         generators: report.files.iter().filter(|file| file.ids > 0).count() as u64,

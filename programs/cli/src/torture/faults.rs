@@ -62,7 +62,7 @@ impl fmt::Display for Counts {
 }
 
 /// The worker processes.
-pub(super) struct Herd {
+pub(super) struct Workers {
     /// The arguments that select the scheme.
     scheme: Vec<OsString>,
     folder: PathBuf,
@@ -70,7 +70,7 @@ pub(super) struct Herd {
     /// The server's address and the namespace to use on it. `None` for a state folder.
     store: Option<(String, String)>,
     skew: Option<Skew>,
-    workers: Vec<Worker>,
+    running: Vec<Worker>,
     pub(super) counts: Counts,
 }
 
@@ -98,7 +98,7 @@ impl Worker {
     }
 }
 
-impl Herd {
+impl Workers {
     /// Starts the workers.
     ///
     /// Before the workers start, one process with a correct clock creates the state folder. This
@@ -112,7 +112,7 @@ impl Herd {
     ) -> Result<Self, Failure> {
         fs::create_dir_all(folder.join("ids"))?;
         let skew = Skew::installed();
-        let mut herd = Self {
+        let mut workers = Self {
             scheme: scheme_arguments(&arguments.scheme, custom),
             folder: folder.into(),
             window: arguments.window,
@@ -121,28 +121,31 @@ impl Herd {
                 .map(|address| (address, format!("torture-{:x}", random.random::<u32>()))),
             counts: Counts { can_skew: skew.is_some(), ..Counts::default() },
             skew,
-            workers: Vec::new(),
+            running: Vec::new(),
         };
-        let mut first = herd.command(random)?;
+
+        let mut first = workers.command(random)?;
         first.arg("--once");
         let first = first.stderr(Stdio::piped()).output()?;
         if !first.status.success() {
             let error = String::from_utf8_lossy(&first.stderr);
             return Err(Failure::Data(format!("the first process failed: {error}")));
         }
+
         for _ in 0..arguments.processes {
-            let worker = herd.start_worker(random)?;
-            herd.workers.push(worker);
+            let worker = workers.start_worker(random)?;
+            workers.running.push(worker);
         }
-        Ok(herd)
+        Ok(workers)
     }
 
     /// Kills or pauses at most one process, resumes processes whose pause is over, and replaces
     /// processes that have ended.
     pub(super) fn disturb(&mut self, random: &mut SmallRng) -> Result<(), Failure> {
         let now = SystemClock.monotonic();
-        let next = random.random_range(0..self.workers.len());
-        for (index, worker) in self.workers.iter_mut().enumerate() {
+        let next = random.random_range(0..self.running.len());
+
+        for (index, worker) in self.running.iter_mut().enumerate() {
             if worker.paused_until.is_some_and(|until| until <= now) {
                 worker.paused_until = None;
                 worker.signal(Signal::CONT);
@@ -152,6 +155,7 @@ impl Herd {
                     self.counts.killed += 1;
                 }
             }
+
             if index == next && worker.paused_until.is_none() {
                 if random.random_ratio(1, KILL_ONE_IN) {
                     worker.kill();
@@ -164,21 +168,23 @@ impl Herd {
                 }
             }
         }
+
         self.replace_ended(random)
     }
 
     /// Starts a new process for each one that has ended. Fails if one of them crashed.
     fn replace_ended(&mut self, random: &mut SmallRng) -> Result<(), Failure> {
-        for index in 0..self.workers.len() {
-            if let Some(status) = self.workers[index].child.try_wait()? {
+        for index in 0..self.running.len() {
+            if let Some(status) = self.running[index].child.try_wait()? {
                 // If there is no exit code, the process was ended by a signal.
-                let killed = self.workers[index].killed;
+                let killed = self.running[index].killed;
                 if !killed && status.code().is_none_or(|code| code == PANICKED) {
                     let panic = self.panic().unwrap_or_default();
                     return Err(Failure::Data(format!("a process crashed ({status}): {panic}")));
                 }
+
                 self.counts.gave_up += u64::from(!killed && !status.success());
-                self.workers[index] = self.start_worker(random)?;
+                self.running[index] = self.start_worker(random)?;
             }
         }
         Ok(())
@@ -192,6 +198,7 @@ impl Herd {
         if let Some(skew) = &self.skew {
             self.counts.skewed += u64::from(skew.set_at_random(&mut command, random));
         }
+
         self.counts.started += 1;
         let errors = File::options().create(true).append(true).open(self.folder.join(ERRORS))?;
         let child = command.stderr(errors).spawn().map_err(|error| {
@@ -204,7 +211,7 @@ impl Herd {
         Ok(Worker { child, paused_until: None, killed: false })
     }
 
-    /// The message of the first panic in a process or a forked child.
+    /// Returns the message of the first panic in a worker or a forked child.
     fn panic(&self) -> Option<String> {
         let errors = fs::read(self.folder.join(ERRORS)).unwrap_or_default();
         let errors = String::from_utf8_lossy(&errors);
@@ -223,6 +230,7 @@ impl Herd {
             .args(["--seed", &random.random::<u64>().to_string()])
             .stdin(Stdio::null())
             .stdout(Stdio::null());
+
         if let Some((address, namespace)) = &self.store {
             // Pass the address in the environment: it may contain a password, and other users can
             // read a process's arguments.
@@ -233,13 +241,15 @@ impl Herd {
 
     /// Kills all processes, waits for forked children, and returns the counts.
     pub(super) fn end(mut self) -> Result<Counts, Failure> {
-        self.workers.iter_mut().for_each(Worker::kill);
+        self.running.iter_mut().for_each(Worker::kill);
+
         let until = SystemClock.monotonic() + CHILDREN_TIMEOUT;
         for file in super::check::files(&self.folder)? {
             wait_for_writer(&file, until)?;
             let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
             self.counts.forked += u64::from(name.ends_with(&format!("-{}.words", u32::MAX)));
         }
+
         match self.panic() {
             Some(panic) => Err(Failure::Data(format!("a process panicked: {panic}"))),
             None => Ok(self.counts.clone()),
@@ -267,14 +277,14 @@ fn wait_for_writer(path: &Path, until: Duration) -> Result<(), Failure> {
     Ok(())
 }
 
-impl Drop for Herd {
+impl Drop for Workers {
     /// Kills all processes, also after an error.
     fn drop(&mut self) {
-        self.workers.iter_mut().for_each(Worker::kill);
+        self.running.iter_mut().for_each(Worker::kill);
     }
 }
 
-/// The arguments that give a worker this scheme.
+/// Returns the arguments that select this scheme in a worker.
 fn scheme_arguments(name: &str, Custom { config, layout, epoch, tick }: &Custom) -> Vec<OsString> {
     let flags = [
         layout.map(|layout| format!("--layout={layout}")),

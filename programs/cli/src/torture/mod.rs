@@ -23,7 +23,7 @@ use crate::arguments::{Custom, SchemeNames, has_ended, makes_ids, names_that};
 use crate::choice;
 use crate::exit::Failure;
 use crate::input::{configuration_text, parsed_configuration};
-use faults::Herd;
+use faults::Workers;
 use report::Report;
 
 pub(crate) use worker::Arguments as WorkerArguments;
@@ -100,6 +100,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if let Some(address) = &arguments.server() {
         crate::state::real_server(address)?;
     }
+
     let temporary;
     let folder = match &arguments.keep {
         Some(folder) => {
@@ -111,6 +112,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             temporary.path()
         }
     };
+
     let custom = with_copied_file(&arguments.custom, folder)?;
     let seed = arguments.seed.unwrap_or_else(rand::random);
     let time = Duration::from_secs(arguments.seconds.unwrap_or(arguments.minutes * 60));
@@ -119,18 +121,19 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     report.verdict()
 }
 
-/// Copies the configuration file into the folder. Each worker reads it again, and the original may be
-/// a pipe, or may change.
+/// Copies the configuration file into the test's folder. Each worker reads it again, and the
+/// original may be a pipe, or may change.
 fn with_copied_file(custom: &Custom, folder: &Path) -> Result<Custom, Failure> {
     let Some(file) = &custom.config else { return Ok(custom.clone()) };
     let text = configuration_text(file)?;
     parsed_configuration(file, &text)?;
+
     let copy = folder.join("tortured.toml");
     std::fs::write(&copy, text)?;
     Ok(Custom { config: Some(copy), ..custom.clone() })
 }
 
-/// The scheme to test. It must have node ids, and must not have ended.
+/// Returns the scheme to test. It must have node ids, and must not have ended.
 fn scheme(name: &str, custom: &Custom) -> Result<Scheme, Failure> {
     let scheme = choice::recipe(name, custom)?.0.scheme;
     let name = scheme.name;
@@ -149,7 +152,7 @@ fn scheme(name: &str, custom: &Custom) -> Result<Scheme, Failure> {
     Ok(scheme)
 }
 
-/// Whether the scheme's generators use node ids.
+/// Returns whether the scheme's generators use node ids.
 fn has_node_ids(entry: &Entry) -> bool {
     makes_ids(entry) && entry.needs_node()
 }
@@ -164,22 +167,25 @@ fn torture(
     let scheme = scheme(&arguments.scheme, custom)?;
     let clock = SystemClock;
     let mut random = SmallRng::seed_from_u64(seed);
-    let mut herd = Herd::start(arguments, custom, folder, &mut random)?;
-    let (bar, began) = (progress(time), clock.monotonic());
+    let mut workers = Workers::start(arguments, custom, folder, &mut random)?;
+
+    let bar = progress(time);
+    let began = clock.monotonic();
     loop {
         let passed = clock.monotonic().saturating_sub(began);
         bar.set_position(
             u64::try_from(passed.as_millis().min(time.as_millis())).unwrap_or(u64::MAX),
         );
-        bar.set_message(herd.counts.to_string());
+        bar.set_message(workers.counts.to_string());
         if passed >= time {
             break;
         }
-        herd.disturb(&mut random)?;
+        workers.disturb(&mut random)?;
         clock.wait(Duration::from_millis(random.random_range(5..60)));
     }
+
     bar.set_message("waiting for forked children");
-    let counts = herd.end()?;
+    let counts = workers.end()?;
     bar.set_message("looking for duplicates");
     let found = check::check(&scheme, folder)?;
     bar.finish_and_clear();
@@ -191,6 +197,7 @@ fn progress(time: Duration) -> ProgressBar {
     if !std::io::stderr().is_terminal() {
         return ProgressBar::hidden();
     }
+
     let style = crate::progress::style("{bar:15} {elapsed} {wide_msg}");
     let length = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     // `AndClear` removes the bar even if we return early with an error.

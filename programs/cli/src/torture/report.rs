@@ -48,6 +48,7 @@ impl Report {
             ("out of order within a generator", found.disorder.to_string()),
             ("duplicates", found.duplicates.to_string()),
         ];
+
         for (what, count) in rows {
             let _ = writeln!(text, "  {what:<32} {count}");
         }
@@ -57,7 +58,7 @@ impl Report {
         text
     }
 
-    /// Fails on duplicates, disorder, or if there are no ids.
+    /// Fails if there are duplicates, ordering errors, or no ids at all.
     pub(super) fn verdict(&self) -> Result<(), Failure> {
         let found = &self.found;
         if found.ids == 0 {

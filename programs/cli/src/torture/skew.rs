@@ -41,6 +41,7 @@ impl Skew {
         if random.random_ratio(1, RIGHT_CLOCK) {
             return false;
         }
+
         // This worker must not fork. libfaketime locks a mutex whenever the clock is read, and if
         // another thread held that mutex during a fork, the child would hang forever.
         worker.arg("--no-forks");

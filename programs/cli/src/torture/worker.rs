@@ -71,12 +71,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             if arguments.once || rustix::process::getppid() != parent {
                 return Ok(());
             }
+
             if !arguments.no_forks && random.random_ratio(1, FORK_EVERY) {
                 let seed = random.random();
                 if let Ok(Fork::Child) = fork() {
                     child(arguments, ids, seed);
                 }
             }
+
             if random.random_ratio(1, RESTART_EVERY) {
                 break;
             }
@@ -90,9 +92,10 @@ fn lease(arguments: &Arguments) -> Result<Box<AnyIds>, Failure> {
     let scheme = super::scheme(&arguments.scheme, &arguments.custom)?;
     let realm = Realm::of(scheme);
     let realm = arguments.namespace.map_or(realm, |namespace| realm.named(namespace));
+
     let mut recipe = Recipe::of(scheme);
     // A layout without a node field has only node id 0.
-    recipe.settings.node = arguments.node.filter(|_| scheme.layout.node_bits() > 0);
+    recipe.settings.node = if scheme.layout.node_bits() > 0 { arguments.node } else { None };
     let lease = Lease::new(realm, store(arguments, &realm)?).settings(recipe.settings);
     AnyIds::start(recipe, lease).map(Box::new).map_err(|error| Failure::Data(error.to_string()))
 }
@@ -134,11 +137,13 @@ fn open(arguments: &Arguments, life: u32) -> Result<File, Failure> {
 
 /// Generates some ids, one by one or in a batch, and writes them as binary integers.
 ///
-/// It writes them without their data, because a generator promises that the other fields are unique.
+/// The data fields are cleared, because a generator promises that the other fields alone are
+/// unique.
 fn burst(ids: &AnyIds, file: &mut File, random: &mut SmallRng) -> Result<(), Failure> {
     let (ids, data) = ids.with_any_data(random.random());
     let mut words = vec![0; random.random_range(1..=MAX_BURST)];
     let mut made = 0;
+
     if random.random_ratio(1, 4) {
         words.truncate(100);
         for word in &mut words {
@@ -152,12 +157,14 @@ fn burst(ids: &AnyIds, file: &mut File, random: &mut SmallRng) -> Result<(), Fai
             Err(error) => error.filled,
         };
     }
+
     let layout = &ids.scheme().layout;
     let width = usize::from(layout.width()) / 8;
     let data_mask = layout.data_mask();
     let mut bytes = Vec::with_capacity(made * width);
     for word in &words[..made] {
-        // The parent reports a panic. It would take an error for a process that got no node id.
+        // Panic, because the parent reports panics. It would take an error to mean that this
+        // process got no node id.
         assert_eq!(
             word & data_mask,
             data,

@@ -10,12 +10,14 @@ use crate::count::{counted, grouped};
 
 /// Draws a histogram of ids over time. Numbered markers above the histogram show the events.
 pub(super) fn timeline(profile: &Profile) -> String {
-    let (count, most) = (profile.columns.len(), greatest(&profile.columns));
+    let count = profile.columns.len();
+    let most = greatest(&profile.columns);
     // Use a logarithmic scale if few columns are tall. Otherwise one burst would flatten all other
     // columns.
     let is_logarithmic = profile.columns.iter().filter(|&&ids| ids > most / 20).count() * 5
         < profile.columns.iter().filter(|&&ids| ids > 0).count();
     let scaled = |ids: u64| if is_logarithmic { (ids as f64).ln_1p() } else { ids as f64 };
+
     let mut shapes = String::new();
     for (x, &ids) in profile.columns.iter().enumerate().filter(|(_, ids)| **ids > 0) {
         let height = (100.0 * scaled(ids) / scaled(most)).max(1.0);
@@ -26,9 +28,14 @@ pub(super) fn timeline(profile: &Profile) -> String {
             label(profile, x as u128 * u128::from(profile.column_ticks)).join(" ")
         );
     }
+
     let half = scaled(most) / 2.0;
     let middle = format!("{:.0}", if is_logarithmic { half.exp_m1() } else { half });
-    let middle = middle.parse::<u64>().ok().filter(|_| most >= 10).map(grouped).unwrap_or_default();
+    let middle = match middle.parse::<u64>() {
+        Ok(middle) if most >= 10 => grouped(middle),
+        _ => String::new(),
+    };
+
     format!(
         "<div class=plot><span></span>{}<div class=scale><span>{}</span><span>{middle}</span>\
          <span>0</span></div><svg class=columns role=img aria-label='Ids over time' \
@@ -45,6 +52,7 @@ pub(super) fn timeline(profile: &Profile) -> String {
 fn markers(profile: &Profile) -> String {
     const WIDTH_PERCENT: f64 = 8.0;
     let whole = profile.column_ticks as f64 * profile.columns.len() as f64;
+
     let mut rows: Vec<(Vec<f64>, String)> = Vec::new();
     for (event, number) in profile.events.iter().zip(1..).take(30) {
         let middle = i128::from(event.from.tick.midpoint(event.to.tick));
@@ -54,6 +62,7 @@ fn markers(profile: &Profile) -> String {
         if !has_place || !(0.0..=100.0).contains(&left) {
             continue;
         }
+
         let is_free =
             |taken: &[f64]| taken.iter().all(|other| (other - left).abs() > WIDTH_PERCENT);
         let row = rows.iter().position(|(taken, _)| is_free(taken)).unwrap_or(rows.len());
@@ -62,6 +71,7 @@ fn markers(profile: &Profile) -> String {
         rows[row].1 +=
             &format!("<a class=mark href='#event-{number}' style='left:{left:.1}%'>{number}</a>");
     }
+
     let rows: String = rows.iter().rev().map(|(_, marks)| format!("<div>{marks}</div>")).collect();
     format!("<div class=marks>{rows}</div>")
 }
@@ -72,7 +82,8 @@ pub(super) fn strips(profile: &Profile) -> String {
     let most = profile.nodes.iter().map(|node| greatest(&node.columns)).max().unwrap_or(1);
     let mut rows = String::new();
     for node in &profile.nodes {
-        let (name, count) = (node.node, node.columns.len());
+        let name = node.node;
+        let count = node.columns.len();
         rows += &format!(
             "<span>{name}</span><svg class=strip role=img aria-label='Ids of {name} over time' \
              viewBox='0 0 {count} 1' preserveAspectRatio=none>"
@@ -90,7 +101,7 @@ pub(super) fn strips(profile: &Profile) -> String {
     format!("<div class=plot>{rows}{}</div>", axis(profile))
 }
 
-/// A bar for each label, with its count. Labels must be HTML.
+/// Draws a bar for each label, with its count. The labels must already be HTML.
 pub(super) fn bars(counts: &[(String, u64)]) -> String {
     let most = counts.iter().map(|&(_, count)| count).max().unwrap_or(0).max(1);
     let row = |(label, count): &(String, u64)| {
@@ -116,6 +127,7 @@ fn label(profile: &Profile, ticks: u128) -> [String; 2] {
     let Some((from, tick_nanos)) = profile.from.zip(profile.tick_nanos) else {
         return ["tick".into(), (u128::from(profile.first_tick) + ticks).to_string()];
     };
+
     let nanos = from.as_nanos().saturating_add_unsigned(ticks * u128::from(tick_nanos));
     let unit = if profile.column_ticks >= SECOND / tick_nanos { SECOND } else { 1_000 };
     let time = UnixTime::from_nanos(nanos - nanos.rem_euclid(unit.into())).to_string();

@@ -62,25 +62,15 @@ impl Input {
             let found = file.metadata()?;
             (Box::new(file), found.is_file().then_some(found.len()))
         };
+
         let mut source =
             Recording { source, held: bytes.is_none().then(Vec::new), has_ended: false };
-        let mut first = Vec::new();
-        if let Some(options) = text {
-            let mut reader = Reader::new(&mut source, options)?;
-            let most_bytes = bytes.map_or(MAX_HELD_BYTES, |_| u64::MAX);
-            let (mut records, mut has_more) = (VecDeque::new(), true);
-            while has_more && first.len() < FIRST_RECORDS {
-                has_more = reader.read(&mut records)? && reader.bytes_read() < most_bytes;
-                // Empty cells tell nothing about the scheme. One explains an input that has no more.
-                for Record { value, .. } in records.drain(..) {
-                    if first.is_empty() || !value.as_ref().is_err_and(|it| it.fault == Fault::Empty)
-                    {
-                        first.push(value);
-                    }
-                }
-            }
-        }
-        first.truncate(FIRST_RECORDS);
+        let first = match text {
+            Some(options) => first_records(&mut source, options, bytes.is_none())?,
+            None => Vec::new(),
+        };
+
+        // A pipe cannot be opened again, so replay what was read from it before reading on.
         let pipe = source.held.take().map(|held| Box::new(Cursor::new(held).chain(source)) as _);
         Ok(Self { path: path.into(), name: name.into(), pipe, bytes, first })
     }
@@ -95,6 +85,35 @@ impl Input {
             None => checker.check_file(&self.path, format),
         }
     }
+}
+
+/// Reads the first records of an input. From a pipe, it reads only as much as may be buffered.
+fn first_records(
+    source: &mut Recording,
+    options: &Options,
+    is_pipe: bool,
+) -> Result<Vec<Result<Value, Invalid>>, Error> {
+    let mut reader = Reader::new(source, options)?;
+    let max_bytes = if is_pipe { MAX_HELD_BYTES } else { u64::MAX };
+
+    let mut first = Vec::new();
+    let mut records = VecDeque::new();
+    let mut has_more = true;
+    while has_more && first.len() < FIRST_RECORDS {
+        has_more = reader.read(&mut records)? && reader.bytes_read() < max_bytes;
+
+        // Empty cells say nothing about the scheme. Keep a leading one anyway, to explain the
+        // failure if the input has nothing else.
+        for Record { value, .. } in records.drain(..) {
+            let is_empty = value.as_ref().is_err_and(|invalid| invalid.fault == Fault::Empty);
+            if first.is_empty() || !is_empty {
+                first.push(value);
+            }
+        }
+    }
+
+    first.truncate(FIRST_RECORDS);
+    Ok(first)
 }
 
 /// A reader that also keeps a copy of the bytes if `held` is set.

@@ -1,4 +1,4 @@
-//! The report of `idgen verify` as text.
+//! Formats the report of `idgen verify` as text.
 
 use std::cmp::Reverse;
 use std::io::{self, Write};
@@ -30,6 +30,7 @@ pub(super) fn write(
     let mut text = Text { rows: checks(outcome), ..Text::new(outcome) };
     text.rows.splice(..0, outcome.rounding().map(|rounding| ("rounded".into(), rounding)));
     text.nodes_and_events(max_entries);
+
     for layout in &outcome.layouts {
         let mut own = Text::new(layout);
         own.row("layout", &layout.title());
@@ -39,13 +40,16 @@ pub(super) fn write(
         own.nodes_and_events(max_entries);
         text.rows.extend(own.rows);
     }
+
     if report.files.len() > 1 {
         for file in &report.files {
             let ids = counted(file.ids, "id");
             text.row("file", &format!("{}: {ids}, {}", file.name, file.format));
         }
     }
-    let (bold, width) = (anstyle::Style::new().bold(), columns());
+
+    let bold = anstyle::Style::new().bold();
+    let width = columns();
     let line = |(label, text): &Row| hanging(&format!("  {label:<11} "), 14, &escaped(text), width);
     writeln!(out, "{bold}{}{bold:#}\n", outcome.title())?;
     text.rows.iter().try_for_each(|row| out.write_all(line(row).as_bytes()))?;
@@ -110,14 +114,15 @@ fn verdict(outcome: &Outcome, max_entries: usize, needs_order: bool) -> String {
 }
 
 /// Returns the report's rows about all ids together, such as duplicates and order. The caller must
-/// escape their texts before it prints them.
+/// escape the rows before it prints them.
 pub(super) fn checks(outcome: &Outcome) -> Vec<Row> {
     let report = &outcome.report;
     let mut text = Text::new(outcome);
+
     let is_known = outcome.guess.as_ref().is_none_or(|guess| guess.is_probable());
     let condition = if is_known { "" } else { "if the guessed scheme is right, " };
     // Rounding has its own row.
-    for found in report.causes.iter().filter(|it| it.cause != Cause::Rounding) {
+    for found in report.causes.iter().filter(|found| found.cause != Cause::Rounding) {
         let duplicates = counted(found.duplicates, "duplicate");
         let cause = match found.cause {
             Cause::Unknown => found.cause.name().into(),
@@ -127,19 +132,22 @@ pub(super) fn checks(outcome: &Outcome) -> Vec<Row> {
         text.row("evidence", &found.evidence);
         text.row("remedy", found.remedy);
     }
+
     if let Some(guess) = &outcome.guess {
         text.row("scheme", &guess.text);
     }
     text.rows.extend(outcome.mixture().map(|mixture| ("other ids".into(), mixture)));
     text.rows.extend(outcome.caution.clone().map(|caution| ("caution".into(), caution)));
     for file in &report.files {
-        text.rows
-            .extend(file.note.as_ref().map(|it| ("note".into(), format!("{}: {it}", file.name))));
+        text.rows.extend(
+            file.note.as_ref().map(|note| ("note".into(), format!("{}: {note}", file.name))),
+        );
     }
     if report.skipped != Skipped::default() {
         let [read, invalid] = [report.ids, report.bad.records].map(grouped);
         text.row("rows", &format!("{read} read, {invalid} invalid, {}", report.skipped));
     }
+
     text.row("distinct", &grouped(report.distinct));
     text.duplicates(&report.duplicates);
     text.bad(&report.bad);
@@ -147,19 +155,8 @@ pub(super) fn checks(outcome: &Outcome) -> Vec<Row> {
     if report.order.meant {
         text.order(&report.order);
     }
-    // An even set has one such id in 64 or fewer.
-    let zeros: u64 = report.nodes.iter().filter_map(|node| node.sequence_zeros).sum();
-    if zeros >= 50
-        && zeros > report.distinct / 16
-        && outcome.scheme.spread_offsets().is_ok_and(|it| it > 1)
-    {
-        let found =
-            format!("{} % of the ids have the sequence number 0", 100 * zeros / report.distinct);
-        text.row(
-            "shards",
-            &format!("{found}; to shard by id % n, generate the ids with the spread setting"),
-        );
-    }
+    text.skewed_sequences();
+
     match &report.span {
         // The ticks of two layouts can differ in length, so each layout has its own rows for them.
         Some(span) if !outcome.layouts.is_empty() => text.time(span),
@@ -192,6 +189,25 @@ impl<'a> Text<'a> {
         self.outcome.place(place)
     }
 
+    /// Warns if so many ids have the sequence number 0 that sharding by `id % n` would be uneven.
+    fn skewed_sequences(&mut self) {
+        let report = &self.outcome.report;
+        let zeros: u64 = report.nodes.iter().filter_map(|node| node.sequence_zeros).sum();
+
+        // In an evenly spread set, at most one id in 64 has the sequence number 0.
+        let is_skewed = zeros >= 50 && zeros > report.distinct / 16;
+        let can_spread = self.outcome.scheme.spread_offsets().is_ok_and(|offsets| offsets > 1);
+        if is_skewed && can_spread {
+            let found = format!(
+                "{} % of the ids have the sequence number 0",
+                100 * zeros / report.distinct
+            );
+            self.row(
+                "shards",
+                &format!("{found}; to shard by id % n, generate the ids with the spread setting"),
+            );
+        }
+    }
     /// Ends a list that shows only `listed` of `all` entries.
     fn unlisted(&mut self, all: u64, listed: usize) {
         let more = all.saturating_sub(listed as u64);
@@ -202,9 +218,10 @@ impl<'a> Text<'a> {
 
     fn versions(&mut self, versions: &[VersionReport]) {
         for (i, found) in versions.iter().enumerate() {
-            let (ids, duplicates) =
-                (counted(found.ids, "id"), counted(found.duplicates, "duplicate"));
-            let (version, first) = (found.version, self.place(&found.first));
+            let ids = counted(found.ids, "id");
+            let duplicates = counted(found.duplicates, "duplicate");
+            let version = found.version;
+            let first = self.place(&found.first);
             let mut text = format!("{version}: {ids}, {duplicates}, first in {first}");
             if let (Some(from), Some(to)) = (found.from, found.to) {
                 text += &format!(", {from} to {to}");
@@ -233,6 +250,7 @@ impl<'a> Text<'a> {
         } else {
             self.row("duplicates", &records);
         }
+
         for id in &found.first {
             let places: Vec<_> = id.places.iter().map(|place| self.place(place)).collect();
             let written =
@@ -248,6 +266,7 @@ impl<'a> Text<'a> {
             records => counted(records, self.record),
         };
         self.row("invalid", &records);
+
         for bad in &found.first {
             let place = self.place(&bad.place);
             let is_header = bad.place.record == 1
@@ -274,6 +293,7 @@ impl<'a> Text<'a> {
             (ids, _) => format!("{} out of order", counted(ids, "id")),
         };
         self.row("order", &order);
+
         for inversion in &found.first {
             let place = self.place(&inversion.place);
             self.row("", &format!("{place}: {} after {}", inversion.id, inversion.before));
@@ -325,9 +345,10 @@ impl<'a> Text<'a> {
         self.row("longest gap", &counted(widest.ticks, "number"));
     }
 
-    /// The nodes with the most ids.
+    /// Adds the rows for the nodes with the most ids.
     fn nodes(&mut self, nodes: &[NodeReport], max_nodes: usize) {
         self.row("nodes", &grouped(nodes.len() as u64));
+
         let mut most: Vec<_> = nodes.iter().collect();
         most.sort_by_key(|node| Reverse(node.ids));
         for node in most.iter().take(max_nodes) {
@@ -347,7 +368,7 @@ impl<'a> Text<'a> {
     }
 }
 
-/// The longest time without ids.
+/// Formats the longest period without ids.
 fn gap(span: &Span) -> String {
     let Some(gap) = &span.widest else { return "none".into() };
     let nanos = gap.nanos.and_then(|nanos| u64::try_from(nanos).ok());

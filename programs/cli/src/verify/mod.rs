@@ -1,4 +1,4 @@
-//! `idgen verify`: finds duplicates, invalid records, disorder and gaps in a set of ids.
+//! `idgen verify`: finds duplicates, invalid records, ordering errors and gaps in a set of ids.
 
 mod charts;
 mod files;
@@ -115,12 +115,15 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         return Err(Failure::usage("--binary needs a scheme with a known bit layout")
             .tip("pass one with --scheme, such as --scheme snowflake"));
     }
+
     // Create the page's file first, so that an unwritable path fails before the long check.
     let page = arguments.html.as_deref().map(create_page).transpose()?;
+
     let outcome = match &succession {
         Some(both) => check_both(arguments, both)?,
         None => check(arguments, requested)?,
     };
+
     if let Some((mut page, path)) = page.zip(arguments.html.as_deref()) {
         page.write_all(page::html(&outcome).as_bytes()).map_err(cannot_write(path))?;
         page.keep()?;
@@ -130,6 +133,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         note("the lists are shortened to fit the memory limit; the counts are complete");
     }
     print(arguments, &outcome)?;
+
     let report = &outcome.report;
     if arguments.ordered && !report.order.meant {
         return Err(Failure::data(format!(
@@ -160,11 +164,15 @@ fn create_page(path: &Path) -> Result<Whole, Failure> {
 }
 
 fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Failure> {
-    let (options, form) = (options(arguments), form(&arguments.form));
+    let options = options(arguments);
+    let form = form(&arguments.form);
     let text = arguments.binary.is_none().then_some(&options.input);
     let mut inputs = files::open(&arguments.all_files(), text)?;
+
+    // Take the scheme from the flags, or else from the records, or else guess it from the first
+    // ids.
     let mut guess = None;
-    let named = scheme::named(&inputs).filter(|_| requested.is_none());
+    let named = if requested.is_none() { scheme::named(&inputs) } else { None };
     let name = arguments.scheme.as_deref().or(named.map(|format| format.name()));
     let name = name.filter(|name| form.is_none() || Written::is_needed(name));
     let notation = name.and_then(|name| scheme::notation(name, &inputs));
@@ -173,10 +181,12 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
         None => guess.insert(scheme::first_guess(&inputs, form)?).scheme,
     };
     let mut notation = notation.or_else(|| guess.as_ref()?.notation);
-    // The whole input may still show another scheme than its first texts.
+
+    // If no scheme fits the first records, one may still fit the whole input. So check later.
     if !guess.as_ref().is_some_and(Guess::is_text) {
         check_order_is_meant(arguments, &scheme, guess.is_some())?;
     }
+
     let bar = bar(&inputs);
     let mut checker =
         Checker::new(scheme, with_notation(&options, notation)).watched(watch(bar.clone()));
@@ -184,6 +194,9 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
         let format = format(arguments, &scheme, guess.as_ref(), input);
         input.check(&mut checker, format).map_err(data)?;
     }
+
+    // Guess again from a sample of the whole input. If that changes the scheme, read the input
+    // again.
     if let Some(first) = &guess
         && let Some(second) = scheme::second_guess(first, &inputs, &checker.sample(), form)
     {
@@ -198,6 +211,7 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
         }
         guess = Some(second);
     }
+
     let sample = checker.sample();
     if guess.as_ref().is_some_and(Guess::is_text) {
         check_order_is_meant(arguments, &scheme, true)?;
@@ -210,6 +224,7 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
          timestamp. To find the causes of duplicates, pass the scheme of the others with --scheme",
     );
     let number_range = scheme::number_range(&scheme, &sample);
+
     let report = checker.finish();
     bar.finish_and_clear();
     Ok(Outcome {
@@ -245,7 +260,7 @@ fn check_order_is_meant(
 
 fn with_notation(options: &Options, notation: Option<Written>) -> Options {
     let mut options = options.clone();
-    options.notation = notation.map(|it| Arc::new(it) as _);
+    options.notation = notation.map(|notation| Arc::new(notation) as _);
     if matches!(notation, Some(Written::Text | Written::Codes)) {
         options.input = options.input.verbatim();
     }
@@ -257,18 +272,22 @@ fn check_both(arguments: &Arguments, both: &Succession) -> Result<Outcome, Failu
     let options = options(arguments);
     let mut inputs =
         files::open(&arguments.all_files(), arguments.binary.is_none().then_some(&options.input))?;
+
     let bar = bar(&inputs);
     let mut checker = Checker::of_succession(both, options).watched(watch(bar.clone()));
     for input in &mut inputs {
         let format = format(arguments, &both.any_word(), None, input);
         input.check(&mut checker, format).map_err(data)?;
     }
+
     let other_kinds = scheme::other_kinds(both.successor(), &checker.sample());
     let report = checker.finish();
     bar.finish_and_clear();
     let report = report.map_err(data)?;
+
     let begins = report.layouts.first().and_then(|old| old.span.as_ref()?.from);
-    if let Some(since) = both.predecessor().since.filter(|&it| begins.is_some_and(|from| from < it))
+    if let Some(since) = both.predecessor().since
+        && begins.is_some_and(|from| from < since)
     {
         note(&format!(
             "some ids are from a layout that ended at {since}. Duplicates among them are found, \
@@ -276,6 +295,7 @@ fn check_both(arguments: &Arguments, both: &Succession) -> Result<Outcome, Failu
              --config"
         ));
     }
+
     let parts = report.layouts.iter().zip(both.parts());
     let layouts = parts.map(|(report, (scheme, _))| Outcome::of(report.clone(), scheme)).collect();
     Ok(Outcome { other_kinds, layouts, ..Outcome::of(report, *both.successor()) })
@@ -294,8 +314,9 @@ fn options(arguments: &Arguments) -> Options {
 
 /// Shows the progress of a check in the bar.
 fn watch(bar: ProgressBar) -> impl FnMut(Progress) {
-    // Bytes read of earlier files, and of the current one.
-    let (mut before, mut current) = (0, 0);
+    // The bytes read from earlier files, and from the current one.
+    let mut before = 0;
+    let mut current = 0;
     move |progress| match progress {
         Progress::Read(bytes) => {
             if bytes < current {
@@ -313,11 +334,12 @@ fn watch(bar: ProgressBar) -> impl FnMut(Progress) {
     }
 }
 
-/// The format of a file's ids.
+/// Chooses the format in which to read a file's ids.
 fn format(arguments: &Arguments, scheme: &Scheme, guess: Option<&Guess>, input: &Input) -> Format {
     if let Some(Ok(format)) = arguments.binary.as_deref().map(str::parse) {
         return format;
     }
+
     let ids: Vec<_> = input.first.iter().flatten().map(|id| &*id.text).collect();
     // If the scheme has no fixed bits to check, even `42` parses as a UUID written in decimal. So
     // guess that UUIDs are in decimal only if some id is too long for a `u64`.
@@ -328,13 +350,14 @@ fn format(arguments: &Arguments, scheme: &Scheme, guess: Option<&Guess>, input: 
                 .iter()
                 .any(|id| id.len() > found.max_width::<u64>() && scheme.parse_as(id, found).is_ok())
     };
+
     let stated = input.first.iter().flatten().map(|id| id.form);
-    let stated = stated.reduce(|one, other| one.filter(|_| one == other)).flatten();
+    let stated = stated.reduce(|one, other| if one == other { one } else { None }).flatten();
     let guessed = || guess_form(scheme, &ids).filter(is_plausible).or_else(|| guess?.form);
     Format::Text(form(&arguments.form).or(stated).or_else(guessed).unwrap_or(scheme.text))
 }
 
-/// Every format that `inspect` reads, and the other ways to write UUIDs.
+/// Returns the names of every format that `inspect` reads, and of the other UUID encodings.
 fn scheme_names() -> Vec<clap::builder::PossibleValue> {
     let mut values = names(|_| true, |_| true);
     values.extend(codec_names(|codec| idgen_guess::find(codec.name).is_none()));
@@ -358,6 +381,7 @@ fn size(text: &str) -> Result<usize, String> {
         "T" => 4,
         _ => return Err("expected a size such as 512M or 4G, or a number of bytes".into()),
     };
+
     let number: usize =
         digits.parse().map_err(|_| "expected a size such as 512M or 4G".to_owned())?;
     let bytes = number.checked_mul(1 << (10 * power));
@@ -371,25 +395,28 @@ fn data(error: idgen_verify::Error) -> Failure {
     }
 }
 
-/// A progress bar, if the input is long and standard error is a terminal.
+/// Returns a progress bar, which is visible only if the input is long and standard error is a
+/// terminal.
 fn bar(inputs: &[Input]) -> ProgressBar {
     let bytes = inputs.iter().filter_map(|input| input.bytes).sum();
     let is_pipe = inputs.iter().any(|input| input.bytes.is_none());
     if !io::stderr().is_terminal() || (bytes < LONG_WORK && !is_pipe) {
         return ProgressBar::hidden();
     }
+
     let style = crate::progress::style("{bar:40} {percent:>3} %, {eta} left {msg}");
     // `AndClear` removes the bar even if we return early with an error.
     ProgressBar::new(bytes).with_style(style).with_finish(ProgressFinish::AndClear)
 }
 
-/// Prints the report piece by piece, because long lists may not fit the memory twice.
+/// Prints the report piece by piece, because long lists may not fit in memory twice.
 fn print(arguments: &Arguments, outcome: &Outcome) -> Result<(), Failure> {
     if !arguments.json {
         let mut out = BufWriter::new(stdout::Lines::report().styled());
         findings::write(outcome, arguments.list, arguments.ordered, &mut out)?;
         return Ok(out.flush()?);
     }
+
     let mut out = PrintableJson(BufWriter::new(stdout::Lines::report()));
     serde_json::to_writer_pretty(&mut out, outcome).map_err(io::Error::from)?;
     writeln!(out)?;

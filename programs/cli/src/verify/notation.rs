@@ -11,36 +11,39 @@ use idgen_verify::{AnyText, Notation};
 /// An odd number that spreads the tail of a KSUID over the 96 random bits of its word.
 const SPREAD: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c061;
 
-/// A notation that is no text form.
+/// A way to write ids that is not one of idgen's text forms.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Written {
     Codec(&'static Codec),
     /// Shortcodes, decimal ids, or decimal ids with the id of a user.
     Instagram(&'static Codec, &'static Format),
-    /// Ids that are no numbers, such as NanoIDs. Their hashes are compared.
+    /// Ids that are not numbers, such as NanoIDs. Their hashes are compared.
     Hashed(&'static Format),
-    /// Texts that the user wants compared as they are.
+    /// Strings that the user wants compared as they are.
     Text,
-    /// Texts for which no format was found. Known ids may be among them.
+    /// Strings for which no format was found. Some of them may still be ids of a known format.
     Codes,
 }
 
 impl Written {
-    /// Whether a name stands for ids that only a notation can read.
+    /// Returns whether ids with this format name can be read only through a notation.
     pub(super) fn is_needed(name: &str) -> bool {
         name == AnyText.name()
             || Codec::find(name).is_some()
             || find(name).is_some_and(|format| format.scheme.is_none())
     }
 
-    /// The notation for ids of this name that begin with `first`; `None` if a text form will do.
+    /// Chooses the notation for a format, given the `first` ids of the input. Returns `None` if a
+    /// text form can read them.
     pub(super) fn choose(name: &str, first: &[&str], now: UnixTime) -> Option<Self> {
-        let (shortcode, instagram) = (Codec::find("shortcode")?, find("instagram")?);
+        let shortcode = Codec::find("shortcode")?;
+        let instagram = find("instagram")?;
         let has_no_form = |id: &&str| {
-            let spelling = read(instagram, (*id).into(), now).map(|it| it.spelling);
+            let spelling = read(instagram, (*id).into(), now).map(|reading| reading.spelling);
             matches!(spelling, Some(Spelling::Base64 | Spelling::WithUser))
         };
         let [(short, fitting), _] = Codec::of_short_uuids(first);
+
         match name {
             "text" => Some(Self::Text),
             "instagram"
@@ -84,8 +87,8 @@ impl Notation for Written {
             }
             Self::Instagram(_, format) => {
                 let reading = read(format, text.into(), UnixTime::EPOCH)?;
-                let is_decimal = [Spelling::WithUser, Spelling::Form(Form::Decimal)];
-                reading.word.filter(|_| is_decimal.contains(&reading.spelling))
+                let decimal_spellings = [Spelling::WithUser, Spelling::Form(Form::Decimal)];
+                if decimal_spellings.contains(&reading.spelling) { reading.word } else { None }
             }
             Self::Hashed(format) => {
                 read(format, text.into(), UnixTime::EPOCH)?;
@@ -105,13 +108,15 @@ impl Notation for Written {
     }
 }
 
-/// Gives all spellings of a long id one text. A wrong guess of the format must not hide that a UUID
-/// occurs twice, once in capitals.
+/// Normalises the different spellings of a long id to one string. Even if the format was guessed
+/// wrongly, a UUID that occurs once in lower case and once in upper case must be found as a
+/// duplicate.
 fn canonical(text: &str) -> Cow<'_, str> {
     const SHORTEST: usize = 16;
     if text.len() < SHORTEST {
         return text.into();
     }
+
     let id = bare(text).text;
     let is_hex = id.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-');
     match id.len() {

@@ -32,7 +32,7 @@ pub(super) struct Outcome {
 }
 
 impl Outcome {
-    /// The outcome for a scheme that the user named.
+    /// Creates the outcome for a scheme that the user named.
     pub(super) fn of(report: Report, scheme: Scheme) -> Self {
         Self {
             report,
@@ -50,9 +50,11 @@ impl Outcome {
     /// the ids are not UUIDs but random bits, such as hashes.
     pub(super) fn without_false_versions(mut self, sample: &Sample) -> Self {
         let Report { versions, ids, profile, .. } = &mut self.report;
-        let odd = versions.iter().filter(|it| !it.version.starts_with("version"));
-        let is_random = versions.len() >= 8 && 3 * odd.map(|it| it.ids).sum::<u64>() > *ids;
+        let unversioned = versions.iter().filter(|found| !found.version.starts_with("version"));
+        let unversioned: u64 = unversioned.map(|found| found.ids).sum();
+        let is_random = versions.len() >= 8 && 3 * unversioned > *ids;
         let is_swapped = self.guess.as_ref().is_some_and(|guess| guess.is_swapped);
+
         self.caution = Some(if is_swapped {
             "the bytes are swapped; to see versions and times, first restore them with `idgen \
              convert --from-bytes`"
@@ -64,19 +66,24 @@ impl Outcome {
         } else {
             return self;
         });
-        (*versions, *profile) = (Vec::new(), None);
+
+        *versions = Vec::new();
+        *profile = None;
         self
     }
 
-    /// Blames no generator for the ids of a public site, or for texts whose origin is unknown.
+    /// Corrects the causes of duplicates where no generator can be blamed: for ids from a public
+    /// site, and for strings of unknown origin.
     pub(super) fn without_false_causes(mut self, is_public: bool) -> Self {
         let Report { causes, duplicates, .. } = &mut self.report;
         if self.scheme == AnyText::SCHEME {
             causes.clear();
-        } else if let Some(first) =
-            causes.first_mut().filter(|it| is_public && it.cause != Cause::Rounding)
+        } else if is_public
+            && let Some(first) = causes.first_mut()
+            && first.cause != Cause::Rounding
         {
-            (first.cause, first.remedy) = (Cause::ExportedTwice, Cause::ExportedTwice.remedy());
+            first.cause = Cause::ExportedTwice;
+            first.remedy = Cause::ExportedTwice.remedy();
             first.duplicates = duplicates.ids;
             first.evidence =
                 "the site gives each post its own id. Two links to one post, or to its \
@@ -87,7 +94,7 @@ impl Outcome {
         self
     }
 
-    /// The report's title, such as `3 twitter ids` or `2 UUIDs, versions 4 and 7`.
+    /// Returns the report's title, such as `3 twitter ids` or `2 UUIDs, versions 4 and 7`.
     pub(super) fn title(&self) -> String {
         let Report { ids, scheme, versions, .. } = &self.report;
         if let Some(old) = self.layouts.first() {
@@ -99,8 +106,9 @@ impl Outcome {
         if versions.is_empty() {
             return counted(*ids, &format!("{scheme} id"));
         }
+
         let numbers: Vec<_> =
-            versions.iter().filter_map(|it| it.version.strip_prefix("version ")).collect();
+            versions.iter().filter_map(|found| found.version.strip_prefix("version ")).collect();
         let rest = if numbers.len() < versions.len() { ", and others" } else { "" };
         let uuids = counted(*ids, "UUID");
         match &*numbers {
@@ -115,7 +123,8 @@ impl Outcome {
         format!("{} {} {}", place.file, file.map_or("line", |file| file.unit), place.record)
     }
 
-    /// What the scheme calls a node. A shard that is data, or only a part of the node id, is no node.
+    /// Returns what the scheme calls a node. It is a shard only if shard fields make up the whole
+    /// node id.
     pub(super) fn node_noun(&self) -> &'static str {
         let layout = &self.scheme.layout;
         let is_shard = |field: &&Field| match field.kind() {
@@ -123,7 +132,7 @@ impl Outcome {
             kind => kind == Kind::Shard,
         };
         let bits: u32 =
-            layout.fields().iter().filter(is_shard).map(|it| u32::from(it.bits())).sum();
+            layout.fields().iter().filter(is_shard).map(|field| u32::from(field.bits())).sum();
         if bits > 0 && bits == layout.node_bits() { "shard" } else { "node" }
     }
 
@@ -147,9 +156,12 @@ impl Outcome {
         duplicates > 0 && self.report.rounded.as_ref().is_some_and(explains_all)
     }
 
-    /// Explains the steps back that come from the order of the file.
+    /// Explains backward steps in time that are caused by how the file is sorted.
     pub(super) fn restarts(&self) -> Option<String> {
-        let restarts = self.report.profile.as_ref().map(|it| it.restarts).filter(|&it| it > 0)?;
+        let restarts = self.report.profile.as_ref()?.restarts;
+        if restarts == 0 {
+            return None;
+        }
         Some(format!(
             "the timestamps restart {}, as in an export that is sorted by another column. To find \
              all clock problems, pass the ids in creation order",
@@ -157,7 +169,7 @@ impl Outcome {
         ))
     }
 
-    /// Whether a list has fewer than `wanted` entries, although the input has more.
+    /// Returns whether a list has fewer than `wanted` entries, although the input has more.
     pub(super) fn is_shortened(&self, wanted: usize) -> bool {
         let Report { duplicates, bad, order, .. } = &self.report;
         let lists = [
@@ -169,7 +181,8 @@ impl Outcome {
     }
 
     pub(super) fn mixture(&self) -> Option<String> {
-        let (scheme, others) = (&self.report.scheme, self.other_kinds.join(", "));
+        let scheme = &self.report.scheme;
+        let others = self.other_kinds.join(", ");
         let count = match self.other_kinds.len() {
             0 => return None,
             _ if self.report.ids == 0 => {
@@ -192,11 +205,12 @@ impl Outcome {
         }
     }
 
-    /// The name of an event, and a sentence about it.
+    /// Returns the name of an event, and a sentence that describes it.
     pub(super) fn event(&self, event: &Event) -> (String, String) {
         let noun = self.node_noun();
         let node = event.node.map_or("the set".into(), |node| format!("{noun} {node}"));
         let time = self.length(event.from.tick.abs_diff(event.to.tick));
+
         let (name, sentence) = match event.kind {
             EventKind::ClockJump => {
                 ("clock jump", format!("the time of {node} goes back by {time}"))
@@ -235,12 +249,12 @@ impl Outcome {
     }
 }
 
-/// The time of an id, or its tick if the scheme has no epoch.
+/// Formats the time of an id, or its tick if the scheme has no epoch.
 pub(super) fn when(moment: &Moment) -> String {
     moment.time.map_or_else(|| format!("tick {}", moment.tick), |time| time.to_string())
 }
 
-/// A length of time in its largest unit, with up to one decimal: `1.5 min`.
+/// Formats a duration in its largest unit, with up to one decimal, such as `1.5 min`.
 fn length(nanos: u128) -> String {
     const SECOND: u128 = 1_000_000_000;
     const UNITS: [(u128, &str); 6] = [
@@ -251,6 +265,7 @@ fn length(nanos: u128) -> String {
         (1_000_000, "ms"),
         (1_000, "µs"),
     ];
+
     let (unit, name) = UNITS.into_iter().find(|&(unit, _)| nanos >= unit).unwrap_or((1, "ns"));
     let tenths = (10 * nanos + unit / 2) / unit;
     match tenths % 10 {

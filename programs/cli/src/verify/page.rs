@@ -22,6 +22,7 @@ pub(super) fn html(outcome: &Outcome) -> String {
         [only] => text(&only.name),
         files => counted(files.len() as u64, "file"),
     };
+
     let layout = |(own, number): (&Outcome, u32)| {
         // Each layout numbers its events from 1, so its anchors need a prefix.
         let charts = charts(own).replace("#event-", &format!("#event-{number}-"));
@@ -32,6 +33,7 @@ pub(super) fn html(outcome: &Outcome) -> String {
         [] => charts(outcome),
         layouts => layouts.iter().filter(|own| own.report.ids > 0).zip(1..).map(layout).collect(),
     };
+
     let sections = [
         Some(cards(outcome)),
         outcome.rounding().map(|rounding| section("Rounded ids", &sentence(&rounding), "")),
@@ -40,6 +42,7 @@ pub(super) fn html(outcome: &Outcome) -> String {
         Some(details(outcome)),
     ];
     let sections: String = sections.into_iter().flatten().collect();
+
     let main = format!(
         "<h1>{}</h1>\n<p>Read from {files} by <code>idgen verify</code>. Times are in UTC.</p>\n\
          {sections}",
@@ -48,7 +51,7 @@ pub(super) fn html(outcome: &Outcome) -> String {
     Page { title: &title, style, main: &main, has_style_attributes: true }.html()
 }
 
-/// The sections about the times, nodes and sequences of one layout.
+/// Renders the sections about the times, nodes and sequences of one layout.
 fn charts(outcome: &Outcome) -> String {
     let profile = outcome.report.profile.as_ref();
     let sections = [
@@ -77,7 +80,7 @@ fn cards(outcome: &Outcome) -> String {
 
 fn versions(outcome: &Outcome) -> Option<String> {
     let counts: Vec<_> =
-        outcome.report.versions.iter().map(|it| (text(it.version), it.ids)).collect();
+        outcome.report.versions.iter().map(|found| (text(found.version), found.ids)).collect();
     (!counts.is_empty()).then(|| section("Versions", "UUIDs of each version.", &bars(&counts)))
 }
 
@@ -101,6 +104,7 @@ fn events(outcome: &Outcome, profile: &Profile) -> String {
             when(moment)
         )
     };
+
     let mut items = String::new();
     for (event, number) in profile.events.iter().zip(1..) {
         let (name, about) = outcome.event(event);
@@ -113,6 +117,7 @@ fn events(outcome: &Outcome, profile: &Profile) -> String {
             moment("to", &event.to),
         );
     }
+
     let found = if items.is_empty() {
         "Nothing stands out. The ids are spread evenly, or there are too few to tell."
     } else {
@@ -135,7 +140,8 @@ fn events(outcome: &Outcome, profile: &Profile) -> String {
 }
 
 fn nodes(outcome: &Outcome) -> Option<String> {
-    let (report, noun) = (&outcome.report, outcome.node_noun());
+    let report = &outcome.report;
+    let noun = outcome.node_noun();
     let mut nodes: Vec<_> = report.nodes.iter().collect();
     nodes.sort_by_key(|node| Reverse(node.ids));
     let all = counted(nodes.len() as u64, noun);
@@ -144,10 +150,13 @@ fn nodes(outcome: &Outcome) -> Option<String> {
         1..=MAX_BARS => format!("The ids come from {all}."),
         _ => format!("The {MAX_BARS} busiest of {all}."),
     };
+
     let counts: Vec<_> =
         nodes.iter().take(MAX_BARS).map(|node| (node.node.to_string(), node.ids)).collect();
     let mut charts = bars(&counts);
-    if let Some(profile) = report.profile.as_ref().filter(|_| nodes.len() > 1) {
+    if let Some(profile) = &report.profile
+        && nodes.len() > 1
+    {
         charts += "<h3>Over time: a stronger colour means more ids</h3>";
         charts += &strips(profile);
     }
@@ -162,6 +171,7 @@ fn sequences(outcome: &Outcome, profile: &Profile) -> Option<String> {
     };
     let counts: Vec<_> =
         profile.sequences.iter().zip(0..).map(|(&ids, bits)| (label(bits), ids)).collect();
+
     let about = format!(
         "Ids by their sequence number. The fullest tick of a {} has {} of {} possible ids.",
         outcome.node_noun(),

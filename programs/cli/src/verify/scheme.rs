@@ -22,8 +22,8 @@ use crate::times::in_full;
 /// Greatest number of ids from which a guess is made.
 const GUESS_IDS: usize = 1_000;
 
-/// This many of the first ids join a sample of a large input, whose other ids are far apart. The
-/// steps between neighbours show where the sequence lies.
+/// The number of leading ids that are added to the sample of a large input. The sampled ids are far
+/// apart, and only consecutive ids reveal where the sequence field is.
 const NEIGHBOURS: usize = 32;
 
 /// An id's text, with its form if that is known.
@@ -40,7 +40,7 @@ pub(super) struct Guess {
     /// order.
     #[serde(skip)]
     pub(super) is_swapped: bool,
-    /// The notation of the ids, if it is no text form.
+    /// The notation of the ids, if they are not in a text form.
     #[serde(skip)]
     pub(super) notation: Option<Written>,
     probability: f64,
@@ -49,22 +49,22 @@ pub(super) struct Guess {
 }
 
 impl Guess {
-    /// Whether the scheme is too unlikely for a title.
+    /// Returns whether the scheme is too unlikely to name in the title.
     pub(super) fn is_doubtful(&self) -> bool {
         self.probability < 0.4
     }
 
-    /// Whether the scheme is more probable than all others together.
+    /// Returns whether the scheme is more probable than all others together.
     pub(super) fn is_probable(&self) -> bool {
         self.probability > 0.5
     }
 
-    /// Whether no scheme fits.
+    /// Returns whether no scheme fits, so that the ids are compared as strings.
     pub(super) fn is_text(&self) -> bool {
         matches!(self.notation, Some(Written::Codes))
     }
 
-    /// Whether both guesses read each record in the same way.
+    /// Returns whether both guesses read each record in the same way.
     pub(super) fn reads_as(&self, other: &Self) -> bool {
         self.scheme == other.scheme
             && self.notation.as_ref().map(Written::name)
@@ -104,7 +104,8 @@ impl Guess {
     }
 
     fn of_texts() -> Self {
-        let (scheme, notation) = (Written::Codes.scheme(), Some(Written::Codes));
+        let scheme = Written::Codes.scheme();
+        let notation = Some(Written::Codes);
         let text = "no scheme fits, so the ids are compared as text; if you know their scheme, \
             pass --scheme"
             .into();
@@ -131,17 +132,19 @@ impl Guess {
 pub(super) fn named(inputs: &[Input]) -> Option<&'static Format> {
     let name = values(inputs).next()?.scheme.as_deref()?;
     let is_unanimous = values(inputs).all(|value| value.scheme.as_deref() == Some(name));
-    idgen_guess::find(name).filter(|_| is_unanimous)
+    if is_unanimous { idgen_guess::find(name) } else { None }
 }
 
-/// Whether a public site has made the ids. Programs copy the layouts of other sites.
+/// Returns whether the ids certainly come from a public site. For most sites, the layout alone does
+/// not prove that, because other programs copy it.
 pub(super) fn is_public(inputs: &[Input], scheme: &Scheme, notation: Option<Written>) -> bool {
     values(inputs).any(|value| value.is_from_link)
         || matches!(notation, Some(Written::Instagram(..)))
         || ["tiktok", "linkedin"].contains(&scheme.name.as_str())
 }
 
-/// The notation of the first records, if they are ids of this name that no text form can read.
+/// Returns the notation of the first records, if they have this format and no text form can read
+/// them.
 pub(super) fn notation(name: &str, inputs: &[Input]) -> Option<Written> {
     let first: Vec<_> = values(inputs).map(|value| &*value.text).collect();
     Written::choose(name, &first, SystemClock.wall())
@@ -180,25 +183,31 @@ pub(super) fn first_guess(inputs: &[Input], form: Option<Form>) -> Result<Guess,
     })
 }
 
-/// Whether a text may be compared as a whole. An error message in place of an export must not pass
-/// for a clean set, and a label as in grep's `FILE:ID` would make equal ids differ.
+/// Returns whether a string of unknown format may be compared as a whole. An error message in place
+/// of an export must not pass as a clean set, and a label as in grep's `FILE:ID` would make equal
+/// ids differ.
 fn is_code(text: &str) -> bool {
     let is_id = |part: &str| part.len() >= 16 && part.contains(char::is_numeric);
     let has_label = text.contains([':', '#', '@']) && text.split([':', '#', '@']).any(is_id);
     text.contains(char::is_numeric) && !text.contains(' ') && !has_label
 }
 
-/// Judges texts that no scheme fits. Returns a warning, or an error if they show a failed export.
+/// Examines strings that no scheme fits. Returns a warning, or an error if they suggest a failed
+/// export.
 pub(super) fn judge_texts(sample: &Sample) -> Result<String, Failure> {
     let texts = &sample.written;
     let remedy = "export the ids again, or pass --scheme text to compare them as plain strings";
+
     let damaged: Vec<_> = texts.iter().filter_map(|text| Some((text, damage(text)?))).collect();
-    if let Some((text, fault)) = damaged.first().filter(|_| 2 * damaged.len() > texts.len()) {
+    if 2 * damaged.len() > texts.len()
+        && let Some((text, fault)) = damaged.first()
+    {
         let text = excerpt(text);
         return Err(
             Failure::data(format!("the ids look damaged, such as '{text}': {fault}")).tip(remedy)
         );
     }
+
     // Oracle's client writes its errors to standard output.
     if let [only] = &**texts
         && only.strip_prefix("ORA-").is_some_and(|code| code.len() == 5)
@@ -208,6 +217,7 @@ pub(super) fn judge_texts(sample: &Sample) -> Result<String, Failure> {
             Failure::data(format!("'{only}' looks like an Oracle error message")).tip(remedy)
         );
     }
+
     let example = excerpt(texts.first().map_or("", |text| text));
     Ok(format!(
         "no scheme fits values such as '{example}', so only duplicates were checked. If these are \
@@ -229,6 +239,7 @@ pub(super) fn second_guess(
     let any = Scheme::of::<AnyUuid>();
     let all = u128::from(sample.all_ids + sample.all_others).max(1);
     let share = |count: u64| usize::try_from(GUESS_IDS as u128 * u128::from(count) / all);
+
     let written: Vec<_> = sample.written.iter().map(|text| (text.clone(), None)).collect();
     let valid = if first.notation.is_some() { &written } else { &sample.ids };
     let mut ids = spread(valid, share(sample.all_ids).ok()?);
@@ -239,8 +250,9 @@ pub(super) fn second_guess(
         let neighbours = values(inputs).take(NEIGHBOURS).map(|value| (value.text.clone(), None));
         ids.extend(neighbours.filter(|id| first.reads(id)));
     }
+
     let guess = Guess::of_ids(&ids, form)?;
-    // Other formats need a majority. One UUID must not make a file of codes invalid.
+    // A different format needs a majority, so that one UUID cannot make a file of codes invalid.
     let is_outvoted = match (first.notation, guess.notation) {
         (None, None) => false,
         (None, Some(_)) if sample.all_others < sample.all_ids => true,
@@ -249,6 +261,7 @@ pub(super) fn second_guess(
     if is_outvoted {
         return None;
     }
+
     // The guess may name one UUID version, such as 7. If even one UUID in the sample has another
     // version, fall back to the scheme that accepts all versions.
     let is_other_version = |(text, _): &Text| {
@@ -270,12 +283,13 @@ pub(super) fn second_guess(
 /// Checks whether the records that are invalid in `scheme` look like ids of other formats, and
 /// returns the names of those formats.
 pub(super) fn other_kinds(scheme: &Scheme, sample: &Sample) -> Vec<&'static str> {
-    // Ignore texts that often fit some format by chance: short texts, words (fewer than two
+    // Ignore values that often fit some format by chance: short ones, words (fewer than two
     // digits), and numbers with a typo (one or two characters that are not digits).
     let is_id = |(text, _): &&Text| {
         let digits = text.bytes().filter(u8::is_ascii_digit).count();
         text.len() >= 13 && digits >= 2 && !(1..=2).contains(&(text.len() - digits))
     };
+
     let ids: Vec<_> = sample.others.iter().filter(is_id).cloned().collect();
     let guess = guess_set(&spread(&ids, GUESS_IDS), None, SystemClock.wall());
     let Some(SetGuess { name, others, .. }) = guess else { return Vec::new() };
@@ -283,8 +297,8 @@ pub(super) fn other_kinds(scheme: &Scheme, sample: &Sample) -> Vec<&'static str>
     names.filter(|&name| name != scheme.name.as_str()).collect()
 }
 
-/// Whether the ids are partly small numbers and partly large ones, as in a column that once had
-/// auto-increment keys.
+/// Returns whether the ids are partly small numbers and partly large ones, as in a column that once
+/// had auto-increment keys.
 pub(super) fn has_serial_part(sample: &Sample) -> bool {
     let decimal = sample.ids.iter().filter(|(_, form)| *form == Some(Form::Decimal));
     let digits: Vec<_> = decimal.map(|(text, _)| text.len()).collect();
@@ -319,10 +333,15 @@ pub(super) fn swapped_part(sample: &Sample) -> Option<String> {
             _ => None,
         }
     };
+
     let ids = spread(&sample.ids, GUESS_IDS);
     let swapped: Vec<_> = ids.iter().filter_map(swap).collect();
+
     // One random UUID in many thousands looks swapped by chance.
-    let (swap, example) = swapped.first().filter(|_| 200 * swapped.len() >= ids.len())?;
+    if 200 * swapped.len() < ids.len() {
+        return None;
+    }
+    let (swap, example) = swapped.first()?;
     Some(format!(
         "some ids look swapped, such as {example}: {}. An id that occurs in both byte orders is \
          not reported as a duplicate; restore them with `idgen convert --from-bytes`",
@@ -330,6 +349,7 @@ pub(super) fn swapped_part(sample: &Sample) -> Option<String> {
     ))
 }
 
+/// Returns whether more than half of the ids satisfy a condition.
 fn most(ids: &[Text], are: impl Fn(&Text) -> bool) -> bool {
     2 * ids.iter().filter(|id| are(id)).count() > ids.len()
 }

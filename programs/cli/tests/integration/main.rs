@@ -27,7 +27,6 @@ mod migrate_killed;
 mod namespaces;
 #[cfg(unix)] // uses signals and libfaketime
 mod never_twice;
-mod newcomer;
 mod other_layouts;
 #[cfg(unix)] // tests POSIX's rules for pipes
 mod pipes;
@@ -51,6 +50,7 @@ mod sql_times;
 mod state_folder;
 #[cfg(feature = "stores")]
 mod store_check;
+mod suggestions;
 mod times;
 #[cfg(unix)] // the subcommand exists only there
 mod torture;

@@ -5,13 +5,15 @@
 
 #[cfg(feature = "migrate")]
 mod addresses;
+mod after_votes;
 mod borrowers;
 mod clocks;
 mod combined;
-mod distance;
 mod health;
 mod identity;
+mod latency;
 mod load;
+mod loss_evidence;
 mod losses;
 pub(crate) mod machine;
 mod moves;
@@ -26,6 +28,4 @@ mod scripts;
 mod servers;
 mod setup;
 mod stalls;
-mod verdicts;
-mod voted;
 mod votes;

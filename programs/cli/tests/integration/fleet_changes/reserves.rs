@@ -1,4 +1,4 @@
-//! Stores with a reserve, from which ids go on while the store is away.
+//! Stores with a reserve, which keeps ids available while the store is unreachable.
 
 use std::time::Duration;
 use std::{env, thread};

@@ -13,7 +13,7 @@ use super::machine::{Machine, Replica, assert_unique};
 use super::servers::{every_shared, shared};
 use crate::program::Run;
 
-/// A process that had to wait would say so, and so would one with a doubt about equal ids.
+/// A process that had to wait would say so, and so would one with a warning about equal ids.
 fn every_scheme_begins_at_once(address: &str) {
     let machine = Machine::new();
     let store =

@@ -1,4 +1,4 @@
-//! What a newcomer guesses works, or gets advice that works.
+//! A command line that a new user would guess either works, or gets a suggestion that works.
 
 use std::fs;
 

@@ -16,6 +16,9 @@ use crate::input::configuration;
 /// The name of a scheme that is given by its layout alone.
 pub(crate) const CUSTOM: Name = Name::new("custom");
 
+/// The tip for an unknown or unsuitable scheme.
+pub(crate) const LIST_SCHEMES: &str = "run `idgen schemes` to list the schemes";
+
 /// Builds the scheme from `--config` or `--layout`, or looks it up by `name` if neither flag is
 /// given. Then applies `--epoch` and `--tick`.
 ///
@@ -25,42 +28,50 @@ pub(crate) fn recipe(name: &str, custom: &Custom) -> Result<(Recipe, Option<Sche
     let (mut recipe, original) = match (&custom.config, custom.layout) {
         (Some(file), _) => configuration(file).map(|recipe| (recipe, recipe.scheme))?,
         (None, Some(layout)) if layout.tick_bits() > 0 && custom.epoch.is_none() => {
-            return Err(usage("--layout has a tick, and so needs --epoch, such as 2024-01-01"));
+            return Err(usage("--layout needs --epoch, because the layout has a timestamp")
+                .tip("pass the date from which the timestamp counts, such as --epoch 2024-01-01"));
         }
         (None, Some(layout)) => {
             let own = Scheme { name: CUSTOM, layout, timebase: None, text: Form::Decimal };
             (Recipe::of(own), scheme("snowflake")?)
         }
         (None, None) if idgen::find(name).is_some_and(is_from_names) => {
-            return Err(usage(format!("{name} ids are made from names; see idgen name --help")));
+            return Err(usage(format!(
+                "{name} ids are made from names, so they have no generator"
+            ))
+            .tip(format!("run `idgen name {name}` with --namespace and the names")));
         }
         (None, None) => scheme(name).map(|scheme| (Recipe::of(scheme), scheme))?,
     };
+
     if custom.sets_time() && recipe.succession.is_some() {
         let name = recipe.scheme.name;
         return Err(usage(format!(
-            "{name} is a successor, and with another epoch or tick its ids could equal old ones; \
-             leave out --epoch and --tick"
-        )));
+            "{name} is a successor layout, so a different epoch or tick could duplicate old ids"
+        ))
+        .tip(format!("omit {}", custom.time_flags())));
     }
     if custom.sets_time() {
         recipe.scheme.timebase = Some(timebase(&recipe.scheme, custom)?);
     }
+
     note_unrounded_epoch(&recipe.scheme);
     if custom.layout.is_some() {
         note_short_tick(&recipe.scheme);
     }
-    Ok((recipe, (custom.sets_time() || custom.layout.is_some()).then_some(original)))
+
+    let is_altered = custom.sets_time() || custom.layout.is_some();
+    Ok((recipe, is_altered.then_some(original)))
 }
 
-/// Whether the scheme's ids are hashes of names, so that no generator makes them.
+/// Returns whether the scheme's ids are hashes of names, which have no generator.
 pub(crate) fn is_from_names(entry: &Entry) -> bool {
     !entry.makes_ids()
 }
 
-/// Fails if each id needs data, such as a shard. `way` says what the user can do instead.
-pub(crate) fn refuse_data(scheme: &Scheme, way: &str) -> Result<(), Failure> {
-    scheme.refuse_data().map_err(|error| usage(format!("{error}; {way}")))
+/// Fails if each id needs data, such as a shard. `tip` says what the user can do instead.
+pub(crate) fn refuse_data(scheme: &Scheme, tip: &str) -> Result<(), Failure> {
+    scheme.refuse_data().map_err(|error| usage(error).tip(tip))
 }
 
 /// Classifies a build error for the exit code. Bad settings are usage errors; a wrong clock is not.
@@ -74,16 +85,20 @@ pub(crate) fn failure(scheme: &Scheme, error: BuildError) -> Failure {
     }
 }
 
-/// The entry of the catalog's scheme or the preset with this name.
+/// Looks up a scheme by name in the catalog and the presets.
 pub(crate) fn entry(name: &str) -> Result<&'static Entry, Failure> {
-    idgen::find(name).ok_or_else(|| usage(format!("'{name}' is not a scheme; see idgen schemes")))
+    idgen::find(name).ok_or_else(|| usage(format!("unknown scheme '{name}'")).tip(LIST_SCHEMES))
 }
 
 /// Looks up a scheme by name, among the catalog, the presets and the layouts of other systems.
 pub(crate) fn scheme(name: &str) -> Result<Scheme, Failure> {
-    match idgen_guess::find(name).filter(|_| idgen::find(name).is_none()) {
+    let foreign = if idgen::find(name).is_none() { idgen_guess::find(name) } else { None };
+    match foreign {
         Some(format) => format.scheme.ok_or_else(|| {
-            usage(format!("{name} ids have no layout to change; leave out --epoch and --tick"))
+            usage(format!(
+                "idgen can decode {name} ids, but cannot generate them or change their layout"
+            ))
+            .tip(LIST_SCHEMES)
         }),
         None => Ok(entry(name)?.scheme),
     }
@@ -98,12 +113,15 @@ pub(crate) fn described(name: Option<&str>, custom: &Custom) -> Result<Option<Sc
     if !custom.sets_time() {
         return name.map(scheme).transpose();
     }
+
     // If no scheme is named, `--epoch` and `--tick` apply to snowflake, as in `idgen generate`.
     let scheme = scheme(name.unwrap_or("snowflake"))?;
     if scheme.layout.tick_bits() == 0 {
         let name = scheme.name;
-        return Err(usage(format!("{name} ids have no tick; leave out --epoch and --tick")));
+        return Err(usage(format!("{name} ids have no timestamp"))
+            .tip(format!("omit {}", custom.time_flags())));
     }
+
     let scheme = Scheme { timebase: Some(timebase(&scheme, custom)?), ..scheme };
     note_unrounded_epoch(&scheme);
     Ok(Some(scheme))
@@ -126,39 +144,47 @@ pub(crate) fn with_succession(
 fn timebase(scheme: &Scheme, custom: &Custom) -> Result<Timebase, Failure> {
     let tick = custom.tick.or(scheme.timebase.map(|base| base.tick()));
     let epoch = custom.epoch.or(scheme.timebase.map(|base| base.epoch()));
-    let epoch = epoch.ok_or_else(|| usage("--tick needs --epoch here"))?;
+    let epoch = epoch.ok_or_else(|| {
+        usage(format!("--tick needs --epoch, because {} has no epoch of its own", scheme.name))
+    })?;
     Timebase::try_new(epoch, tick.unwrap_or(Duration::from_millis(1))).map_err(usage)
 }
 
-/// Names the epoch that Sony's library would use, if the scheme has Sonyflake's fields and another
-/// epoch. The epoch is not rounded here, because ids that were made with it must keep their times.
+/// Warns if the scheme has Sonyflake's fields, and its epoch is not a whole number of ticks. Sony's
+/// library would round that epoch down. We do not, because existing ids must keep their times.
 fn note_unrounded_epoch(scheme: &Scheme) {
-    let kinds = scheme.layout.fields().iter().map(Field::kind).filter(|it| *it != Kind::Unused);
+    let kinds = scheme.layout.fields().iter().map(Field::kind).filter(|kind| *kind != Kind::Unused);
     let is_sonyflake =
         scheme.layout.width() == 64 && kinds.eq([Kind::Tick, Kind::Sequence, Kind::Node]);
-    let Some(base) = scheme.timebase.filter(|_| is_sonyflake) else { return };
+    if !is_sonyflake {
+        return;
+    }
+    let Some(base) = scheme.timebase else { return };
     let epoch = base.epoch().as_nanos();
     let excess = epoch.rem_euclid(base.tick_nanos().into());
     if excess > 0 {
         let rounded = UnixTime::from_nanos(epoch - excess);
         note(&format!(
-            "Sony's library rounds its start time down to a whole tick; if it makes ids of this \
-             scheme too, give the epoch {rounded}, or times are late and ids can repeat"
+            "Sony's library rounds its start time down to a whole tick. If that library also \
+             generates these ids, use the epoch {rounded}; otherwise decoded times are late, and \
+             ids can repeat"
         ));
     }
 }
 
-/// Names the likely mistake if `--layout` begins with the number of its unused bits, as in `11:41:4:8`.
-/// That number is then read as a tick, which ends almost at the epoch.
+/// Warns if `--layout` seems to begin with the number of unused bits, as in `11:41:4:8`. That
+/// number is read as the width of the tick, so the layout runs out just after its epoch.
 fn note_short_tick(scheme: &Scheme) {
     let mut fields = scheme.layout.fields().iter().filter(|field| field.kind() != Kind::Unused);
     let (Some(first), Some(second)) = (fields.next(), fields.next()) else { return };
-    let (bits, next_bits) = (first.bits(), second.bits());
+    let bits = first.bits();
+    let next_bits = second.bits();
     let is_swapped = (first.kind(), second.kind()) == (Kind::Tick, Kind::Node) && bits < next_bits;
     if is_swapped && has_ended(scheme) {
         note(&format!(
-            "the first number of --layout is the tick, and {bits} is too few bits to reach today; if \
-             those bits are unused, name the fields, as in unused={bits}:tick={next_bits}:node=…"
+            "the first number in --layout is the width of the timestamp, and {bits} bits ran out \
+             before today. If those bits are unused, name the fields: \
+             unused={bits}:tick={next_bits}:node=…"
         ));
     }
 }

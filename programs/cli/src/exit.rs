@@ -10,6 +10,10 @@ use idgen::lease::password::hide_quoted;
 
 use crate::width::{error_columns, wrapped_message};
 
+/// The tip for a feature that this build lacks.
+pub(crate) const INSTALL_FULL_BUILD: &str =
+    "install the full build with `cargo install --locked --path programs/cli`";
+
 /// Why a command ends early.
 #[derive(Debug)]
 pub(crate) enum Failure {
@@ -21,6 +25,32 @@ pub(crate) enum Failure {
     Reported,
     /// The program that reads our output has closed the pipe, as `head` does. Exit code 0.
     BrokenPipe,
+    /// Another failure, which decides the exit code, and advice for a `tip:` line after it.
+    WithTip(Box<Self>, String),
+}
+
+impl Failure {
+    pub(crate) fn data(message: impl ToString) -> Self {
+        Self::Data(message.to_string())
+    }
+
+    pub(crate) fn usage(message: impl ToString) -> Self {
+        Self::Usage(message.to_string())
+    }
+
+    /// Adds advice on how to fix the problem.
+    pub(crate) fn tip(self, tip: impl Into<String>) -> Self {
+        Self::WithTip(Box::new(self), tip.into())
+    }
+
+    /// Returns the message and its tip as one line, for use inside another message.
+    pub(crate) fn one_line(&self) -> Option<String> {
+        match self {
+            Self::Data(message) | Self::Usage(message) => Some(message.clone()),
+            Self::WithTip(failure, tip) => Some(format!("{}; {tip}", failure.one_line()?)),
+            Self::Reported | Self::BrokenPipe => None,
+        }
+    }
 }
 
 impl From<io::Error> for Failure {
@@ -32,6 +62,7 @@ impl From<io::Error> for Failure {
     }
 }
 
+/// Prints the failure, if there is one, and returns the exit code.
 pub(crate) fn code(done: Result<(), Failure>) -> ExitCode {
     match done {
         Ok(()) | Err(Failure::BrokenPipe) => ExitCode::SUCCESS,
@@ -43,6 +74,11 @@ pub(crate) fn code(done: Result<(), Failure>) -> ExitCode {
         Err(Failure::Usage(message)) => {
             complain(&message);
             ExitCode::from(2)
+        }
+        Err(Failure::WithTip(failure, tip)) => {
+            let exit_code = code(Err(*failure));
+            print("tip:", AnsiColor::Green, &tip);
+            exit_code
         }
     }
 }
@@ -57,7 +93,7 @@ pub(crate) fn note(message: &str) {
     print("note:", AnsiColor::Yellow, message);
 }
 
-/// Hides the passwords of the command line and of our variables in a message that may quote them.
+/// Hides any password from the command line or from an `IDGEN_` variable that the message quotes.
 pub(crate) fn without_passwords(message: &str) -> String {
     let ours =
         std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"IDGEN_"));
@@ -74,7 +110,9 @@ fn print(label: &str, color: AnsiColor, message: &str) {
     if let Some(width) = error_columns() {
         text = wrapped_message(&text, width);
     }
-    let (style, message) = (color.on_default().bold(), text.strip_prefix(label).unwrap_or(&text));
+
+    let style = color.on_default().bold();
+    let message = text.strip_prefix(label).unwrap_or(&text);
     // If standard error is closed, there is no other place for the message.
     let _ = writeln!(anstream::stderr(), "{style}{label}{style:#}{message}");
 }

@@ -1,4 +1,5 @@
-//! The flags and errors of commands that read ids, and the reading of configuration files.
+//! The flags and errors of subcommands that read ids, and helpers for configuration files and JSON
+//! output.
 
 use std::fs::File;
 use std::io::{self, Read, Write};
@@ -7,7 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueEnum};
 use idgen::config::{MAX_CONFIG_BYTES, Validated, validate_config};
 pub(crate) use idgen::input::Value as Id;
-use idgen::input::{Encoding, Error, Fault, Invalid, Options, Reader, escaped, read_text};
+use idgen::input::{Encoding, Error, Fault, Invalid, Options, Reader, escaped, excerpt, read_text};
 use idgen_loops::time::Refusal;
 use serde::Serialize;
 
@@ -46,7 +47,7 @@ enum EncodingName {
 }
 
 impl Source {
-    /// The files of `--input`.
+    /// Returns the files that were passed with `--input`.
     pub(crate) fn files(&self) -> &[PathBuf] {
         &self.input
     }
@@ -55,11 +56,12 @@ impl Source {
         !self.input.is_empty()
     }
 
-    /// Opens each file in turn, or else standard input. A file comes with its name.
+    /// Opens each file in turn, or standard input if there are none. Each file is returned with its
+    /// name.
     pub(crate) fn open(
         &self,
     ) -> impl Iterator<Item = Result<(Option<String>, Box<dyn Read>), Failure>> {
-        let paths = self.input.iter().map(|path| Some(path).filter(|it| it.as_os_str() != "-"));
+        let paths = self.input.iter().map(|path| Some(path).filter(|path| path.as_os_str() != "-"));
         paths.chain(self.input.is_empty().then_some(None)).map(|path| {
             let Some(path) = path else { return Ok((None, Box::new(io::stdin().lock()) as _)) };
             let name = path.to_string_lossy().into_owned();
@@ -84,7 +86,7 @@ impl Source {
         }
     }
 
-    /// The same flags, but with another column or key.
+    /// Returns the same flags, but selecting another column or key.
     pub(crate) fn with(&self, name: &str) -> Self {
         let name = Some(name.to_owned());
         match self.key {
@@ -93,47 +95,60 @@ impl Source {
         }
     }
 
-    /// The selected column's table, if the selection is like `orders.id`.
+    /// Returns the table of the selected column, if it is written like `orders.id`.
     pub(crate) fn table(&self) -> Option<&str> {
         Some(self.column.as_ref()?.rsplit_once('.')?.0)
     }
 
-    /// Whether a column is selected by its number.
+    /// Returns whether a column is selected by its number.
     pub(crate) fn is_by_number(&self) -> bool {
         self.column.as_ref().is_some_and(|column| column.parse::<usize>().is_ok())
     }
 
-    /// The selected column or key.
+    /// Returns the selected column or key.
     pub(crate) fn selection(&self) -> Option<&str> {
         self.column.as_deref().or(self.key.as_deref())
     }
 
-    /// Whether a column or a key is selected.
+    /// Returns `--column` or `--key`, whichever was passed.
+    pub(crate) fn selection_flag(&self) -> Option<&'static str> {
+        match (&self.column, &self.key) {
+            (Some(_), _) => Some("--column"),
+            (None, Some(_)) => Some("--key"),
+            (None, None) => None,
+        }
+    }
+
+    /// Returns whether a column or a key is selected.
     pub(crate) fn selects(&self) -> bool {
         self.selection().is_some()
     }
 }
 
-/// The ids in an argument, which may be pasted JSON or a list.
+/// Extracts the ids from an argument, which may be a single id, a list, or pasted JSON.
 pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, Invalid>>, Failure> {
     if argument.contains(['.', '/']) && Path::new(argument).is_file() {
         let file = escaped(argument);
-        return Err(Failure::Data(format!("'{file}' is a file; give either ids or files")));
+        return Err(Failure::data(format!("'{file}' is a file, but other arguments are not"))
+            .tip("pass either ids or files, and check that each file exists"));
     }
+
     let single = Id::id(argument);
     let is_word = single.as_ref().is_ok_and(|id| !id.text.contains([' ', ',', ';', ':', '=']));
     if is_word && !source.selects() {
         return Ok(vec![single]);
     }
+
     let options = source.applied_to(Options::ids().searching()).encoding(Encoding::Utf8);
     let ids = Reader::new(argument.as_bytes(), &options)
         .and_then(|reader| reader.map(|record| Ok(record?.value)).collect::<Result<Vec<_>, _>>());
     match ids {
         Ok(ids) if !ids.is_empty() => Ok(ids),
-        Err(_) if is_word => Err(Failure::Usage(
-            "--column and --key select from a file or from standard input, and this is no file"
-                .into(),
-        )),
+        Err(_) if is_word => Err(Failure::usage(format!(
+            "{} reads from a file or standard input, but there is no file '{}'",
+            source.selection_flag().unwrap_or_default(),
+            excerpt(argument)
+        ))),
         Err(error) if source.selects() || matches!(error, Error::Key { .. }) => {
             Err(unreadable("the argument", &error))
         }
@@ -141,7 +156,7 @@ pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, I
     }
 }
 
-/// The error of a record, with its advice.
+/// Returns the error message and advice for an invalid record.
 pub(crate) fn refusal(invalid: &Invalid) -> Refusal {
     Refusal { message: invalid.to_string(), advice: advice(&invalid.fault) }
 }
@@ -149,32 +164,43 @@ pub(crate) fn refusal(invalid: &Invalid) -> Refusal {
 /// Returns a hint about the flag that avoids this fault, or nothing.
 pub(crate) fn advice(fault: &Fault) -> &'static str {
     match fault {
-        Fault::Encoding => "for Latin-1, use --encoding latin-1",
-        Fault::Several => "select it with --column or --key",
-        Fault::LongId => "if it is a line of a log, select a value with --key",
-        Fault::LikeSkipped(_) => "if it is a header, give the column's name with --column",
-        Fault::NoKey(_) => "--key selects another one",
+        Fault::Encoding => "if the input is Latin-1, pass --encoding latin-1",
+        Fault::Several => "select one with --column or --key",
+        Fault::LongId => "if this is a log line, select a value with --key",
+        Fault::LikeSkipped(_) => "if this is a header, pass the column's name with --column",
+        Fault::NoKey(_) => "check the name that you passed to --key",
         _ => "",
     }
 }
 
 /// Builds the error for unreadable input, with a hint about the flag that may help.
 pub(crate) fn unreadable(name: &str, error: &Error) -> Failure {
-    let advice = match error {
-        Error::Column { has_header: true, .. } => "; select one with --column NAME or NUMBER",
-        Error::Column { .. } => "; select a column with --column NUMBER, or a value with --key",
-        Error::Key { .. } => "; select one with --key NAME",
-        Error::Dump { .. } => "; select one with --column NAME, TABLE.NAME or NUMBER",
-        Error::NoTable => "; leave out --add-column",
-        _ => "",
-    };
     let is_missing = matches!(error, Error::Io(error) if error.kind() == io::ErrorKind::NotFound);
-    let hint = is_missing.then(|| inspect_hint(name)).flatten();
-    let advice = hint.map_or(advice.into(), |hint| format!("; {hint}"));
-    Failure::Data(format!("cannot read {}: {error}{advice}", escaped(name)))
+    let failure = match is_missing {
+        true => Failure::data(format!("cannot read {}: the file does not exist", escaped(name))),
+        false => Failure::data(format!("cannot read {}: {error}", escaped(name))),
+    };
+    if is_missing && let Some(hint) = inspect_hint(name) {
+        return failure.tip(hint);
+    }
+
+    match error {
+        Error::Column { has_header: true, .. } => {
+            failure.tip("select a column with --column NAME or NUMBER")
+        }
+        Error::Column { .. } => {
+            failure.tip("select a column with --column NUMBER, or a value with --key")
+        }
+        Error::Key { .. } => failure.tip("select a key with --key NAME"),
+        Error::Dump { .. } => {
+            failure.tip("select a column with --column NAME, TABLE.NAME or NUMBER")
+        }
+        Error::NoTable => failure.tip("omit --add-column"),
+        _ => failure,
+    }
 }
 
-/// The text of a configuration file.
+/// Reads the text of a configuration file.
 pub(crate) fn configuration_text(file: &Path) -> Result<String, Failure> {
     let opened = File::open(file).map_err(Error::from);
     let text = opened.and_then(|opened| read_text(opened, MAX_CONFIG_BYTES));
@@ -188,10 +214,12 @@ pub(crate) fn configuration(file: &Path) -> Result<Validated, Failure> {
 
 /// Checks the text of a configuration file.
 pub(crate) fn parsed_configuration(file: &Path, text: &str) -> Result<Validated, Failure> {
-    validate_config(text).map_err(|error| Failure::Data(format!("in {}:\n{error}", file.display())))
+    validate_config(text).map_err(|error| {
+        Failure::Data(format!("invalid configuration in {}:\n{error}", file.display()))
+    })
 }
 
-/// A record as one line of JSON.
+/// Formats a record as one line of JSON.
 pub(crate) fn json_line(record: &impl Serialize) -> String {
     // Cannot fail: records hold only strings, numbers, and lists of them.
     printable_json(serde_json::to_string(record).unwrap_or_default()) + "\n"
@@ -203,6 +231,7 @@ pub(crate) fn printable_json(json: String) -> String {
     if json.bytes().all(|byte| byte < 0x7F) {
         return json;
     }
+
     let printable = |character: char| match character.to_string() {
         text if character == '\n' || escaped(&text) == text => text,
         _ => format!("\\u{:04x}", u32::from(character)),

@@ -10,7 +10,7 @@ use idgen::lease::{ErrorKind, Event, Idle, LeaseError, Realm, StoreError};
 use idgen::{AnyIds, NODE_VARIABLE, Name, Place, Recipe, STORE_VARIABLE, Scheme};
 
 use crate::choice;
-use crate::exit::{Failure, note};
+use crate::exit::{Failure, INSTALL_FULL_BUILD, note};
 use crate::folders;
 use crate::notes::Notes;
 
@@ -38,18 +38,21 @@ pub(crate) struct State {
     pub(crate) namespace: Option<Name>,
 }
 
-/// The server at this address.
+/// Returns the store or the lender at this address.
 pub(crate) fn server(address: &str) -> Result<Place, Failure> {
     if !cfg!(feature = "stores") {
-        return Err(Failure::Usage(format!(
-            "this build of idgen cannot use servers; install the whole command with \
-             cargo install --locked --path programs/cli, or unset {STORE_VARIABLE} to use a folder"
-        )));
+        let is_from_variable = default_server().is_some_and(|default| default == address);
+        let folder = match is_from_variable {
+            true => format!("unset {STORE_VARIABLE}"),
+            false => "omit the address".into(),
+        };
+        return Err(Failure::usage("this build of idgen cannot use a shared store")
+            .tip(format!("{INSTALL_FULL_BUILD}, or {folder} to use a folder")));
     }
     Place::server(address).map_err(|error| Failure::Usage(error.to_string()))
 }
 
-/// Like `server`, but refuses a lender, also if there is no token for it.
+/// Like `server`, but rejects a lender, even if no token for it is configured.
 pub(crate) fn real_server(address: &str) -> Result<Place, Failure> {
     #[cfg(feature = "stores")]
     return match idgen::store::RemoteStore::connect(address) {
@@ -65,18 +68,19 @@ pub(crate) fn following(place: Place) -> Result<Place, Failure> {
     place.following().map_err(|error| Failure::Usage(error.to_string()))
 }
 
-/// The address in `$IDGEN_STORE`.
+/// Returns the address in `$IDGEN_STORE`, unless it is unset or blank.
 pub(crate) fn default_server() -> Option<String> {
     std::env::var(STORE_VARIABLE).ok().filter(|address| !address.trim().is_empty())
 }
 
 impl State {
-    /// The server of `--store`, the folder of `--state`, or the default store.
+    /// Returns the server of `--store`, the folder of `--state`, or the default store.
     pub(crate) fn place(&self) -> Result<Place, Failure> {
         self.place_or("")
     }
 
-    /// Like `place`, for a command that reads or changes the records. A lender does not show them.
+    /// Like `place`, for a subcommand that reads or changes the records, which a lender does not
+    /// expose.
     pub(crate) fn real_store(&self) -> Result<Place, Failure> {
         match self.address() {
             Some(address) if !address.trim().is_empty() => real_server(&address),
@@ -87,41 +91,44 @@ impl State {
     /// Like `place`. If there is no default folder, the error ends with `alternative`.
     fn place_or(&self, alternative: &str) -> Result<Place, Failure> {
         if self.store.as_ref().is_some_and(|address| address.trim().is_empty()) {
-            let message = "--store is empty; give the address of a server, or --state DIR";
-            return Err(Failure::Usage(message.into()));
+            return Err(Failure::usage("--store is empty")
+                .tip("pass the address of a server, such as redis://cache"));
         }
         if let Some(address) = self.address() {
             return server(&address);
         }
+
         let folder = self.state.clone().or_else(idgen::state_folder).ok_or_else(|| {
             let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
-            Failure::Usage(format!(
-                "{home} is not set, so there is no default folder; give --state DIR{alternative}"
-            ))
+            Failure::usage(format!("{home} is not set, so there is no default state folder"))
+                .tip(format!("pass --state DIR{alternative}"))
         })?;
+
         if self.is_variable_blank() && !HAS_NOTED_BLANK.swap(true, Relaxed) {
             note(&format!(
-                "{STORE_VARIABLE} is empty, so node ids and numbers are unique within {} only; set \
-                 it to the address of a server, or unset it",
+                "{STORE_VARIABLE} is empty, so node ids and numbers are unique only within {}; \
+                 set it to the address of a server, or unset it",
                 folder.display()
             ));
         }
         Ok(folders::open(&folder, self.replica.as_deref())?.into())
     }
 
-    /// The address of the server, if the records are on one.
+    /// Returns the server's address, or `None` if the records are in a folder.
     pub(crate) fn address(&self) -> Option<String> {
-        let default =
-            || default_server().filter(|_| self.state.is_none() && self.replica.is_none());
-        self.store.clone().or_else(default)
+        let has_folder_flag = self.state.is_some() || self.replica.is_some();
+        match &self.store {
+            Some(address) => Some(address.clone()),
+            None if has_folder_flag => None,
+            None => default_server(),
+        }
     }
 
-    /// Whether `$IDGEN_STORE` applies, and is set but has no address. A deployment template leaves
-    /// it so if a value is missing, and each machine would then use its own folder.
+    /// Returns whether `$IDGEN_STORE` applies, and is set but blank. That happens when a deployment
+    /// template lacks a value, and each machine would then use its own folder.
     fn is_variable_blank(&self) -> bool {
-        (self.store.is_none() && self.state.is_none() && self.replica.is_none())
-            && std::env::var_os(STORE_VARIABLE).is_some()
-            && default_server().is_none()
+        let has_flag = self.store.is_some() || self.state.is_some() || self.replica.is_some();
+        !has_flag && std::env::var_os(STORE_VARIABLE).is_some() && default_server().is_none()
     }
 
     /// Fails if `$IDGEN_STORE` is blank, for a command that must not fall back on the folder.
@@ -130,24 +137,33 @@ impl State {
         if !self.is_variable_blank() {
             return Ok(());
         }
-        Err(Failure::Usage(format!(
-            "{STORE_VARIABLE} is empty; set it to the address of a server, or to use a folder, \
-             unset it or give --state DIR"
-        )))
+        Err(Failure::usage(format!("{STORE_VARIABLE} is empty")).tip(
+            "set it to the address of a server; to use a folder instead, unset it or pass --state \
+             DIR",
+        ))
     }
 
     /// Returns an error if any flag for the store was given. Call this for a generator that records
     /// nothing, where those flags would have no effect.
     pub(crate) fn refuse(&self, scheme: &Scheme) -> Result<(), Failure> {
         let Self { store, state, replica, namespace } = self;
-        if store.is_none() && state.is_none() && replica.is_none() && namespace.is_none() {
+        let flags = [
+            ("--store", store.is_some()),
+            ("--state", state.is_some()),
+            ("--replica", replica.is_some()),
+            ("--namespace", namespace.is_some()),
+        ];
+        let passed: Vec<_> =
+            flags.iter().filter(|(_, is_passed)| *is_passed).map(|(flag, _)| *flag).collect();
+        if passed.is_empty() {
             return Ok(());
         }
-        Err(Failure::Usage(format!(
-            "{} ids have no leased node id, so there is nothing to record; leave out --store, \
-             --state, --replica and --namespace",
+
+        Err(Failure::usage(format!(
+            "{} ids have no leased node id, so they need no store or namespace",
             scheme.name
-        )))
+        ))
+        .tip(format!("omit {}", passed.join(" and "))))
     }
 
     /// Leases a node id from the store, and returns a generator that uses it.
@@ -159,23 +175,27 @@ impl State {
     ) -> Result<AnyIds, Failure> {
         let place = window.into_iter().try_fold(self.place_or(STATELESS)?, Place::with_window);
         let place = following(place.map_err(|error| Failure::Usage(error.to_string()))?)?;
-        if place.folder().is_some()
-            && recipe.settings.node.is_none()
-            && std::env::var_os(NODE_VARIABLE).is_some_and(|node| !node.is_empty())
-        {
+
+        let picks_node_in_folder = place.folder().is_some() && recipe.settings.node.is_none();
+        let has_node_variable =
+            std::env::var_os(NODE_VARIABLE).is_some_and(|node| !node.is_empty());
+        if picks_node_in_folder && has_node_variable {
             note(&format!(
-                "this command leaves the node id in {NODE_VARIABLE} to your app, and takes a free one \
-                 from the folder, which another machine may have too; give --node N with a node id \
-                 that no other process has"
+                "this command ignores {NODE_VARIABLE}, which is meant for your app, and takes a \
+                 free node id from the state folder. Another machine may use the same one; to \
+                 avoid that, pass --node N with a node id that no other process uses"
             ));
         }
-        // The operator needs to hear only once where a folder's node ids are unique.
+
+        // Explain where a folder's node ids are unique only once, while the folder is still unused.
         let is_unused = || place.records().namespaces().is_ok_and(|all| all.is_empty());
-        let tells_scope = place.folder().is_some() && recipe.settings.node.is_none() && is_unused();
+        let tells_scope = picks_node_in_folder && is_unused();
         let notes = Notes::new(realm, &place, recipe.settings.node.is_some(), tells_scope);
+
         let lease = place.lease_without_warning(recipe).in_realm(realm).when_idle(Idle::Auto);
         let ids = AnyIds::start(recipe, lease.watch(move |event: &Event| notes.print(event)));
         let ids = ids.map_err(|error| failed_start(&recipe.scheme, error))?;
+
         place.warnings().iter().for_each(|warning| note(warning));
         if self.namespace.is_none() && !place.is_lender() {
             // The lease has started, so a store that cannot list its namespaces is no reason to fail.
@@ -189,12 +209,12 @@ impl State {
     }
 }
 
-/// Whether a scheme of the catalog or a preset has this name.
+/// Returns whether a scheme in the catalog or a preset has this name.
 pub(crate) fn is_built_in(name: &str) -> bool {
     idgen::find(name).is_some()
 }
 
-/// Classifies the error of a generator's start for the exit code.
+/// Converts an error from starting a generator into the failure with the right exit code.
 pub(crate) fn failed_start(scheme: &Scheme, error: LeaseError) -> Failure {
     match error {
         LeaseError::Build(error) => choice::failure(scheme, *error),
@@ -204,38 +224,37 @@ pub(crate) fn failed_start(scheme: &Scheme, error: LeaseError) -> Failure {
     }
 }
 
-/// An error of the store, with advice.
+/// Converts a store error into a failure, with advice.
 pub(crate) fn failure(error: &StoreError) -> Failure {
     failure_or(error, "")
 }
 
 /// Like `failure`. If the folder is unusable, the advice ends with `alternative`.
 fn failure_or(error: &StoreError, alternative: &str) -> Failure {
-    Failure::Data(match error {
-        _ if error.kind() == ErrorKind::Invalid => return Failure::Usage(error.to_string()),
-        _ if error.is_limit_on_files() => error.to_string(),
-        _ if error.is_about_unused_folder() => {
-            format!(
-                "{error}; give --state DIR with a writable folder (or set IDGEN_STATE){alternative}"
-            )
-        }
+    let failure = Failure::data(error);
+    match error {
+        _ if error.kind() == ErrorKind::Invalid => Failure::usage(error),
+        _ if error.is_limit_on_files() => failure,
+        _ if error.is_about_unused_folder() => failure.tip(format!(
+            "pass --state DIR with a writable folder (or set IDGEN_STATE){alternative}"
+        )),
         // The unreadable notes may hold a seal or a range, which another folder would ignore.
         StoreError::Io { path, source, .. }
             if source.kind() == std::io::ErrorKind::PermissionDenied
                 && path.iter().any(|part| part == "fleet.d") =>
         {
-            format!(
-                "{error}; if another user has moved this folder to a server, use that server's \
-                 address; otherwise make it writable for this user"
+            failure.tip(
+                "if another user has moved this folder to a server, use that server's address; \
+                 otherwise make the folder writable for this user",
             )
         }
-        StoreError::Io { .. } => format!(
-            "{error}; {}; if you cannot, give another --state DIR, with a --node that no process \
-             in the old folder uses{alternative}",
+        StoreError::Io { .. } => failure.tip(format!(
+            "{}. If you cannot, pass another --state DIR, with a --node that no process in the \
+             old folder uses{alternative}",
             error.remedy().unwrap_or_default()
-        ),
-        _ => error.to_string(),
-    })
+        )),
+        _ => failure,
+    }
 }
 
 fn namespace(text: &str) -> Result<Name, String> {

@@ -3,6 +3,7 @@
 mod sides;
 
 use std::cell::Cell;
+use std::error::Error;
 
 use clap::{Args, ValueEnum};
 use idgen::clock::{Clock, SystemClock};
@@ -13,7 +14,7 @@ use idgen::wide::Ulid;
 use idgen::{Scheme, UnixTime};
 use idgen_guess::{Codec, Format, Guesser, Swap, is_usual_uuid};
 use idgen_loops::Quick;
-use idgen_loops::convert::{Converter, Side};
+use idgen_loops::convert::{Conversion, Converter, Side};
 use serde::Serialize;
 
 use self::sides::{SHORT_UUID, conversion, own_scheme, side_names, sides, target_names, usage};
@@ -25,10 +26,12 @@ use crate::rounding::Watch;
 use crate::rows::{NewColumn, Rows};
 use crate::spelling::{Unread, word_of};
 
-/// The number of ids at the start of the input that decide about alphabets and warnings.
+/// The number of ids at the start of the input that are examined to choose an alphabet and to find
+/// mistakes.
 const FIRST_IDS: usize = 100;
 
-/// The start of 2000. A backfill gives ULIDs to old rows, but seldom to older ones.
+/// The start of the year 2000. Backfills create ULIDs for old rows, but rarely for rows older than
+/// this.
 const OLDEST_ULID: UnixTime = UnixTime::from_seconds(946_684_800);
 
 pub(crate) const EXAMPLES: &str = "\
@@ -117,6 +120,7 @@ impl ByteOrder {
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    // Short UUIDs have two alphabets. Prepare a converter for each, and let the first ids decide.
     let names = match &*arguments.from {
         SHORT_UUID => Codec::of_short_uuids(&[]).map(|(codec, _)| codec.name).into(),
         name => vec![name],
@@ -124,23 +128,34 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let own = own_scheme([&arguments.from, &arguments.to], &arguments.custom)?;
     let all =
         names.iter().map(|from| converter(arguments, from, own)).collect::<Result<Vec<_>, _>>()?;
-    let chosen = Chosen(Cell::new(all.first().filter(|_| all.len() == 1)));
+    let chosen = Chosen(Cell::new(if let [only] = &*all { Some(only) } else { None }));
     let quick: &dyn Quick = if all.len() == 1 { &all[0] } else { &chosen };
-    let (mut first, mut rounding) = (Vec::new(), Watch::default());
     let quick = (!arguments.json).then_some(quick);
+
+    let mut first = Vec::new();
+    let mut rounding = Watch::default();
     let output = arguments.new_column.output(arguments.json, !arguments.ids.is_empty())?;
-    let rows =
-        Rows { output, quick, advice: "check FROM, and --column or --key", ..Rows::default() };
+    let rows = Rows {
+        output,
+        quick,
+        advice: "check the source scheme, and the column or key that you selected",
+        ..Rows::default()
+    };
     let done = rows.each_id(&arguments.ids, &arguments.source, |ids| {
         first.extend(ids.iter().take(FIRST_IDS - first.len()).map(|id| id.text.clone()));
         rounding.see(ids);
         if chosen.0.get().is_none() {
-            let [(best, most), (_, other)] = Codec::of_short_uuids(&texts(&first));
-            let is_best = |it: &&Converter| it.from.codec.is_some_and(|it| it.name == best.name);
-            chosen.0.set(all.iter().find(is_best).filter(|_| most > other));
+            let [(best, best_count), (_, other_count)] = Codec::of_short_uuids(&texts(&first));
+            let is_best = |converter: &&Converter| {
+                converter.from.codec.is_some_and(|codec| codec.name == best.name)
+            };
+            if best_count > other_count {
+                chosen.0.set(all.iter().find(is_best));
+            }
         }
         ids.iter().map(|id| answer(arguments, chosen.0.get(), id)).collect()
     });
+
     if let Some(warning) = warning(arguments, &all[0].from, &texts(&first)) {
         note(&warning);
     }
@@ -152,7 +167,7 @@ fn texts(ids: &[String]) -> Vec<&str> {
     ids.iter().map(String::as_str).collect()
 }
 
-/// The converter, once the first ids have told their alphabet.
+/// The converter, once the first ids have revealed their alphabet.
 struct Chosen<'a>(Cell<Option<&'a Converter>>);
 
 impl Quick for Chosen<'_> {
@@ -166,16 +181,22 @@ fn converter(arguments: &Arguments, from: &str, own: Option<Scheme>) -> Result<C
     let has_cases = matches!(to.scheme.text, Form::Base58 | Form::Base62);
     if arguments.upper && to.codec.map_or(has_cases, |codec| codec.has_cases()) {
         return Err(usage(
-            "--upper would change the value of ids such as base58 and base62; leave it out",
-        ));
+            "--upper would change the value of these ids, because their encoding is case-sensitive",
+        )
+        .tip("omit --upper"));
     }
-    for (order, side) in [(arguments.from_bytes, &mut from), (arguments.to_bytes, &mut to)] {
+
+    for (flag, order, side) in [
+        ("--from-bytes", arguments.from_bytes, &mut from),
+        ("--to-bytes", arguments.to_bytes, &mut to),
+    ] {
         let is_other = side.codec.is_some_and(|codec| !codec.is_form());
         if order.is_some() && (side.scheme.layout.width() != 128 || is_other) {
-            return Err(usage("--from-bytes and --to-bytes work only with 128-bit ids"));
+            return Err(usage(&format!("{flag} works only with 128-bit ids")));
         }
         side.swap = order.map(ByteOrder::swap);
     }
+
     let conversion = conversion(&from.scheme, &to.scheme, arguments.namespace.as_deref())?;
     Ok(Converter { from, to, conversion, upper: arguments.upper, braces: arguments.braces })
 }
@@ -184,19 +205,42 @@ fn answer(arguments: &Arguments, converter: Option<&Converter>, id: &Id) -> Resu
     let converter = converter.ok_or_else(|| {
         let shown = excerpt(&id.text);
         format!(
-            "the alphabet of '{shown}' is unclear; use base57 (Python) or flickr58 (npm) as FROM"
+            "cannot tell which alphabet '{shown}' uses; instead of shortuuid, convert from base57 \
+             (Python) or flickr58 (npm)"
         )
     })?;
+
     let (word, tail) = read(&converter.from, id, arguments.from == "decimal")?;
     let mut out = Vec::new();
     let done = converter.append(word, tail, &mut out);
-    done.map_err(|error| format!("'{}': {error}", excerpt(&id.text)))?;
+    done.map_err(|error| conversion_error(converter, word, id, &*error))?;
     let converted = String::from_utf8_lossy(&out);
+
     if !arguments.json {
         return Ok(converted.into_owned() + "\n");
     }
     let [from, to] = [&converter.from, &converter.to].map(|side| side.scheme.name.as_str());
     Ok(input::json_line(&Record { from, id: &id.text, to, converted: &converted }))
+}
+
+/// Explains why an id that was read cannot be converted.
+fn conversion_error(converter: &Converter, word: u128, id: &Id, error: &dyn Error) -> String {
+    let Converter { from, to, conversion, .. } = converter;
+    let shown = excerpt(&id.text);
+    let lacks_version = matches!(conversion, Conversion::SameBits)
+        && from.swap.is_none()
+        && to.scheme.layout.check(word).is_err();
+
+    match to.scheme.name.as_str().strip_prefix("uuid-v") {
+        Some(version) if lacks_version => {
+            let from = from.scheme.name;
+            format!(
+                "'{shown}' does not have the version bits of a UUIDv{version}; to write the same \
+                 bits as a UUID, run `idgen convert {from} uuid`"
+            )
+        }
+        _ => format!("'{shown}' cannot be converted: {error}"),
+    }
 }
 
 /// Returns a warning if the first ids seem to be written in another way than FROM says. The scheme
@@ -208,66 +252,82 @@ fn warning(arguments: &Arguments, from: &Side, ids: &[&str]) -> Option<String> {
         if 2 * count > ids.len() && count >= own.count() {
             let Codec { name, about, .. } = other;
             return Some(format!(
-                "base58 is Bitcoin's alphabet, but these look like {about}. If they are, the \
-                 results are wrong; use {name} as FROM"
+                "base58 means Bitcoin's alphabet, but these ids look like {about}. If so, the \
+                 results are wrong; convert from {name} instead"
             ));
         }
     }
+
     let may_be_swapped = from.scheme.name.as_str() == "uuid" && arguments.from_bytes.is_none();
-    let ids: Vec<_> = ids.iter().filter(|_| may_be_swapped).map(|&id| id.into()).collect();
-    // A correct id can look more usual after a swap, by chance.
-    swap_advice(&ids).filter(|_| !ids.iter().all(|it| is_correct_as_written(it.id)))
+    if !may_be_swapped {
+        return None;
+    }
+
+    // A correct id can look more plausible after a swap, by chance.
+    if ids.iter().all(|id| is_correct_as_written(id)) {
+        return None;
+    }
+    swap_advice(&ids.iter().map(|&id| id.into()).collect::<Vec<_>>())
 }
 
-/// Whether a text is a UUID with the variant and a version of RFC 9562, or a ULID with a likely time.
+/// Returns whether a string is a UUID with the variant and a version from RFC 9562, or a ULID with
+/// a plausible time.
 fn is_correct_as_written(text: &str) -> bool {
     let now = SystemClock.wall();
     let any = Format::of(Scheme::of::<AnyUuid>());
-    idgen_guess::read(&any, text.into(), now).and_then(|it| it.word).is_some_and(|word| {
-        let is_uuid = (word >> 62) & 0b11 == 0b10 && matches!((word >> 76) & 0xf, 1..=8);
-        is_uuid
-            || Scheme::of::<Ulid>()
-                .time(word)
-                .is_some_and(|time| (OLDEST_ULID..=now).contains(&time))
-    })
+    let Some(word) = idgen_guess::read(&any, text.into(), now).and_then(|reading| reading.word)
+    else {
+        return false;
+    };
+
+    let is_uuid = (word >> 62) & 0b11 == 0b10 && matches!((word >> 76) & 0xf, 1..=8);
+    is_uuid
+        || Scheme::of::<Ulid>().time(word).is_some_and(|time| (OLDEST_ULID..=now).contains(&time))
 }
 
-/// Parses an id as its side writes it.
+/// Parses an id in the source's notation. Returns its word, and the tail that only a KSUID has.
 fn read(side: &Side, id: &Id, is_explicitly_decimal: bool) -> Result<(u128, u32), String> {
     // With `--from-bytes`, the version bits of a given UUID are not in their usual place. So parse
     // it as a UUID of any version. The converter checks the version after it has undone the swap.
     let layout = side.swap.map_or(side.scheme.layout, |_| Scheme::of::<AnyUuid>().layout);
     let scheme = Scheme { layout, ..side.scheme };
     let name = scheme.name.as_str();
+
     let is_other = |recorded: &&str| *recorded != name && idgen_guess::find(recorded).is_some();
     if let Some(recorded) = id.scheme.as_deref().filter(is_other)
         && !matches!(name, "uuid" | "number")
     {
-        return Err(format!("the record's scheme is {recorded}, not {name}; use that as FROM"));
+        return Err(format!(
+            "the record's scheme is {recorded}, not {name}; convert from {recorded} instead"
+        ));
     }
+
     let shown = || excerpt(&id.text);
     if let Some(codec) = &side.codec {
         let refusal =
             || format!("'{}' is not a valid {} id{}", shown(), codec.name, other_codec(id));
         return codec.parse(&id.text).ok_or_else(refusal);
     }
+
     let word = word_of(id, &scheme, is_explicitly_decimal).map_err(|why| match why {
-        Unread::MayBeHex => format!("'{}' may be hex; use hex or decimal as FROM", shown()),
+        Unread::MayBeHex => {
+            format!("'{}' may be hex or decimal; pass hex or decimal as the source scheme", shown())
+        }
         Unread::Invalid(error) => {
             let advice = swap_advice(&[id.text.as_str().into()]);
-            let advice = advice.map_or_else(|| other_codec(id), |it| format!("; {it}"));
+            let advice = advice.map_or_else(|| other_codec(id), |advice| format!("; {advice}"));
             format!("'{}' is not a valid {name} id: {error}{advice}", shown())
         }
     })?;
     Ok((word, 0))
 }
 
-/// A hint at the FROM that would read this id, to be appended to an error.
+/// Returns a hint to append to an error, if another source encoding would accept this id.
 fn other_codec(id: &Id) -> String {
     let ranked = Guesser::at(SystemClock.wall()).rank(id.text.as_str().into());
     let name = ranked.first().map(|best| best.format.name());
     let name = name.filter(|&name| name == SHORT_UUID || Codec::find(name).is_some());
-    name.map(|name| format!("; it may be {name}, which you can use as FROM")).unwrap_or_default()
+    name.map(|name| format!("; it may be {name}, so try converting from that")).unwrap_or_default()
 }
 
 /// A conversion as a JSON object.

@@ -11,7 +11,7 @@ use idgen::lease::StoreError;
 use idgen::lease::change::{Proposal, Stage, Vote, Voter};
 use idgen::lease::fleet::{Nodes, Records};
 use idgen::plan::successor_name;
-use idgen::{Recipe, UnixTime};
+use idgen::{Place, Recipe, UnixTime};
 
 use super::{print, show};
 use crate::arguments::{layout, span};
@@ -20,7 +20,7 @@ use crate::exit::{Failure, note};
 use crate::nodes::NodeIds;
 use crate::state::failure;
 
-/// The time between two counts of the ballots.
+/// How long to wait before counting the ballots again.
 const COUNT_EVERY: Duration = Duration::from_millis(500);
 
 #[derive(Args, Debug)]
@@ -64,9 +64,12 @@ impl Arguments {
     fn proposal(&self) -> Result<Proposal, Failure> {
         let mut proposal = Proposal::default();
         proposal.settings = self.ids.recipe()?.settings;
+        proposal.layout = self.new_layout;
+        proposal.tick = self.new_tick;
+        proposal.nodes = self.nodes;
+        proposal.window = self.window;
+
         let later = |span: Duration| SystemClock.wall().as_nanos() + span.as_nanos().cast_signed();
-        (proposal.layout, proposal.tick) = (self.new_layout, self.new_tick);
-        (proposal.nodes, proposal.window) = (self.nodes, self.window);
         proposal.at = self.at.or(self.within.map(later).map(UnixTime::from_nanos));
         proposal.gap = self.gap.unwrap_or(proposal.gap);
         proposal.wait = self.wait.unwrap_or(proposal.wait);
@@ -77,92 +80,112 @@ impl Arguments {
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let ids = &arguments.ids;
     ids.state.refuse_blank_variable()?;
-    let (place, realm, proposal) = (ids.state.real_store()?, ids.realm()?, arguments.proposal()?);
+    let place = ids.state.real_store()?;
+    let realm = ids.realm()?;
+    let proposal = arguments.proposal()?;
     let store = place.records();
     let records = || store.contents(realm.namespace()).map_err(|error| failure(&error));
     if !ids.recipe()?.needs_node() && records()?.is_none() {
-        return Err(Failure::Data(format!(
-            "{} generators hold no lease, so none of them would learn of a vote; deploy a file with \
-             the new settings instead",
+        return Err(Failure::data(format!(
+            "{} generators hold no lease, so they cannot take part in a vote",
             realm.scheme().name
-        )));
+        ))
+        .tip("deploy a configuration file with the new settings instead"));
     }
     if proposal.layout.is_some() || proposal.tick.is_some() {
         check_room(&ids.recipe()?, store)?;
     }
+
     let mut vote = Vote::open(store, &realm, &proposal).map_err(|error| failure(&error))?;
     print(&show::proposed(vote.configuration(), vote.realm()))?;
     note(&format!("the holders vote at their next renewal; waiting up to {:?}", proposal.wait));
     let stage = decide(&mut vote, store, arguments.leave_behind)?;
     print(&show::ballots(vote.voters()))?;
-    let (yes, all, new) = (vote.in_favour(), vote.voters().len(), vote.configuration());
+
+    let yes = vote.in_favour();
+    let all = vote.voters().len();
+    let new = vote.configuration();
     let others = vote.voters().iter().filter_map(|voter| consequence(&vote, voter));
     let others: String = others.map(|line| format!("\n  {line}")).collect();
     let result = format!("{yes} of {} can follow", counted(all as u64, "holder"));
+
     if stage == Stage::Committed {
         print(&format!("committed: {result}, and will at {}{others}\n", new.at))?;
         if new.ids.is_some() {
             note("from then on, deploy the file that `idgen fleet status --write FILE` writes");
         }
-        match place
-            .remote()
-            .filter(|_| proposal.window.is_some())
-            .map(|it| (it, it.address_to_deploy()))
-        {
-            Some((store, Ok(address))) => {
-                note(crate::store::deployment(store, &address).trim_end())
-            }
-            _ if proposal.window.is_none() => {}
-            _ => {
-                note("if the window grows, give every process --window, or window= in its address")
-            }
+        if proposal.window.is_some() {
+            note_new_window(&place);
         }
         return Ok(());
     }
-    let way = match 2 * yes > all {
+
+    let tip = match 2 * yes > all {
         _ if vote.is_late(store) => {
-            "the vote had to end early, because the change is so soon; choose a later time"
+            "the vote had to end early, because the change was scheduled too soon; choose a later \
+             time"
         }
-        true => "to commit all the same, add --leave-behind",
-        false => "even --leave-behind needs more than half of the holders; update the others first",
+        true => "to commit anyway, add --leave-behind",
+        false if arguments.leave_behind => {
+            "--leave-behind needs more than half of the holders; update the others first"
+        }
+        false => "update the other holders first; even --leave-behind needs more than half of them",
     };
-    Err(Failure::Data(format!(
-        "aborted, and nothing has changed: {result}; after a commit:{others}\n{way}"
-    )))
+    Err(Failure::data(format!(
+        "the proposal was aborted, and nothing has changed: {result}. If it were \
+         committed:{others}"
+    ))
+    .tip(tip))
 }
 
-/// Fails if other ids may lie just above those of the recipe, where a new layout would begin.
+/// Tells the operator how to deploy a changed window.
+fn note_new_window(place: &Place) {
+    if let Some(store) = place.remote()
+        && let Ok(address) = store.address_to_deploy()
+    {
+        note(crate::store::deployment(store, &address).trim_end());
+    } else {
+        note("if the window grows, pass --window to every process, or add window= to its address");
+    }
+}
+
+/// Fails if the range just above the recipe's ids, where a new layout would begin, may be in use.
 fn check_room(recipe: &Recipe, store: &dyn Records) -> Result<(), Failure> {
-    let (name, planned) = (recipe.scheme.name, successor_name(recipe.scheme.name));
+    let name = recipe.scheme.name;
+    let planned = successor_name(name);
     if recipe.succession.is_some_and(|earlier| !earlier.keeps_order()) {
-        return Err(Failure::Usage(format!(
-            "{name} lies below older ids, so no layout can follow it; change to wider ids with \
-             idgen migrate"
-        )));
+        return Err(Failure::usage(format!(
+            "{name} uses the range below older ids, so no layout can follow it"
+        ))
+        .tip("switch to wider ids with `idgen migrate`"));
     }
     if store.contents(planned).map_err(|error| failure(&error))?.is_some() {
-        return Err(Failure::Data(format!(
-            "{name} has the successor {planned} already, whose ids a second one could repeat; to \
-             change that one, name its file with --config"
-        )));
+        return Err(Failure::data(format!(
+            "{name} already has the successor {planned}, and a second successor could repeat its \
+             ids"
+        ))
+        .tip(format!("to change {planned}, pass its file with --config")));
     }
     Ok(())
 }
 
-/// Counts until the vote is over, and decides. Waits for a store that is away, as long as there is
-/// time.
+/// Counts the ballots until the vote is over, and then decides. If the store is unreachable,
+/// retries for as long as there is time.
 fn decide(vote: &mut Vote, store: &dyn Records, leave_behind: bool) -> Result<Stage, Failure> {
-    let mut is_away = false;
+    let mut is_unreachable = false;
     loop {
         let is_over = vote.count(store);
         match is_over.and_then(|over| over.then(|| vote.decide(store, leave_behind)).transpose()) {
             Ok(Some(stage)) => return Ok(stage),
-            Ok(None) => is_away = false,
+            Ok(None) => is_unreachable = false,
             Err(error @ StoreError::Server { .. }) if vote.is_late(store) => {
-                return Err(Failure::Data(format!("{error}; see `idgen fleet status`, and abort")));
+                return Err(Failure::data(error).tip(
+                    "when the store is reachable again, check `idgen fleet status`, and run \
+                     `idgen fleet abort`",
+                ));
             }
             Err(error @ StoreError::Server { .. }) => {
-                if !std::mem::replace(&mut is_away, true) {
+                if !std::mem::replace(&mut is_unreachable, true) {
                     note(&format!("{error}; trying again"));
                 }
             }
@@ -172,13 +195,15 @@ fn decide(vote: &mut Vote, store: &dyn Records, leave_behind: bool) -> Result<St
     }
 }
 
-/// What the change does to a holder that has not voted for it.
+/// Describes what the change would do to a holder that has not voted for it.
 fn consequence(vote: &Vote, voter: &Voter) -> Option<String> {
     let what = match &voter.ballot {
         Some(ballot) if ballot.is_yes => return None,
         Some(ballot) => format!("stops at the change: {}", escaped(&ballot.reason)),
         None if vote.has_renewed(voter) => "stops at the commit: it is an older release".into(),
-        None => "has not answered: it follows if it is only paused, and stops if it cannot".into(),
+        None => "has not answered: if it is only paused, it switches when it resumes, or stops if \
+            it cannot"
+            .into(),
     };
     Some(format!("{} (node id {}) {what}", escaped(&voter.node.holder), show::node_ids(voter)))
 }

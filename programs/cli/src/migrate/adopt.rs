@@ -1,4 +1,4 @@
-//! `idgen migrate adopt`: takes in what the app has changed during a migration.
+//! `idgen migrate adopt`: updates a running migration with the app's schema changes.
 
 use std::sync::Arc;
 
@@ -33,14 +33,16 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
     });
     let mut migration =
         Migration::open(address, &arguments.name, options).await.map_err(failure)?;
+
     let adopted = migration.adopt(&plan::declared(&arguments.reference)).await;
     progress.clear();
     let (names, findings) = adopted.map_err(failure)?;
+
     findings.iter().for_each(|finding| exit::note(&finding.what));
     exit::note(&match names.is_empty() {
-        true => "the schema has no change to take in".into(),
+        true => "the schema has no changes to adopt".into(),
         false => format!(
-            "took in {}; if the migration has views, run `idgen migrate views` now",
+            "adopted {}; if the migration has views, run `idgen migrate views` now",
             names.join(", ")
         ),
     });

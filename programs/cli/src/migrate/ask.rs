@@ -6,15 +6,16 @@ use idgen::input::escaped;
 
 use crate::exit::Failure;
 
-/// Asks the operator to confirm `what` by typing the migration's name, unless `--yes` was given.
+/// Asks the operator to confirm `what` by typing the migration's name, unless `--yes` was passed.
 /// Call this before changing anything.
 pub(super) fn confirm(name: &str, what: &str, yes: bool) -> Result<(), Failure> {
     if yes {
         return Ok(());
     }
     if !io::stdin().is_terminal() {
-        return Err(Failure::Usage(format!("{what}; use --yes to confirm")));
+        return Err(Failure::usage(what).tip("use --yes to confirm"));
     }
+
     write!(anstream::stderr(), "note: {}. Type {} to continue: ", escaped(what), escaped(name))?;
     let mut answer = String::new();
     io::stdin().read_line(&mut answer)?;

@@ -199,7 +199,7 @@ fn duty(text: &str) -> Result<f64, String> {
     let duty: f64 = text.parse().map_err(|_| format!("'{text}' is not a number"))?;
     match (0.01..=1.0).contains(&duty) {
         true => Ok(duty),
-        false => Err(format!("{text} is not in 0.01..=1")),
+        false => Err(String::from("expected a number from 0.01 to 1")),
     }
 }
 
@@ -229,10 +229,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let address = match &arguments.database {
         Some(address) => address.clone(),
         None => std::env::var("IDGEN_DATABASE").map_err(|_| {
-            Failure::Usage("name the database: --database ADDRESS, or IDGEN_DATABASE".into())
+            Failure::usage("no database was specified").tip(
+                "pass --database with an address such as postgres://app@db/shop, or set \
+                 IDGEN_DATABASE",
+            )
         })?,
     };
     idgen_migrate::session::warnings_about(&address).iter().for_each(|warning| exit::note(warning));
+
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     runtime.block_on(act(&address, &arguments.action))
 }
@@ -246,6 +250,7 @@ async fn act(address: &str, action: &Action) -> Result<(), Failure> {
                 .map_err(failure)
         }
     };
+
     match action {
         Action::Headroom(arguments) => headroom::run(address, arguments).await,
         Action::Adopt(arguments) => adopt::run(address, arguments).await,
@@ -314,15 +319,19 @@ async fn advance(address: &str, arguments: &Advance) -> Result<(), Failure> {
         quiet: arguments.quiet,
         ..options(&arguments.movement, &progress)
     };
-    let (dismissed, arguments) = (&arguments.dismiss, &arguments.movement);
+
+    let dismissed = &arguments.dismiss;
+    let arguments = &arguments.movement;
     let mut migration =
         Migration::open(address, &arguments.name, options).await.map_err(failure)?;
+
     if arguments.dry_run {
         let (to, mut steps) = migration.steps_on().map_err(failure)?;
         steps.extend(migration.work_on().map_err(failure)?);
         return show::steps(migration.phase().name(), to.name(), &steps);
     }
-    // An interrupted command may have finished its work, so repeating it is no mistake.
+
+    // An interrupted run may have finished its work, so repeating it is not an error.
     let is_there = arguments.to == Some(migration.phase()) && migration.under_way().is_none();
     if is_there && dismissed.is_empty() {
         exit::note(&format!("{} is already at {}", arguments.name, migration.phase()));
@@ -337,6 +346,7 @@ async fn advance(address: &str, arguments: &Advance) -> Result<(), Failure> {
             format!("advancing to {last} permanently drops the {dropped} of {}", arguments.name);
         ask::confirm(&arguments.name, &what, arguments.yes)?;
     }
+
     for column in dismissed {
         migration.dismiss(column).await.map_err(failure)?;
     }
@@ -345,37 +355,46 @@ async fn advance(address: &str, arguments: &Advance) -> Result<(), Failure> {
         progress.clear();
         show::evidence(&evidence, arguments.json)?;
     }
+
     ending::note_mapping(&mut migration, arguments.json).await;
     Ok(())
 }
 
 /// Returns the phase at which `advance` should stop, or an error if it cannot be reached.
 fn target_phase(migration: &Migration, arguments: &Move) -> Result<Phase, Failure> {
-    let (name, phase) = (&arguments.name, migration.phase());
+    let name = &arguments.name;
+    let phase = migration.phase();
     let end = migration.plan().phases().last().unwrap_or(phase);
     let last = arguments.to.or(migration.plan().phases().find(|next| *next > phase)).unwrap_or(end);
     check_phase(migration, last)?;
-    let message = match () {
-        () if phase == end && end.is_destructive() => {
-            format!("{name} is at {phase}, the last phase; forget it once no app uses it any more")
-        }
-        () if last > end => {
-            format!("{name} ends with {end}, since its old ids stay the primary key (--keep-key)")
-        }
-        () if last <= phase => format!("{name} is at {phase}; use rollback to go back"),
-        () => return Ok(last),
-    };
-    Err(Failure::Usage(message))
+
+    if phase == end && end.is_destructive() {
+        return Err(Failure::usage(format!("{name} is already at {phase}, the last phase"))
+            .tip("once no app uses the migration, remove it with `idgen migrate forget`"));
+    }
+    if last > end {
+        return Err(Failure::usage(format!(
+            "{name} ends with {end}, because it was started with --keep-key"
+        )));
+    }
+    if last == phase && phase == end {
+        return Err(Failure::usage(format!("{name} is already at {phase}, its last phase")));
+    }
+    if last <= phase {
+        return Err(Failure::usage(format!("{name} is already at {phase}"))
+            .tip("to go back, use `idgen migrate rollback`"));
+    }
+    Ok(last)
 }
 
-/// Checks that a widening has this phase.
+/// Fails if the migration only widens its columns, and so has no such phase.
 fn check_phase(migration: &Migration, phase: Phase) -> Result<(), Failure> {
     let phases: Vec<_> = migration.plan().phases().map(Phase::name).collect();
     if !migration.plan().widens() || phases.contains(&phase.name()) {
         return Ok(());
     }
     Err(Failure::Usage(format!(
-        "a widening has no phase {phase}; choose from {}",
+        "a migration to bigint has no phase {phase}; choose from {}",
         phases.join(", ")
     )))
 }
@@ -385,10 +404,12 @@ async fn roll_back(address: &str, arguments: &Move) -> Result<(), Failure> {
     let progress = Arc::default();
     let mut migration =
         Migration::open(address, name, options(arguments, &progress)).await.map_err(failure)?;
+
     if arguments.dry_run {
         let (to, steps) = migration.steps_back().map_err(failure)?;
         return show::steps(migration.phase().name(), to.name(), &steps);
     }
+
     let last = match arguments.to {
         Some(to) => to,
         // Without `--to`, go back by one phase. This fails if the migration cannot go back.
@@ -397,25 +418,34 @@ async fn roll_back(address: &str, arguments: &Move) -> Result<(), Failure> {
     check_phase(&migration, last)?;
     if last > migration.phase() {
         let phase = migration.phase();
-        return Err(Failure::Usage(format!("{name} is at {phase}; use advance to go forward")));
+        return Err(Failure::usage(format!(
+            "{name} is at {phase}, and has not reached {last} yet"
+        ))
+        .tip("to go forward, use `idgen migrate advance`"));
     }
     if migration.phase() == last && migration.under_way().is_none() {
         return Ok(());
     }
+
     // If an earlier rollback was interrupted, it must be finished first. Refuse if that would go
     // back further than the requested phase, `last`.
     let (next, _) = migration.steps_back().map_err(failure)?;
     if next < last {
-        let message = format!("{name} has begun to go back to {next}, which is before {last}");
-        return Err(Failure::Usage(message));
+        return Err(Failure::usage(format!(
+            "{name} has an unfinished rollback to {next}, so it cannot stop at {last}"
+        ))
+        .tip(format!("finish that rollback with --to {next}")));
     }
+
     let drops_ids = !migration.plan().widens();
     if last == Phase::Planned && drops_ids {
         let what = format!(
-            "going back to {last} drops the new ids of {name}; {REUSED} (export lists them)"
+            "rolling back to {last} drops the new ids of {name}; {REUSED} (`idgen migrate export` \
+             lists them)"
         );
         ask::confirm(name, &what, arguments.yes)?;
     }
+
     while migration.phase() > last || migration.under_way().is_some() {
         let (to, _) = migration.steps_back().map_err(failure)?;
         let evidence = migration.roll_back().await.map_err(failure)?;

@@ -110,11 +110,11 @@ fn rate(text: &str) -> Result<f64, String> {
     let rate: f64 = text.parse().map_err(|_| format!("'{text}' is not a number"))?;
     match rate.is_finite() && rate > 0.0 {
         true => Ok(rate),
-        false => Err(format!("{text} is not a rate: it must be a finite number above 0")),
+        false => Err("expected a number of rows per second above 0".into()),
     }
 }
 
-/// The value of `--to` that is no scheme.
+/// The only value of `--to` that is not a scheme.
 const BIGINT: &str = "bigint";
 
 fn targets() -> Vec<PossibleValue> {
@@ -123,12 +123,12 @@ fn targets() -> Vec<PossibleValue> {
     schemes.into_iter().chain([bigint]).collect()
 }
 
-/// Whether a migration can use this scheme for new ids. Its ids must not have run out.
+/// Returns whether a migration can use this scheme for new ids. Its ids must not have run out.
 fn is_target(entry: &Entry) -> bool {
     is_source(entry) && !has_ended(&entry.scheme)
 }
 
-/// Whether a migration can read the order and the time of rows from ids of this scheme.
+/// Returns whether a migration can read the order and the time of rows from this scheme's ids.
 fn is_source(entry: &Entry) -> bool {
     target_of(entry).is_ok()
 }
@@ -145,28 +145,31 @@ fn target(name: &str) -> Result<Target, Failure> {
 }
 
 pub(super) fn wish(arguments: &Request) -> Result<Wish, Failure> {
-    wish_beside(arguments, &leases(arguments)?)
+    wish_with_leases(arguments, &leases(arguments)?)
 }
 
-/// Reads the store's range, unless the migration makes no ids.
+/// Reads the store's range, unless the migration generates no ids.
 fn leases(arguments: &Request) -> Result<Leases, Failure> {
     match (arguments.to == BIGINT, arguments.node_ids) {
         (false, _) => Leases::read(arguments.store.as_deref(), arguments.state.as_deref()),
         (true, None) => Ok(Leases::Unnamed),
         (true, Some(_)) => {
-            Err(Failure::Usage("--to bigint makes no ids; leave out --node-ids".into()))
+            Err(Failure::usage("--to bigint keeps the existing ids, so it uses no node ids")
+                .tip("omit --node-ids"))
         }
     }
 }
 
-fn wish_beside(arguments: &Request, leases: &Leases) -> Result<Wish, Failure> {
+fn wish_with_leases(arguments: &Request, leases: &Leases) -> Result<Wish, Failure> {
     let widens = arguments.to == BIGINT;
     if !widens && has_ended(&choice::entry(&arguments.to)?.scheme) {
-        return Err(Failure::Usage(format!(
-            "the last tick of {} has passed, so new rows would get no ids; choose another --to",
+        return Err(Failure::usage(format!(
+            "the last timestamp of {} has passed, so new rows would get no ids",
             arguments.to
-        )));
+        ))
+        .tip("choose another scheme for --to"));
     }
+
     let wish = Wish {
         name: arguments.name.clone(),
         table: arguments.table.clone(),
@@ -185,7 +188,8 @@ fn wish_beside(arguments: &Request, leases: &Leases) -> Result<Wish, Failure> {
 
 async fn plan(address: &str, arguments: &Arguments) -> Result<(Plan, Option<Report>), Failure> {
     let leases = leases(&arguments.request)?;
-    let wish = wish_beside(&arguments.request, &leases)?;
+    let wish = wish_with_leases(&arguments.request, &leases)?;
+
     let mut session = Session::connect(address).await.map_err(failure)?;
     let mut plan = survey_with(&mut session, &wish, &links(&arguments.request), &SystemClock)
         .await
@@ -197,7 +201,10 @@ async fn plan(address: &str, arguments: &Arguments) -> Result<(Plan, Option<Repo
 }
 
 pub(super) fn links(arguments: &Request) -> Links {
-    arguments.dismiss.iter().fold(declared(&arguments.reference), |links, it| links.dismiss(it))
+    arguments
+        .dismiss
+        .iter()
+        .fold(declared(&arguments.reference), |links, column| links.dismiss(column))
 }
 
 /// Parses the values of `--reference`.
@@ -223,6 +230,7 @@ pub(super) async fn start(address: &str, arguments: &Start) -> Result<(), Failur
     let options =
         with_operator(Options { accepted: arguments.accept.clone(), ..Options::default() });
     Migration::begin(address, &plan, options).await.map_err(failure)?;
+
     print_plan(&plan, node_ids.as_ref(), &arguments.plan, true)?;
     if !arguments.plan.json {
         show::started(&plan.name, "advance");
@@ -242,12 +250,14 @@ fn print_plan(
         measured: arguments.rate.is_some(),
         ..basis
     };
+
     let estimate = Estimate::of(plan, basis);
     let course = plan.course(basis).map_err(failure)?;
     let timeline = Timeline::of(plan, &course);
     if let Some(file) = &arguments.svg {
         file::write(file, &timeline.svg())?;
     }
+
     if !arguments.json {
         let node_ids = node_ids.map(Report::text).unwrap_or_default();
         return show::prose(&match (arguments.steps, is_started) {
@@ -256,6 +266,7 @@ fn print_plan(
             (false, true) => overview::started(plan) + &node_ids,
         });
     }
+
     let object = json!({
         "plan": plan,
         "estimate": estimate,

@@ -1,4 +1,4 @@
-//! A range of ids as an SQL condition.
+//! Building blocks for writing a range of ids as an SQL condition.
 
 use clap::ValueEnum;
 use idgen::sql::{NamePart, split_name};
@@ -29,8 +29,8 @@ impl Column {
         };
         let is_valid = |part: &NamePart| part.quote.is_some() || is_plain(&part.text);
         split_name(name).filter(|parts| parts.iter().all(is_valid)).map(Self).ok_or(
-            "write a column as id or orders.id; if a name has characters other than letters, \
-             digits and _, put it in double quotes, as in \"order items\".id",
+            "expected a column such as id or orders.id; if a name has characters other than \
+             letters, digits and _, put it in double quotes, as in \"order items\".id",
         )
     }
 
@@ -42,7 +42,9 @@ impl Column {
                 // MySQL treats a backslash in double quotes as an escape, so it could see the name
                 // end at a different place than other databases do.
                 (Some('"'), None) if text.contains('\\') => {
-                    return Err("databases differ on a backslash in quotes; give --dialect");
+                    return Err(
+                        "databases treat a backslash in a quoted name differently; pass --dialect",
+                    );
                 }
                 (Some(given), None) => *given,
                 (_, Some(Dialect::Mysql)) => '`',
@@ -54,8 +56,8 @@ impl Column {
     }
 }
 
-/// An id as a text literal. If a dialect is given, the literal compares by bytes, regardless of the
-/// column's collation.
+/// Formats an id as a string literal. If a dialect is given, the literal compares by bytes,
+/// regardless of the column's collation.
 pub(super) fn text_literal(id: &str, dialect: Option<Dialect>) -> String {
     match dialect {
         None => format!("'{id}'"),

@@ -35,9 +35,9 @@ Exit codes:
   2  usage: a bad flag or value";
 
 /// The warning for a command that lets a stopped sequence continue at its stored number.
-const NOTHING_LOST: &str = "this declared that the store has lost no write; if it came back from a \
-    snapshot, a replica or a backup, numbers now repeat, so set each sequence above its issued \
-    numbers at once";
+const NOTHING_LOST: &str = "this command assumed that the store has lost no writes. If it was \
+    restored from a snapshot, a replica or a backup, numbers now repeat: immediately set each \
+    sequence above the numbers that it has issued";
 
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
@@ -139,7 +139,7 @@ enum Action {
 }
 
 impl Action {
-    /// Whether the store already has the sequences that the command is about.
+    /// Returns whether the store already has the sequences that the command refers to.
     fn finds_its_sequences(&self, sequences: &Sequences) -> bool {
         match self {
             Self::Show { name, .. }
@@ -159,6 +159,7 @@ impl Action {
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let place = arguments.location.place(|folder| arguments.action.finds_its_sequences(folder))?;
     place.warnings().iter().for_each(|warning| note(warning));
+
     let site = &Site::new(&place);
     let sequences = &match &arguments.action {
         Action::Create { shape, .. } | Action::Set { shape, .. } => {
@@ -166,15 +167,16 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         _ => site.sequences(Options::new(), false),
     };
+
     match &arguments.action {
         Action::Confirm { .. } | Action::Resume { .. } | Action::TakeOver(_)
             if site.is_lender() =>
         {
-            Err(Failure::Data(format!(
-                "this command needs the real store, but {} is an idgen server; give --store the \
-                 address that the server has as its store",
+            Err(Failure::data(format!(
+                "this command needs the real store, but {} is an idgen server",
                 site.place
-            )))
+            ))
+            .tip("pass --store with the address of the store that this server uses"))
         }
         Action::List { json } => list(site, &site.checked(sequences.list())?, *json),
         Action::Show { name, json } => show(site, sequences, name, *json),
@@ -206,10 +208,12 @@ fn list(site: &Site, all: &[Status], json: bool) -> Result<(), Failure> {
         let all = all.iter().map(|status| show::json(site, status));
         return print(&serde_json::Value::from_iter(all).to_string());
     }
+
     if !all.is_empty() {
         print(&show::table(all))?;
         all.iter().for_each(|status| explain(site, status));
     }
+
     if may_lack_sequences(site)? {
         note(&may_lack(site));
     } else if all.is_empty() {
@@ -231,6 +235,7 @@ fn show(site: &Site, sequences: &Sequences, name: &str, json: bool) -> Result<()
         }
         status => status,
     };
+
     let status = site.checked(status)?;
     match json {
         true => print(&show::json(site, &status).to_string()),
@@ -244,12 +249,13 @@ fn explain(site: &Site, status: &Status) {
     }
 }
 
-/// Whether the store may have lost whole sequences. This only reads. A lender does not tell, and
-/// refuses to create a sequence in that case.
+/// Returns whether the store may have lost whole sequences. This changes nothing. For a lender,
+/// returns `false`: it does not reveal this, and itself refuses to create a sequence in that case.
 fn may_lack_sequences(site: &Site) -> Result<bool, Failure> {
     if site.is_lender() {
         return Ok(false);
     }
+
     let survey = site.checked(moving::survey(&*site.store))?;
     let may_lack = survey.loss.is_some() || (survey.is_blank && site.store.may_come_back_empty());
     Ok(may_lack && !survey.is_sealed)
@@ -257,8 +263,8 @@ fn may_lack_sequences(site: &Site) -> Result<bool, Failure> {
 
 fn may_lack(site: &Site) -> String {
     format!(
-        "{} may have lost whole sequences, and a restore with errors can lose any of them; run {}, \
-         or if none is missing, {}",
+        "{} may have lost whole sequences, and a restore with errors can lose any of them; run \
+         {}, or, if no sequence is missing, run {}",
         site.place,
         site.command(&Remedy::Recover),
         site.command(&Remedy::Confirm)
@@ -274,13 +280,15 @@ fn create(
     kind: &Kind,
 ) -> Result<Status, Failure> {
     if shape.change_stride {
-        return Err(Failure::Usage("--change-stride belongs to `idgen sequence set`".into()));
+        return Err(Failure::Usage("--change-stride works only with `idgen sequence set`".into()));
     }
+
     // After the store has lost data, this name may belong to a sequence that was lost, and starting
     // at 1 would repeat its numbers. `create_with` fails in that case, so the operator has to
-    // give `--first`.
+    // pass `--first`.
     let status = site.checked(sequences.create_with(name, kind, first))?.status();
     site.note_write();
+
     if may_lack_sequences(site)? {
         note(&may_lack(site));
     }
@@ -298,6 +306,7 @@ fn next(
     stdout::check()?;
     let texts = site.checked(sequences.take_texts_unbuffered(name, count))?;
     let mut out = BufWriter::new(stdout::Lines::new());
+
     match texts.as_numbers() {
         _ if json => texts.iter().try_for_each(|text| {
             let record = serde_json::json!({ "sequence": name, "id": text.to_string() });
@@ -318,47 +327,60 @@ fn set(
     kind: Option<&Kind>,
 ) -> Result<Status, Failure> {
     let before = sequences.status(name);
-    let may_be_intact = before.as_ref().is_ok_and(|it| it.is_stale() && it.kind.reuses_numbers())
-        && Recovery::examine(site.store.clone(), false).is_ok_and(|it| it.may_be_intact());
+    // A cycle that has stopped must wait after `set`. If the store may be intact, `resume` avoids
+    // that wait.
+    let may_be_intact = before
+        .as_ref()
+        .is_ok_and(|found| found.is_stale() && found.kind.reuses_numbers())
+        && Recovery::examine(site.store.clone(), false).is_ok_and(|found| found.may_be_intact());
+
     site.checked(match kind {
         Some(_) if shape.change_stride => {
-            let why = "--change-stride keeps the kind; leave out the flags of the kind";
-            return Err(Failure::Usage(why.into()));
+            return Err(Failure::usage("--change-stride cannot change the kind of a sequence")
+                .tip("omit the flags that choose the kind"));
         }
         Some(kind) => sequences.set_next_with(name, kind, next),
         None => shape.set(sequences, name, next),
     })?;
     site.note_write();
+
     let status = site.checked(sequences.status(name))?;
     let Status { next, stride, limit, .. } = status;
+
     if before.is_err() && kind.is_none() {
         note(&format!(
-            "'{name}' is a plain sequence, because no flag named another kind; until it \
-             issues a number, you can set it again with the flags of its kind"
+            "'{name}' is a plain sequence, because no flag chose another kind; until it issues a \
+             number, you can set it again with the flags of its kind"
         ));
     }
     note_wait(&status);
     if status.kind.is_widened_by(next) {
         note(&format!(
-            "{next} has more digits than the format of '{name}', so its texts get wider"
+            "{next} has more digits than the format of '{name}' allows for, so its formatted \
+             numbers get longer"
         ));
     }
     if status.free_at.is_some() && may_be_intact {
-        note(&format!("after a clean restart, {} ends this wait", site.command(&Remedy::Resume)));
+        note(&format!(
+            "if the store only restarted cleanly, run {} to end this wait",
+            site.command(&Remedy::Resume)
+        ));
     }
     if before.as_ref().is_ok_and(|before| before.is_stale() && before.next == next) {
         note(NOTHING_LOST);
     }
+
+    // Warn about the state that this command has replaced.
     match before {
         Ok(Status { kind: Kind::Ordered, .. }) => {}
         Ok(Status { error: Some(Error::Stopped { .. }), .. }) => note(&format!(
-            "a process that has not noticed the stop still issues its buffered numbers; restart it \
-             if they may reach {next}"
+            "a process that has not noticed that the sequence stopped still issues its buffered \
+             numbers; restart that process if they may reach {next}"
         )),
         Ok(_) => {}
         Err(Error::Unknown { .. }) => note(&format!(
-            "{} had no sequence '{name}', so this created it, with the stride {stride} and the \
-             limit {limit}; if you meant another store, name it with --store",
+            "{} had no sequence '{name}', so this command created it, with the stride {stride} \
+             and the limit {limit}; if you meant another store, name it with --store",
             site.place
         )),
         Err(_) => note(&format!(
@@ -366,6 +388,7 @@ fn set(
              {limit}"
         )),
     }
+
     if may_lack_sequences(site)? {
         note(&may_lack(site));
     }
@@ -376,7 +399,9 @@ fn set(
 fn note_wait(status: &Status) {
     if let Some(time) = status.free_at {
         let name = idgen::input::escaped(&status.name);
-        note(&format!("'{name}' issues no number before {time}, since any may still be in use"));
+        note(&format!(
+            "'{name}' issues no numbers before {time}, because any of them may still be in use"
+        ));
     }
 }
 
@@ -385,44 +410,52 @@ fn confirm(site: &Site, sequences: &Sequences, none_missing: bool) -> Result<(),
     let is_volatile = site.store.may_come_back_empty();
     let is_likely_loss = match survey.loss {
         Some(Loss::Restored | Loss::UnsafeSettings) => true,
-        // A volatile store shows this also while it is new.
+        // A new, empty store that does not persist its data also reports this loss.
         Some(Loss::Forgotten) => !is_volatile || survey.was_confirmed,
         _ => false,
     };
+
     if is_likely_loss && !none_missing {
         return Err(Failure::Data(may_lack(site)));
     }
+
     site.checked(sequences.confirm())?;
     if survey.loss == Some(Loss::NewIncarnation) && !none_missing {
         note(
-            "this declared that no sequence is missing; if the store came back from a snapshot, a \
-             replica or a backup, a missing one now begins at 1 again, so set it at once",
+            "this command assumed that no sequence is missing. If the store was restored from a \
+             snapshot, a replica or a backup, a missing sequence now begins at 1 again, so set it \
+             immediately",
         );
     }
     print(&format!("names that are not in {} now count as new sequences", site.place))
 }
 
 fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<(), Failure> {
-    let is_resumable =
-        |it: &Status| matches!(it.error, Some(Error::Stopped { loss: Loss::NewIncarnation, .. }));
+    let is_resumable = |status: &Status| {
+        matches!(status.error, Some(Error::Stopped { loss: Loss::NewIncarnation, .. }))
+    };
     if !nothing_was_lost
         && has_terminal()
         && site.checked(sequences.list())?.iter().any(is_resumable)
     {
         note(&format!(
-            "a crash that lost writes looks like a restart, and numbers then repeat; {} is the safe way",
+            "a crash that lost writes looks like a clean restart, and resuming after one repeats \
+             numbers; the safe way is {}",
             site.command(&Remedy::Recover)
         ));
-        if !agrees("Is it certain that the store has every write?")? {
+        if !agrees("Are you certain that the store has lost no writes?")? {
             return Err(Failure::Data("nothing has changed".into()));
         }
     }
+
     let resumed =
         if nothing_was_lost { sequences.declare_nothing_lost() } else { sequences.resume() };
     if let Err(error @ Error::Stopped { loss: Loss::Restored, .. }) = &resumed {
-        let way = "only if all writers were stopped before the backup, add --nothing-was-lost";
-        return Err(Failure::Data(format!("{}; {way}", site.message(error))));
+        return Err(Failure::data(site.message(error)).tip(
+            "add --nothing-was-lost only if all writers were stopped before the backup was made",
+        ));
     }
+
     let resumed = site.checked(resumed)?;
     for Status { name, next, .. } in resumed.iter().filter(|one| one.state != State::Exhausted) {
         print(&show::continues(name, *next))?;
@@ -430,12 +463,15 @@ fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<
     if !nothing_was_lost {
         resumed.iter().for_each(note_wait);
     }
-    let (may_lack_any, place) = (may_lack_sequences(site)?, &site.place);
+
+    let may_lack_any = may_lack_sequences(site)?;
+    let place = &site.place;
     match (resumed.is_empty(), may_lack_any) {
         (true, true) => return Err(Failure::Data(may_lack(site))),
         (true, false) => note(&format!("no sequence in {place} was stopped")),
         (false, _) => site.note_write(),
     }
+
     if !resumed.is_empty() && !nothing_was_lost {
         note(NOTHING_LOST);
     }

@@ -91,27 +91,29 @@ pub(super) fn run(action: &Action, site: &Site) -> Result<(), Failure> {
     };
     let target = Target { site, name: name.as_deref(), settings };
     source.warnings().iter().for_each(|warning| note(warning));
+
     let report = source.inspect().map_err(|error| failure(&error))?;
     report.counters.iter().for_each(|counter| target.note_wider_stride(counter));
     let report = site.checked(target.adjusted(report))?;
     let checked = report.counters.iter().map(|counter| target.check(counter, report.was_stopped));
     let lines = checked.collect::<Result<Vec<_>, _>>()?;
+
     if settings.dry_run {
         note(&format!("nothing has changed; this would be the result in {}", site.place));
         return print_result(&report, &lines);
     }
+
+    // Stop the old counter only now that all checks have passed.
     site.checked(target.sequences(Options::new()).check_writable())?;
     let report = source.stop().map_err(|error| failure(&error))?;
     let lines: Result<Vec<_>, _> = target
         .adjusted(report.clone())
         .and_then(|report| report.counters.iter().map(|counter| target.write(counter)).collect());
     let lines = lines.map_err(|error| {
-        Failure::Data(format!(
-            "{}\n{}; to finish, repeat the command with --force",
-            site.message(&error),
-            report.effect
-        ))
+        Failure::data(format!("{}\n{}", site.message(&error), report.effect))
+            .tip("to finish, repeat the command with --force")
     })?;
+
     site.note_write();
     print_result(&report, &lines)
 }
@@ -119,9 +121,10 @@ pub(super) fn run(action: &Action, site: &Site) -> Result<(), Failure> {
 /// Warns that the operator's own state folder may not be the one that the service reads.
 pub(super) fn note_default_folder(site: &Site) {
     note(&format!(
-        "the new sequence goes into this user's default folder, {}; a service with another folder or \
-         store would restart the counter at 1, so in that case take no numbers from this folder, and \
-         repeat this command with --force and the service's --state or --store",
+        "the new sequence goes into this user's default state folder, {}. A service that uses \
+         another folder or store would restart the counter at 1. In that case, take no numbers \
+         from this folder, and repeat this command with --force and the service's --state or \
+         --store",
         site.place
     ));
 }
@@ -151,6 +154,7 @@ impl Target<'_> {
                     counter.stride = existing.stride;
                 }
             }
+
             counter.stride = self.settings.shape.stride.unwrap_or(counter.stride);
             counter.limit = self.settings.shape.limit.unwrap_or(counter.limit);
             counter.next = counter.stride.round_up(counter.next);
@@ -160,7 +164,8 @@ impl Target<'_> {
 
     /// Warns if `--stride` has numbers that the old counter skipped.
     fn note_wider_stride(&self, counter: &Counter) {
-        let (name, old) = (&counter.name, counter.stride);
+        let name = &counter.name;
+        let old = counter.stride;
         if let Some(wanted) = self.settings.shape.stride.filter(|&wanted| !old.contains(wanted)) {
             note(&format!(
                 "'{name}' had the stride {old}; if another site issues the numbers in between, \
@@ -185,36 +190,48 @@ impl Target<'_> {
 
     /// Checks that the counter can be continued, and returns the message for a dry run.
     fn check(&self, counter: &Counter, was_stopped: bool) -> Result<String, Failure> {
-        let (Counter { name, next, limit, .. }, place) = (counter, &self.site.place);
+        let Counter { name, next, limit, .. } = counter;
+        let place = &self.site.place;
         let existing = self.site.checked(self.existing(name))?;
         self.site.checked(self.check_numbers(counter, existing.as_ref()))?;
+
         let existing = existing.map(|status| status.next);
         let is_done = was_stopped && existing >= Some(*next);
         let is_fresh = !was_stopped && existing.is_none();
-        Err(Failure::Data(if next > limit && !is_done {
-            format!("'{name}' would continue at {next}, past its limit {limit}; raise --limit")
-        } else if is_done || is_fresh || self.settings.force {
+
+        if next > limit && !is_done {
+            return Err(Failure::data(format!(
+                "'{name}' would continue at {next}, past its limit {limit}"
+            ))
+            .tip("pass a higher --limit"));
+        }
+        if is_done || is_fresh || self.settings.force {
             return Ok(continues(name, existing.unwrap_or(0).max(*next)));
-        } else if existing.is_some() {
-            format!(
-                "{place} has a sequence '{name}' already; stop the processes that use it, since \
-                 their buffers may hold numbers of the old counter, and add --force"
-            )
-        } else {
-            format!(
-                "an earlier takeover stopped this source, and {place} has no sequence '{name}'; \
-                 add --force only if no store has issued the numbers from {next} on"
-            )
-        }))
+        }
+        if existing.is_some() {
+            return Err(Failure::data(format!("{place} already has a sequence '{name}'")).tip(
+                "stop the processes that use it, because their buffers may hold numbers of the \
+                 old counter; then add --force",
+            ));
+        }
+        Err(Failure::data(format!(
+            "an earlier takeover already disabled this counter, but {place} has no sequence \
+             '{name}'"
+        ))
+        .tip(format!("add --force only if no store has issued the numbers from {next} on")))
     }
 
     /// Creates the sequence or moves it forwards, and returns the message to print.
     fn write(&self, counter: &Counter) -> Result<String, Error> {
         let Counter { name, next, stride, limit, .. } = counter;
         let existing = self.existing(name)?.map(|status| status.next);
-        if let Some(later) = existing.filter(|existing| existing >= next && !self.settings.force) {
+        if let Some(later) = existing
+            && later >= *next
+            && !self.settings.force
+        {
             return Ok(continues(name, later));
         }
+
         // Call `set_next` even if the next number does not change. It stops running processes from
         // giving their buffered numbers back to the store. The old counter may have issued some of
         // those numbers, so the store must not hand them out again.

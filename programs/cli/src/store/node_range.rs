@@ -33,30 +33,39 @@ pub(super) struct Arguments {
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { nodes, yes, store, state, replica } = arguments;
-    let (store, state, replica) = (store.clone(), state.clone(), replica.clone());
-    let state = State { store, state, replica, namespace: None };
+    let state = State {
+        store: store.clone(),
+        state: state.clone(),
+        replica: replica.clone(),
+        namespace: None,
+    };
     state.refuse_blank_variable()?;
     let place = state.real_store()?;
-    let (records, failed) = (place.records(), |error| state::failure(&error));
+    let records = place.records();
+    let failed = |error| state::failure(&error);
     let Some(nodes) = *nodes else {
         let present = records.fleet().map_err(failed)?.nodes.unwrap_or(Nodes::All);
         return print(&format!("{place} grants {}\n", present.option()));
     };
+
     let effects = fleet::effects(records, nodes).map_err(failed)?;
     let consequences = consequences(&effects, nodes != Nodes::All);
     if !yes && !consequences.is_empty() {
         let lines = consequences.join("\n");
-        return Err(Failure::Usage(format!(
-            "nothing has changed on {place}, because the range affects its processes:\n{lines}\n\
-             to go ahead, add --yes"
-        )));
+        return Err(Failure::usage(format!(
+            "nothing has changed on {place}, because the new range affects running \
+             processes:\n{lines}"
+        ))
+        .tip("to go ahead, add --yes"));
     }
     consequences.iter().for_each(|line| note(line));
+
     fleet::set_range(records, nodes).map_err(failed)?;
     if let Some(wait) = effects.iter().map(|effect| effect.settles_in).max() {
         note(&format!("waiting {} s, until all earlier windows have ended", wait.as_secs()));
         SystemClock.wait(wait);
     }
+
     print(&format!("{place} grants {} from now on\n", nodes.option()))?;
     if let Some(store) = place.remote() {
         note(deployment(store, &deployed(store)?).trim_end());
@@ -64,12 +73,14 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Names the namespaces and the holders that a change stops. `restricts` says whether it leaves fewer
-/// than all node ids.
+/// Lists the namespaces and the holders that a change would stop. `restricts` is true if the change
+/// leaves fewer than all node ids.
 pub(super) fn consequences(effects: &[Effect], restricts: bool) -> Vec<String> {
     let mut lines = Vec::new();
     for Effect { namespace, refusal, holders, outside, .. } in effects {
-        lines.extend(refusal.iter().map(|why| format!("{namespace}: all ids stop, because {why}")));
+        lines.extend(
+            refusal.iter().map(|why| format!("{namespace}: id generation stops, because {why}")),
+        );
         lines.extend(outside.iter().map(|node| {
             let held = match node.bits {
                 0 => format!("node id {}", node.first),
@@ -82,7 +93,9 @@ pub(super) fn consequences(effects: &[Effect], restricts: bool) -> Vec<String> {
         }));
         if restricts && *holders > 0 {
             let holders = counted(*holders as u64, "holder");
-            lines.push(format!("{namespace}: has {holders}; an older idgen would stop"));
+            lines.push(format!(
+                "{namespace}: has {holders}; any that run an older version of idgen will stop"
+            ));
         }
     }
     lines

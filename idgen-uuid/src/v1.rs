@@ -81,7 +81,7 @@ impl UuidV1 {
     /// assert_ne!(UuidV1::generate(), UuidV1::generate());
     /// ```
     #[inline]
-    #[must_use = "an id that is thrown away is lost"]
+    #[must_use = "generating an id has no effect unless you use it"]
     #[doc(alias = "now_v1")]
     pub fn generate() -> Id<Self> {
         static IDS: Ready<UuidV1> = Ready::new();

@@ -116,7 +116,7 @@ impl UuidV6 {
     /// assert!(UuidV6::generate() < UuidV6::generate());
     /// ```
     #[inline]
-    #[must_use = "an id that is thrown away is lost"]
+    #[must_use = "generating an id has no effect unless you use it"]
     #[doc(alias = "now_v6")]
     pub fn generate() -> Id<Self> {
         static IDS: Ready<UuidV6> = Ready::new();

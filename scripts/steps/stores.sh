@@ -110,7 +110,7 @@ step_released() {
         IDGEN_TEST_RELEASED=$programs/$release/idgen tests programs/cli --ignored fleet_changes::addresses::released::
     done
     IDGEN_TEST_RELEASED=$programs/5182362f/idgen
-    tests programs/cli --ignored fleet_changes::schemas::released:: verdicts::restarts::released::
+    tests programs/cli --ignored fleet_changes::schemas::released:: loss_evidence::restarts::released::
     # The other tests are about formats that the oldest of them cannot read.
     IDGEN_TEST_RELEASED=$programs/${releases[0]}/idgen
     tests programs/cli --ignored last_release::

@@ -74,7 +74,7 @@ fn each_error_names_the_value_and_the_way_out() {
         (String::new(), "scheme", "required but missing"),
         ("scheme = 5".to_owned(), "scheme", "expected a table, found integer"),
         ("[scheme]\nlike = 'twiter'".to_owned(), "scheme.like", "'twiter' is not a known scheme"),
-        (minimal("layout = '41:5:5:99'"), "scheme.layout", "layout text at 7"),
+        (minimal("layout = '41:5:5:99'"), "scheme.layout", "invalid layout at offset 7"),
         (minimal("layout = 'a(data)=64'"), "scheme.layout", "'a' of the snowflake layout holds"),
         (minimal("fields = 5"), "scheme.fields", "expected a list of fields"),
         (minimal("fields = [5]"), "scheme.fields[0]", "expected a table"),
@@ -91,7 +91,7 @@ fn each_error_names_the_value_and_the_way_out() {
         (minimal("layout = '41:10:12'\nfields = []"), "scheme.fields", "both layout and fields"),
         (minimal("tick = '48h'"), "scheme.tick", "tick length 172800s is not in"),
         (minimal("epoch = 'soon'"), "scheme.epoch", "'soon' is not a date or time"),
-        (minimal("epoch = '9000-01-01'"), "scheme.epoch", "has no tick: the epoch is 9000"),
+        (minimal("epoch = '9000-01-01'"), "scheme.epoch", "it is before the epoch 9000"),
         (minimal("epoch = '1900-01-01'"), "scheme.epoch", "before now"),
         (
             minimal("[generator]\nnode = -1"),
@@ -102,7 +102,7 @@ fn each_error_names_the_value_and_the_way_out() {
         (
             minimal("[generator]\nnode = 33\nblock-bits = 5"),
             "generator.block-bits",
-            "node id 33 does not start one",
+            "cannot start at node id 33",
         ),
         (
             minimal("[generator]\nblock-bits = 64"),

@@ -79,7 +79,7 @@ fn true_reasons(layout: &Layout, has_time: bool) -> Vec<&'static str> {
     let reasons = [
         (has(Kind::Data) && !has(Kind::Tick), "holds data, which needs a tick"),
         (has(Kind::Data) && !has_node, "holds data, which needs a node id"),
-        ((has_node || has(Kind::Sequence)) && !has(Kind::Tick), "needs a tick beside it"),
+        ((has_node || has(Kind::Sequence)) && !has(Kind::Tick), "needs a tick in the same layout"),
         (layout.unpack(u128::MAX) == Parts::default(), "no other field varies"),
         (has(Kind::Tick) && has_payload && !has_time, "must hold a time"),
         (is_wide && has_payload && !has_node, "the limit is 64"),

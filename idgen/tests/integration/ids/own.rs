@@ -169,7 +169,7 @@ fn each_data_field_needs_a_value_that_fits() {
         (boards.generate_for(256).err(), "shard 256 is not in 0..=255"),
         (ids.with_field("kind", 4).err(), "kind 4 is not in 0..=3 for the own layout"),
         (ids.with_field("node", 1).err(), "no value for a field 'node'"),
-        (ids.with_field("Kind", 1).err(), "no value for a field 'Kind'; a name has"),
+        (ids.with_field("Kind", 1).err(), "no value for a field 'Kind'; a name must"),
         (ids.with_field(&"€".repeat(100), 1).err(), "a field '€€€€€€€...'"),
     ] {
         let error = error.unwrap();

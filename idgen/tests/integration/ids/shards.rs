@@ -123,6 +123,6 @@ fn a_call_without_a_shard_is_refused() {
 #[test]
 fn other_schemes_take_no_shard() {
     let error = Ids::<Instagram>::for_test(7).generate_for(7).unwrap_err();
-    assert!(error.kind() == ErrorKind::Invalid && error.to_string().contains("scheme sharded"));
+    assert!(error.kind() == ErrorKind::Invalid && error.to_string().contains("sharded scheme"));
     assert!(AnyIds::for_test("uuid-v7", 7).unwrap().for_shard(0).is_err());
 }

@@ -71,7 +71,7 @@ fn ranges_can_be_typed_ids() {
     assert_eq!(record["first"]["id"], first);
     let Ended { code, stderr: error, .. } = run(&format!("range uuid-v7 {TICK} --prefix Order"));
     assert_eq!(code, 2);
-    assert!(error.contains("--prefix: a prefix has 0 to 63 characters of a-z"), "{error}");
+    assert!(error.contains("--prefix: a prefix must have at most 63 characters"), "{error}");
 }
 
 #[test]
@@ -261,9 +261,9 @@ fn ambiguous_times_are_refused_with_advice() {
         ("2024-03-31T02:30[Europe/Berlin]", "skipped or repeated"),
         ("2024-03-01[Europe/Nowhere]", "time zone"),
         ("2024-03-01T09:15+05:00[Europe/Berlin]", "its zone has +01"),
-        ("2024", "not an instant"),
-        ("202403010915", "not an instant"),
-        ("20240301091530", "not an instant"),
+        ("2024", "not a date or time"),
+        ("202403010915", "not a date or time"),
+        ("20240301091530", "not a date or time"),
     ] {
         let error = parse_instant(text).unwrap_err();
         assert!(error.contains(part), "{error}");

@@ -39,7 +39,7 @@ fn a_sequence_is_created_used_set_and_listed() {
     let shown: Value = ok("show order:id --json").parse().unwrap();
     assert_eq!((&shown["next"], &shown["remaining"]), (&json!("91"), &json!("5")));
     for (line, code, words) in [
-        ("create order:id", 1, "exists already"),
+        ("create order:id", 1, "already exists"),
         ("set order:id 3", 1, "91 or more"),
         ("next order:id -n 6", 1, "limit of 99"),
         ("next other", 1, "no sequence 'other'"),

@@ -32,7 +32,7 @@ fn too_many_open_files_are_not_taken_for_a_full_disk() {
     let folder = tempfile::tempdir().unwrap();
     let Ended { code, stderr: errors, .. } = shell(folder.path(), "ulimit -n 8; idgen generate");
     assert_eq!(code, 1);
-    assert!(errors.contains("ulimit -n") && !errors.contains("make room"), "{errors}");
+    assert!(errors.contains("ulimit -n") && !errors.contains("free some space"), "{errors}");
 }
 
 /// Truncates a node id's record, and checks that the remedy in the error message works.

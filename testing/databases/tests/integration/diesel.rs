@@ -33,11 +33,11 @@ mod sqlite {
         let db = &mut connect();
         let negative = "the column holds -1, but a";
         sqlite_integers::refuses::<Snowflake>(db, "-1", negative);
-        sqlite_integers::refuses::<Snowflake>(db, "'7'", "the column holds a text");
+        sqlite_integers::refuses::<Snowflake>(db, "'7'", "the column holds text");
         sqlite_integers::refuses::<Snowflake>(db, "7.0", "the column holds a real number");
         sqlite_integers::refuses::<Snowflake>(db, "x'07'", "the column holds a blob");
         sqlite_blobs::refuses::<UuidV7>(db, "x'0102'", "the column holds 2 bytes");
-        sqlite_blobs::refuses::<UuidV7>(db, "'0123456789abcdef'", "the column holds a text");
+        sqlite_blobs::refuses::<UuidV7>(db, "'0123456789abcdef'", "the column holds text");
         sqlite_blobs::refuses::<UuidV7>(db, "7", "the column holds an integer");
         let version = "x'00000000000040008000000000000000'";
         sqlite_blobs::refuses::<UuidV7>(db, version, "field 'ver' holds 4, but must hold 7");

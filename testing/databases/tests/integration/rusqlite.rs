@@ -48,7 +48,7 @@ fn each_scheme_in_its_column() {
 #[test]
 fn foreign_values_are_refused() {
     refuses::<Snowflake>("-1", "the column holds -1, but a");
-    refuses::<Snowflake>("'7'", "the column holds a text");
+    refuses::<Snowflake>("'7'", "the column holds text");
     refuses::<Snowflake>("7.0", "the column holds a real number");
     refuses::<Snowflake>("x'07'", "the column holds a blob");
     refuses::<Snowflake>("NULL", "Invalid column type Null");

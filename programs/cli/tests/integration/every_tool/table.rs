@@ -43,22 +43,22 @@ pub(super) const REFUSALS: &[Refusal] = &[
     // These tools need a time, or ids that begin with it.
     row(&[Flags], is_counter, "needs --epoch"),
     row(&[Range, Sql, SqlTimes, Migrate, MigrateFrom], has_no_time, "no time"),
-    row(&[Range], |it| !it.scheme.layout.is_time_ordered(), "not in the order of their time"),
+    row(&[Range], |it| !it.scheme.layout.is_time_ordered(), "do not sort by time"),
     row(&[SqlTimes], |it| !has_time_for_sql(it), "do not begin with a time that SQL can read"),
     row(&[AtTime, Sql], |it| !it.data().is_empty(), "each id needs"),
-    row(&[AtTime], |it| !has_time_and_many_random_bits(it), "cannot be made for a given time"),
+    row(&[AtTime], |it| !has_time_and_many_random_bits(it), "cannot be generated for a given time"),
     row(&[Migrate, MigrateFrom], |it| !is_target_of_migrations(it),
-        "not 64 bits of tick, node (2 bits or more)"),
+        "must have 64 bits of tick, node (2 bits or more)"),
     row(&[Sql], |it| !is_plain_integer(it) && it.name() != "uuid-v7", "not a 64-bit layout with only"),
 
     // Only 64-bit ids can be replaced, and a vote only replaces one plain layout by another.
     row(&[Successor], |it| is_wide(it) || has_no_time(it), "not 64-bit ids that begin with their time"),
     row(&[AsSuccessor], is_wide, "not 64-bit ids that begin with their time"),
     row(&[Vote], |it| !it.is_leased(), "hold no lease"),
-    row(&[Vote], is_counter, "contain no time"),
+    row(&[Vote], is_counter, "have no timestamp"),
     row(&[Vote], is_wide, "not 64-bit ids that begin with their time"),
     row(&[AsVoted], is_wide, "more than 64 bits"),
-    row(&[AsVoted], |it| it.name() == REPLACED, "it has this configuration"),
+    row(&[AsVoted], |it| it.name() == REPLACED, "it already has this configuration"),
     row(&[Vote, AsVoted], has_payload, "random bits or data; write a successor's file"),
 
     // These tools need a lease, or a causal order.

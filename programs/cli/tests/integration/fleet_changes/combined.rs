@@ -228,7 +228,8 @@ fn staging_from_a_dump_gets_an_identity_of_its_own() {
     let machine = Machine::new();
     let (copy, production) = dumped(&machine, "staging");
     machine.refuses(&format!("generate --store {copy}"), "store recover --new-fleet");
-    machine.refuses(&format!("store recover --new-fleet --yes --store {production}"), "is no copy");
+    machine
+        .refuses(&format!("store recover --new-fleet --yes --store {production}"), "is not a copy");
     let staging = deployed(&machine.ok(&format!("store recover --new-fleet --yes --store {copy}")));
     machine.ok(&format!("generate --store {staging}"));
     machine.refuses(&format!("generate --store {copy}"), "belongs to the fleet");

@@ -234,7 +234,7 @@ fn a_numbered_database_of_redis_needs_select() {
     machine.refuses(&format!("generate --store {address}/3"), "allow the user +select");
     redis.send("ACL SETUSER app +select");
     machine.setup(&format!("{address}/3"));
-    machine.refuses(&format!("generate --store {address}/99"), "correct the number");
+    machine.refuses(&format!("generate --store {address}/99"), "correct the database number");
 }
 
 /// Starts a PgBouncer in transaction mode, whose pool has the database's name. `line` is the end of the

@@ -92,7 +92,7 @@ fn all_follow(store: &str) {
     assert!(inspected.contains(&id.time().unwrap().to_string()), "{inspected}");
     let gauge = "idgen_configuration_unsettled{generator=\"snowflake\"} 1";
     assert!(replica.page("/metrics").unwrap().contains(gauge));
-    machine.refuses(&format!("fleet abort {store}"), "grants windows already");
+    machine.refuses(&format!("fleet abort {store}"), "is already in use");
 
     if flag == "--store" {
         let target = machine.sqlite("target");

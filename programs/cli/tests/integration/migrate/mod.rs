@@ -199,7 +199,7 @@ fn whole_migration(database: &str, pairs: &Path) {
     assert!(expanded["back"].is_array() && plan["course"][9]["back"].is_null(), "{plan}");
     assert!(migrate(&["status"], 0).is_empty(), "a plan changes nothing");
     migrate(&["start", "people", "--to", "snowflake"], 0);
-    assert!(migrate(&["start", "people", "--to", "snowflake"], 1).contains("exists already"));
+    assert!(migrate(&["start", "people", "--to", "snowflake"], 1).contains("already exists"));
     let all = migrate(&["status", "--json"], 0);
     assert_eq!(all, "[{\"name\":\"people\",\"phase\":\"planned\"}]\n");
     export(database, pairs, 1, "has no new ids yet");

@@ -296,16 +296,12 @@ mod sqlite {
     async fn foreign_values_are_refused() {
         let db = &mut connect().await;
         refuses::<Snowflake>(db, "-1", "the column holds -1, but a").await;
-        refuses::<Snowflake>(
-            db,
-            "'7'",
-            "the column holds a text, but a snowflake id is an integer",
-        )
-        .await;
+        refuses::<Snowflake>(db, "'7'", "the column holds text, but a snowflake id is an integer")
+            .await;
         refuses::<Snowflake>(db, "7.0", "the column holds a real number").await;
         refuses::<Snowflake>(db, "x'07'", "the column holds a blob").await;
         refuses::<UuidV7>(db, "x'0102'", "the column holds 2 bytes, but a uuid-v7 id has 16").await;
-        refuses::<UuidV7>(db, "'0123456789abcdef'", "the column holds a text").await;
+        refuses::<UuidV7>(db, "'0123456789abcdef'", "the column holds text").await;
         refuses::<UuidV7>(db, "7", "the column holds an integer").await;
         let version = "x'00000000000040008000000000000000'";
         refuses::<UuidV7>(db, version, "field 'ver' holds 4, but must hold 7").await;

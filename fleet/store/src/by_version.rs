@@ -7,7 +7,7 @@
 //! client had just taken an overlapping block of a different size, because that block has a
 //! different record. For this reason, all holders in a namespace must take blocks of the same size.
 //!
-//! A namespace's *incarnation* is a period in which the server has lost no write. A *shelf* holds the
+//! A namespace's *incarnation* is a period in which the server has lost no write. A *key space* holds the
 //! records that belong to no namespace: sequences, or notes about the fleet.
 
 use core::future::Future;
@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 use crate::check::Finding;
 use crate::check::consensus::Cluster;
 use crate::check::hosts::Hosts;
-use crate::client::{Answer, Client, Fault, Search, Shelves};
+use crate::client::{Answer, Client, Fault, KeySpaces, Search};
 use crate::request;
 
 /// How long a renewal may pause in total if an overloaded server asks for that. It is short, so
@@ -34,7 +34,7 @@ use crate::request;
 const RENEWAL_PAUSE_BUDGET: Duration = Duration::from_secs(1);
 
 /// Reads and conditionally writes records on one kind of server.
-pub(crate) trait Records: Shelves + 'static {
+pub(crate) trait Records: KeySpaces + 'static {
     /// Reads the record of a namespace, together with the record of `block`. If `block` is `None`,
     /// reads the records of all blocks.
     fn read(
@@ -344,7 +344,7 @@ impl<R: Records> ByVersion<R> {
 }
 
 impl<R: Records> Client for ByVersion<R> {
-    fn shelves(&self) -> &dyn Shelves {
+    fn key_spaces(&self) -> &dyn KeySpaces {
         &self.0
     }
 
@@ -389,7 +389,7 @@ impl<R: Records> Client for ByVersion<R> {
     fn namespaces(self: Arc<Self>, _: Search) -> Answer<Vec<Name>> {
         Box::pin(async move {
             let names = self.0.names().await?;
-            // Invalid names belong to blocks, to shelves or to other programs.
+            // Invalid names belong to blocks, to key spaces or to other programs.
             Ok(names.iter().filter_map(|name| Name::try_new(name).ok()).collect())
         })
     }

@@ -1,6 +1,6 @@
 //! The traits that the client for each kind of server implements.
 //!
-//! A server keeps node ids in namespaces, and other records on two *shelves*: the sequences, and the
+//! A server keeps node ids in namespaces, and other records on two *key spaces*: the sequences, and the
 //! *notes* about the fleet. Its *incarnation* is a string that changes whenever it may have lost
 //! writes.
 
@@ -18,7 +18,7 @@ use idgen_range::Entry;
 pub(crate) use crate::answer::{Answer, Fault};
 use crate::check::Finding;
 use crate::check::hosts::Hosts;
-pub(crate) use crate::shelf::Shelf;
+pub(crate) use crate::key_space::KeySpace;
 
 /// A fault whose text names the way to go on. The server and the network work.
 #[derive(Debug)]
@@ -102,10 +102,10 @@ pub(crate) trait Client: Any + Send + Sync {
 
     /// What speaks against `durable=true`. It may come from earlier answers, so that a usual start
     /// needs no request for it.
-    fn doubts(self: Arc<Self>) -> Answer<Doubts> {
+    fn durability_warnings(self: Arc<Self>) -> Answer<DurabilityWarnings> {
         Box::pin(async move {
             let has_unsafe_settings = self.has_safe_settings().await? == Some(false);
-            Ok(Doubts { has_unsafe_settings, suspects_recovery: false })
+            Ok(DurabilityWarnings { has_unsafe_settings, suspects_recovery: false })
         })
     }
 
@@ -149,12 +149,12 @@ pub(crate) trait Client: Any + Send + Sync {
     fn update(self: Arc<Self>, namespace: Name, update: Update) -> Answer<Option<UnixTime>>;
 
     /// The sequences and the notes, on the same connection.
-    fn shelves(&self) -> &dyn Shelves;
+    fn key_spaces(&self) -> &dyn KeySpaces;
 }
 
 /// The signs that deserve a warning with `durable=true`, but stop no sequence.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Doubts {
+pub(crate) struct DurabilityWarnings {
     pub(crate) has_unsafe_settings: bool,
     /// Whether the server [may have been recovered from a backup](crate::suspicion), and no
     /// operator has dealt with that yet.
@@ -202,15 +202,20 @@ pub(crate) enum Search {
 /// The future of an answer that borrows from the client.
 pub(crate) type Pending<'a, T> = BoxFuture<'a, Result<T, Fault>>;
 
-/// The asynchronous form of [`idgen_range::SequenceStore`], with the same contract, for each shelf.
+/// The asynchronous form of [`idgen_range::SequenceStore`], with the same contract, for each key space.
 ///
-/// Reads write nothing. If the server is not prepared for a shelf, its entries have an empty
+/// Reads write nothing. If the server is not prepared for a key space, its entries have an empty
 /// incarnation. A write of such an entry prepares the server, and returns `false`.
-pub(crate) trait Shelves: Send + Sync {
-    fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, Entry>;
+pub(crate) trait KeySpaces: Send + Sync {
+    fn entry<'a>(&'a self, key_space: KeySpace, key: &'a str) -> Pending<'a, Entry>;
 
-    fn replace<'a>(&'a self, shelf: Shelf, read: &'a Entry, text: &'a str) -> Pending<'a, bool>;
+    fn replace<'a>(
+        &'a self,
+        key_space: KeySpace,
+        read: &'a Entry,
+        text: &'a str,
+    ) -> Pending<'a, bool>;
 
-    /// All entries on the shelf of sequences.
+    /// All entries on the key space of sequences.
     fn sequences(&self) -> Pending<'_, Vec<Entry>>;
 }

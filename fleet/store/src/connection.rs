@@ -1,11 +1,11 @@
 //! One process's connection to a server: runs the asynchronous client of its kind, and waits.
 //!
-//! Besides node ids, a server has two *shelves* of records: the sequences, and the *notes* about the
+//! Besides node ids, a server has two *key spaces* of records: the sequences, and the *notes* about the
 //! fleet. In this module, `doing` names a request in its error message, as in "cannot read
 //! sequences", and the *place* is the address without a password.
 
 pub(crate) mod copies;
-pub(crate) mod doubts;
+pub(crate) mod durability_warnings;
 pub(crate) mod settings;
 
 use core::convert::Infallible;
@@ -24,7 +24,7 @@ use idgen_range::{Entry, Error, SequenceStore, moving};
 
 use crate::advice::Advised;
 use crate::check::hosts::Hosts;
-use crate::client::{Answer, Client, Fault, Refusal, Search, SecondSet, Shelf};
+use crate::client::{Answer, Client, Fault, KeySpace, Refusal, Search, SecondSet};
 use crate::request::BUSY_TIMEOUT;
 use crate::runtime;
 use crate::sharing::{Connect, SharedClient};
@@ -187,24 +187,29 @@ impl Connection {
         StoreError::Server { doing, place: self.place.clone(), source }
     }
 
-    fn entry(&self, doing: &'static str, shelf: Shelf, key: &str) -> Result<Entry, StoreError> {
+    fn entry(
+        &self,
+        doing: &'static str,
+        key_space: KeySpace,
+        key: &str,
+    ) -> Result<Entry, StoreError> {
         self.query(doing, |client| {
             let key = key.to_owned();
-            Box::pin(async move { client.shelves().entry(shelf, &key).await })
+            Box::pin(async move { client.key_spaces().entry(key_space, &key).await })
         })
     }
 
     fn replace(
         &self,
         doing: &'static str,
-        shelf: Shelf,
+        key_space: KeySpace,
         read: &Entry,
         text: &str,
     ) -> Result<bool, StoreError> {
         let read = read.clone();
         let text = text.to_owned();
         self.request_once(doing, ANSWER_TIMEOUT, |client| {
-            Box::pin(async move { client.shelves().replace(shelf, &read, &text).await })
+            Box::pin(async move { client.key_spaces().replace(key_space, &read, &text).await })
         })
     }
 
@@ -298,7 +303,7 @@ impl Server for Connection {
 
     fn note(&self, key: &str) -> Result<Option<String>, StoreError> {
         const DOING: &str = "read the fleet's record";
-        let text = self.entry(DOING, Shelf::Notes, key)?.text;
+        let text = self.entry(DOING, KeySpace::Notes, key)?.text;
 
         // The address names a fleet, so the caller would take a missing record for a loss, and advise
         // a recovery. First make sure that the record is not just hidden from this user.
@@ -310,11 +315,11 @@ impl Server for Connection {
     }
 
     fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError> {
-        let entry = self.entry("read the fleet's record", Shelf::Notes, key)?;
+        let entry = self.entry("read the fleet's record", KeySpace::Notes, key)?;
         if entry.text.as_deref() != old {
             return Ok(false);
         }
-        self.replace("write the fleet's record", Shelf::Notes, &entry, new)
+        self.replace("write the fleet's record", KeySpace::Notes, &entry, new)
     }
 
     fn is_copy(&self) -> Result<bool, StoreError> {
@@ -384,20 +389,20 @@ impl<C: Deref<Target = Connection> + fmt::Debug + Send + Sync> SequenceStore
     for StoredSequences<C>
 {
     fn read(&self, key: &str) -> Result<Entry, Error> {
-        let entry = self.connection.entry("read sequences", Shelf::Sequences, key);
+        let entry = self.connection.entry("read sequences", KeySpace::Sequences, key);
         let mut entry = entry.map_err(Error::unavailable)?;
         self.mark_unsafe(core::slice::from_mut(&mut entry))?;
         Ok(entry)
     }
 
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
-        let replaced = self.connection.replace("write a sequence", Shelf::Sequences, read, text);
+        let replaced = self.connection.replace("write a sequence", KeySpace::Sequences, read, text);
         replaced.map_err(Error::unavailable)
     }
 
     fn entries(&self) -> Result<Vec<Entry>, Error> {
         let entries = self.connection.query("read sequences", |client| {
-            Box::pin(async move { client.shelves().sequences().await })
+            Box::pin(async move { client.key_spaces().sequences().await })
         });
         let mut entries = entries.map_err(Error::unavailable)?;
         self.mark_unsafe(&mut entries)?;

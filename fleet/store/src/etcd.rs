@@ -1,8 +1,8 @@
 //! The client for etcd 3.4 and later. It uses etcd's JSON gateway.
 //!
 //! A namespace is stored under the key `PREFIX/NAMESPACE`, and its blocks of node ids under
-//! `PREFIX/NAMESPACE/BLOCK`. Sequences and the fleet's notes are under `PREFIX/SHELF/KEY`, with one
-//! *shelf* for each of the two. The gateway encodes all keys and values in Base64.
+//! `PREFIX/NAMESPACE/BLOCK`. Sequences and the fleet's notes are under `PREFIX/KEY_SPACE/KEY`, with one
+//! *key space* for each of the two. The gateway encodes all keys and values in Base64.
 //!
 //! The gateway listens on etcd's normal client port. idgen's leases need the server's time, which
 //! the gateway's HTTP answers contain and gRPC answers do not.
@@ -26,7 +26,7 @@ use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
 use crate::check::Finding;
 use crate::check::consensus::Cluster;
 use crate::check::hosts::{Hosts, Relation};
-use crate::client::{Client, Fault, Pending, Shelf, Shelves};
+use crate::client::{Client, Fault, KeySpace, KeySpaces, Pending};
 use crate::http::{Http, Reply};
 use crate::tls::Certificates;
 
@@ -167,8 +167,8 @@ impl Etcd {
         format!("{}/{namespace}", self.prefix)
     }
 
-    fn shelf_key(&self, shelf: Shelf, key: &str) -> String {
-        format!("{prefix}/{shelf}/{key}", prefix = self.prefix, shelf = shelf.name())
+    fn entry_key(&self, key_space: KeySpace, key: &str) -> String {
+        format!("{prefix}/{key_space}/{key}", prefix = self.prefix, key_space = key_space.name())
     }
 
     fn block_key(&self, namespace: Name, key: Key) -> String {
@@ -329,10 +329,10 @@ impl Records for Etcd {
     }
 }
 
-impl Shelves for Etcd {
-    fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, SequenceEntry> {
+impl KeySpaces for Etcd {
+    fn entry<'a>(&'a self, key_space: KeySpace, key: &'a str) -> Pending<'a, SequenceEntry> {
         Box::pin(async move {
-            let range = json!({ "key": encode(&self.shelf_key(shelf, key)) });
+            let range = json!({ "key": encode(&self.entry_key(key_space, key)) });
             let Reply { body, .. } = self.call("/v3/kv/range", &range).await?;
             let text = pairs(&body).first().map(|pair| decode(&pair["value"])).transpose()?;
             Ok(SequenceEntry::new(key, text, cluster_id(&body)?))
@@ -341,12 +341,12 @@ impl Shelves for Etcd {
 
     fn replace<'a>(
         &'a self,
-        shelf: Shelf,
+        key_space: KeySpace,
         read: &'a SequenceEntry,
         text: &'a str,
     ) -> Pending<'a, bool> {
         Box::pin(async move {
-            let key = self.shelf_key(shelf, &read.key);
+            let key = self.entry_key(key_space, &read.key);
             let transaction = json!({
                 "compare": [has_value(&key, read.text.as_deref())],
                 "success": [{ "request_put": { "key": encode(&key), "value": encode(text) } }],
@@ -367,8 +367,8 @@ impl Shelves for Etcd {
         Box::pin(async move {
             // `~` sorts after every character that a key can contain, so this range covers all
             // sequences.
-            let start = self.shelf_key(Shelf::Sequences, "");
-            let end = self.shelf_key(Shelf::Sequences, "~");
+            let start = self.entry_key(KeySpace::Sequences, "");
+            let end = self.entry_key(KeySpace::Sequences, "~");
             let range = json!({ "key": encode(&start), "range_end": encode(&end) });
             let Reply { body, .. } = self.call("/v3/kv/range", &range).await?;
 

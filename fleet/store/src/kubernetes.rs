@@ -6,8 +6,8 @@
 //! API server refuses the write if the object has changed since.
 //!
 //! A plain *namespace* is one of idgen's, and not a Kubernetes namespace. Sequences and the
-//! fleet's notes are `Lease` objects too, grouped into one *shelf* each. An object's label names its
-//! *parent*: the namespace or the shelf to which it belongs.
+//! fleet's notes are `Lease` objects too, grouped into one *key space* each. An object's label names its
+//! *parent*: the namespace or the key space to which it belongs.
 
 mod names;
 
@@ -26,7 +26,7 @@ use serde_json::{Value, json};
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
 use crate::check::consensus::Cluster;
 use crate::check::{Finding, undetected_restore_finding};
-use crate::client::{Client, Fault, Pending, Refusal, Shelf, Shelves};
+use crate::client::{Client, Fault, KeySpace, KeySpaces, Pending, Refusal};
 use crate::http::{Http, Reply};
 use crate::tls::Certificates;
 
@@ -287,10 +287,10 @@ impl Kubernetes {
         Ok(Some(Finding::fault("namespaces", fact, "allow more leases in that quota or policy")))
     }
 
-    /// Returns the string that marks a `Lease` object as part of a shelf. It is both the value of
+    /// Returns the string that marks a `Lease` object as part of a key space. It is both the value of
     /// the object's label and the prefix of its name.
-    fn shelf(&self, shelf: Shelf) -> String {
-        names::of_object(&self.prefix, shelf.name())
+    fn key_space(&self, key_space: KeySpace) -> String {
+        names::of_object(&self.prefix, key_space.name())
     }
 
     /// The name of a block's object, or else of the namespace's own.
@@ -458,22 +458,22 @@ impl Records for Kubernetes {
     }
 }
 
-impl Shelves for Kubernetes {
-    fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, SequenceEntry> {
+impl KeySpaces for Kubernetes {
+    fn entry<'a>(&'a self, key_space: KeySpace, key: &'a str) -> Pending<'a, SequenceEntry> {
         Box::pin(async move {
-            let found = self.get_entry(&format!("{}.{key}", self.shelf(shelf))).await?;
+            let found = self.get_entry(&format!("{}.{key}", self.key_space(key_space))).await?;
             Ok(sequence_entry(key, found))
         })
     }
 
     fn replace<'a>(
         &'a self,
-        shelf: Shelf,
+        key_space: KeySpace,
         read: &'a SequenceEntry,
         text: &'a str,
     ) -> Pending<'a, bool> {
         Box::pin(async move {
-            let parent = self.shelf(shelf);
+            let parent = self.key_space(key_space);
             let name = format!("{parent}.{}", read.key);
             let replaces = if read.text.is_some() { Some(read.version.as_str()) } else { None };
             let annotations = json!({ RECORD: text });
@@ -485,7 +485,7 @@ impl Shelves for Kubernetes {
 
     fn sequences(&self) -> Pending<'_, Vec<SequenceEntry>> {
         Box::pin(async move {
-            let children = self.children(&self.shelf(Shelf::Sequences)).await?.into_iter();
+            let children = self.children(&self.key_space(KeySpace::Sequences)).await?.into_iter();
             Ok(children.map(|(key, found)| sequence_entry(&key, Some(found))).collect())
         })
     }

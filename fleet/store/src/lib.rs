@@ -85,6 +85,7 @@ mod etcd;
 mod examination;
 #[cfg(feature = "http")]
 mod http;
+mod key_space;
 #[cfg(feature = "kubernetes")]
 mod kubernetes;
 mod moving;
@@ -97,7 +98,6 @@ mod request;
 mod runtime;
 mod sequences;
 mod sharing;
-mod shelf;
 #[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
 mod sql;
 mod store;

@@ -25,7 +25,7 @@ use idgen_lease::{Remedy, StoreError};
 pub use idgen_range::recovery::{Answers, Issued};
 use idgen_range::{Error, FileSequences, SequenceStore, Status, recovery};
 
-use crate::connection::{copies, doubts};
+use crate::connection::{copies, durability_warnings};
 use crate::{RemoteStore, Source};
 
 /// What a server is to the fleet that its address names.
@@ -173,7 +173,7 @@ impl Recovery {
     /// Ends the warnings about the loss, and records the server's role.
     fn finish(&self, server: &RemoteStore) -> Result<(), StoreError> {
         if server.simulated.is_none() {
-            doubts::close_suspicion(&server.connection)?;
+            durability_warnings::close_suspicion(&server.connection)?;
         }
         if self.role == Role::NewFleet {
             server.client.found_new_fleet()?;

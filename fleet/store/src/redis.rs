@@ -4,7 +4,7 @@
 //! sequence had its own key, one could vanish while the others remain, and the loss would go
 //! unnoticed.
 //!
-//! That hash is a *shelf*, and a second shelf has the *notes* about the fleet. Each script documents
+//! That hash is a *key space*, and a second key space has the *notes* about the fleet. Each script documents
 //! its arguments in its own file. A script that writes returns the server's time, or an empty list
 //! if its condition does not hold.
 
@@ -35,7 +35,7 @@ use self::hash::{field, overlapping_fields, parse_reading, time};
 use self::link::Link;
 use crate::check::Finding;
 use crate::check::hosts::Hosts;
-use crate::client::{Answer, Client, Fault, Pending, Refusal, Search, Shelf, Shelves};
+use crate::client::{Answer, Client, Fault, KeySpace, KeySpaces, Pending, Refusal, Search};
 use crate::paging::{self, Origin, PAGE_SIZE, Page};
 use crate::request;
 use crate::visit::{VISIT, Visit, run_of};
@@ -76,7 +76,7 @@ const COMMON_PRELUDE: &str = include_str!("redis/present.lua");
 /// The prelude of the scripts that search the records of blocks.
 const OVERLAPPING: &str = include_str!("redis/overlapping.lua");
 
-/// The prelude of the scripts that read a shelf.
+/// The prelude of the scripts that read a key space.
 const ENTRIES: &str = include_str!("redis/entries.lua");
 
 impl RedisClient {
@@ -104,7 +104,7 @@ impl RedisClient {
         }))
     }
 
-    /// Runs a script on the hash of a namespace, or on the hash of a shelf.
+    /// Runs a script on the hash of a namespace, or on the hash of a key space.
     async fn run(
         &self,
         script: &Script,
@@ -200,7 +200,7 @@ impl RedisClient {
             };
 
             for key in &keys {
-                // A key that is not a valid name belongs to a shelf, or to another program.
+                // A key that is not a valid name belongs to a key space, or to another program.
                 let Ok(key) = str::from_utf8(key) else { continue };
                 let Some(Ok(name)) = key.strip_prefix(&start).map(Name::try_new) else { continue };
 
@@ -268,9 +268,9 @@ impl RedisClient {
     }
 
     /// Reads the entries with these keys.
-    async fn entries(&self, shelf: Shelf, keys: &[&str]) -> Result<Vec<Entry>, Fault> {
+    async fn entries(&self, key_space: KeySpace, keys: &[&str]) -> Result<Vec<Entry>, Fault> {
         let keys = keys.iter().map(|&key| key.into()).collect();
-        let answer = self.run(&self.scripts.read_sequences, shelf.name(), keys).await?;
+        let answer = self.run(&self.scripts.read_sequences, key_space.name(), keys).await?;
         Ok(parse_entries(&answer))
     }
 
@@ -279,7 +279,7 @@ impl RedisClient {
         // A scan begins and ends with the cursor 0.
         let arguments = vec![cursor.unwrap_or_else(|| "0".into()), PAGE_SIZE.to_string()];
         let answer =
-            self.run(&self.scripts.list_sequences, Shelf::Sequences.name(), arguments).await?;
+            self.run(&self.scripts.list_sequences, KeySpace::Sequences.name(), arguments).await?;
         let ([next, identity], values) = answer.split_first_chunk().ok_or("the answer is empty")?;
 
         let connections = self.connections_opened.load(Ordering::Relaxed);
@@ -292,7 +292,7 @@ impl RedisClient {
 }
 
 impl Client for RedisClient {
-    fn shelves(&self) -> &dyn Shelves {
+    fn key_spaces(&self) -> &dyn KeySpaces {
         self
     }
 
@@ -426,13 +426,13 @@ impl Client for RedisClient {
     }
 }
 
-impl Shelves for RedisClient {
-    fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, Entry> {
+impl KeySpaces for RedisClient {
+    fn entry<'a>(&'a self, key_space: KeySpace, key: &'a str) -> Pending<'a, Entry> {
         Box::pin(async move {
             // Each read of a note also fetches the note that says which run of the server the fleet
             // last used. `is_visit_recorded` then needs no request. The wanted entry comes last.
-            let keys: &[&str] = if shelf == Shelf::Notes { &[VISIT, key] } else { &[key] };
-            let mut entries = self.entries(shelf, keys).await?;
+            let keys: &[&str] = if key_space == KeySpace::Notes { &[VISIT, key] } else { &[key] };
+            let mut entries = self.entries(key_space, keys).await?;
             if let [note, _wanted] = entries.as_slice() {
                 let visit = note.text.as_deref().and_then(Visit::parse);
                 let is_visit_recorded =
@@ -444,15 +444,21 @@ impl Shelves for RedisClient {
         })
     }
 
-    fn replace<'a>(&'a self, shelf: Shelf, read: &'a Entry, text: &'a str) -> Pending<'a, bool> {
+    fn replace<'a>(
+        &'a self,
+        key_space: KeySpace,
+        read: &'a Entry,
+        text: &'a str,
+    ) -> Pending<'a, bool> {
         Box::pin(async move {
             if read.text.is_none() {
-                self.refuse_second_set(shelf.name(), &read.key).await?;
+                self.refuse_second_set(key_space.name(), &read.key).await?;
             }
 
             let mut arguments = vec![read.incarnation.clone(), read.key.clone(), text.into()];
             arguments.extend(read.text.clone());
-            let answer = self.run(&self.scripts.replace_sequence, shelf.name(), arguments).await?;
+            let answer =
+                self.run(&self.scripts.replace_sequence, key_space.name(), arguments).await?;
             Ok(!answer.is_empty())
         })
     }

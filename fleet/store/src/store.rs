@@ -17,7 +17,7 @@ use idgen_lease::{Block, Event, Hold, NodeState, Realm, ReserveStore, Store, Sto
 use idgen_range::{Options, SequenceStore, Sequences, moving};
 
 use crate::client::{Client, Fault};
-use crate::connection::{Connection, doubts};
+use crate::connection::{Connection, durability_warnings};
 
 /// How many connections [`RemoteStore::lending`] uses at most.
 const LENDING_CONNECTIONS: usize = 8;
@@ -352,7 +352,7 @@ impl RemoteStore {
         warnings.extend(self.copy_warning().unwrap_or_default());
 
         if self.client.terms.is_durable {
-            warnings.extend(doubts::warnings(&self.connection));
+            warnings.extend(durability_warnings::warnings(&self.connection));
         }
         warnings
     }

@@ -1,12 +1,12 @@
 //! The client for ZooKeeper 3.5 and later.
 //!
 //! A namespace is the node `/PREFIX/NAMESPACE`, and its blocks are the children of that node.
-//! Sequences and the fleet's notes are the children of two further nodes, called *shelves*.
+//! Sequences and the fleet's notes are the children of two further nodes, called *key spaces*.
 //!
 //! ZooKeeper has no request that returns the server's time. So the client writes to the node
 //! `/PREFIX`, and takes the time from that node's modification time.
 //!
-//! The creation id (`czxid`) of `/PREFIX` serves as the server's identity, and that of a shelf as its
+//! The creation id (`czxid`) of `/PREFIX` serves as the server's identity, and that of a key space as its
 //! *incarnation*. Each changes if its node is lost and created again.
 
 mod check;
@@ -31,7 +31,7 @@ use zookeeper_client::{
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
 use crate::check::consensus::Cluster;
 use crate::check::hosts::Hosts;
-use crate::client::{Client, Fault, Pending, Shelf, Shelves};
+use crate::client::{Client, Fault, KeySpace, KeySpaces, Pending};
 use crate::request;
 
 /// The `idgen_fork::generation()` of the process that first connected to ZooKeeper, plus 1. It is 0
@@ -135,18 +135,18 @@ impl ZooKeeper {
         }
     }
 
-    /// Returns the path of the node that contains all entries of a shelf. It lies beside
+    /// Returns the path of the node that contains all entries of a key space. It lies beside
     /// `self.root`, so that it survives if an operator deletes the node ids.
-    fn shelf_path(&self, shelf: Shelf) -> String {
-        format!("{}.{}", self.root, shelf.name())
+    fn key_space_path(&self, key_space: KeySpace) -> String {
+        format!("{}.{}", self.root, key_space.name())
     }
 
-    /// Returns the creation id (`czxid`) of a shelf's node, or an empty text if the node is missing.
+    /// Returns the creation id (`czxid`) of a key space's node, or an empty text if the node is missing.
     /// A change of this id reveals that the node was deleted and created again.
     ///
     /// This also syncs the session, so later reads see all writes that the leader has made so far.
-    async fn incarnation(&self, session: &Session, shelf: Shelf) -> Result<String, Fault> {
-        let parent = self.shelf_path(shelf);
+    async fn incarnation(&self, session: &Session, key_space: KeySpace) -> Result<String, Fault> {
+        let parent = self.key_space_path(key_space);
         session.sync(&parent).await?;
         match session.check_stat(&parent).await? {
             Some(stat) => Ok(stat.czxid.to_string()),
@@ -154,15 +154,15 @@ impl ZooKeeper {
         }
     }
 
-    /// Reads one entry of a shelf.
-    async fn shelf_entry(
+    /// Reads one entry of a key space.
+    async fn key_space_entry(
         &self,
         session: &Session,
-        shelf: Shelf,
+        key_space: KeySpace,
         key: &str,
         incarnation: &str,
     ) -> Result<SequenceEntry, Fault> {
-        let path = format!("{}/{key}", self.shelf_path(shelf));
+        let path = format!("{}/{key}", self.key_space_path(key_space));
         Ok(match entry(session, &path).await? {
             Some(Entry { text, version }) => {
                 SequenceEntry::new(key, Some(text), incarnation).with_version(version)
@@ -353,32 +353,32 @@ impl Records for ZooKeeper {
     }
 }
 
-impl Shelves for ZooKeeper {
-    fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, SequenceEntry> {
+impl KeySpaces for ZooKeeper {
+    fn entry<'a>(&'a self, key_space: KeySpace, key: &'a str) -> Pending<'a, SequenceEntry> {
         Box::pin(async move {
             let session = self.session().await?;
-            let incarnation = self.incarnation(&session, shelf).await?;
-            self.shelf_entry(&session, shelf, key, &incarnation).await
+            let incarnation = self.incarnation(&session, key_space).await?;
+            self.key_space_entry(&session, key_space, key, &incarnation).await
         })
     }
 
     fn replace<'a>(
         &'a self,
-        shelf: Shelf,
+        key_space: KeySpace,
         read: &'a SequenceEntry,
         text: &'a str,
     ) -> Pending<'a, bool> {
         Box::pin(async move {
             let session = self.session().await?;
-            let parent = self.shelf_path(shelf);
-            let lacks_shelf = read.incarnation.is_empty();
-            if lacks_shelf || read.text.is_none() {
+            let parent = self.key_space_path(key_space);
+            let lacks_key_space = read.incarnation.is_empty();
+            if lacks_key_space || read.text.is_none() {
                 // The new node takes the root's present ACL. If the read fails, the last one serves.
                 _ = self.read_root_and_cache_acl(&session).await;
             }
 
-            if lacks_shelf {
-                // The caller must read again, to learn the new shelf's incarnation.
+            if lacks_key_space {
+                // The caller must read again, to learn the new key space's incarnation.
                 create_empty(&session, &parent, &self.child_acl()).await?;
                 return Ok(false);
             }
@@ -403,7 +403,7 @@ impl Shelves for ZooKeeper {
                 //
                 // The stale record stays, but it contains the old parent's id. The next reader
                 // notices this and stops the sequence.
-                Ok(()) => Ok(self.incarnation(&session, shelf).await? == read.incarnation),
+                Ok(()) => Ok(self.incarnation(&session, key_space).await? == read.incarnation),
                 Err(Error::NoNode | Error::NodeExists | Error::BadVersion) => Ok(false),
                 Err(error) => Err(error.into()),
             }
@@ -413,11 +413,11 @@ impl Shelves for ZooKeeper {
     fn sequences(&self) -> Pending<'_, Vec<SequenceEntry>> {
         Box::pin(async move {
             let session = self.session().await?;
-            let incarnation = self.incarnation(&session, Shelf::Sequences).await?;
-            let keys = children(&session, &self.shelf_path(Shelf::Sequences)).await?;
+            let incarnation = self.incarnation(&session, KeySpace::Sequences).await?;
+            let keys = children(&session, &self.key_space_path(KeySpace::Sequences)).await?;
             let reads = keys
                 .iter()
-                .map(|key| self.shelf_entry(&session, Shelf::Sequences, key, &incarnation));
+                .map(|key| self.key_space_entry(&session, KeySpace::Sequences, key, &incarnation));
             try_join_all(reads).await
         })
     }

@@ -12,7 +12,7 @@ use idgen_lease::remote::{Client, Margins, Terms};
 use idgen_lease::{FileStore, Realm, Store, Wanted};
 use idgen_testkit::{Oracle, SplitMix64};
 
-use crate::disk::{Platter, SimDisk};
+use crate::disk::{DiskContents, SimDisk};
 use crate::lock::lock;
 use crate::place::PlacedStore;
 use crate::server::{Cluster, Connection};
@@ -69,7 +69,7 @@ impl IdScheme for Counter {
 #[derive(Clone, Debug)]
 pub(crate) struct Environment {
     pub(crate) true_time: Arc<TrueTime>,
-    pub(crate) platter: Arc<Mutex<Platter>>,
+    pub(crate) contents: Arc<Mutex<DiskContents>>,
     pub(crate) seen: Arc<Mutex<Seen>>,
     pub(crate) mutation: Option<Mutation>,
     pub(crate) longest: Duration,
@@ -107,11 +107,11 @@ impl Environment {
 
     /// The disk as a new process sees it.
     pub(crate) fn disk(&self) -> SimDisk {
-        SimDisk::new(Arc::clone(&self.platter), Arc::clone(&self.true_time), self.mutation)
+        SimDisk::new(Arc::clone(&self.contents), Arc::clone(&self.true_time), self.mutation)
     }
 
-    pub(crate) fn platter(&self) -> MutexGuard<'_, Platter> {
-        lock(&self.platter)
+    pub(crate) fn contents(&self) -> MutexGuard<'_, DiskContents> {
+        lock(&self.contents)
     }
 
     /// Where processes keep their node ids.

@@ -28,11 +28,11 @@
 //! A [`Mutation`] is a deliberate bug. `tests/finds.rs` checks that the simulator
 //! finds every mutation.
 
+mod coroutine;
 mod counter;
 mod disk;
 mod drill;
 mod environment;
-mod errand;
 mod fault;
 mod lender;
 mod lock;

@@ -10,10 +10,10 @@ use idgen_core::{IdScheme, Window};
 use idgen_lease::{Event, Idle, Interval, Lease, LeaseError, Leased, Remedy, StoreError};
 
 use crate::Mutation;
+use crate::coroutine::{Coroutine, at_once};
 use crate::counter::Counted;
 use crate::disk::SimDisk;
 use crate::environment::{Counter, Environment, Flake};
-use crate::errand::{Errand, at_once};
 use crate::lock::lock;
 use crate::settings::{Address, LeaseSettings};
 use crate::story::Story;
@@ -57,7 +57,7 @@ impl Host {
 pub(crate) struct LiveProcess {
     /// A suspended renewal of the lease (see `keep`). It is set while the process waits for the
     /// first window of a new node id, after losing its old node id.
-    keeping: Option<Errand<()>>,
+    keeping: Option<Coroutine<()>>,
     pub(crate) ids: Arc<Leased<Box<dyn ErasedGenerator>>>,
     pub(crate) disk: SimDisk,
     time: Time,
@@ -168,11 +168,11 @@ impl LiveProcess {
             }
         }
         let ids = &self.ids;
-        let errand = self.keeping.get_or_insert_with(|| {
+        let coroutine = self.keeping.get_or_insert_with(|| {
             let ids = Arc::clone(ids);
-            Errand::new(move || ids.keep())
+            Coroutine::new(move || ids.keep())
         });
-        if errand.is_due(env.true_time.now()) && errand.resume().is_some() {
+        if coroutine.is_due(env.true_time.now()) && coroutine.resume().is_some() {
             self.keeping = None;
         }
     }

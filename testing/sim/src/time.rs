@@ -14,7 +14,7 @@ const BEGIN: i128 = 1_700_000_000_000_000_000;
 pub(crate) type Time = Arc<dyn Clock>;
 
 /// The true time of the simulation, which no simulated process can read directly. It is advanced by
-/// the simulator's main loop, and by some waits (see [`errand`](crate::errand)).
+/// the simulator's main loop, and by some waits (see [`coroutine`](crate::coroutine)).
 #[derive(Debug, Default)]
 pub(crate) struct TrueTime(AtomicU64);
 

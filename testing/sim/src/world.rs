@@ -10,9 +10,9 @@ use idgen_lease::LeaseError;
 use idgen_lease::change::Vote;
 use idgen_testkit::SplitMix64;
 
+use crate::coroutine::Coroutine;
 use crate::disk::SimDisk;
 use crate::environment::{Environment, FOLDERS};
-use crate::errand::Errand;
 use crate::fault::pick;
 use crate::process::{Host, LiveProcess};
 use crate::settings::LeaseSettings;
@@ -73,7 +73,7 @@ struct Process {
 /// A process that is starting.
 struct Starting {
     disk: SimDisk,
-    errand: Errand<Started>,
+    coroutine: Coroutine<Started>,
     /// Whether the namespace's record was already damaged when the process began to start.
     was_damaged: bool,
 }
@@ -154,7 +154,7 @@ impl World {
         let (story, names_reserve) = Story::any(&mut random, place).with_reserve(seed);
         let mut env = Environment {
             true_time: Arc::clone(&true_time),
-            platter: Arc::default(),
+            contents: Arc::default(),
             seen: Arc::default(),
             mutation,
             longest,
@@ -329,15 +329,16 @@ impl World {
     }
 
     /// Prepares to start a process. A starting process may have to wait, so its startup code is
-    /// wrapped in a coroutine (an `Errand`), which `start` then runs.
+    /// wrapped in a coroutine (an `Coroutine`), which `start` then runs.
     fn begin(&mut self, number: usize, disk: SimDisk) {
         let was_damaged = self.is_namespace_damaged();
         self.redeploy(number);
         let Process { host, lease_settings, .. } = self.processes[number];
         let (env, time) = (self.env.clone(), Arc::clone(&self.hosts[host].time));
         let own_disk = disk.clone();
-        let errand = Errand::new(move || LiveProcess::start(&env, &time, own_disk, lease_settings));
-        self.processes[number].starting = Some(Starting { disk, errand, was_damaged });
+        let coroutine =
+            Coroutine::new(move || LiveProcess::start(&env, &time, own_disk, lease_settings));
+        self.processes[number].starting = Some(Starting { disk, coroutine, was_damaged });
     }
 
     /// Continues to run the startup code of a process. Does nothing if that code is still waiting
@@ -345,11 +346,11 @@ impl World {
     fn start(&mut self, number: usize) {
         let now = self.now();
         let Some(mut starting) =
-            self.processes[number].starting.take_if(|starting| starting.errand.is_due(now))
+            self.processes[number].starting.take_if(|starting| starting.coroutine.is_due(now))
         else {
             return;
         };
-        let Some(started) = starting.errand.resume() else {
+        let Some(started) = starting.coroutine.resume() else {
             self.processes[number].starting = Some(starting);
             return;
         };

@@ -1,6 +1,6 @@
 //! Checks the permissions, disk space and locks that a state folder and a SQLite file need.
 //!
-//! A state folder has a subfolder for each namespace of ids, and one for each *shelf*: the sequences,
+//! A state folder has a subfolder for each namespace of ids, and one for each *key space*: the sequences,
 //! and the notes about the fleet.
 
 use std::fs;
@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use idgen_core::Name;
 
 use super::Finding;
-use crate::shelf::Shelf;
+use crate::key_space::KeySpace;
 
 const TOPIC: &str = "rights";
 
@@ -38,7 +38,7 @@ fn check_subfolder(subfolder: &Path) -> Option<Finding> {
 
     // Nothing shows whether an empty folder, such as `backup`, is meant for idgen.
     let is_empty = fs::read_dir(subfolder).is_ok_and(|mut files| files.next().is_none());
-    if is_empty && !is_shelf(subfolder) {
+    if is_empty && !is_key_space(subfolder) {
         let remedy = format!("if a scheme or a namespace has this name, {REMEDY}");
         return Some(Finding::warning(TOPIC, fact, remedy));
     }
@@ -110,12 +110,12 @@ fn rights_in(path: &Path) -> Finding {
 /// in it. The files of a single node id do not count, because a process can take another one.
 fn first_inaccessible(subfolder: &Path) -> Option<PathBuf> {
     let name = subfolder.file_name()?.to_str()?;
-    let is_shelf = is_shelf(subfolder);
+    let is_key_space = is_key_space(subfolder);
     let files = children(subfolder);
     // A folder that this user cannot list looks empty, and may be a namespace too.
     let is_namespace = Name::try_new(name).is_ok()
         && (files.is_empty() || subfolder.join("namespace.json").exists());
-    if !subfolder.is_dir() || !(is_shelf || is_namespace) {
+    if !subfolder.is_dir() || !(is_key_space || is_namespace) {
         return None;
     }
     if !may_use(subfolder) {
@@ -123,7 +123,7 @@ fn first_inaccessible(subfolder: &Path) -> Option<PathBuf> {
     }
 
     let is_needed_by_all =
-        |file: &Path| is_shelf || file.file_stem().is_some_and(|stem| stem == "namespace");
+        |file: &Path| is_key_space || file.file_stem().is_some_and(|stem| stem == "namespace");
     files.into_iter().find(|file| is_needed_by_all(file) && is_inaccessible_file(file))
 }
 
@@ -136,8 +136,10 @@ fn is_inaccessible_file(file: &Path) -> bool {
     }
 }
 
-fn is_shelf(subfolder: &Path) -> bool {
-    [Shelf::Notes, Shelf::Sequences].iter().any(|shelf| subfolder.ends_with(shelf.name()))
+fn is_key_space(subfolder: &Path) -> bool {
+    [KeySpace::Notes, KeySpace::Sequences]
+        .iter()
+        .any(|key_space| subfolder.ends_with(key_space.name()))
 }
 
 /// The sorted contents of a folder, as far as they can be listed. The folder may be missing, and the

@@ -15,12 +15,12 @@ use idgen_range::Entry;
 
 use super::Connection;
 use crate::check::Concern;
-use crate::client::Shelf;
+use crate::client::KeySpace;
 use crate::visit::{VISIT, Visit, run_of};
 
 /// The server's identity and its last restore. Every entry has them, even a missing one.
 fn server_state(server: &Connection) -> Result<Entry, StoreError> {
-    server.entry("read sequences", Shelf::Sequences, "any")
+    server.entry("read sequences", KeySpace::Sequences, "any")
 }
 
 fn is_visit_recorded(server: &Connection) -> bool {

@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 /// The most bytes in the value of a label, and in the name of a Kubernetes namespace.
 const LONGEST: usize = 63;
 
-/// The name of the object of a namespace or a shelf. It is also the label of the objects below it.
+/// The name of the object of a namespace or a key space. It is also the label of the objects below it.
 ///
 /// The name is `PREFIX.NAME`, with `--` for each `_`. If Kubernetes would refuse that, a hash
 /// identifies the name. Its second part then begins with a digit, as no namespace does.

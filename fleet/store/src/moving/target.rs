@@ -96,13 +96,13 @@ fn check_replication(
         }
     }
 
-    let doubt = match is_replica {
+    let warning = match is_replica {
         Some(true) => "is set up as a replica",
         None if may_be_copy && !is_former_store(target)? => "does not show whether it is a replica",
         _ => return Ok(()),
     };
     warn(&format!(
-        "{} {doubt}; replicated rows could seal it or overwrite its records, so unless you have \
+        "{} {warning}; replicated rows could seal it or overwrite its records, so unless you have \
          done so, {DETACH}",
         target.client.place()
     ));

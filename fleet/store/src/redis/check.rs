@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use super::link::Link;
 use crate::check::durability::Durability;
 use crate::check::{Concern, Finding, Level, SPLIT_BRAIN_RISK, connections};
-use crate::client::Shelf;
+use crate::client::KeySpace;
 use crate::{Fault, advice, request};
 
 /// Returns the commands that the user may not run on the key. Needs Redis 7 or later.
@@ -147,7 +147,7 @@ async fn setting(connection: &mut Link, name: &str) -> Option<String> {
 async fn obstacle_to_writes(connection: &mut Link, prefix: &str) -> Option<Concern> {
     // This writes nothing, because the last field lacks its value. The server notices that only
     // after it has checked its memory, its disk and its replicas.
-    let key = format!("{prefix}:{}", Shelf::Sequences.name());
+    let key = format!("{prefix}:{}", KeySpace::Sequences.name());
     let answer = redis::cmd("HSET").arg(key).arg(&["a", "b", "c"]).exec_async(connection).await;
 
     // The command always fails. Any other error, such as the expected one about its arguments, is
@@ -166,7 +166,7 @@ async fn obstacle_to_writes(connection: &mut Link, prefix: &str) -> Option<Conce
 }
 
 async fn rights(connection: &mut Link, prefix: &str, remedy: &str) -> Finding {
-    let key = format!("{prefix}:{}", Shelf::Sequences.name());
+    let key = format!("{prefix}:{}", KeySpace::Sequences.name());
     let answer = redis::cmd("EVAL")
         .arg(DENIED_COMMANDS_SCRIPT)
         .arg(1)

@@ -11,7 +11,7 @@ use redis::{ConnectionInfo, RedisError, RedisResult, Value};
 
 use super::link::{Dialer, Link, with_host_and_port};
 use super::sentinels::Sentinels;
-use crate::client::{Fault, Shelf};
+use crate::client::{Fault, KeySpace};
 
 const REDIS_PORT: u16 = 6_379;
 const SENTINEL_PORT: u16 = 26_379;
@@ -97,7 +97,7 @@ impl Endpoint {
                 let hosts = list.connection_infos(&dialer, REDIS_PORT, database)?;
 
                 let tag = hash_tag(address.prefix());
-                let key = format!("{tag}:{}", Shelf::Notes.name());
+                let key = format!("{tag}:{}", KeySpace::Notes.name());
                 // A redirect names an IP address, whose certificate may be for one of our hosts.
                 let redirect_dialer = Dialer::new(address, is_encrypted, &hosts)?;
                 Ok(Self { redirect_dialer, ..Self::from_parts(Kind::Cluster(key), hosts, dialer) })

@@ -21,7 +21,7 @@ use super::facts::Facts;
 use super::statements::{Statements, numbered};
 use super::{Engine, TRIES, Value, is_conflict, keys};
 use crate::check::Concern;
-use crate::client::Doubts;
+use crate::client::DurabilityWarnings;
 use crate::{Fault, suspicion};
 
 /// What an examination has found.
@@ -271,8 +271,8 @@ impl Examined {
         self.live.has_safe_settings()
     }
 
-    pub(super) fn doubts(&self) -> Doubts {
-        Doubts {
+    pub(super) fn durability_warnings(&self) -> DurabilityWarnings {
+        DurabilityWarnings {
             has_unsafe_settings: self.has_safe_settings() == Some(false),
             suspects_recovery: self.may_be_recovered_backup || self.live.has_suspicion(),
         }

@@ -18,6 +18,7 @@ mod facts;
 #[cfg(feature = "postgres")]
 mod hosts;
 mod identity;
+mod key_spaces;
 mod keys;
 mod leftovers;
 mod location;
@@ -31,7 +32,6 @@ mod records;
 mod replication;
 #[cfg(feature = "postgres")]
 mod schemas;
-mod shelves;
 #[cfg(feature = "sqlite")]
 mod sqlite;
 mod standby;
@@ -51,7 +51,7 @@ use idgen_lease::remote::{Acquisition, Margins, Namespace, Reading, Rewrite, Upd
 use crate::check::Finding;
 use crate::check::hosts::Hosts;
 use crate::client::{
-    Answer, Client, Doubts, Fault, Refusal, Replication, Search, SecondSet, Shelves,
+    Answer, Client, DurabilityWarnings, Fault, KeySpaces, Refusal, Replication, Search, SecondSet,
 };
 pub(crate) use connection::Connections;
 use connection::Lent;
@@ -342,7 +342,7 @@ impl<DB: Engine> Client for SqlClient<DB> {
         }
     }
 
-    fn shelves(&self) -> &dyn Shelves {
+    fn key_spaces(&self) -> &dyn KeySpaces {
         self
     }
 
@@ -388,12 +388,12 @@ impl<DB: Engine> Client for SqlClient<DB> {
         })
     }
 
-    fn doubts(self: Arc<Self>) -> Answer<Doubts> {
+    fn durability_warnings(self: Arc<Self>) -> Answer<DurabilityWarnings> {
         Box::pin(async move {
             self.locate().await?;
             match self.examine_unless_cached(None).await? {
-                Some(examined) => Ok(examined.doubts()),
-                None => Ok(Doubts::default()),
+                Some(examined) => Ok(examined.durability_warnings()),
+                None => Ok(DurabilityWarnings::default()),
             }
         })
     }
@@ -488,19 +488,7 @@ impl<DB: Engine> Client for SqlClient<DB> {
 
     fn update(self: Arc<Self>, namespace: Name, update: Update) -> Answer<Option<UnixTime>> {
         Box::pin(async move {
-            let (old_stamp, old_mark) = update.read;
-            let (new_stamp, new_mark) = update.write;
-            let values = [
-                new_stamp.into(),
-                new_mark.into(),
-                namespace.to_string().into(),
-                update.block.first().into(),
-                i64::from(update.block.bits()).into(),
-                old_stamp.into(),
-                old_mark.into(),
-                update.incarnation.into(),
-                micros(update.not_before).into(),
-            ];
+            let values = Statements::update_parameters(namespace, update);
             Ok(self.conditional_write(|sql| &sql.update, &values).await?.map(time))
         })
     }

@@ -7,8 +7,12 @@
 //! `(SELECT 1 AS one) AS one` is a table with one row on every database. It lets an `INSERT` have a
 //! condition, and a `LEFT JOIN` return a row for a missing record.
 
-use super::engine::{Engine, schema};
+use idgen_core::Name;
+use idgen_lease::remote::Update;
+
+use super::engine::{Engine, Value, schema};
 use super::evidence::{EVIDENCE_NOTE, RESTORE_NOTE};
+use super::records::micros;
 use crate::paging::PAGE_SIZE;
 
 /// The store's SQL statements, with a `?` for each parameter, or `$1` and so on for PostgreSQL.
@@ -61,6 +65,25 @@ pub(crate) struct Statements {
 }
 
 impl Statements {
+    /// Returns the parameters of the `update` statement, in the order of its placeholders.
+    pub(super) fn update_parameters(namespace: Name, update: Update) -> [Value; 9] {
+        let (old_stamp, old_mark) = update.read;
+        let (new_stamp, new_mark) = update.write;
+        [
+            // The SET clause.
+            new_stamp.into(),
+            new_mark.into(),
+            // The condition, which is `may_update_block` below.
+            namespace.to_string().into(),
+            update.block.first().into(),
+            i64::from(update.block.bits()).into(),
+            old_stamp.into(),
+            old_mark.into(),
+            update.incarnation.into(),
+            micros(update.not_before).into(),
+        ]
+    }
+
     /// `identity` is an SQL expression for the server's identity. `restore_id` identifies a restore
     /// that is not noted yet.
     pub(super) fn new<DB: Engine>(prefix: &str, identity: &str, restore_id: Option<i64>) -> Self {

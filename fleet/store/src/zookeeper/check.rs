@@ -9,7 +9,7 @@ use zookeeper_client::{Client as Session, Error};
 use super::{ZooKeeper, create_options};
 use crate::check::consensus::{Cluster, Inaccessible};
 use crate::check::{Finding, undetected_restore_finding};
-use crate::client::{Fault, Shelf};
+use crate::client::{Fault, KeySpace};
 use crate::request;
 
 const IMPOSSIBLE_VERSION: i32 = i32::MAX;
@@ -52,8 +52,8 @@ impl ZooKeeper {
     async fn inaccessible(&self, session: &Session) -> Result<Option<Inaccessible>, Fault> {
         // Each path comes with the topic under which it is reported.
         let mut parents = vec![
-            ("identity", self.shelf_path(Shelf::Notes)),
-            ("sequences", self.shelf_path(Shelf::Sequences)),
+            ("identity", self.key_space_path(KeySpace::Notes)),
+            ("sequences", self.key_space_path(KeySpace::Sequences)),
         ];
         for path in paths_below(session, &self.root).await? {
             // A child without a record is the root of another fleet. One that cannot be read is

@@ -9,9 +9,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use idgen_lease::{Disk, Folder, Lock};
 
-use super::Platter;
+use super::DiskContents;
 use crate::Mutation;
-use crate::errand::while_all_wait;
+use crate::coroutine::while_all_wait;
 use crate::time::TrueTime;
 
 /// A closure that runs while a process is paused in the middle of a call.
@@ -56,7 +56,7 @@ impl fmt::Debug for Faults {
 /// A disk as one process sees it.
 #[derive(Clone, Debug)]
 pub(crate) struct SimDisk {
-    platter: Arc<Mutex<Platter>>,
+    contents: Arc<Mutex<DiskContents>>,
     true_time: Arc<TrueTime>,
     faults: Arc<Mutex<Faults>>,
     mutation: Option<Mutation>,
@@ -73,7 +73,7 @@ struct Memory {
 }
 
 /// How one call ends.
-pub(crate) enum Fate {
+pub(crate) enum IoOutcome {
     Succeeds,
     /// The process dies in the middle of the call.
     Crashes,
@@ -95,11 +95,11 @@ fn count_down(count: &mut Option<u64>) -> bool {
 
 impl SimDisk {
     pub(crate) fn new(
-        platter: Arc<Mutex<Platter>>,
+        contents: Arc<Mutex<DiskContents>>,
         true_time: Arc<TrueTime>,
         mutation: Option<Mutation>,
     ) -> Self {
-        Self { platter, true_time, faults: Arc::default(), mutation, memory: Arc::default() }
+        Self { contents, true_time, faults: Arc::default(), mutation, memory: Arc::default() }
     }
 
     pub(crate) fn faults(&self) -> MutexGuard<'_, Faults> {
@@ -115,26 +115,29 @@ impl SimDisk {
         self.faults().dead
     }
 
-    fn platter(&self) -> MutexGuard<'_, Platter> {
-        lock(&self.platter)
+    fn contents(&self) -> MutexGuard<'_, DiskContents> {
+        lock(&self.contents)
     }
 
     /// Runs `call` on the disk, unless the process is dead or the call is due to fail. Returns the
     /// result that the process sees, which is an error if the process crashes or the reply is lost.
-    fn call<R>(&self, call: impl FnOnce(&mut Platter, &Fate) -> io::Result<R>) -> io::Result<R> {
-        let fate = self.fate()?;
-        let result = call(&mut self.platter(), &fate);
-        match fate {
-            Fate::Succeeds => result,
-            Fate::Crashes => Err(io::Error::other("the process died")),
-            Fate::LosesReply | Fate::Late(_) => {
+    fn call<R>(
+        &self,
+        call: impl FnOnce(&mut DiskContents, &IoOutcome) -> io::Result<R>,
+    ) -> io::Result<R> {
+        let outcome = self.outcome()?;
+        let result = call(&mut self.contents(), &outcome);
+        match outcome {
+            IoOutcome::Succeeds => result,
+            IoOutcome::Crashes => Err(io::Error::other("the process died")),
+            IoOutcome::LosesReply | IoOutcome::Late(_) => {
                 Err(io::Error::new(io::ErrorKind::TimedOut, "the reply was lost"))
             }
         }
     }
 
     /// Decides the outcome of the next call to the disk or the server.
-    pub(crate) fn fate(&self) -> io::Result<Fate> {
+    pub(crate) fn outcome(&self) -> io::Result<IoOutcome> {
         let mut faults = self.faults();
         if faults.dead {
             return Err(io::Error::other("the process is dead"));
@@ -153,7 +156,7 @@ impl SimDisk {
         self.true_time.pass(latency);
         if count_down(&mut faults.crash_in) {
             faults.dead = true;
-            return Ok(Fate::Crashes);
+            return Ok(IoOutcome::Crashes);
         }
         if self.true_time.now() < faults.cut_off_until {
             return Err(io::ErrorKind::NetworkUnreachable.into());
@@ -162,10 +165,14 @@ impl SimDisk {
             return Err(io::Error::other("the disk failed"));
         }
         if let Some((_, by)) = faults.late_in.take_if(|(count, _)| *count == 0) {
-            return Ok(Fate::Late(by));
+            return Ok(IoOutcome::Late(by));
         }
         faults.late_in = faults.late_in.map(|(count, by)| (count - 1, by));
-        Ok(if count_down(&mut faults.lose_in) { Fate::LosesReply } else { Fate::Succeeds })
+        Ok(if count_down(&mut faults.lose_in) {
+            IoOutcome::LosesReply
+        } else {
+            IoOutcome::Succeeds
+        })
     }
 
     /// Returns the temporary file that still holds the record for `path`, if the deliberate bug
@@ -203,12 +210,15 @@ struct SimFolder {
 
 impl SimFolder {
     /// Carries out a call on a file of the folder, if the folder was not removed.
-    fn call<R>(&self, call: impl FnOnce(&mut Platter, &Fate) -> io::Result<R>) -> io::Result<R> {
+    fn call<R>(
+        &self,
+        call: impl FnOnce(&mut DiskContents, &IoOutcome) -> io::Result<R>,
+    ) -> io::Result<R> {
         let by_path = self.disk.mutation == Some(Mutation::WriteByPath);
-        self.disk.call(|disk, fate| {
+        self.disk.call(|disk, outcome| {
             let found = disk.folder(&self.path);
             if found == Some(self.id) || by_path && found.is_some() {
-                call(disk, fate)
+                call(disk, outcome)
             } else {
                 Err(io::ErrorKind::NotFound.into())
             }
@@ -220,7 +230,7 @@ fn is_record(name: &str) -> bool {
     name.starts_with("node") && name.ends_with(".json")
 }
 
-fn put(disk: &mut Platter, from: &Path, to: &Path) -> io::Result<()> {
+fn put(disk: &mut DiskContents, from: &Path, to: &Path) -> io::Result<()> {
     if disk.rename(from, to) { Ok(()) } else { Err(io::ErrorKind::NotFound.into()) }
 }
 
@@ -256,7 +266,7 @@ impl Folder for SimFolder {
         // `ReserveAfterIssuing` postpones the rename, so this temporary file may still hold the
         // previous record. If so, rename it now, before it is overwritten.
         let late = lock(&self.disk.memory).late.take_if(|(from, _)| from == path);
-        self.call(|disk, fate| {
+        self.call(|disk, outcome| {
             if let Some((from, to)) = late {
                 put(disk, &from, &to)?;
                 disk.sync_folder(&self.path);
@@ -266,8 +276,8 @@ impl Folder for SimFolder {
                 return Err(io::ErrorKind::StorageFull.into());
             }
             let torn = &contents[..contents.len() / 2];
-            match fate {
-                Fate::Crashes => disk.write(path, torn, &torn[..torn.len() / 2]),
+            match outcome {
+                IoOutcome::Crashes => disk.write(path, torn, &torn[..torn.len() / 2]),
                 _ => disk.write(path, contents, contents),
             }
             Ok(())
@@ -335,6 +345,6 @@ impl Lock for SimLock {
 
 impl Drop for SimLock {
     fn drop(&mut self) {
-        self.disk.platter().unlock(self.inode);
+        self.disk.contents().unlock(self.inode);
     }
 }

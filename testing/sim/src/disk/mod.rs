@@ -1,7 +1,7 @@
 //! A simulated disk that can lose unsynced data, and each process's access to that disk.
 
+mod contents;
 mod handle;
-mod platter;
 
-pub(crate) use handle::{Fate, SimDisk};
-pub(crate) use platter::Platter;
+pub(crate) use contents::DiskContents;
+pub(crate) use handle::{IoOutcome, SimDisk};

@@ -1,4 +1,4 @@
-//! A process of a drill. It starts from an address, and keeps its lease in an errand.
+//! A process of a drill. It starts from an address, and keeps its lease in a coroutine.
 
 use core::time::Duration;
 use std::sync::{Arc, Mutex};
@@ -10,8 +10,8 @@ use idgen_core::succession::Succession;
 use idgen_lease::{Lease, LeaseError, Leased, Realm, Remedy, Store};
 
 use super::STEP;
+use crate::coroutine::Coroutine;
 use crate::disk::SimDisk;
-use crate::errand::Errand;
 use crate::lock::lock;
 use crate::time::Time;
 
@@ -27,7 +27,7 @@ pub(super) struct App {
     /// The machine whose own folder it has begun in. Until it has left that, its ids may equal others.
     pub(super) machine: Option<usize>,
     pub(super) network: SimDisk,
-    pub(super) keeper: Errand<()>,
+    pub(super) keeper: Coroutine<()>,
     started: Arc<Mutex<Option<Result<Ids, LeaseError>>>>,
 }
 
@@ -42,7 +42,7 @@ impl App {
         let lease = Lease::new(Realm::of(scheme), store).succeeding(file).without_keeper();
         let (started, served) = (Arc::new(Mutex::new(None)), time.monotonic());
         let (outcome, life) = (Arc::clone(&started), network.clone());
-        let keeper = Errand::new(move || {
+        let keeper = Coroutine::new(move || {
             let mut running = None::<Ids>;
             while !life.is_dead() {
                 if running.as_ref().map(Leased::keep).is_none() {
@@ -69,7 +69,7 @@ impl App {
     }
 
     /// The error that the process shows, and its remedy.
-    pub(super) fn trouble(&self) -> Option<(String, Option<Remedy>)> {
+    pub(super) fn failure(&self) -> Option<(String, Option<Remedy>)> {
         match lock(&self.started).as_ref()? {
             Ok(ids) => ids.health().error().map(|error| (error.to_string(), error.way_out())),
             Err(LeaseError::Store(error)) => Some((error.to_string(), error.way_out())),

@@ -11,13 +11,13 @@ use idgen_lease::remote::{Client, Terms};
 use super::app::App;
 use super::numbers::Mishap;
 use super::{Drill, Outcome, ensure, realm};
-use crate::disk::{Platter, SimDisk};
+use crate::disk::{DiskContents, SimDisk};
 use crate::fault::pick;
 
 /// A machine whose process runs in its folder, and knows the fleet's store as the next.
 struct Machine {
     number: usize,
-    platter: Arc<Mutex<Platter>>,
+    contents: Arc<Mutex<DiskContents>>,
 }
 
 impl Drill {
@@ -39,7 +39,7 @@ impl Drill {
 
     fn start_machine(&mut self, space: usize) -> Outcome<Machine> {
         self.machines += 1;
-        let machine = Machine { number: self.machines, platter: Arc::default() };
+        let machine = Machine { number: self.machines, contents: Arc::default() };
         let disk = self.disk_of(&machine);
         let store = Following::new(Arc::new(self.folder(&machine, &disk)), self.client(&disk)?);
         let settings = (space, *realm(space).scheme(), None);
@@ -97,7 +97,7 @@ impl Drill {
     }
 
     fn disk_of(&self, machine: &Machine) -> SimDisk {
-        SimDisk::new(Arc::clone(&machine.platter), Arc::clone(&self.true_time), None)
+        SimDisk::new(Arc::clone(&machine.contents), Arc::clone(&self.true_time), None)
     }
 
     fn folder(&self, machine: &Machine, disk: &SimDisk) -> FileStore<SimDisk> {

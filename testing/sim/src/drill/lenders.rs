@@ -77,7 +77,7 @@ impl Lenders {
     pub(super) fn is_unsettled(&self, now: Duration) -> bool {
         let borrowers = self.borrowers.iter().filter(|it| it.excused_until != Duration::MAX);
         let mut apps = self.leases.iter().chain(borrowers.map(|it| &it.app));
-        !self.outdated.is_empty() || apps.any(|it| it.served < now || it.trouble().is_some())
+        !self.outdated.is_empty() || apps.any(|it| it.served < now || it.failure().is_some())
     }
 }
 
@@ -153,7 +153,7 @@ impl Drill {
             self.lenders.outdated.pop();
             self.start_replica(number)?;
         }
-        let must_restart = |it: &App| it.trouble().is_some_and(|it| it.1 == Some(Remedy::Redeploy));
+        let must_restart = |it: &App| it.failure().is_some_and(|it| it.1 == Some(Remedy::Redeploy));
         if let Some(number) = self.lenders.leases.iter().position(must_restart) {
             self.log(format!("restarts the replica {number}, as its error says"));
             let served = self.lenders.leases[number].served;
@@ -178,14 +178,14 @@ impl Drill {
         {
             let is_excused = now <= (self.excused_until + BRIEF).max(*excused_until);
             ensure(app.served == now || is_excused, || {
-                let (pause, (error, _)) = (now - app.served, app.trouble().unwrap_or_default());
+                let (pause, (error, _)) = (now - app.served, app.failure().unwrap_or_default());
                 format!("borrower {number} has had no id for {pause:?}: {error}")
             })?;
         }
         let limit = 2 * self.patience() + self.outage;
         let stopped = self.lenders.leases.iter().find(|it| now - it.served > limit);
         ensure(stopped.is_none(), || {
-            format!("a replica has stopped: {:?}", stopped.and_then(App::trouble))
+            format!("a replica has stopped: {:?}", stopped.and_then(App::failure))
         })
     }
 }

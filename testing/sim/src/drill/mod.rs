@@ -35,9 +35,9 @@ use idgen_testkit::SplitMix64;
 
 use self::app::App;
 use self::lenders::Lenders;
+use crate::coroutine::at_once;
 use crate::disk::SimDisk;
 use crate::environment::Flake;
-use crate::errand::at_once;
 use crate::lender::Network;
 use crate::lock::lock;
 use crate::server::{Cluster, Connection, Data};
@@ -312,7 +312,7 @@ impl Drill {
     fn attend(&mut self, number: usize) -> Outcome {
         let (app, now) = (&self.apps[number], self.true_time.now());
         let (space, served, pause) = (app.space, app.served, now - app.served);
-        let (error, remedy) = app.trouble().unwrap_or_default();
+        let (error, remedy) = app.failure().unwrap_or_default();
         // A remedy may be needed only after a wait, and a second wait may follow it.
         let mut limit = self.patience() * if app.is_replacement { 2 } else { 1 } + self.outage;
         if self.may_wait_for_old_window() {

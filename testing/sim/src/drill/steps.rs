@@ -133,7 +133,7 @@ impl Drill {
     /// Lets time pass until every process has renewed its window, and is well.
     pub(super) fn settle(&mut self) -> Outcome {
         self.pass(self.window)?;
-        while self.apps.iter().any(|it| it.served < self.true_time.now() || it.trouble().is_some())
+        while self.apps.iter().any(|it| it.served < self.true_time.now() || it.failure().is_some())
             || self.lenders.is_unsettled(self.true_time.now())
         {
             self.tick()?;

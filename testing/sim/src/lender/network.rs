@@ -202,7 +202,7 @@ impl Simulation for Wire {
     }
 
     fn send(&self, replica: &str, path: &str, body: &str) -> Answer {
-        self.process.fate().ok()?;
+        self.process.outcome().ok()?;
         let mishap = self.next_mishap();
         let answer = lock(&self.network).send(replica, path, body, mishap);
         let delay = match mishap {

@@ -16,7 +16,7 @@ use idgen_range::{SequenceStore, moving};
 use super::Cluster;
 use super::cluster::{FLEET, Write};
 use crate::Mutation;
-use crate::disk::{Fate, SimDisk};
+use crate::disk::{IoOutcome, SimDisk};
 use crate::lock::lock;
 use crate::time::Time;
 
@@ -35,45 +35,45 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    /// Connects to the server. Also returns the call's `Fate`, which says whether the simulation
+    /// Connects to the server. Also returns the call's `IoOutcome`, which says whether the simulation
     /// makes this call succeed, fail or arrive late.
-    fn connect(&self) -> Result<(MutexGuard<'_, Cluster>, Fate), StoreError> {
-        let fate = self.process.fate().map_err(|error| self.failed(error))?;
+    fn connect(&self) -> Result<(MutexGuard<'_, Cluster>, IoOutcome), StoreError> {
+        let outcome = self.process.outcome().map_err(|error| self.failed(error))?;
         let mut cluster = lock(&self.cluster);
         if cluster.is_down {
             return Err(self.failed(io::ErrorKind::ConnectionRefused.into()));
         }
         cluster.receive();
-        Ok((cluster, fate))
+        Ok((cluster, outcome))
     }
 
     /// Makes a call that does no harm if it never arrives.
     pub(super) fn call<T>(&self, call: impl FnOnce(&mut Cluster) -> T) -> Result<T, StoreError> {
-        let (mut cluster, fate) = self.connect()?;
+        let (mut cluster, outcome) = self.connect()?;
         let result = call(&mut cluster);
-        self.answer(&fate, result)
+        self.answer(&outcome, result)
     }
 
     /// Sends a write. Returns the server's time, or `None` if the server refuses the write. After
     /// an error, the server may or may not have carried out the write, or may do so later.
     fn write(&self, write: Write) -> Result<Option<UnixTime>, StoreError> {
-        let (mut cluster, fate) = self.connect()?;
+        let (mut cluster, outcome) = self.connect()?;
         if let Write::Update(name, _) = &write {
             cluster.asked.insert(*name);
         }
-        if let Fate::Late(by) = fate {
+        if let IoOutcome::Late(by) = outcome {
             cluster.delay(by, write);
-            return self.answer(&fate, None);
+            return self.answer(&outcome, None);
         }
         let written = cluster.carry_out(write).then(|| self.reported(cluster.clock()));
-        self.answer(&fate, written)
+        self.answer(&outcome, written)
     }
 
     /// Delivers the result of a call. If the simulation makes the call fail, the process gets a
     /// timeout instead.
-    fn answer<T>(&self, fate: &Fate, result: T) -> Result<T, StoreError> {
-        match fate {
-            Fate::Succeeds => Ok(result),
+    fn answer<T>(&self, outcome: &IoOutcome, result: T) -> Result<T, StoreError> {
+        match outcome {
+            IoOutcome::Succeeds => Ok(result),
             _ => Err(self.failed(io::ErrorKind::TimedOut.into())),
         }
     }

@@ -7,7 +7,7 @@ use idgen_core::clock::Clock;
 use idgen_testkit::SplitMix64;
 
 use super::{Process, World};
-use crate::errand::at_once;
+use crate::coroutine::at_once;
 use crate::fault::pick;
 use crate::process::{Host, LiveProcess};
 use crate::settings::LeaseSettings;
@@ -60,14 +60,14 @@ impl World {
             | Fault::LateRequest
             | Fault::SlowDisk => self.call_fault(fault, number),
             Fault::FullDisk | Fault::RoomAgain => {
-                self.env.platter().full = fault == Fault::FullDisk;
+                self.env.contents().full = fault == Fault::FullDisk;
                 self.log(fault);
             }
             Fault::PowerLoss => self.power_loss(),
             Fault::RestoredBackup => {
                 // Restores the last backup, and makes the next one.
-                self.env.platter().restore(&self.backup);
-                self.backup = self.env.platter().backup(self.faulty_folder);
+                self.env.contents().restore(&self.backup);
+                self.backup = self.env.contents().backup(self.faulty_folder);
                 self.log(format_args!("{fault}, of {}", self.faulty_folder.display()));
             }
             Fault::DamagedRecord => {
@@ -76,18 +76,18 @@ impl World {
                     node => format!("node-{node}.json"),
                 };
                 let path = self.faulty_folder.join("sim").join(name);
-                self.env.platter().damage(&path, &mut self.random);
+                self.env.contents().damage(&path, &mut self.random);
                 self.log(format_args!("{fault}: {}", path.display()));
             }
             Fault::RemovedFolder => {
-                self.env.platter().remove_folder(self.faulty_folder);
+                self.env.contents().remove_folder(self.faulty_folder);
                 self.log(format_args!("{fault}: {}", self.faulty_folder.display()));
             }
             Fault::RemovedFile => self.removed_file(),
             Fault::DamagedNamespace => {
                 let path = self.faulty_folder.join("sim").join(NAMESPACE);
-                self.env.platter().damage(&path, &mut self.random);
-                self.damaged = self.env.platter().read(&path);
+                self.env.contents().damage(&path, &mut self.random);
+                self.damaged = self.env.contents().read(&path);
                 self.log(format_args!("{fault}: {}", path.display()));
             }
             Fault::Release => self.release(number, host),
@@ -131,7 +131,7 @@ impl World {
 
     fn removed_file(&mut self) {
         let folder = self.faulty_folder.join("sim");
-        let mut names = self.env.platter().list(&folder);
+        let mut names = self.env.contents().list(&folder);
         if !self.env.has_second_folder {
             // There is no second folder to recover from, so remove only files that the store can
             // safely lose. It can always lose lock files and temporary files. It can lose the
@@ -143,14 +143,14 @@ impl World {
             return;
         }
         let path = folder.join(&names[pick(&mut self.random, names.len())]);
-        self.env.platter().remove_file(&path);
+        self.env.contents().remove_file(&path);
         self.log(format_args!("{}: {}", Fault::RemovedFile, path.display()));
     }
 
     /// Whether the namespace's record still has the damage from `Fault::DamagedNamespace`.
     pub(super) fn is_namespace_damaged(&self) -> bool {
         let path = self.faulty_folder.join("sim").join(NAMESPACE);
-        self.damaged.is_some() && self.env.platter().read(&path) == self.damaged
+        self.damaged.is_some() && self.env.contents().read(&path) == self.damaged
     }
 
     /// Simulates the documented repair of a damaged namespace record: an operator ends all
@@ -163,7 +163,7 @@ impl World {
             self.delay_restart(number);
         }
         self.hosts.iter().for_each(Host::heal);
-        self.env.platter().remove_file(&self.faulty_folder.join("sim").join(NAMESPACE));
+        self.env.contents().remove_file(&self.faulty_folder.join("sim").join(NAMESPACE));
         self.log(
             "an operator ends all processes, sets clocks right, and removes the damaged record",
         );
@@ -315,7 +315,7 @@ impl World {
             env.log(format_args!("process {number} is paused in a call for {pause:?}"));
             if removed {
                 env.log(format_args!("meanwhile {} is removed", faulty_folder.display()));
-                env.platter().remove_folder(faulty_folder);
+                env.contents().remove_folder(faulty_folder);
             }
             let start = || LiveProcess::start(&env, &time, env.disk(), lease_settings);
             if let Ok(other) = if hasty { at_once(start) } else { start() } {
@@ -345,7 +345,7 @@ impl World {
             self.processes[number].die();
             self.delay_restart(number);
         }
-        self.env.platter().lose_power(&mut self.random);
+        self.env.contents().lose_power(&mut self.random);
         self.log("power loss");
     }
 }

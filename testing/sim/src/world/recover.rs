@@ -22,7 +22,7 @@ impl World {
             self.replace_namespace();
         }
         self.hosts.iter().for_each(Host::heal);
-        self.env.platter().full = false;
+        self.env.contents().full = false;
         for site in 0..self.env.sites.len() {
             self.env.cluster(site).iter_mut().for_each(|cluster| cluster.heal());
         }

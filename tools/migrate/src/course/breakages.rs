@@ -1,7 +1,8 @@
 //! Lists the queries that a migration breaks unless the app is changed.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
+//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use crate::Phase;
 use crate::engine::dialect;

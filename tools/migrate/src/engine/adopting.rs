@@ -1,7 +1,8 @@
 //! What an engine must do to take in a reference or an index during a migration.
 //!
-//! The app may add one after the plan was made. The `Backlog` lists these additions. A *twin* is
-//! the copy of an index or a constraint on the new columns.
+//! The app may add one after the plan was made. The `Backlog` lists these additions.
+//!
+//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::step::Step;
 use crate::schema::{Backlog, Index, Plan};

@@ -1,9 +1,10 @@
 //! Builds the SQL conditions that the triggers of all engines share.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *declared* reference has no foreign key: the operator has named it, and it may also hold
+//! A *declared* reference has no foreign key: the operator has named it, and it may also hold
 //! values that are not ids. A *widening* is a migration that keeps the ids, and only makes their
 //! columns 64 bits wide.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::{Dialect, Side};
 use crate::schema::{Carrier, Column, Declared, Kind, Plan, Reference};

@@ -1,9 +1,10 @@
 //! The trait that hides the differences between the SQL of the database engines.
 //!
-//! A *chunk* is a range of rows that the backfill fills in one transaction. A *carrier* is a column
-//! that holds migrated ids: the key (`plan.carriers[0]`), or a reference to it. `Lanes` holds the
+//! A *chunk* is a range of rows that the backfill fills in one transaction. `Lanes` holds the
 //! layout of the new ids, and the node ids of the backfill and the triggers. A *declared* reference
 //! has no foreign key: the operator has named it, and it may also hold values that are not ids.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use serde::Deserialize;
 

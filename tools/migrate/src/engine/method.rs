@@ -1,10 +1,11 @@
 //! How one engine carries out one kind of migration: new ids, or a wider key.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *twin* is the copy of an index or a constraint on the new columns. A *breakage* warns of a
-//! kind of statement that stops working from some phase on. A *widening* is a migration that keeps
-//! the ids, and only makes their columns 64 bits wide. A *gate* is the set of checks that must pass
-//! before a phase. The *swap* is the step that moves the keys to the new ids.
+//! A *breakage* warns of a kind of statement that stops working from some phase on. A *widening* is
+//! a migration that keeps the ids, and only makes their columns 64 bits wide. A *gate* is the set
+//! of checks that must pass before a phase. The *swap* is the step that moves the keys to the new
+//! ids.
+//!
+//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::adopting::Adopting;
 use super::expected::Expected;

@@ -1,8 +1,9 @@
 //! Builds the SQL that finds and repairs the rows whose two ids disagree, because a client has
 //! written them while no trigger fired.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
+//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::conditions::{and_refers, keeps_value_condition};
 use super::{Dialect, Side, dialect};

@@ -1,6 +1,6 @@
 //! Finds the keys and indexes that the app has put on new columns, and on which a rollback would fail.
 //!
-//! A *twin* is the migration's own copy of an index or a constraint on the new columns.
+//! See [the terms](crate::schema#terms) for *twin*.
 
 use crate::Phase;
 use crate::engine::dialect;

@@ -1,7 +1,8 @@
 //! The check `locked`: since the plan was made, no table has come to need a lock or a copy.
 //!
-//! Tables are given by their position in `plan.tables`, where 0 is the migrated table. A *carrier*
-//! is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to it.
+//! Tables are given by their position in `plan.tables`, where 0 is the migrated table.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use crate::check::{Check, DEPENDENTS, LOCKED};
 use crate::options::Options;

@@ -1,10 +1,11 @@
 //! Finds the dropped or renamed tables and columns that the steps need, and that only the operator can
 //! bring back.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
-//! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
+//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. An
+//! *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
 //! schema.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use crate::Phase;
 use crate::engine::dialect;

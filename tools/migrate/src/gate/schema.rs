@@ -1,8 +1,9 @@
 //! The check `schema`: the migration must undo no change that the app has made to its schema.
 //!
-//! An *original* is an index or a constraint on the old columns, and its *twin* is its copy on the
-//! new columns. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has
-//! changed its schema.
+//! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
+//! schema.
+//!
+//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use std::collections::BTreeMap;
 

@@ -1,14 +1,13 @@
 //! Takes in what the app has changed during a migration, and keeps the indexes that migrations share.
 //!
 //! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
-//! schema. An *original* is an index or a constraint on the old columns, and its *twin* is its copy
-//! on the new columns. A *carrier* is a column that holds migrated ids: the key
-//! (`plan.carriers[0]`), or a reference to it. A *gate* is the set of checks that must pass before
-//! a phase.
+//! schema. A *gate* is the set of checks that must pass before a phase.
 //!
 //! An adoption revises the plan, and then *repairs* the database: early repairs free names, and
 //! late ones run once the new twins exist. An `Extent` holds the lengths of the plan's lists before
 //! the adoption, and the *backlog* is what has to catch up with the rest.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*, *original* and *twin*.
 
 use super::restoration::flag_unplanned_rows;
 use super::{Differences, Migration};

@@ -12,7 +12,7 @@ use crate::{Done, Error, Phase, gate, runner, store, survey, verify};
 
 /// What becomes of the table of old and new ids when a migration is forgotten.
 #[derive(Clone, Copy, PartialEq)]
-enum MappingFate {
+enum MappingOutcome {
     Keep,
     Drop,
 }
@@ -165,7 +165,7 @@ impl Migration {
     /// # Errors
     /// If the migration is in progress, or an instance of the app still polls its phase.
     pub async fn forget(self) -> Result<(), Error> {
-        self.remove(MappingFate::Keep).await
+        self.remove(MappingOutcome::Keep).await
     }
 
     /// Like [`forget`](Self::forget), but also drops the [mapping](Self::mapping) and the
@@ -174,10 +174,10 @@ impl Migration {
     /// # Errors
     /// As for [`forget`](Self::forget).
     pub async fn forget_with_mapping(self) -> Result<(), Error> {
-        self.remove(MappingFate::Drop).await
+        self.remove(MappingOutcome::Drop).await
     }
 
-    async fn remove(mut self, fate: MappingFate) -> Result<(), Error> {
+    async fn remove(mut self, outcome: MappingOutcome) -> Result<(), Error> {
         self.lock_and_reload().await?;
         let phase = self.state.phase;
         if let Some(to) = self.state.under_way {
@@ -193,7 +193,7 @@ impl Migration {
             let check =
                 gate::no_instance_remains(&mut self.session, &self.state, &self.options).await?;
             gate::enforce_without_accept_hint("forgotten", &[check], &self.options)?;
-            if fate == MappingFate::Drop {
+            if outcome == MappingOutcome::Drop {
                 if lookup::is_offered(&self.state.plan) {
                     self.session.run(&lookup::drop(&self.state.plan)).await?;
                 }

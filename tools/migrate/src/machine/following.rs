@@ -1,11 +1,11 @@
 //! Keeps the plan in step with the app's schema while the phase changes.
 //!
-//! `Evidence` is the record of a phase change, with its checks and steps. An *original* is an index
-//! or a constraint on the old columns, and its *twin* is its copy on the new columns. An *adoption*
-//! (`idgen migrate adopt`) updates a running migration after the app has changed its schema. A
-//! *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
-//! MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
-//! phase.
+//! `Evidence` is the record of a phase change, with its checks and steps. An *adoption* (`idgen
+//! migrate adopt`) updates a running migration after the app has changed its schema. A *widening*
+//! is a migration that keeps the ids, and only makes their columns 64 bits wide. On MariaDB, a
+//! widening fills a wide *copy* of each table, and *exchanges* the two in the last phase.
+//!
+//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use super::{Migration, refresh};
 use crate::check::SCHEMA;

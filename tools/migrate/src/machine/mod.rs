@@ -1,8 +1,9 @@
 //! The state machine of a migration. Each change of phase first runs a set of checks, called its
 //! *gate*. It then runs its steps, and records the results in the audit trail.
 //!
-//! `Evidence` holds those results. An *original* is an index or a constraint on the old columns,
-//! and its *twin* is its copy on the new columns.
+//! `Evidence` holds those results.
+//!
+//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 mod adoption;
 mod ending;

@@ -1,7 +1,6 @@
 //! Compares the catalog before and after a rehearsal.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it.
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use std::collections::BTreeMap;
 

@@ -1,11 +1,12 @@
 //! The part of a plan that was appended during the migration, and has not caught up yet.
 //!
 //! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
-//! schema. A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a
-//! reference to it. A *twin* is the copy of an index or a constraint on the new columns.
+//! schema.
 //!
 //! **Invariant:** a plan's lists of tables and carriers only grow, at their ends. The names of
 //! triggers and the chunks of the backfill depend on the positions in these lists.
+//!
+//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use std::collections::BTreeSet;
 

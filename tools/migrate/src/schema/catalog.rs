@@ -18,7 +18,7 @@ pub(crate) struct Catalog {
     /// The settings of the columns that have any, by table and name.
     pub(crate) settings: BTreeMap<(usize, String), Settings>,
     pub(crate) definitions: Vec<Definition>,
-    pub(crate) unsupported: Vec<Odd>,
+    pub(crate) unsupported: Vec<UnsupportedFeature>,
     /// Each partition, with the partitioned table at the top of its tree.
     pub(crate) partitions: Vec<(usize, usize)>,
     /// The columns by which such a table is partitioned, at any level.
@@ -30,7 +30,7 @@ pub(crate) struct Catalog {
 /// A feature of the schema that the migration cannot handle, such as a foreign key from another
 /// database. The plan reports it to the operator only if one of its `columns` holds migrated ids.
 #[derive(Clone, Debug)]
-pub(crate) struct Odd {
+pub(crate) struct UnsupportedFeature {
     pub(crate) table: usize,
     pub(crate) columns: Vec<String>,
     /// The name by which the operator can accept this finding.

@@ -1,9 +1,9 @@
 //! Checks of the schema that need no comparison of twins: before the first step, for objects that
 //! are missing, and for foreign keys that the migration cannot move.
 //!
-//! A *fact* names an object in a fingerprint, as in `column id of users`. A *carrier* is a column
-//! that holds migrated ids: the key (`plan.carriers[0]`), or a reference to it. A *twin* is the
-//! copy of an index or a constraint on the new columns.
+//! A *fact* names an object in a fingerprint, as in `column id of users`.
+//!
+//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::fingerprint::{column_fact, full_name, index_fact, reference_fact};
 use super::{Catalog, Fingerprint, Index, Plan, Property, Reference, Table};

@@ -1,7 +1,6 @@
 //! Finds the settings of a column in the catalog, and records them in the plan.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it.
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::{Carrier, Catalog, Plan, Property, Settings, Table};
 

@@ -1,6 +1,13 @@
 //! The schema as data: the database's catalog, and the plan made from it.
 //!
-//! **Invariant:** nothing here asks a database or writes SQL.
+//! **Invariant:** nothing here queries a database or writes SQL.
+//!
+//! # Terms
+//!
+//! - A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference
+//!   to it.
+//! - An *original* is an index or a constraint on the old columns. Its *twin* is its copy on the new
+//!   columns.
 
 mod adopted;
 mod breakage;
@@ -27,7 +34,7 @@ mod twins;
 
 pub(crate) use adopted::{Backlog, Extent};
 pub use breakage::Breakage;
-pub(crate) use catalog::{Catalog, FoundIndex, Odd};
+pub(crate) use catalog::{Catalog, FoundIndex, UnsupportedFeature};
 pub(crate) use changes::{changes, gone, gone_foreign_keys, outside, outside_partitioned};
 pub(crate) use declared::Declared;
 #[cfg(test)]

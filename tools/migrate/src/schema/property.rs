@@ -1,10 +1,12 @@
 //! Engine-specific facts about a database, which a plan records so that its steps can adapt.
 //!
-//! A *twin* is the copy of an index or a constraint on the new columns. A *widening* is a migration
-//! that keeps the ids, and only makes their columns 64 bits wide. An *adoption* (`idgen migrate
-//! adopt`) updates a running migration after the app has changed its schema.
+//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. An
+//! *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
+//! schema.
 //!
 //! **Invariant:** every property is optional, because plans stored by the first release have none.
+//!
+//! See [the terms](crate::schema#terms) for *twin*.
 
 /// A fact about a database that a plan can record. In each variant, the `usize` identifies a table
 /// by its position in `plan.tables`.

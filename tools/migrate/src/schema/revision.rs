@@ -1,11 +1,12 @@
 //! How a running migration follows a change of the app's schema. An [`Edit`] changes the plan, and a
 //! [`Repair`] changes the side of the schema that the app has left as it was.
 //!
-//! An *original* is an index or a constraint on the old columns, and its *twin* is its copy on the
-//! new columns. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has
-//! changed its schema.
+//! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
+//! schema.
 //!
 //! In all types here, a `table` is a position in `plan.tables`, and a `carrier` in `plan.carriers`.
+//!
+//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use serde::{Deserialize, Serialize};
 

@@ -3,10 +3,10 @@
 //!
 //! An `Extent` holds the lengths of the plan's lists, so `before` marks where the appended part
 //! begins. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has
-//! changed its schema. A *carrier* is a column that holds migrated ids: the key
-//! (`plan.carriers[0]`), or a reference to it. A *twin* is the copy of an index or a constraint on
-//! the new columns. A *finding* is a message in the plan: `Finding::care` warns, and
+//! changed its schema. A *finding* is a message in the plan: `Finding::care` warns, and
 //! `Finding::stop` blocks the migration.
+//!
+//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::addition::Addition;
 use super::comparison::Difference;

@@ -1,7 +1,6 @@
 //! Finds out whether two migrations would change the same columns.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it.
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::sharing::may_share;
 use crate::schema::{Carrier, Plan};

@@ -1,11 +1,12 @@
 //! Finds the columns that hold migrated ids: the key, and every column that refers to it directly
 //! or indirectly. Also finds the indexes and constraints on these columns.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *twin* is the copy of an index or a constraint on the new columns. A *finding* is a
-//! message in the plan: `Finding::care` warns, and `Finding::stop` blocks the migration.
+//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
+//! migration.
 //!
 //! Other migrations may have twins of the same indexes. Those *variants* are left out here.
+//!
+//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use std::collections::BTreeSet;
 

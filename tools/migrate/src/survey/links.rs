@@ -2,9 +2,10 @@
 //!
 //! The operator *declares* a column that refers to the migrated table, and *dismisses* one that
 //! does not. A *polymorphic* column refers to rows of several tables, and its *type column* says
-//! which table each row means. A *carrier* is a column that holds migrated ids: the key
-//! (`plan.carriers[0]`), or a reference to it. A *finding* is a message in the plan:
-//! `Finding::care` warns, and `Finding::stop` blocks the migration.
+//! which table each row means. A *finding* is a message in the plan: `Finding::care` warns, and
+//! `Finding::stop` blocks the migration.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::polymorphic::{Meaning, guess_type_column, read_types, type_column};
 use super::text_references;

@@ -1,13 +1,14 @@
 //! Reports objects that would be lost with the old ids, because the migration cannot give them a
 //! *twin* (a copy on the new columns).
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
+//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
 //! migration. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits
 //! wide.
 //!
 //! Stored text: plans store these findings, and the `schema` check and `adopt` compare them with
 //! fresh ones (see `schema/finding.rs`).
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
@@ -215,8 +216,8 @@ pub(super) async fn add_dependent_findings(
     for (kind, what) in found {
         let finding = match kind.as_str() {
             LOST => {
-                let fate = "is dropped with the old ids and is not recreated on the new ids";
-                plan.stop_at(LOST, &what, format!("{what} {fate}"));
+                let outcome = "is dropped with the old ids and is not recreated on the new ids";
+                plan.stop_at(LOST, &what, format!("{what} {outcome}"));
                 continue;
             }
             // For this kind and the next three, `what` is a whole message. `stop_at` adds a blocking

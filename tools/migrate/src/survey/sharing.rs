@@ -1,8 +1,6 @@
 //! Lets several migrations change different columns of one index, such as the key of a join table.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *twin* is the copy of an index or a constraint on the new columns. An index's *shape* is
-//! its SQL after the table name, if that is more than a list of columns.
+//! An index's *shape* is its SQL after the table name, if that is more than a list of columns.
 //!
 //! Each version of an app needs the index on the columns that it uses. So there is a *variant* of the
 //! index for each subset of the migrations, with the new columns of those and the old columns of the
@@ -17,6 +15,8 @@
 //! their originals, they have the names that the remaining migrations expect.
 //!
 //! **Invariant:** variants are never stored. They are derived from the catalog before each change.
+//!
+//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use std::collections::BTreeSet;
 

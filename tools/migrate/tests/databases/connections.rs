@@ -9,7 +9,7 @@ use idgen_migrate::{Error, Migration, Options, Phase, Watch};
 use idgen_testkit::Deadline;
 
 use crate::course::{advance_to, begin, options};
-use crate::heard::Heard;
+use crate::progress_reports::Heard;
 use crate::races::{PATH, shop, waits_for_a_row};
 use crate::server::{Database, run};
 use crate::shop::old_id;

@@ -10,9 +10,9 @@ use idgen_testkit::{Deadline, SplitMix64};
 use tokio::sync::OnceCell;
 
 use crate::course::{advance_to, begin, options};
-use crate::heard::Heard;
-use crate::hurry::hurried;
+use crate::fast_clock::hurried;
 use crate::instances::own;
+use crate::progress_reports::Heard;
 use crate::server::{Database, run};
 use crate::shop::{self, Path};
 use crate::{dump, every_engine, references, thorough};

@@ -15,7 +15,7 @@ use idgen_testkit::Deadline;
 
 use crate::course::advance_to;
 use crate::every_engine;
-use crate::heard::Heard;
+use crate::progress_reports::Heard;
 use crate::references::{begun, quick_options, shop};
 use crate::server::{Database, run};
 

@@ -11,8 +11,8 @@ use idgen_testkit::Deadline;
 
 use crate::course::advance_to;
 use crate::every_engine;
-use crate::heard::Heard;
 use crate::instances::own;
+use crate::progress_reports::Heard;
 use crate::references::{mismatched, planned, quick_options};
 use crate::server::{Database, run};
 

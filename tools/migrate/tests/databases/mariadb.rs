@@ -11,11 +11,11 @@ use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 
 use crate::course::{advance_to, back_to_planned};
-use crate::heard::Heard;
-use crate::odd::{planned, read_by_another};
+use crate::progress_reports::Heard;
 use crate::references::{begun, mismatched, quick_options, shop};
 use crate::server::{Database, run};
 use crate::shop::flakes;
+use crate::unusual_schemas::{planned, read_by_another};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a MariaDB: scripts/test schemas"]

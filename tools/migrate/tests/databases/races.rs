@@ -11,7 +11,7 @@ use idgen_testkit::Deadline;
 
 use crate::course::{advance_to, back_to_planned, begin, options};
 use crate::every_engine;
-use crate::heard::Heard;
+use crate::progress_reports::Heard;
 use crate::references;
 use crate::server::{Database, run, run_past_triggers};
 use crate::shop::{self, Path, at, old_id};

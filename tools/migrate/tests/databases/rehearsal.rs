@@ -5,7 +5,7 @@ use idgen_migrate::session::Engine::{self, MariaDb, Postgres};
 use idgen_migrate::target::Target;
 use idgen_migrate::{Error, Options, Rehearsal};
 
-use crate::hurry::hurried;
+use crate::fast_clock::hurried;
 use crate::server::Database;
 use crate::shop::flakes;
 use crate::trial::{PAIR, Trial};

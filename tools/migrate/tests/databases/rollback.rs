@@ -9,7 +9,7 @@ use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Migration, Options, Phase};
 
 use crate::course::{advance_to, back_to_planned, options};
-use crate::hurry::hurried;
+use crate::fast_clock::hurried;
 use crate::instances::own;
 use crate::server::{Database, run};
 use crate::shop::{self, Path, literal, old_id};

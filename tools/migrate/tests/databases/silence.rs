@@ -12,7 +12,7 @@ use idgen_migrate::{Error, Migration, Options, Phase, Watch};
 use idgen_rig::{Fate, Proxy};
 
 use crate::course::{advance_to, begin, options};
-use crate::heard::Heard;
+use crate::progress_reports::Heard;
 use crate::races::{PATH, shop};
 use crate::server::Database;
 

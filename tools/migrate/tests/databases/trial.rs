@@ -5,11 +5,11 @@ use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::target::Target;
 use idgen_migrate::{Migration, Options};
 
-use crate::hurry::hurried;
-use crate::odd::planned;
+use crate::fast_clock::hurried;
 use crate::references::quick_options;
 use crate::server::{Database, run};
 use crate::shop::flakes;
+use crate::unusual_schemas::planned;
 
 /// The table `p`, and a table `a` that refers to `p`.
 pub(crate) const PAIR: &str = "CREATE TABLE p (id INT PRIMARY KEY, n INT); \

@@ -38,7 +38,9 @@ impl<DB: Engine> SqlClient<DB> {
         if let Some(concern) = self.location.warning() {
             findings.push(concern.into_warning("tables"));
         }
-        if is_durable && examined.is_some_and(|examined| examined.doubts().suspects_recovery) {
+        if is_durable
+            && examined.is_some_and(|examined| examined.durability_warnings().suspects_recovery)
+        {
             let finding = Finding::warning("losses", suspicion::FACT, suspicion::REMEDY);
             findings.push(finding.with_command("store recover"));
         }

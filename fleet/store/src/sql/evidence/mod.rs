@@ -18,7 +18,7 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use crate::check::Concern;
-use crate::client::Shelf;
+use crate::client::KeySpace;
 use crate::suspicion;
 use crate::visit::{VISIT, Visit};
 
@@ -231,7 +231,7 @@ impl fmt::Display for Evidence {
 
 /// The name of a note's row in the table of namespaces.
 pub(super) fn note_name(key: &str) -> String {
-    format!("{}/{key}", Shelf::Notes.name())
+    format!("{}/{key}", KeySpace::Notes.name())
 }
 
 /// The blind spot of a product that speaks the protocol of PostgreSQL or MySQL, but stores its data

@@ -1,7 +1,8 @@
 //! Builds the steps that take in a reference or an index during a migration.
 //!
-//! A *twin* is the copy of an index or a constraint on the new columns. The *swap* is the step that
-//! moves the keys to the new ids.
+//! The *swap* is the step that moves the keys to the new ids.
+//!
+//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::alter::{mark_blocking_steps, skip_on_mysql_if};
 use super::lookup::has_column;

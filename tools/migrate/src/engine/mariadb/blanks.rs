@@ -1,8 +1,5 @@
 //! Lets an INSERT leave out a NOT NULL column of ids, so that a trigger can fill it in.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it.
-//!
 //! MariaDB has a problem with an `INSERT … SELECT` that leaves out a NOT NULL column without a
 //! default. It refuses the statement before any trigger can fill the column. With `INSERT IGNORE`,
 //! it writes 0 to the column instead.
@@ -13,6 +10,8 @@
 //!
 //! **Invariant:** a column has its blank only while the table has triggers that recognize the
 //! blank.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::alter::{INSTANT, brief_step};
 use super::lookup::has_column;

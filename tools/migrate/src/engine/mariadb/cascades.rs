@@ -1,7 +1,9 @@
 //! Finds foreign keys whose cascades could fail during the migration.
 //!
-//! A *twin* is the copy of an index or a constraint on the new columns. A *finding* is a message in
-//! the plan: `Finding::care` warns, and `Finding::stop` blocks the migration.
+//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
+//! migration.
+//!
+//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::catalog;
 use crate::Error;

@@ -1,11 +1,11 @@
 //! Reads the schema from the information schema.
 //!
-//! An `Odd` records something that a migration cannot handle. The plan reports it only if one of
+//! An `UnsupportedFeature` records something that a migration cannot handle. The plan reports it only if one of
 //! its columns holds migrated ids. An index's *shape* is its SQL after the table name, if that is
 //! more than a list of columns.
 //!
 //! Stored text: plans store the reasons why an index is special, such as "is no B-tree", and the
-//! text of each `Odd`, including the parts that the queries build. The `schema` check and `adopt`
+//! text of each `UnsupportedFeature`, including the parts that the queries build. The `schema` check and `adopt`
 //! compare them with a fresh catalog.
 
 use std::collections::BTreeMap;
@@ -16,7 +16,9 @@ use super::bounds::has_order;
 use super::{Dialect, MariaDb};
 use crate::Error;
 use crate::check::{LOST, OUTSIDE};
-use crate::schema::{Catalog, Column, FoundIndex, Index, Kind, Odd, Reference, Table};
+use crate::schema::{
+    Catalog, Column, FoundIndex, Index, Kind, Reference, Table, UnsupportedFeature,
+};
 use crate::session::Session;
 
 /// The names of the tables of all migrations begin with this.
@@ -105,7 +107,7 @@ struct IndexRow {
 
 impl IndexRow {
     /// What keeps the index from being copied to the new ids: see [`FoundIndex::odd`].
-    fn oddity(&self) -> Option<&'static str> {
+    fn unsupported_feature(&self) -> Option<&'static str> {
         if self.has_expression {
             Some("is of an expression")
         } else if self.has_other_type {
@@ -264,7 +266,7 @@ async fn read_indexes(
 ) -> Result<(), Error> {
     for row in session.rows_as::<IndexRow>(INDEXES, &[]).await? {
         let Some(&table) = table_positions.get(&row.table_name) else { continue };
-        let odd = row.oddity();
+        let odd = row.unsupported_feature();
         let primary = row.index_name == "PRIMARY";
 
         // The new primary key is always a plain list of columns.
@@ -278,7 +280,12 @@ async fn read_indexes(
                  ascending",
                 catalog.tables[table].name
             );
-            catalog.unsupported.push(Odd { table, columns: columns.clone(), name: LOST, what });
+            catalog.unsupported.push(UnsupportedFeature {
+                table,
+                columns: columns.clone(),
+                name: LOST,
+                what,
+            });
         }
 
         // The backfill splits a table into ranges of a unique key. If a column's type has no usable
@@ -355,7 +362,12 @@ async fn read_references(
                 "{name} of {from} refers to old ids, but {from} is system-versioned, so the server \
                  cannot change its columns: drop this foreign key before the last phase"
             );
-            catalog.unsupported.push(Odd { table: to, columns: to_columns, name: OUTSIDE, what });
+            catalog.unsupported.push(UnsupportedFeature {
+                table: to,
+                columns: to_columns,
+                name: OUTSIDE,
+                what,
+            });
             continue;
         };
 
@@ -386,7 +398,12 @@ async fn read_outside_references(
              this foreign key before the last phase",
             row.constraint_name, row.from_table
         );
-        catalog.unsupported.push(Odd { table, columns: row.to_columns, name: OUTSIDE, what });
+        catalog.unsupported.push(UnsupportedFeature {
+            table,
+            columns: row.to_columns,
+            name: OUTSIDE,
+            what,
+        });
     }
     Ok(())
 }

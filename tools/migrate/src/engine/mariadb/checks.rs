@@ -1,10 +1,10 @@
 //! Moves the CHECK constraints that only test old ids for NULL to the new ids.
 //!
-//! A *twin* is the copy of an index or a constraint on the new columns.
-//!
 //! A check moves at the start of the last phase. Until then the triggers keep both ids of a
 //! reference NULL or not NULL together, so the original check protects both. The server adds a check
 //! only by copying the table.
+//!
+//! See [the terms](crate::schema#terms) for *twin*.
 
 use serde::{Deserialize, Serialize};
 
@@ -156,7 +156,7 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Dep
     Ok(found)
 }
 
-fn drop(check: &Check) -> String {
+fn drop_clause(check: &Check) -> String {
     format!("DROP CONSTRAINT {}", MariaDb.quote(&check.name))
 }
 
@@ -179,7 +179,7 @@ pub(super) fn replace(plan: &Plan, table: usize) -> Option<Step> {
 
     let twins = checks.iter().filter_map(|check| Some(add(check, &check.twin(plan, table)?)));
     let changes: Vec<_> =
-        checks.iter().map(drop).chain(twins).chain([SERVER_CHOICE.into()]).collect();
+        checks.iter().map(drop_clause).chain(twins).chain([SERVER_CHOICE.into()]).collect();
 
     // The step is done once none of these checks names an old column.
     let names_old = plan.carriers_of(table).map(|carrier| {
@@ -200,7 +200,7 @@ pub(super) fn around_rename(plan: &Plan, table: usize) -> (Option<Step>, Option<
     }
 
     let exists = has_any_check(plan, table, &checks);
-    let dropped: Vec<_> = checks.iter().map(drop).chain([ONLINE.into()]).collect();
+    let dropped: Vec<_> = checks.iter().map(drop_clause).chain([ONLINE.into()]).collect();
     let before =
         brief_step(plan, table, title_with_table("drop the checks of", plan, table), &dropped);
     // If the columns already have the old names, the checks are those that were added again.

@@ -1,9 +1,9 @@
 //! Adds NOT NULL and foreign keys to the new columns. The server adds a foreign key without reading
 //! the rows, so a separate step checks the rows.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column
-//! out.
+//! A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column out.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::alter::{ONLINE, alter, brief_step, copying_step, on_mariadb, skip_on_mysql_if};
 use super::lookup::{has_column, has_reference};

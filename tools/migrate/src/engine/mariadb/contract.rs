@@ -1,12 +1,12 @@
 //! Builds the steps of the last phase, which drops the old ids.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *twin* is the copy of an index or a constraint on the new columns. A *blank* is a
-//! placeholder default, by which a trigger sees that an INSERT left a column out. Tables are given
-//! by their position in `plan.tables`, where 0 is the migrated table.
+//! A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column out.
+//! Tables are given by their position in `plan.tables`, where 0 is the migrated table.
 //!
 //! **Invariant:** a table loses its triggers only after its old columns. The server cannot drop both
 //! at once, so the triggers are first replaced with ones that outlive the columns.
+//!
+//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::alter::{
     INSTANT, NO_COPY, ONLINE, brief_step, column_change_step, copying_step, exclusive_step,

@@ -1,9 +1,10 @@
 //! Finds the tables that the server must copy in order to change them, and decides whether writers
 //! must wait during the copy.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
+//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
 //! migration.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use serde::Deserialize;
 

@@ -1,9 +1,10 @@
 //! Finds the app's objects whose definitions name the old columns.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *dependent* is an object of the app that uses an old column, paired with the check that
+//! A *dependent* is an object of the app that uses an old column, paired with the check that
 //! reports it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits
 //! wide.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use serde::Deserialize;
 

@@ -1,6 +1,6 @@
 //! Gives the new columns, indexes and foreign keys the names of the old ones.
 //!
-//! A *twin* is the copy of an index or a constraint on the new columns.
+//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::alter::{ONLINE, brief_step, mark_blocking_steps, title_with_table};
 use super::constraints::rename_reference;

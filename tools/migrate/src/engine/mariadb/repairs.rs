@@ -1,8 +1,10 @@
 //! Builds the steps that repeat a change of the app's schema on the other side.
 //!
 //! The two *sides* are the old and the new columns. For example, if the app drops an index, a
-//! repair drops its twin. A *twin* is the copy of an index or a constraint on the new columns. A
-//! *blank* is a placeholder default, by which a trigger sees that an INSERT left a column out.
+//! repair drops its twin. A *blank* is a placeholder default, by which a trigger sees that an
+//! INSERT left a column out.
+//!
+//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::blanks;
 use super::constraints::{add_reference, drop_reference, rename_reference, set_nullable};

@@ -1,9 +1,9 @@
 //! Checks the server's settings and the operator's rights. Also rereads the properties of columns
 //! and triggers that may change during a migration.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column
-//! out.
+//! A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column out.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use serde::Deserialize;
 

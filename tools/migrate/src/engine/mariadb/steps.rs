@@ -1,11 +1,11 @@
 //! Builds the steps that take a migration into each phase, and the steps that undo them.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *twin* is the copy of an index or a constraint on the new columns. A *blank* is a
-//! placeholder default, by which a trigger sees that an INSERT left a column out.
+//! A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column out.
 //!
 //! The server commits after each change of the schema, so an interrupted step may be half done. Each
 //! statement must therefore be safe to run again.
+//!
+//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::alter::{
     INSTANT, ONLINE, column_change_step, exclusive_step, on_mariadb, skip_on_mysql_if,

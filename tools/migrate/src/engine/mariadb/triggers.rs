@@ -1,10 +1,9 @@
 //! Builds the triggers that keep a row's old and new ids consistent, however a client writes the
 //! row. In each table, one trigger does this for inserts, and one for updates.
 //!
-//! A `Stage` is the mode of the triggers, which decides which id wins if a row's ids disagree. A
-//! *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. The *swap* is the step that moves the keys to the new ids. A *blank* is a placeholder
-//! default, by which a trigger sees that an INSERT left a column out.
+//! A `Stage` is the mode of the triggers, which decides which id wins if a row's ids disagree. The
+//! *swap* is the step that moves the keys to the new ids. A *blank* is a placeholder default, by
+//! which a trigger sees that an INSERT left a column out.
 //!
 //! A foreign key cascade changes rows without firing their triggers. The ids still stay consistent,
 //! because the foreign key on the new id has the same `ON DELETE` and `ON UPDATE` actions as the
@@ -12,6 +11,8 @@
 //!
 //! Stored text: the error messages in these triggers are installed in the database, where they
 //! outlive an upgrade. Apps match them to handle the errors.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::alter::{exclusive_step, title_with_table};
 use super::defaults::value_if_omitted;

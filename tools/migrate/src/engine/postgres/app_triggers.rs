@@ -1,12 +1,13 @@
 //! Reads the app's triggers that have an old column in UPDATE OF or WHEN.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
+//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
 //!
 //! UPDATE OF fires only if the statement itself sets a listed column. An old id that our triggers
 //! fill in does not count. So from the phase `constrained` on, such a trigger is *extended*: it also
 //! lists the new column. Its condition then skips the updates of `settle`, which complete a write
 //! that the trigger has already seen. That condition also marks the trigger as extended.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use std::ops::Range;
 

@@ -1,8 +1,9 @@
 //! Reads the app's views that use old columns, directly or through other views.
 //!
-//! The last phase drops these views, and creates them again on the new columns. A *carrier* is a
-//! column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to it. A *widening*
-//! is a migration that keeps the ids, and only makes their columns 64 bits wide.
+//! The last phase drops these views, and creates them again on the new columns. A *widening* is a
+//! migration that keeps the ids, and only makes their columns 64 bits wide.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use serde::Deserialize;
 

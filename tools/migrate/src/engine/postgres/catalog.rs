@@ -1,13 +1,13 @@
 //! Reads the schema from PostgreSQL's catalog.
 //!
-//! An `Odd` records something that a migration cannot handle. The plan reports it only if one of
+//! An `UnsupportedFeature` records something that a migration cannot handle. The plan reports it only if one of
 //! its columns holds migrated ids. An index's *shape* is its SQL after the table name, if that is
 //! more than a list of columns.
 //!
 //! The queries skip the server's own tables, whose object ids are below 16384.
 //!
 //! Stored text: plans store the reasons why an index is special, such as "is no B-tree", and the
-//! text of each `Odd`, including the parts that the queries build. The `schema` check and `adopt`
+//! text of each `UnsupportedFeature`, including the parts that the queries build. The `schema` check and `adopt`
 //! compare them with a fresh catalog.
 
 use serde::Deserialize;
@@ -16,7 +16,9 @@ use super::rights::{self, SettingRow};
 use crate::Error;
 use crate::check::{DEPENDENTS, LOST, OPERATORS, OUTSIDE};
 use crate::engine::tokens::tokens_of;
-use crate::schema::{Catalog, Column, FoundIndex, Index, Kind, Odd, Reference, Table};
+use crate::schema::{
+    Catalog, Column, FoundIndex, Index, Kind, Reference, Table, UnsupportedFeature,
+};
 use crate::session::Session;
 
 const TABLES: &str = "
@@ -254,7 +256,7 @@ async fn read_periods(
              migration has ended",
             catalog.tables[table].name
         );
-        catalog.unsupported.push(Odd { table, columns, name: DEPENDENTS, what });
+        catalog.unsupported.push(UnsupportedFeature { table, columns, name: DEPENDENTS, what });
     }
     Ok(())
 }
@@ -280,7 +282,12 @@ async fn read_inheritance(
                  detach it first"
             )
         };
-        catalog.unsupported.push(Odd { table, columns: row.columns, name: DEPENDENTS, what });
+        catalog.unsupported.push(UnsupportedFeature {
+            table,
+            columns: row.columns,
+            name: DEPENDENTS,
+            what,
+        });
     }
     Ok(())
 }
@@ -330,7 +337,7 @@ async fn read_columns(
                  first"
             );
             let columns = vec![name.clone()];
-            catalog.unsupported.push(Odd { table, columns, name: OPERATORS, what });
+            catalog.unsupported.push(UnsupportedFeature { table, columns, name: OPERATORS, what });
         }
         catalog.columns.push((table, column));
     }
@@ -376,7 +383,7 @@ async fn read_indexes(
                 catalog.tables[table].name
             );
             let columns = index.columns.clone();
-            catalog.unsupported.push(Odd { table, columns, name: LOST, what });
+            catalog.unsupported.push(UnsupportedFeature { table, columns, name: LOST, what });
         }
 
         catalog.indexes.push(FoundIndex { index, odd, unique_by: row.unique_by, shape });
@@ -451,7 +458,12 @@ async fn read_partitions(
                  copy the rows to a table that is partitioned by another column first"
             );
             let columns = vec![column.clone()];
-            catalog.unsupported.push(Odd { table: root, columns, name: DEPENDENTS, what });
+            catalog.unsupported.push(UnsupportedFeature {
+                table: root,
+                columns,
+                name: DEPENDENTS,
+                what,
+            });
             catalog.partition_keys.push((root, column));
         }
     }
@@ -463,7 +475,7 @@ async fn read_partitions(
 /// Records that no column of a table can be migrated.
 fn refuse_table(catalog: &mut Catalog, table: usize, what: String) {
     let columns = catalog.columns_of(table).map(|column| column.name.clone()).collect();
-    catalog.unsupported.push(Odd { table, columns, name: DEPENDENTS, what });
+    catalog.unsupported.push(UnsupportedFeature { table, columns, name: DEPENDENTS, what });
 }
 
 fn refuse_references_to_partitions(catalog: &mut Catalog) {
@@ -480,7 +492,7 @@ fn refuse_references_to_partitions(catalog: &mut Catalog) {
                 root_name = catalog.tables[table].name
             );
             let columns = reference.to_columns.clone();
-            catalog.unsupported.push(Odd { table, columns, name: OUTSIDE, what });
+            catalog.unsupported.push(UnsupportedFeature { table, columns, name: OUTSIDE, what });
         }
     }
 }

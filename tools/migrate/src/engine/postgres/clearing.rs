@@ -1,13 +1,14 @@
 //! Lets a client clear a reference by its new id alone, before the swap.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. The *swap* is the step that moves the keys to the new ids.
+//! The *swap* is the step that moves the keys to the new ids.
 //!
 //! The other triggers take such a NULL for a stale copy of the row, which the client has read before
 //! the backfill, and restore the new id. But a client of the views cannot name the old column. So
 //! while views exist, a NULL counts as stale only if the statement also sets the old column.
 //!
 //! The other triggers also undo a change of a row's new id. A client of the views gets an error instead.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::names::{changed, create_function, object_name, trigger_name};
 use super::{Dialect, Postgres};

@@ -1,8 +1,9 @@
 //! Adds NOT NULL to the new columns, and keeps the comments of constraints. A constraint is added
 //! without reading the rows, and validated later without blocking other clients.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. The *swap* is the step that moves the keys to the new ids.
+//! The *swap* is the step that moves the keys to the new ids.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::names::{do_block, execute_for_each, literals, table_literal};
 use super::partitions::tree_of;

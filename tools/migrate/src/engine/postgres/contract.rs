@@ -1,11 +1,11 @@
 //! Builds the steps of the last phase, which drops the old ids.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *twin* is the copy of an index or a constraint on the new columns. The *swap* is the step
-//! that moves the keys to the new ids.
+//! The *swap* is the step that moves the keys to the new ids.
 //!
 //! **Invariant:** one transaction drops the triggers and the old columns. So a write by an old id
 //! either passes the triggers, or fails because its column is gone.
+//!
+//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::constraints::{keep_not_null_name, rename_not_null, restore_comments, save_comments};
 use super::indexes::{copy_index_settings, take_over_name};

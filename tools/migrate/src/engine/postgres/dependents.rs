@@ -1,11 +1,12 @@
 //! Finds the app's database objects that depend on the old columns.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *twin* is the copy of an index or a constraint on the new columns. A *dependent* is an
-//! object of the app that uses an old column, paired with the check that reports it.
+//! A *dependent* is an object of the app that uses an old column, paired with the check that
+//! reports it.
 //!
 //! Stored text: the description of each lost object, including any advice, is the subject of a
 //! `lost` finding. The last gate looks it up in the plan to see whether the loss was accepted.
+//!
+//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::partitions::tree_of;
 use super::{

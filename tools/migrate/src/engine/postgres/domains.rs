@@ -1,8 +1,9 @@
 //! Checks id columns whose type is a domain, which might refuse the values that our triggers write.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
+//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
 //! migration.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::late::late_carriers;
 use super::{old_ids, settle};

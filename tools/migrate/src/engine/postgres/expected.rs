@@ -1,7 +1,8 @@
 //! Lists the triggers on which a migration relies, each in the mode in which a step has created it.
 //!
-//! The mode is either the usual one, or ENABLE ALWAYS. A *carrier* is a column that holds migrated
-//! ids: the key (`plan.carriers[0]`), or a reference to it.
+//! The mode is either the usual one, or ENABLE ALWAYS.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::names::trigger_name;
 use super::triggers::always_enabled_names;

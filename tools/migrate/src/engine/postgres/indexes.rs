@@ -1,7 +1,8 @@
 //! Steps that create and drop indexes concurrently, without blocking other clients.
 //!
-//! A *twin* is the copy of an index or a constraint on the new columns. An index's *shape* is its
-//! SQL after the table name, if that is more than a list of columns.
+//! An index's *shape* is its SQL after the table name, if that is more than a list of columns.
+//!
+//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::locks::lock;
 use super::names::{execute_for_each, table_literal};

@@ -1,8 +1,9 @@
 //! Handles deferred foreign keys, which let a client write a row before the row that it refers to.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *declared* reference has no foreign key: the operator has named it, and it may also hold
+//! A *declared* reference has no foreign key: the operator has named it, and it may also hold
 //! values that are not ids.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use crate::check::LATE;
 use crate::schema::{Carrier, Finding, Plan, Reference};

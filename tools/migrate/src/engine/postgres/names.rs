@@ -1,8 +1,7 @@
 //! Names a migration's triggers, functions and sequences, and writes the SQL that all trigger
 //! functions share.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it.
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::template::fill;
 use super::{Dialect, Postgres};

@@ -1,8 +1,9 @@
 //! Gives a table new ids, in new columns.
 //!
-//! A *twin* is the copy of an index or a constraint on the new columns. A *breakage* warns of a
-//! kind of statement that stops working from some phase on. A *dependent* is an object of the app
-//! that uses an old column, paired with the check that reports it.
+//! A *breakage* warns of a kind of statement that stops working from some phase on. A *dependent*
+//! is an object of the app that uses an old column, paired with the check that reports it.
+//!
+//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::{
     Dialect, Postgres, checks, contract, counters, dependents, domains, expected, generated, late,

@@ -1,11 +1,11 @@
 //! Indexes and primary keys of partitioned tables.
 //!
-//! A *twin* is the copy of an index or a constraint on the new columns.
-//!
 //! The server can neither index a partitioned table concurrently, nor make its index a constraint.
 //! It can do both for a partition. So each partition first gets its own index, called a *piece*. The
 //! statement for the whole table then adopts the pieces, and reads only the partitions that have
 //! arrived in between.
+//!
+//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::locks::lock;
 use super::names::{do_block, execute_for_each};

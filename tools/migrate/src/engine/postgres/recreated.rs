@@ -1,13 +1,14 @@
 //! The app's views and triggers that the last phase drops, and creates again on the new columns.
 //!
 //! A trigger is *extended* while its UPDATE OF also lists the new columns: see `app_triggers`. A
-//! *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. A
+//! *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. A
 //! *dependent* is an object of the app that uses an old column, paired with the check that reports
 //! it.
 //!
 //! Their SQL is never rewritten. With new ids, the new columns take the old names for a moment,
 //! inside the transaction. The server then follows the change of names by itself.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::app_object::Recreated;
 use super::meaning::Meaning;

@@ -1,10 +1,10 @@
 //! Adds and drops foreign keys. They are added without reading the rows, and validated later without
 //! blocking other clients.
 //!
-//! A *twin* is the copy of an index or a constraint on the new columns.
-//!
 //! Before version 18, a partitioned table cannot have a foreign key that is not validated. So each
 //! partition gets its own. Once these are valid, the foreign key of the whole table adopts them.
+//!
+//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::constraints::{constraint_exists, validate};
 use super::locks::lock_both;

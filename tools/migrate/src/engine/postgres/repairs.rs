@@ -1,9 +1,9 @@
 //! Builds the steps that repeat a change of the app's schema on the other side.
 //!
 //! The two *sides* are the old and the new columns. For example, if the app drops an index, a
-//! repair drops its twin. A *carrier* is a column that holds migrated ids: the key
-//! (`plan.carriers[0]`), or a reference to it. A *twin* is the copy of an index or a constraint on
-//! the new columns.
+//! repair drops its twin.
+//!
+//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::constraints::{allow_null, constraint_exists, set_not_null, validate};
 use super::indexes::{index_exists, shaped_index};

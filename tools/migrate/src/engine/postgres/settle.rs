@@ -1,8 +1,5 @@
 //! Handles a row that is written before the row that it refers to.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it.
-//!
 //! This happens if one statement writes both rows, or if the foreign key is deferred. During the
 //! migration, each reference has an old and a new id. If a client writes only one of them, our
 //! BEFORE trigger normally copies the other from the referenced row, but here that row does not
@@ -20,6 +17,8 @@
 //!
 //! Stored text: the error messages in these triggers are installed in the database, where they
 //! outlive an upgrade. Apps match them to handle the errors.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::late::late_carriers;
 use super::names::{create_function, settling_function, settling_trigger};

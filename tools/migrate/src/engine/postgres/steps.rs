@@ -1,9 +1,9 @@
 //! Builds the steps that take a PostgreSQL migration into each phase, and the steps that undo them.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *twin* is the copy of an index or a constraint on the new columns. The *swap* is the step
-//! that moves the keys to the new ids. Tables are given by their position in `plan.tables`, where 0
-//! is the migrated table.
+//! The *swap* is the step that moves the keys to the new ids. Tables are given by their position in
+//! `plan.tables`, where 0 is the migrated table.
+//!
+//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::constraints::{
     allow_null, constraint_exists, rename_not_null, restore_comments, save_comments, set_not_null,

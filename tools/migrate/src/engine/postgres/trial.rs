@@ -1,8 +1,10 @@
 //! Asks the server whether indexes, checks, views and triggers fit the type of the new columns. Each
 //! is tried on empty temporary tables, in a transaction that is rolled back.
 //!
-//! A *twin* is the copy of an index or a constraint on the new columns. A *dependent* is an object
-//! of the app that uses an old column, paired with the check that reports it.
+//! A *dependent* is an object of the app that uses an old column, paired with the check that
+//! reports it.
+//!
+//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::app_object::Recreated;
 use super::{Dialect, FACTS, Postgres, checks};

@@ -1,9 +1,10 @@
 //! The triggers that keep a row's old and new ids consistent, however a client writes the row.
 //!
-//! A `Stage` is the mode of the triggers, which decides which id wins if a row's ids disagree. A
-//! *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. The *swap* is the step that moves the keys to the new ids. Tables are given by their
-//! position in `plan.tables`, where 0 is the migrated table.
+//! A `Stage` is the mode of the triggers, which decides which id wins if a row's ids disagree. The
+//! *swap* is the step that moves the keys to the new ids. Tables are given by their position in
+//! `plan.tables`, where 0 is the migrated table.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::names::{
     changed, create_function, edited_function, function_name, next_function,

@@ -1,14 +1,14 @@
 //! Builds the steps that widen a key and its references to `bigint`.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *twin* is the copy of an index or a constraint on the new columns. A *breakage* warns of a
-//! kind of statement that stops working from some phase on.
+//! A *breakage* warns of a kind of statement that stops working from some phase on.
 //!
 //! Each column gets a 64-bit copy, which a trigger keeps equal. Clients never use the copies. One
 //! transaction then drops the originals, and gives the copies their names.
 //!
 //! **Invariant:** no statement of that transaction reads the rows, except in a partition that
 //! has just arrived.
+//!
+//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::constraints::{
     allow_null, keep_not_null_name, rename_not_null, restore_comments, save_comments, set_not_null,

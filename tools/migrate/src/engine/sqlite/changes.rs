@@ -1,8 +1,9 @@
 //! Compares the SQL of tables and indexes with the SQL from which a step would create them again.
 //!
-//! An *item* is the text of a column, of a constraint, or of a table's options. A *twin* is the
-//! copy of an index or a constraint on the new columns. The *swap* is the step that moves the keys
-//! to the new ids.
+//! An *item* is the text of a column, of a constraint, or of a table's options. The *swap* is the
+//! step that moves the keys to the new ids.
+//!
+//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::definition::{Definition, Item};
 use super::index::{self, uses_value_of};

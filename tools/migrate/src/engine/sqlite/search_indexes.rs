@@ -1,13 +1,12 @@
 //! Finds the full-text indexes that read their rows from a table of the plan, and hold its old ids.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it.
-//!
 //! # Source
 //! "External Content Tables", on SQLite's pages about FTS5 and FTS4.
 //!
 //! Stored text: the description of each lost object, including any advice, is the subject of a
 //! `lost` finding. The last gate looks it up in the plan to see whether the loss was accepted.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use serde::Deserialize;
 

@@ -2,16 +2,16 @@
 //! change the schema in a transaction, and has one writer at a time. To change keys and foreign
 //! keys, a step recreates all tables in one transaction.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. A *twin* is the copy of an index or a constraint on the new columns. The *swap* is the step
-//! that moves the keys to the new ids. Tables are given by their position in `plan.tables`, where 0
-//! is the migrated table.
+//! The *swap* is the step that moves the keys to the new ids. Tables are given by their position in
+//! `plan.tables`, where 0 is the migrated table.
 //!
 //! # Source
 //! "Making Other Kinds Of Table Schema Changes", the twelve steps of SQLite's page on ALTER TABLE.
 //!
 //! Stored text: the error messages in these triggers are installed in the database, where they
 //! outlive an upgrade. Apps match them to handle the errors.
+//!
+//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use std::collections::BTreeSet;
 

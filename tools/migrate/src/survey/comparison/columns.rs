@@ -1,8 +1,9 @@
 //! Compares the columns of ids: NOT NULL, their defaults and their settings.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed
-//! its schema.
+//! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
+//! schema.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use std::collections::BTreeSet;
 

@@ -1,12 +1,13 @@
 //! Compares the foreign keys between columns of ids.
 //!
-//! The `Fate` of a foreign key says whether the app has kept, removed, renamed or changed it. An
-//! *original* is an index or a constraint on the old columns, and its *twin* is its copy on the new
-//! columns. The *swap* is the step that moves the keys to the new ids. An *adoption* (`idgen
-//! migrate adopt`) updates a running migration after the app has changed its schema.
+//! The `ObjectState` of a foreign key says whether the app has kept, removed, renamed or changed
+//! it. The *swap* is the step that moves the keys to the new ids. An *adoption* (`idgen migrate
+//! adopt`) updates a running migration after the app has changed its schema.
+//!
+//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use super::outcome::{
-    Changed, Fate, Found, Outcome, choose_side, final_name, renames, take_matches,
+    Changed, Found, ObjectState, Outcome, choose_side, final_name, renames, take_matches,
 };
 use super::{Addition, Comparison, Difference, Presence, Remedy};
 use crate::Phase;
@@ -25,7 +26,7 @@ impl Comparison<'_> {
             for table in 0..self.plan.tables.len() {
                 let planned =
                     Vec::from_iter(self.plan.references.iter().filter(|key| key.table == table));
-                let (of_originals, names) = self.fates_of_originals(table, &planned);
+                let (of_originals, names) = self.states_of_originals(table, &planned);
                 matched.extend(names.into_iter().map(|name| (table, name)));
                 differences.extend(self.planned_foreign_keys(table, &planned, of_originals));
             }
@@ -45,7 +46,7 @@ impl Comparison<'_> {
         &self,
         table: usize,
         planned: &[&Reference],
-        of_originals: Vec<Fate<Reference>>,
+        of_originals: Vec<ObjectState<Reference>>,
     ) -> Vec<Difference> {
         let expected =
             planned.iter().map(|key| (self.plan.twin_name(&key.name), definition(self.plan, key)));
@@ -61,7 +62,7 @@ impl Comparison<'_> {
             let blocks_rollback_from = match twin {
                 // The app has replaced the twin with another foreign key on the same columns. A
                 // rollback would leave the original, which enforces the old rule.
-                Fate::Removed if has_successor => &[Phase::Constrained],
+                ObjectState::Removed if has_successor => &[Phase::Constrained],
                 _ => self.blocks_rollback_from(planned, &original, &twin),
             };
 
@@ -74,29 +75,29 @@ impl Comparison<'_> {
         differences
     }
 
-    /// Returns the fate of the original of each planned foreign key of a table, and the names that
+    /// Returns the state of the original of each planned foreign key of a table, and the names that
     /// these originals have now.
-    fn fates_of_originals(
+    fn states_of_originals(
         &self,
         table: usize,
         planned: &[&Reference],
-    ) -> (Vec<Fate<Reference>>, Vec<String>) {
+    ) -> (Vec<ObjectState<Reference>>, Vec<String>) {
         let presence = self.expected_original_keys();
         let mut unmatched = find_originals(self.plan, self.catalog, table);
         let mut names = Vec::from_iter(unmatched.iter().map(|found| found.name.clone()));
         let expected = planned.iter().map(|key| (key.name.clone(), definition(self.plan, key)));
-        let mut fates = take_matches(&Vec::from_iter(expected), &mut unmatched, presence);
+        let mut object_states = take_matches(&Vec::from_iter(expected), &mut unmatched, presence);
 
-        for (planned, fate) in planned.iter().zip(&mut fates) {
+        for (planned, object_state) in planned.iter().zip(&mut object_states) {
             // The migration may have dropped this original itself. If the app has since added a
             // foreign key on the same columns, that counts as a change of the original.
             if presence == Presence::Uncertain && !names.contains(&planned.name) {
-                *fate = take_replacement(self.plan, planned, &mut unmatched);
+                *object_state = take_replacement(self.plan, planned, &mut unmatched);
             }
         }
 
         names.retain(|name| !unmatched.iter().any(|found| found.name == *name));
-        (fates, names)
+        (object_states, names)
     }
 
     /// Says whether the originals should exist. On PostgreSQL, the transaction that moves the
@@ -150,31 +151,33 @@ impl Comparison<'_> {
         self.has_old_ids(found.to, &found.to_columns) && !is_known && !is_outside
     }
 
-    /// Corrects the fates if the twin is gone although the app did not mean to drop the foreign
+    /// Corrects the states if the twin is gone although the app did not mean to drop the foreign
     /// key. Otherwise an adoption would drop the original too, and nothing would enforce the
     /// reference.
     fn ignore_unintended_removal(
         &self,
         planned: &Reference,
-        original: Fate<Reference>,
-        twin: Fate<Reference>,
-    ) -> (Fate<Reference>, Fate<Reference>) {
+        original: ObjectState<Reference>,
+        twin: ObjectState<Reference>,
+    ) -> (ObjectState<Reference>, ObjectState<Reference>) {
         let is_added_again = self.expected_original_keys() == Presence::Uncertain
             && self.catalog.foreign_key(&self.plan.tables[planned.table], &planned.name).is_some();
         match (original, twin) {
             // The twin went with a dropped new column.
-            (original, Fate::Removed) if self.damaged.references.contains(planned) => {
-                (original, Fate::Kept)
+            (original, ObjectState::Removed) if self.damaged.references.contains(planned) => {
+                (original, ObjectState::Kept)
             }
             // The app has dropped the twin, and has put the successor on the old columns.
-            (original @ Fate::Changed { .. }, Fate::Removed) => (original, Fate::Kept),
+            (original @ ObjectState::Changed { .. }, ObjectState::Removed) => {
+                (original, ObjectState::Kept)
+            }
             // The migration had dropped the original. The app has then dropped the twin, and has
             // added the planned foreign key to the old columns again. That one needs a new twin.
-            (Fate::Kept, Fate::Removed) if is_added_again => {
+            (ObjectState::Kept, ObjectState::Removed) if is_added_again => {
                 let now = describe(self.plan, planned.clone());
-                (Fate::Changed { before: "its twin".into(), now }, Fate::Kept)
+                (ObjectState::Changed { before: "its twin".into(), now }, ObjectState::Kept)
             }
-            fates => fates,
+            object_states => object_states,
         }
     }
 
@@ -184,16 +187,16 @@ impl Comparison<'_> {
     fn blocks_rollback_from(
         &self,
         planned: &Reference,
-        original: &Fate<Reference>,
-        twin: &Fate<Reference>,
+        original: &ObjectState<Reference>,
+        twin: &ObjectState<Reference>,
     ) -> &'static [Phase] {
         let is_recreated = self.expected_original_keys() == Presence::Uncertain;
         match (original, twin) {
-            (_, Fate::Renamed(_)) if is_recreated => &[Phase::Swapped],
-            (Fate::Changed { now, .. }, _) if is_recreated && now.name != planned.name => {
+            (_, ObjectState::Renamed(_)) if is_recreated => &[Phase::Swapped],
+            (ObjectState::Changed { now, .. }, _) if is_recreated && now.name != planned.name => {
                 &[Phase::Swapped]
             }
-            (Fate::Changed { now, .. }, Fate::Changed { now: twin, .. }) => {
+            (ObjectState::Changed { now, .. }, ObjectState::Changed { now: twin, .. }) => {
                 if now.common_definition == twin.common_definition {
                     &[]
                 } else {
@@ -208,39 +211,40 @@ impl Comparison<'_> {
     fn foreign_key_difference(
         &self,
         planned: &Reference,
-        original: Fate<Reference>,
-        twin: Fate<Reference>,
+        original: ObjectState<Reference>,
+        twin: ObjectState<Reference>,
     ) -> Option<Difference> {
         let Reference { table, ref name, .. } = *planned;
         let twin_name = self.plan.twin_name(name);
         let subjects =
             [name, &twin_name].map(|name| reference_fact(name, &self.plan.tables[table]));
-        let (changed, fate) = match choose_side(self.plan, &subjects, original, twin) {
+        let (changed, object_state) = match choose_side(self.plan, &subjects, original, twin) {
             Outcome::Unchanged => return self.validation_difference(planned),
             Outcome::Conflict(conflict) => return Some(*conflict),
-            Outcome::Follow(changed, fate) => (changed, fate),
+            Outcome::Follow(changed, object_state) => (changed, object_state),
         };
 
         let [original_subject, twin_subject] = subjects;
         let subject = if changed == Changed::Twin { twin_subject } else { original_subject };
-        self.follow_foreign_key(subject, planned, changed, fate)
+        self.follow_foreign_key(subject, planned, changed, object_state)
     }
 
-    /// Works out how the plan and the other side must follow the `fate` of the `changed` side.
+    /// Works out how the plan and the other side must follow the `object_state` of the `changed` side.
     fn follow_foreign_key(
         &self,
         subject: String,
         planned: &Reference,
         changed: Changed,
-        fate: Fate<Reference>,
+        object_state: ObjectState<Reference>,
     ) -> Option<Difference> {
         let Reference { table, ref name, .. } = *planned;
         let twin_name = self.plan.twin_name(name);
-        let mut difference = Difference::new(subject, fate.describe(), Remedy::Adopt);
+        let mut difference = Difference::new(subject, object_state.describe(), Remedy::Adopt);
 
         // The app may have dropped the twin, and reused its name for the changed original. Dropping
         // the twin by name would then drop the app's new foreign key.
-        let has_twin_name = matches!(&fate, Fate::Changed { now, .. } if now.name == twin_name);
+        let has_twin_name =
+            matches!(&object_state, ObjectState::Changed { now, .. } if now.name == twin_name);
         // The foreign key on the side that the app has not changed.
         let outdated = match changed {
             Changed::Original if has_twin_name => None,
@@ -250,23 +254,23 @@ impl Comparison<'_> {
         };
         let drop_outdated = outdated.map(|name| Repair::DropForeignKey { table, name });
 
-        let now = match fate {
+        let now = match object_state {
             // `Kept` does not occur here, because the caller has returned for an unchanged foreign
             // key.
-            Fate::Kept | Fate::Removed => {
+            ObjectState::Kept | ObjectState::Removed => {
                 if changed == Changed::Twin {
                     difference.drops = Some(format!("the foreign key {name}"));
                 }
                 difference.repairs.early.extend(drop_outdated);
                 None
             }
-            Fate::Renamed(chosen) => {
+            ObjectState::Renamed(chosen) => {
                 for (from, to) in renames(self.plan, changed, name, &chosen) {
                     difference.repairs.early.push(Repair::RenameForeignKey { table, from, to });
                 }
                 Some(Reference { name: final_name(self.plan, changed, &chosen), ..planned.clone() })
             }
-            Fate::Changed { now, .. } => {
+            ObjectState::Changed { now, .. } => {
                 difference.repairs.early.extend(drop_outdated);
                 let mut now = now.planned?;
                 if changed == Changed::Original {
@@ -339,7 +343,7 @@ fn take_replacement(
     plan: &Plan,
     planned: &Reference,
     unmatched: &mut Vec<Found<Reference>>,
-) -> Fate<Reference> {
+) -> ObjectState<Reference> {
     let is_successor = |found: &mut Found<Reference>| {
         found
             .planned
@@ -347,8 +351,8 @@ fn take_replacement(
             .is_some_and(|key| key.columns == planned.columns && key.to == planned.to)
     };
     match unmatched.extract_if(.., is_successor).next() {
-        Some(now) => Fate::Changed { before: definition(plan, planned), now },
-        None => Fate::Kept,
+        Some(now) => ObjectState::Changed { before: definition(plan, planned), now },
+        None => ObjectState::Kept,
     }
 }
 

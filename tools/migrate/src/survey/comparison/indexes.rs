@@ -1,15 +1,16 @@
 //! Compares the indexes, unique constraints and primary keys that include a column of ids.
 //!
-//! The `Fate` of an index says whether the app has kept, removed, renamed or changed it. An
-//! *original* is an index or a constraint on the old columns, and its *twin* is its copy on the new
-//! columns. An index's *shape* is its SQL after the table name, if that is more than a list of
-//! columns. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has
-//! changed its schema.
+//! The `ObjectState` of an index says whether the app has kept, removed, renamed or changed it. An
+//! index's *shape* is its SQL after the table name, if that is more than a list of columns. An
+//! *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
+//! schema.
+//!
+//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use std::collections::BTreeSet;
 
 use super::outcome::{
-    Changed, Fate, Found, Outcome, choose_side, final_name, renames, take_matches,
+    Changed, Found, ObjectState, Outcome, choose_side, final_name, renames, take_matches,
 };
 use super::{Addition, Comparison, Difference, Presence, Remedy};
 use crate::Phase;
@@ -217,8 +218,8 @@ impl Comparison<'_> {
     fn index_difference(
         &self,
         planned: &PlannedIndex,
-        original: Fate<PlannedIndex>,
-        mut twin: Fate<PlannedIndex>,
+        original: ObjectState<PlannedIndex>,
+        mut twin: ObjectState<PlannedIndex>,
         foreign_keys: &[Difference],
     ) -> Option<Difference> {
         let Index { table, ref name, .. } = planned.index;
@@ -227,33 +228,33 @@ impl Comparison<'_> {
 
         // Another migration may drop the twin of a shared index, and the next advance builds it
         // again.
-        let is_dropped_by_other = is_shared && matches!(twin, Fate::Removed);
+        let is_dropped_by_other = is_shared && matches!(twin, ObjectState::Removed);
         // When a new column is dropped, the server drops its indexes, or removes the column from
         // them.
-        let went_with_column = is_damaged && !matches!(twin, Fate::Renamed(_));
+        let went_with_column = is_damaged && !matches!(twin, ObjectState::Renamed(_));
         // The app has asked for neither. If we followed the twin, we would drop or change the
         // original.
         if is_dropped_by_other || went_with_column {
-            twin = Fate::Kept;
+            twin = ObjectState::Kept;
         }
 
         let blocks_rollback_from = twin.blocks_rollback_from();
         let subjects = [name, &self.plan.twin_name(name)]
             .map(|name| index_fact(name, &self.plan.tables[table]));
-        let (changed, fate) = match choose_side(self.plan, &subjects, original, twin) {
+        let (changed, object_state) = match choose_side(self.plan, &subjects, original, twin) {
             Outcome::Unchanged => return None,
             Outcome::Conflict(conflict) => return Some(*conflict),
-            Outcome::Follow(changed, fate) => (changed, fate),
+            Outcome::Follow(changed, object_state) => (changed, object_state),
         };
 
         let [original_subject, twin_subject] = subjects;
         let subject = if changed == Changed::Twin { twin_subject } else { original_subject };
         let obstacle = match is_shared {
             true => Some("another migration shares it"),
-            false => self.obstacle(&planned.index, changed, &fate, foreign_keys),
+            false => self.obstacle(&planned.index, changed, &object_state, foreign_keys),
         };
         if let Some(obstacle) = obstacle {
-            let change = format!("{} ({obstacle})", fate.describe());
+            let change = format!("{} ({obstacle})", object_state.describe());
             return Some(
                 Difference::new(subject, change, Remedy::Undo)
                     .blocking_rollback_from(blocks_rollback_from),
@@ -267,7 +268,7 @@ impl Comparison<'_> {
         let has_nothing_to_repair = is_damaged && !has_twin && changed == Changed::Original;
         let sides = if has_nothing_to_repair { Changed::Both } else { changed };
         Some(
-            self.follow_index(subject, planned, sides, fate)
+            self.follow_index(subject, planned, sides, object_state)
                 .blocking_rollback_from(blocks_rollback_from),
         )
     }
@@ -277,13 +278,15 @@ impl Comparison<'_> {
         &self,
         index: &Index,
         changed: Changed,
-        fate: &Fate<PlannedIndex>,
+        object_state: &ObjectState<PlannedIndex>,
         foreign_keys: &[Difference],
     ) -> Option<&'static str> {
         let follows_twin = changed == Changed::Twin;
-        let cannot_be_copied = matches!(fate, Fate::Changed { now, .. } if now.planned.is_none());
-        let removes_original = follows_twin && matches!(fate, Fate::Removed);
-        let drops_other_side = changed != Changed::Both && !matches!(fate, Fate::Renamed(_));
+        let cannot_be_copied =
+            matches!(object_state, ObjectState::Changed { now, .. } if now.planned.is_none());
+        let removes_original = follows_twin && matches!(object_state, ObjectState::Removed);
+        let drops_other_side =
+            changed != Changed::Both && !matches!(object_state, ObjectState::Renamed(_));
 
         if index.constraint && self.plan.is_rebuilt() {
             // On SQLite, a constraint is part of the planned SQL of its table.
@@ -325,30 +328,31 @@ impl Comparison<'_> {
         of_table.any(|key| twin_stays(key, foreign_keys) && has_no_other_index(key))
     }
 
-    /// Works out how the plan and the other side must follow the `fate` of the `changed` side.
+    /// Works out how the plan and the other side must follow the `object_state` of the `changed` side.
     /// Early repairs free names, and late ones run once the new twins exist.
     fn follow_index(
         &self,
         subject: String,
         planned: &PlannedIndex,
         changed: Changed,
-        fate: Fate<PlannedIndex>,
+        object_state: ObjectState<PlannedIndex>,
     ) -> Difference {
         let Index { table, ref name, .. } = planned.index;
         // The outdated index is the one on the side that the app has not changed.
         let has_outdated = changed != Changed::Both && self.expected_twins() != Presence::None;
-        let is_planned_anew = matches!(&fate, Fate::Changed { now, .. } if now.planned.is_none());
+        let is_planned_anew =
+            matches!(&object_state, ObjectState::Changed { now, .. } if now.planned.is_none());
         let remedy =
             if has_outdated || is_planned_anew { Remedy::Adopt } else { Remedy::Automatic };
-        let mut difference = Difference::new(subject, fate.describe(), remedy);
+        let mut difference = Difference::new(subject, object_state.describe(), remedy);
 
         let outdated =
             if changed == Changed::Twin { name.clone() } else { self.plan.twin_name(name) };
         let Repairs { early, late, .. } = &mut difference.repairs;
 
-        let now = match fate {
+        let now = match object_state {
             // `Kept` does not occur here, because the caller has returned for an unchanged index.
-            Fate::Kept | Fate::Removed => {
+            ObjectState::Kept | ObjectState::Removed => {
                 if changed == Changed::Twin {
                     difference.drops = Some(format!("the index {name}"));
                 }
@@ -357,7 +361,7 @@ impl Comparison<'_> {
                 }
                 None
             }
-            Fate::Renamed(chosen) => {
+            ObjectState::Renamed(chosen) => {
                 if has_outdated {
                     let each = renames(self.plan, changed, name, &chosen).into_iter();
                     early.extend(each.map(|(from, to)| Repair::RenameIndex { table, from, to }));
@@ -368,7 +372,7 @@ impl Comparison<'_> {
                 };
                 Some(PlannedIndex { index, ..planned.clone() })
             }
-            Fate::Changed { now, .. } => {
+            ObjectState::Changed { now, .. } => {
                 // Only an original needs a repair to be created. Each adoption builds missing
                 // twins.
                 if changed == Changed::Twin {

@@ -1,7 +1,6 @@
 //! Finds the app's indexes and foreign keys that have a name that the migration needs for a twin.
 //!
-//! An *original* is an index or a constraint on the old columns, and its *twin* is its copy on the
-//! new columns.
+//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use super::{Comparison, Difference, Presence};
 use crate::Phase;

@@ -1,14 +1,15 @@
 //! Finds the new columns that the app has dropped, even if they were created again since, and those
 //! that have lost a trigger.
 //!
-//! A `Backlog` lists a column with its planned indexes and foreign keys. An *original* is an index
-//! or a constraint on the old columns, and its *twin* is its copy on the new columns. An *adoption*
-//! (`idgen migrate adopt`) updates a running migration after the app has changed its schema.
+//! A `Backlog` lists a column with its planned indexes and foreign keys. An *adoption* (`idgen
+//! migrate adopt`) updates a running migration after the app has changed its schema.
 //!
 //! When a column is dropped, the server drops its indexes and constraints too. If that were taken for
 //! the app's wish to drop these twins, an adoption would drop their originals as well.
 //!
 //! In this file, `number` is the position of a pair of old and new column in `plan.carriers`.
+//!
+//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use super::{Comparison, Difference, Presence, Remedy};
 use crate::engine::{Step, and_refers, dialect, keeps_value_condition};

@@ -1,7 +1,8 @@
 //! Decides what has become of an index or a foreign key, and which side the migration follows.
 //!
-//! An *original* is an index or a constraint on the old columns, and its *twin* is its copy on the
-//! new columns. These are the two *sides*.
+//! These are the two *sides*.
+//!
+//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use super::{Difference, Presence, Remedy};
 use crate::Phase;
@@ -20,7 +21,7 @@ pub(super) struct Found<T> {
 }
 
 /// What has become of an original or of a twin.
-pub(super) enum Fate<T> {
+pub(super) enum ObjectState<T> {
     /// It is unchanged, or it is missing and the phase explains that.
     Kept,
     Removed,
@@ -32,8 +33,8 @@ pub(super) enum Fate<T> {
     },
 }
 
-impl<T> Fate<T> {
-    /// The phases that a rollback must not leave if this is the fate of a twin. It would drop the
+impl<T> ObjectState<T> {
+    /// The phases that a rollback must not leave if this is the state of a twin. It would drop the
     /// app's version, or miss it.
     pub(super) fn blocks_rollback_from(&self) -> &'static [Phase] {
         match self {
@@ -52,16 +53,16 @@ impl<T> Fate<T> {
     }
 }
 
-/// Returns the fate of each expected object, given by its name and definition. Removes from `found`
+/// Returns the state of each expected object, given by its name and definition. Removes from `found`
 /// the objects that it has matched.
 pub(super) fn take_matches<T>(
     expected: &[(String, String)],
     found: &mut Vec<Found<T>>,
     presence: Presence,
-) -> Vec<Fate<T>> {
+) -> Vec<ObjectState<T>> {
     // If the migration has created none of these objects yet, whatever was found is the app's own.
     if presence == Presence::None {
-        return expected.iter().map(|_| Fate::Kept).collect();
+        return expected.iter().map(|_| ObjectState::Kept).collect();
     }
 
     let mut take = |matches: &dyn Fn(&Found<T>) -> bool| {
@@ -74,13 +75,13 @@ pub(super) fn take_matches<T>(
     let by_name: Vec<_> =
         expected.iter().map(|(name, _)| take(&|object| object.name == *name)).collect();
     let each = expected.iter().zip(by_name).map(|((_, definition), by_name)| match by_name {
-        Some(now) if now.definition == *definition => Fate::Kept,
-        Some(now) => Fate::Changed { before: definition.clone(), now },
+        Some(now) if now.definition == *definition => ObjectState::Kept,
+        Some(now) => ObjectState::Changed { before: definition.clone(), now },
         // The migration itself may have dropped it, or may not have created it yet.
-        None if presence == Presence::Uncertain => Fate::Kept,
+        None if presence == Presence::Uncertain => ObjectState::Kept,
         None => match take(&|object| object.definition == *definition) {
-            Some(renamed) => Fate::Renamed(renamed.name),
-            None => Fate::Removed,
+            Some(renamed) => ObjectState::Renamed(renamed.name),
+            None => ObjectState::Removed,
         },
     });
     each.collect()
@@ -95,11 +96,11 @@ pub(super) enum Changed {
     Both,
 }
 
-/// The result of comparing the fates of an original and of its twin.
+/// The result of comparing the states of an original and of its twin.
 pub(super) enum Outcome<T> {
     Unchanged,
-    /// The migration follows this side, which has had this fate.
-    Follow(Changed, Fate<T>),
+    /// The migration follows this side, which has had this state.
+    Follow(Changed, ObjectState<T>),
     /// The app has changed the two sides in different ways.
     Conflict(Box<Difference>),
 }
@@ -108,16 +109,16 @@ pub(super) enum Outcome<T> {
 pub(super) fn choose_side<T>(
     plan: &Plan,
     [subject, twin_subject]: &[String; 2],
-    original: Fate<T>,
-    twin: Fate<T>,
+    original: ObjectState<T>,
+    twin: ObjectState<T>,
 ) -> Outcome<T> {
     let agree = match (&original, &twin) {
-        (Fate::Kept, Fate::Kept) => return Outcome::Unchanged,
-        (_, Fate::Kept) => return Outcome::Follow(Changed::Original, original),
-        (Fate::Kept, _) => return Outcome::Follow(Changed::Twin, twin),
-        (Fate::Removed, Fate::Removed) => true,
-        (Fate::Renamed(name), Fate::Renamed(twin)) => plan.twin_name(name) == *twin,
-        (Fate::Changed { now, .. }, Fate::Changed { now: twin, .. }) => {
+        (ObjectState::Kept, ObjectState::Kept) => return Outcome::Unchanged,
+        (_, ObjectState::Kept) => return Outcome::Follow(Changed::Original, original),
+        (ObjectState::Kept, _) => return Outcome::Follow(Changed::Twin, twin),
+        (ObjectState::Removed, ObjectState::Removed) => true,
+        (ObjectState::Renamed(name), ObjectState::Renamed(twin)) => plan.twin_name(name) == *twin,
+        (ObjectState::Changed { now, .. }, ObjectState::Changed { now: twin, .. }) => {
             now.common_definition == twin.common_definition
         }
         _ => false,

@@ -1,8 +1,9 @@
 //! Compares the primary keys that include a column of ids, and the indexes that help to move them.
 //!
-//! A key is *damaged* if the app may have dropped one of its new columns. An *original* is an index
-//! or a constraint on the old columns, and its *twin* is its copy on the new columns. An *adoption*
-//! (`idgen migrate adopt`) updates a running migration after the app has changed its schema.
+//! A key is *damaged* if the app may have dropped one of its new columns. An *adoption* (`idgen
+//! migrate adopt`) updates a running migration after the app has changed its schema.
+//!
+//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use super::outcome::Found;
 use super::{Comparison, Difference, Presence, Remedy};

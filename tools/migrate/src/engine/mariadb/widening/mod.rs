@@ -11,10 +11,10 @@
 //!    become *strict*: if a copy refuses a write, the client's statement fails.
 //! 4. `contracted` exchanges the tables, and drops the narrow ones, which are then called *retired*.
 
+mod drift;
 mod locks;
 mod originals;
 mod refresh;
-mod remains;
 mod rows;
 mod steps;
 

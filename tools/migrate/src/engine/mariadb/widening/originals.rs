@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::super::copies::{hash_index_findings, non_innodb_finding};
 use super::super::lookup::describes_table;
 use super::super::{Dialect, FACTS, MariaDb, catalog, flavor, triggers};
-use super::remains::Remains;
+use super::drift::Drift;
 use super::{TRIGGER_KIND, copy, may_block_writes, object_prefix};
 use crate::check::DEPENDENTS;
 use crate::engine::tokens::tokens_of;
@@ -240,7 +240,7 @@ pub(super) async fn changes(
         found.push((obstacle.what, "was added".into()));
     }
 
-    let gone = Remains::of(plan).gone;
+    let gone = Drift::of(plan).gone;
     for name in (0..plan.tables.len()).map(|table| copy(plan, table)) {
         if gone.contains(&name) {
             found.push((format!("table {name}"), "was removed".into()));

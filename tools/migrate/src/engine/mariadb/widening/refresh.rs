@@ -3,22 +3,22 @@
 use serde::Deserialize;
 
 use super::super::{Dialect, MariaDb};
+use super::drift::Drift;
 use super::originals::Originals;
-use super::remains::Remains;
 use super::{TRIGGER_KIND, copy, object_prefix};
 use crate::Error;
 use crate::schema::{Plan, Property};
 use crate::session::Session;
 
-/// Records the present [`Remains`] in the plan.
+/// Records the present [`Drift`] in the plan.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let originals = Originals::of(plan)?;
     let expected = expected_tables(plan, &originals);
     let columns = writable_columns(session, &expected).await?;
     let exists = |table: &String| columns.iter().any(|column| column.table_name == *table);
 
-    let mut remains = Remains::default();
-    remains.gone.extend(expected.into_iter().filter(|name| !exists(name)));
+    let mut drift = Drift::default();
+    drift.gone.extend(expected.into_iter().filter(|name| !exists(name)));
     for (number, original) in originals.tables.iter().enumerate() {
         let table_and_copy = [plan.tables[number].name.clone(), copy(plan, number)];
         for column in &original.columns {
@@ -27,22 +27,22 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
                 exists(table) && !columns.contains(&wanted)
             };
             if table_and_copy.iter().any(lacks_column) {
-                remains.lost_columns.push((number, column.clone()));
+                drift.lost_columns.push((number, column.clone()));
             }
         }
     }
 
     // A table that seems gone may have been renamed, and then still has our triggers. A rollback
     // can only drop them if it locks the table under its new name.
-    if plan.tables.iter().any(|table| remains.gone.contains(&table.name)) {
-        remains.watched = tables_with_our_triggers(session, plan).await?;
+    if plan.tables.iter().any(|table| drift.gone.contains(&table.name)) {
+        drift.watched = tables_with_our_triggers(session, plan).await?;
     }
 
-    let is_complete = remains == Remains::default();
+    let is_complete = drift == Drift::default();
     if is_complete {
         plan.set_text(Property::Remains, None);
     } else {
-        plan.set_json(Property::Remains, &remains)?;
+        plan.set_json(Property::Remains, &drift)?;
     }
     Ok(())
 }

@@ -4,9 +4,9 @@
 
 use super::super::lookup::triggers_of;
 use super::super::{Dialect, MariaDb, flavor};
+use super::drift::Drift;
 use super::locks::{RELAX_SESSION, RESTORE_SESSION};
 use super::originals::{self, Originals};
-use super::remains::Remains;
 use super::{TRIGGER_KIND, copy, is_exchanged, object_name, retired};
 use crate::Error;
 use crate::engine::expected::Expected;
@@ -40,7 +40,7 @@ struct TableAndCopy {
 impl TableAndCopy {
     fn new(plan: &Plan, originals: &Originals, table: usize) -> Self {
         // A trigger that named a dropped column would fail every write.
-        let lost = Remains::of(plan).lost_columns;
+        let lost = Drift::of(plan).lost_columns;
         let mut columns = originals.tables[table].columns.clone();
         columns.retain(|name| !lost.contains(&(table, name.clone())));
 

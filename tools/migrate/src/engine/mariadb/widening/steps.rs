@@ -10,8 +10,8 @@
 use super::super::alter::{ONLINE, SERVER_CHOICE};
 use super::super::lookup::{has_index, has_reference, has_table, next_auto_increment};
 use super::super::{Dialect, MariaDb, flavor};
+use super::drift::Drift;
 use super::originals::{ForeignKey, Originals};
-use super::remains::Remains;
 use super::rows::{self, Mode};
 use super::{copy, is_exchanged, locks, may_block_writes, object_name, original, retired};
 use crate::Error;
@@ -28,16 +28,16 @@ pub(super) struct Widening<'a> {
     originals: Originals,
     /// What the app has dropped. Only a rollback leaves that out, because an advance needs
     /// everything.
-    remains: Remains,
+    drift: Drift,
 }
 
 impl<'a> Widening<'a> {
     pub(super) fn of(plan: &'a Plan) -> Result<Self, Error> {
-        Ok(Self { plan, originals: Originals::of(plan)?, remains: Remains::default() })
+        Ok(Self { plan, originals: Originals::of(plan)?, drift: Drift::default() })
     }
 
     pub(super) fn for_rollback(plan: &'a Plan) -> Result<Self, Error> {
-        Ok(Self { remains: Remains::of(plan), ..Self::of(plan)? })
+        Ok(Self { drift: Drift::of(plan), ..Self::of(plan)? })
     }
 
     fn tables(&self) -> std::ops::Range<usize> {
@@ -272,12 +272,11 @@ impl<'a> Widening<'a> {
     /// If a table or its copy is gone, or lacks a column of its key, the triggers are dropped
     /// instead.
     fn triggers(&self, mode: Mode) -> Vec<String> {
-        let each = self.tables().flat_map(|table| {
-            match self.remains.can_have_triggers(self.plan, table) {
+        let each =
+            self.tables().flat_map(|table| match self.drift.can_have_triggers(self.plan, table) {
                 true => rows::triggers(self.plan, &self.originals, table, mode),
                 false => rows::drop_triggers(self.plan, table),
-            }
-        });
+            });
         each.collect()
     }
 
@@ -296,8 +295,8 @@ impl<'a> Widening<'a> {
 
         // If the app has dropped or renamed a table, LOCK TABLES would fail on its old name. A
         // renamed table still has our triggers, so lock every table that has them (`watched`).
-        names.retain(|name| !self.remains.gone.contains(name));
-        names.extend_from_slice(&self.remains.watched);
+        names.retain(|name| !self.drift.gone.contains(name));
+        names.extend_from_slice(&self.drift.watched);
 
         let frame = Some(locks::lock_and_unlock(names));
         Step { transaction: false, frame, ..Step::exclusive(title, sql).on(self.tables()) }

@@ -1,9 +1,8 @@
 //! Builds the triggers that keep a row's old and new ids consistent, no matter how a client writes
 //! the row. There is one trigger for each table and event.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. The *swap* is the step that moves the keys to the new ids. Tables are given by their
-//! position in `plan.tables`, where 0 is the migrated table.
+//! The *swap* is the step that moves the keys to the new ids. Tables are given by their position in
+//! `plan.tables`, where 0 is the migrated table.
 //!
 //! In SQLite, a trigger cannot change a row before it is written. So our triggers run after the
 //! write, and then update the row. They also run when a foreign key action, such as
@@ -15,6 +14,8 @@
 //!
 //! Stored text: the error messages in these triggers are installed in the database, where they
 //! outlive an upgrade. Apps match them to handle the errors.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 mod counters;
 mod key;

@@ -2,11 +2,12 @@
 //! columns: the old id and the new id of the row that it points to. The triggers fill in one column
 //! from the other, and refuse references to missing rows.
 //!
-//! A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference to
-//! it. The *swap* is the step that moves the keys to the new ids.
+//! The *swap* is the step that moves the keys to the new ids.
 //!
 //! Stored text: the error messages in these triggers are installed in the database, where they
 //! outlive an upgrade. Apps match them to handle the errors.
+//!
+//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::super::{Dialect, Sqlite, changed};
 use super::counters::advance_id_counter;

@@ -116,7 +116,7 @@ impl App {
                 findings.filter_map(|it| statements_after(&it.what, "rename`, run: ")),
             );
             if self.trial.session.run("SELECT 1 FROM search WHERE 0 = 1").await.is_ok() {
-                left.push(oddities::CHECK_SEARCH.into());
+                left.push(special_tables::CHECK_SEARCH.into());
             }
             self.run(&left.join("; ")).await.map_err(|(_, error)| error)?;
         }
@@ -163,7 +163,7 @@ impl App {
     /// Describes the schema, the user of each row, the values of plain columns, and the working writes.
     pub(super) async fn describe(&mut self) -> Vec<String> {
         let mut lines = catalog(&mut self.trial).await;
-        let odd = oddities::TABLES.map(|name| (name, "user_id"));
+        let odd = special_tables::TABLES.map(|name| (name, "user_id"));
         for (name, ids) in self.tables.iter().map(|it| (it.name, it.ids().name)).chain(odd) {
             let user = on_old(&format!("(SELECT u.k FROM users u WHERE u.id = t.{ids})"));
             for value in [&user, "body", "extra"] {

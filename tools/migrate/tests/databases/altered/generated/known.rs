@@ -5,8 +5,8 @@ use idgen_migrate::plan::Links;
 use idgen_migrate::session::Engine;
 
 use super::app::{App, options};
-use super::oddities::{PREFIX_INDEX, VIRTUAL_TABLES};
 use super::operator::{Operator, statements_after};
+use super::special_tables::{PREFIX_INDEX, VIRTUAL_TABLES};
 use super::{Scenario, model};
 use crate::altered::{catalog, reopen};
 use crate::obstacles::closed;

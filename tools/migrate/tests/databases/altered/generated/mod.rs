@@ -10,8 +10,8 @@ mod known;
 mod late;
 mod model;
 mod neighbour;
-mod oddities;
 mod operator;
+mod special_tables;
 mod statements;
 mod unwatched;
 
@@ -98,7 +98,7 @@ impl Scenario {
         let middle = if widens { Phase::Backfilled } else { Phase::Verified };
         let earlier = pick(random, &[Phase::Planned, Phase::Backfilling, middle]).min(phase);
         let back_to = pick(random, &[phase, earlier]);
-        let mut oddities = oddities::of(engine).to_vec();
+        let mut oddities = special_tables::of(engine).to_vec();
         oddities.retain(|_| random.below(4) == 0);
         let plain = Self::plain(engine, tables, phase, back_to);
         let neighbour = Neighbour::random(&plain.tables, random);
@@ -233,7 +233,7 @@ async fn run(engine: Engine, target: &Target, seed: u64) -> Result<String, Strin
     let mut scenario = Scenario::random(engine, target, random);
     // MySQL has no unique index on long texts.
     if engine == Engine::MariaDb && is_mysql().await {
-        scenario.oddities.retain(|it| *it == oddities::PREFIX_INDEX);
+        scenario.oddities.retain(|it| *it == special_tables::PREFIX_INDEX);
     }
     scenario.check(scenario.with_random_changes(random).await).await
 }

@@ -8,10 +8,10 @@ use idgen_migrate::{Migration, Options, Phase};
 
 use crate::course::{advance_to, back_to_planned};
 use crate::dump;
-use crate::odd::stops;
 use crate::references::{begun, mismatched, planned, quick_options, shop};
 use crate::server::{Database, run};
 use crate::shop::flakes;
+use crate::unusual_schemas::stops;
 
 /// Creates a database from this SQL, and opens a session on it.
 async fn made(sql: &str) -> (Database, Session) {

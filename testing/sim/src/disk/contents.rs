@@ -14,7 +14,7 @@ use idgen_testkit::SplitMix64;
 /// A power failure loses unsynced name changes (creations and renames) as in a journalling file
 /// system: the changes before a random point survive, and all later ones are lost.
 #[derive(Debug, Default)]
-pub(crate) struct Platter {
+pub(crate) struct DiskContents {
     files: BTreeMap<PathBuf, u64>,
     durable: BTreeMap<PathBuf, u64>,
     /// File creations and renames that are not durable yet, oldest first.
@@ -66,7 +66,7 @@ enum Locked {
     Shared(u32),
 }
 
-impl Platter {
+impl DiskContents {
     pub(crate) fn create_folder(&mut self, folder: &Path) {
         for folder in folder.ancestors() {
             if !self.folders.contains_key(folder) {
@@ -260,10 +260,10 @@ mod tests {
 
     /// Returns every state in which a power failure can leave a record. For each of 50 seeds, it
     /// writes and syncs the record, runs `prepare`, and cuts the power.
-    fn after_losses(prepare: impl Fn(&mut Platter)) -> BTreeSet<Option<Vec<u8>>> {
+    fn after_losses(prepare: impl Fn(&mut DiskContents)) -> BTreeSet<Option<Vec<u8>>> {
         (0..50)
             .map(|seed| {
-                let mut disk = Platter::default();
+                let mut disk = DiskContents::default();
                 disk.create_folder(Path::new("/d"));
                 disk.write(Path::new("/d/new"), b"one", b"one");
                 disk.rename(Path::new("/d/new"), Path::new("/d/record"));
@@ -277,7 +277,7 @@ mod tests {
 
     #[test]
     fn a_power_failure_keeps_synced_changes_and_may_lose_others() {
-        let write = |disk: &mut Platter| {
+        let write = |disk: &mut DiskContents| {
             disk.write(Path::new("/d/new"), b"two", b"two");
             disk.rename(Path::new("/d/new"), Path::new("/d/record"));
         };
@@ -294,7 +294,7 @@ mod tests {
 
     #[test]
     fn a_lock_belongs_to_a_file_and_not_to_its_name() {
-        let (mut disk, path) = (Platter::default(), Path::new("/d/lock"));
+        let (mut disk, path) = (DiskContents::default(), Path::new("/d/lock"));
         disk.create_folder(Path::new("/d"));
         let first = disk.lock(path, false);
         assert!(first.is_some() && disk.lock(path, true).is_none());

@@ -1,6 +1,6 @@
 //! Sequences and notes in SQL databases.
 //!
-//! A *shelf* is one of these two kinds of texts under a key. An entry's *incarnation* is the
+//! A *key space* is one of these two kinds of texts under a key. An entry's *incarnation* is the
 //! server's identity when it was read, and a write of a sequence succeeds only under the same one.
 
 use std::sync::atomic::Ordering;
@@ -9,7 +9,7 @@ use idgen_range::Entry;
 
 use super::evidence::note_name;
 use super::{Engine, PickStatement, Row, SqlClient, Value};
-use crate::client::{Fault, Pending, Shelf, Shelves};
+use crate::client::{Fault, KeySpace, KeySpaces, Pending};
 use crate::paging::{self, Origin, PAGE_SIZE, Page};
 
 impl<DB: Engine> SqlClient<DB> {
@@ -70,22 +70,27 @@ impl<DB: Engine> SqlClient<DB> {
     }
 }
 
-impl<DB: Engine> Shelves for SqlClient<DB> {
-    fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, Entry> {
-        match shelf {
-            Shelf::Notes => Box::pin(self.read_note(key)),
-            Shelf::Sequences => Box::pin(self.read_sequence(key)),
+impl<DB: Engine> KeySpaces for SqlClient<DB> {
+    fn entry<'a>(&'a self, key_space: KeySpace, key: &'a str) -> Pending<'a, Entry> {
+        match key_space {
+            KeySpace::Notes => Box::pin(self.read_note(key)),
+            KeySpace::Sequences => Box::pin(self.read_sequence(key)),
         }
     }
 
-    fn replace<'a>(&'a self, shelf: Shelf, read: &'a Entry, text: &'a str) -> Pending<'a, bool> {
+    fn replace<'a>(
+        &'a self,
+        key_space: KeySpace,
+        read: &'a Entry,
+        text: &'a str,
+    ) -> Pending<'a, bool> {
         Box::pin(async move {
             // The tables or the server's identity are missing. Create them, and let the caller read
             // again.
             if read.incarnation.is_empty() {
-                let needed: PickStatement = match shelf {
-                    Shelf::Notes => |sql| &sql.note,
-                    Shelf::Sequences => |sql| &sql.sequence,
+                let needed: PickStatement = match key_space {
+                    KeySpace::Notes => |sql| &sql.note,
+                    KeySpace::Sequences => |sql| &sql.sequence,
                 };
                 self.ensure_tables_for(needed).await?;
                 return Ok(false);
@@ -93,17 +98,17 @@ impl<DB: Engine> Shelves for SqlClient<DB> {
 
             let Entry { key, incarnation, .. } = read;
             let note = note_name(key);
-            match (shelf, &read.text) {
-                (Shelf::Sequences, Some(old)) => {
+            match (key_space, &read.text) {
+                (KeySpace::Sequences, Some(old)) => {
                     self.write(|sql| &sql.replace_sequence, &[text, key, old, incarnation]).await
                 }
-                (Shelf::Sequences, None) => {
+                (KeySpace::Sequences, None) => {
                     self.write(|sql| &sql.add_sequence, &[text, key, incarnation]).await
                 }
-                (Shelf::Notes, Some(old)) => {
+                (KeySpace::Notes, Some(old)) => {
                     self.write(|sql| &sql.replace_note, &[text, &note, old]).await
                 }
-                (Shelf::Notes, None) => self.write(|sql| &sql.add_note, &[text, &note]).await,
+                (KeySpace::Notes, None) => self.write(|sql| &sql.add_note, &[text, &note]).await,
             }
         })
     }

@@ -10,7 +10,7 @@ use crate::schema::{Plan, Property};
 
 /// How the tables differ from the plan. The default stands for no difference.
 #[derive(Default, PartialEq, Serialize, Deserialize)]
-pub(super) struct Remains {
+pub(super) struct Drift {
     /// The names of the tables and copies that no longer exist.
     pub(super) gone: Vec<String>,
     /// If a table is gone, the names of all tables that have our triggers. It may have been
@@ -20,7 +20,7 @@ pub(super) struct Remains {
     pub(super) lost_columns: Vec<(usize, String)>,
 }
 
-impl Remains {
+impl Drift {
     pub(super) fn of(plan: &Plan) -> Self {
         // The property is never stored. `refresh` sets it, unless nothing is missing.
         plan.json_of(Property::Remains).unwrap_or_default()

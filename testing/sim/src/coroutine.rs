@@ -1,8 +1,8 @@
-//! Runs a blocking task of a simulated process as a coroutine, called an errand. While the errand
+//! Runs a blocking task of a simulated process as a coroutine. While the coroutine
 //! waits, the rest of the simulated world keeps running.
 //!
-//! Architecture invariant: each errand has its own thread, but only one thread of a simulation runs
-//! at a time. The simulator's main thread blocks until the errand yields or ends. Thread scheduling
+//! Architecture invariant: each coroutine has its own thread, but only one thread of a simulation runs
+//! at a time. The simulator's main thread blocks until the coroutine yields or ends. Thread scheduling
 //! therefore has no effect, and the same seed always gives the same result.
 
 use core::time::Duration;
@@ -24,16 +24,16 @@ enum Wait {
     PassesTime,
     /// The wait returns at once, and no time passes.
     IsSkipped,
-    /// The wait suspends the errand, and lets the rest of the world run.
+    /// The wait suspends the coroutine, and lets the rest of the world run.
     Yields(Turns),
 }
 
-/// The channels through which an errand and the simulator's thread take turns.
+/// The channels through which a coroutine and the simulator's thread take turns.
 struct Turns {
-    /// Receives the signal to resume. If the simulator has closed this channel, the errand skips
+    /// Receives the signal to resume. If the simulator has closed this channel, the coroutine skips
     /// all further waits.
     go: Receiver<()>,
-    /// Tells the simulator the time at which the errand wants to resume.
+    /// Tells the simulator the time at which the coroutine wants to resume.
     waits: Sender<Duration>,
 }
 
@@ -60,7 +60,7 @@ pub(crate) fn at_once<R>(task: impl FnOnce() -> R) -> R {
 }
 
 /// Runs a task without yielding: each of its waits just advances the simulated time, and nothing
-/// else runs meanwhile. This holds even if the task is called from inside an errand.
+/// else runs meanwhile. This holds even if the task is called from inside a coroutine.
 pub(crate) fn while_all_wait<R>(task: impl FnOnce() -> R) -> R {
     run_with(Wait::PassesTime, task)
 }
@@ -72,18 +72,18 @@ fn run_with<R>(wait: Wait, task: impl FnOnce() -> R) -> R {
     result
 }
 
-/// A task in progress. If the errand is dropped, the task first runs to its end without waits.
+/// A task in progress. If the coroutine is dropped, the task first runs to its end without waits.
 #[derive(Debug)]
-pub(crate) struct Errand<T> {
+pub(crate) struct Coroutine<T> {
     go: Option<Sender<()>>,
     waits: Receiver<Duration>,
     thread: Option<JoinHandle<T>>,
-    /// The simulated time at which the errand wants to resume.
+    /// The simulated time at which the coroutine wants to resume.
     due: Duration,
 }
 
-impl<T: Send + 'static> Errand<T> {
-    /// Creates an errand that is due at once. The task starts at the first call of
+impl<T: Send + 'static> Coroutine<T> {
+    /// Creates a coroutine that is due at once. The task starts at the first call of
     /// [`resume`](Self::resume).
     pub(crate) fn new(task: impl FnOnce() -> T + Send + 'static) -> Self {
         let ((go, turn), (waits, until)) = (channel(), channel());
@@ -99,7 +99,7 @@ impl<T: Send + 'static> Errand<T> {
         self.due <= now
     }
 
-    /// Runs until the errand waits again. If the errand ends instead, returns its result.
+    /// Runs until the coroutine waits again. If the coroutine ends instead, returns its result.
     pub(crate) fn resume(&mut self) -> Option<T> {
         if let Some(go) = &self.go {
             let _ = go.send(());
@@ -113,13 +113,13 @@ impl<T: Send + 'static> Errand<T> {
     }
 }
 
-impl<T> Drop for Errand<T> {
+impl<T> Drop for Coroutine<T> {
     fn drop(&mut self) {
         self.finish();
     }
 }
 
-impl<T> Errand<T> {
+impl<T> Coroutine<T> {
     /// Runs the task to its end without waits.
     pub(crate) fn finish(&mut self) {
         self.go = None;
@@ -136,11 +136,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_world_goes_on_while_an_errand_waits() {
+    fn the_world_goes_on_while_a_coroutine_waits() {
         let true_time = Arc::new(TrueTime::default());
         let second = Duration::from_secs(1);
         let shared_time = Arc::clone(&true_time);
-        let mut errand = Errand::new(move || {
+        let mut coroutine = Coroutine::new(move || {
             shared_time.wait(second);
             let then = shared_time.now();
             at_once(|| shared_time.wait(second));
@@ -148,28 +148,28 @@ mod tests {
             shared_time.wait(second);
             (then, shared_time.now())
         });
-        assert!(errand.is_due(true_time.now()) && errand.resume().is_none());
+        assert!(coroutine.is_due(true_time.now()) && coroutine.resume().is_none());
         assert_eq!(true_time.now(), Duration::ZERO);
-        assert!(!errand.is_due(true_time.now()));
-        true_time.wait(second * 5); // not an errand
-        assert!(errand.is_due(true_time.now()) && errand.resume().is_none());
-        assert!(errand.is_due(second * 7) && !errand.is_due(second * 6));
-        assert_eq!(errand.resume(), Some((second * 5, second * 6)));
+        assert!(!coroutine.is_due(true_time.now()));
+        true_time.wait(second * 5); // not a coroutine
+        assert!(coroutine.is_due(true_time.now()) && coroutine.resume().is_none());
+        assert!(coroutine.is_due(second * 7) && !coroutine.is_due(second * 6));
+        assert_eq!(coroutine.resume(), Some((second * 5, second * 6)));
     }
 
     #[test]
-    fn a_dropped_errand_ends_without_waits() {
+    fn a_dropped_coroutine_ends_without_waits() {
         let true_time = Arc::new(TrueTime::default());
         let (done, shared_time) = (Arc::new(std::sync::Mutex::new(0)), Arc::clone(&true_time));
         let counter = Arc::clone(&done);
-        let mut errand = Errand::new(move || {
+        let mut coroutine = Coroutine::new(move || {
             for _ in 0..100 {
                 shared_time.wait(Duration::from_secs(1));
                 *counter.lock().unwrap() += 1;
             }
         });
-        assert!(errand.resume().is_none());
-        drop(errand);
+        assert!(coroutine.resume().is_none());
+        drop(coroutine);
         assert_eq!((*done.lock().unwrap(), true_time.now()), (100, Duration::ZERO));
     }
 }

@@ -1,10 +1,10 @@
-//! Warns of the signs that speak against `durable=true`, but are too weak to stop sequences.
+//! Warns of evidence against `durable=true` that is too weak to stop sequences.
 
 use idgen_lease::StoreError;
 use idgen_lease::remote::Server;
 
 use super::{Connection, settings};
-use crate::client::{Client, Doubts};
+use crate::client::{Client, DurabilityWarnings};
 use crate::suspicion::{CLOSED, FACT, KEY, REMEDY};
 
 /// If the server comes back with safe settings, it no longer shows what the unsafe ones have lost.
@@ -13,20 +13,20 @@ const UNSAFE_SETTINGS: &str = "the address says durable=true, but the server's s
     them in the running server, run `idgen store recover` after its next restart, before any process \
     connects";
 
-fn read(server: &Connection) -> Result<Doubts, StoreError> {
-    server.query("inspect the server", Client::doubts)
+fn read(server: &Connection) -> Result<DurabilityWarnings, StoreError> {
+    server.query("inspect the server", Client::durability_warnings)
 }
 
 /// The warnings for a starting process whose address has `durable=true`.
 pub(crate) fn warnings(server: &Connection) -> Vec<String> {
     // Warnings must not fail a start, so a server that does not answer gets none.
-    let Ok(doubts) = read(server) else { return Vec::new() };
+    let Ok(durability_warnings) = read(server) else { return Vec::new() };
 
     let mut warnings = Vec::new();
-    if doubts.has_unsafe_settings && settings::deserve_warning(server) {
+    if durability_warnings.has_unsafe_settings && settings::deserve_warning(server) {
         warnings.push(UNSAFE_SETTINGS.into());
     }
-    if doubts.suspects_recovery {
+    if durability_warnings.suspects_recovery {
         warnings.push(format!("{FACT}; {REMEDY} `idgen store recover`"));
     }
     warnings

@@ -1,14 +1,14 @@
-//! The places in which a store keeps texts, beside its node ids.
+//! The key spaces in which a store keeps strings, in addition to its node ids.
 
-/// A set of texts that the server keeps by key.
+/// A set of strings that the server stores by key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Shelf {
+pub(crate) enum KeySpace {
     Sequences,
     /// The fleet's record, and the traces of moves.
     Notes,
 }
 
-impl Shelf {
+impl KeySpace {
     /// The name on the server. No namespace can have it, because their names contain no dot.
     pub(crate) const fn name(self) -> &'static str {
         match self {

@@ -28,7 +28,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let uuid = Ids::<UuidV7>::from_env()?;
     let ulid = AnyIds::from_env("ulid")?; // a scheme that is chosen at run time works too
     let own_type = Ids::<Event>::from_env()?;
-    // The same layout as a text, which gets the generator of a configuration file.
+    // The same layout as a string, which gets the generator of a configuration file.
     let own_text = AnyIds::without_lease(Recipe::of(Scheme {
         name: Name::new("own-text"),
         layout: "tick=44:sequence=20:random=64".parse()?,

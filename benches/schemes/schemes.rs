@@ -118,7 +118,7 @@ fn print_table(rows: &[Row]) {
     }
 }
 
-/// Says how many ids a second the layout allows, if that is fewer than the generator could make.
+/// Says how many ids per second the layout allows, if that is fewer than the generator could make.
 fn limit(scheme: &Scheme, nanos: f64) -> String {
     let is_limited = Method::of(scheme).is_ok_and(Method::needs_lease);
     let a_second = scheme.capacity().ids_per_second.map(|rate| rate as f64);

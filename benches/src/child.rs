@@ -1,4 +1,4 @@
-//! A forked child that makes ids when its parent asks, so that it can take turns with the parent.
+//! A forked child that generates ids when its parent asks, so that it can take turns with the parent.
 
 use std::io::{self, Read, Write};
 use std::net::Shutdown;

@@ -1,4 +1,4 @@
-//! Public texts of 64-bit ids, beside Sqids, which needs no key and so hides nothing.
+//! Public strings of 64-bit ids, beside Sqids, which needs no key and so hides nothing.
 
 use std::hint::black_box;
 use std::rc::Rc;

@@ -325,13 +325,13 @@ pub fn room<S: IdScheme<Word = u64>>(len: usize) -> Vec<Id<S>> {
 }
 
 /// The usual 41/10/12 layout, with one generator that owns a block of 32 node ids (32 to 63). The
-/// block allows at most 131 million ids a second.
+/// block allows at most 131 million ids per second.
 fn block_of_32() -> [Case; 2] {
     let group = "snowflake/fill/block-of-32-on-2-threads";
     [literal(&format!("{group}/idgen"), 5), limit(group, 5)]
 }
 
-/// The usual 41/10/12 with one worker id. Its limit is 4.096 million ids a second.
+/// The usual 41/10/12 with one worker id. Its limit is 4.096 million ids per second.
 fn one_worker() -> [Case; 2] {
     let group = "snowflake/fill/one-worker-on-2-threads";
     [literal(&format!("{group}/idgen"), 0), limit(group, 0)]

@@ -1,7 +1,7 @@
 //! Benchmarks that format and parse a thousand ids in turn. Texts are written to a buffer on the
 //! stack.
 //!
-//! Each benchmark also has a correctness check, which compares the texts of all implementations and
+//! Each benchmark also has a correctness check, which compares the strings of all implementations and
 //! parses them again. No implementation allocates.
 
 use std::hint::black_box;
@@ -35,7 +35,7 @@ pub fn cases() -> Vec<Case> {
     cases
 }
 
-/// The buffer that collects a text for the correctness check. It is `None` while measuring.
+/// The buffer that collects a string for the correctness check. It is `None` while measuring.
 type To<'t> = Option<&'t mut Vec<u8>>;
 
 /// Consumes a formatted id. While measuring, this only keeps the compiler from optimising the text
@@ -77,7 +77,7 @@ fn writes<W: idgen::Word, N: Copy + 'static>(
     })
 }
 
-/// A case that reads texts of `form` with `read`.
+/// A case that reads strings of `form` with `read`.
 fn reads<W: idgen::Word, N: 'static>(
     name: &str,
     words: &[W],

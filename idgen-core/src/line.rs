@@ -411,7 +411,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// Returns a [`Stall`] if no position is available right now.
     #[inline]
     pub fn reserve(&self, want: u64) -> Result<Run, Stall> {
-        // A batch makes ids about sixteen times as fast as single calls do. Allow it sixteen times
+        // A batch generates ids about sixteen times as fast as single calls do. Allow it sixteen times
         // as many ids between clock readings, so that the readings are about as frequent.
         let every = if want < BATCH { IDS_PER_CLOCK_READ } else { 16 * IDS_PER_CLOCK_READ };
         if self.is_clock_read_due(want, every) {

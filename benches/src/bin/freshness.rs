@@ -3,7 +3,7 @@
 //!
 //!     cargo run --release --manifest-path benches/Cargo.toml --bin freshness -- [--quick]
 //!
-//! Every thread makes ids as fast as it can. Every few microseconds it takes a sample: it makes an
+//! Every thread generates ids as fast as it can. Every few microseconds it takes a sample: it makes an
 //! id, then reads the wall clock, and compares the two times. With batches, it reads the clock
 //! after the whole batch, and compares it with the first id. The clock is always read last, so a
 //! sample can only overstate the age, for example if the thread is paused before it reads the
@@ -110,7 +110,7 @@ fn calling<G: Generator + 'static>(name: &'static str, ids: Arc<G>) -> Row {
 }
 
 /// Builds a row for any way of making ids. Each thread calls `of_thread` once, to get its own
-/// function that makes ids.
+/// function that generates ids.
 fn row<S: IdScheme, N: FnMut() -> Id<S> + 'static>(
     name: &'static str,
     of_thread: impl Fn() -> N + Sync + 'static,

@@ -1,10 +1,10 @@
-//! Measures the rate at which one process makes ids, and checks that all of them are distinct. It
+//! Measures the rate at which one process generates ids, and checks that all of them are distinct. It
 //! uses the usual Snowflake layout (41 bits of time, 10 of worker id, 12 of sequence). It runs both
 //! with one worker id and with a block of 32.
 //!
 //!     cargo run --release --manifest-path benches/Cargo.toml --bin literal -- [--quick]
 //!
-//! The layout has room for 4.096 million ids a second per worker id. A generator can exceed that
+//! The layout has room for 4.096 million ids per second per worker id. A generator can exceed that
 //! rate briefly, because its ids may run a limited time ahead of the clock (the drift). The program
 //! uses up this allowance before it measures, so that it reports a sustainable rate.
 //!

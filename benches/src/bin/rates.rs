@@ -3,12 +3,12 @@
 //!     cargo run --release --manifest-path benches/Cargo.toml --bin rates -- [--quick]
 //!
 //! A tight loop hides two costs: background threads, and caches that grow cold between ids. So each
-//! measurement here is a process of its own, which sleeps between its ids. Above 1,000 ids a second,
+//! measurement here is a process of its own, which sleeps between its ids. Above 1,000 ids per second,
 //! it wakes once a millisecond and makes that millisecond's ids.
 //!
-//! The cost is the processor time of all threads, less that of the same loop without ids. Sleeping
+//! The cost is the CPU time of all threads, less that of the same loop without ids. Sleeping
 //! and checking cost far more than an id and vary more, so the main thread's clock runs only while
-//! it makes ids. The first id is made before the measurement, because it starts the generator.
+//! it generates ids. The first id is made before the measurement, because it starts the generator.
 
 use std::hint::black_box;
 use std::process::{Child, Command, Stdio};
@@ -52,7 +52,7 @@ const TWELVE_BITS: u64 = 4_096_000;
 /// The greatest rate of Sonyflake.
 const SONYFLAKE_RATE: u64 = 25_600;
 
-/// Processes whose rate is below this use so little processor time that they run side by side.
+/// Processes whose rate is below this use so little CPU time that they run side by side.
 const SIDE_BY_SIDE: u64 = 1_000_000;
 
 /// How many random ids are kept, to check that they are distinct.
@@ -234,7 +234,7 @@ impl Pace {
         self.measure(made, || ids.generate().expect("an id").into())
     }
 
-    /// Makes ids at this pace and checks them. Returns the nanoseconds of processor time per id.
+    /// Makes ids at this pace and checks them. Returns the nanoseconds of CPU time per id.
     fn measure(self, made: Made, mut make: impl FnMut() -> u128) -> f64 {
         let pause = Duration::from_millis((1_000 / self.a_second).max(1));
         let burst = usize::try_from(self.a_second.div_ceil(1_000)).expect("a small number");
@@ -274,7 +274,7 @@ fn cheapest_time() -> u64 {
     SystemClock.monotonic().subsec_nanos().into()
 }
 
-/// The processor time of all threads but the calling one, including threads that have ended.
+/// The CPU time of all threads but the calling one, including threads that have ended.
 fn time_of_other_threads() -> Duration {
     let all = processor_time(libc::CLOCK_PROCESS_CPUTIME_ID);
     // The second reading is later, so the difference is negative if there is no other thread.

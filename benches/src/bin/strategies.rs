@@ -155,7 +155,7 @@ fn lane<S: IdScheme>(ids: &Arc<Shared<S>>) -> impl FnMut() -> Id<S> + use<S> {
 }
 
 /// Builds a strategy that makes one id per call. Each thread calls `of_thread` with its thread
-/// number, to get its own function that makes ids.
+/// number, to get its own function that generates ids.
 fn single<N: FnMut() -> Id<Roomy> + 'static>(
     name: &str,
     of_thread: impl Fn(usize) -> N + Clone + Sync + 'static,

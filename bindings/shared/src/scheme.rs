@@ -49,7 +49,7 @@ impl Scheme {
     }
 
     /// The names of the built-in schemes, except those whose ids need data, such as a shard. Programs
-    /// loop over these names and make ids without any.
+    /// loop over these names and generate ids without any.
     pub fn names() -> impl Iterator<Item = &'static str> {
         let schemes = idgen::catalog().iter().chain(idgen::presets()).map(|entry| &entry.scheme);
         schemes.filter(|scheme| scheme.refuse_data().is_ok()).map(|scheme| scheme.name.as_str())

@@ -159,7 +159,7 @@ fn period_in(
     let mut day = zone.to_datetime(now).date();
 
     // If the zone's clocks were just set back across midnight, the next day has already begun once.
-    // Stay in that day. `preceding` leaves out a change at the given instant, so add a second.
+    // Stay in that day. `preceding` omits a change at the given instant, so add a second.
     if let Some(change) = zone.preceding(now.checked_add(SECOND)?).next() {
         let before_change = change.timestamp().checked_sub(SECOND)?;
         day = day.max(zone.to_datetime(before_change).date());

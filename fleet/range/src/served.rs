@@ -29,7 +29,7 @@ pub trait Server {
     /// If the server fails or refuses. The limit in [`Error::Exhausted`] has no meaning.
     fn numbers(&self, name: &str, least: u64, most: u64) -> Result<Run, Error>;
 
-    /// Takes exactly `count` numbers of any kind of sequence, as texts.
+    /// Takes exactly `count` numbers of any kind of sequence, as strings.
     ///
     /// # Errors
     /// As for `numbers`.

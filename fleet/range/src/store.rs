@@ -17,7 +17,7 @@ use crate::served::Server;
 /// - No two writes have the same text.
 pub trait SequenceStore: Send + Sync + fmt::Debug {
     /// Reads the record under `key`, together with the store's current
-    /// [incarnation](Entry::incarnation): a text that changes whenever the store may have lost
+    /// [incarnation](Entry::incarnation): a string that changes whenever the store may have lost
     /// writes.
     ///
     /// # Errors
@@ -82,7 +82,7 @@ pub struct Entry {
     pub text: Option<String>,
     /// A text that changes whenever the store may have lost writes; at most 100 bytes.
     pub incarnation: String,
-    /// The record's version, for stores that compare versions instead of texts.
+    /// The record's version, for stores that compare versions instead of strings.
     pub version: String,
     /// Whether the record is missing, and the store knows that it once existed.
     pub was_removed: bool,

@@ -1,8 +1,8 @@
-//! Writes the numbers of a dated sequence as texts.
+//! Writes the numbers of a dated sequence as strings.
 //!
 //! **Invariant:** a format has the whole date of its period and exactly one count. Every part of a
-//! date has a fixed width. So the length of a text shows where the count ends, even without a
-//! separator, and two texts are equal only if their dates and counts are.
+//! date has a fixed width. So the length of a string shows where the count ends, even without a
+//! separator, and two strings are equal only if their dates and counts are.
 
 use crate::calendar::Period;
 use crate::error::Error;
@@ -13,7 +13,7 @@ const MAX_FORMAT_BYTES: usize = 64;
 /// The fields for the parts of a date, in the order of [`Period::parts`].
 const PARTS: [&str; 3] = ["{year}", "{month}", "{day}"];
 
-/// Neighbouring numbers of a sequence, as texts. A sequence without a format has decimal numbers.
+/// Neighbouring numbers of a sequence, as strings. A sequence without a format has decimal numbers.
 ///
 /// # Example
 /// ```
@@ -39,14 +39,14 @@ pub struct Texts {
 }
 
 impl Texts {
-    /// All texts, in the order of their numbers.
+    /// All strings, in the order of their numbers.
     #[inline]
     pub fn iter(&self) -> impl Iterator<Item = String> {
         let Self { before, run, width, after } = self;
         run.numbers().map(move |number| format!("{before}{number:0width$}{after}"))
     }
 
-    /// Removes the first `count` texts, and returns them. If there are fewer, returns all.
+    /// Removes the first `count` strings, and returns them. If there are fewer, returns all.
     #[must_use]
     pub fn split_to(&mut self, count: u64) -> Self {
         let first = Run { count: count.min(self.run.count), ..self.run };
@@ -54,7 +54,7 @@ impl Texts {
         Self { run: first, ..self.clone() }
     }
 
-    /// The numbers, if the texts consist of nothing else.
+    /// The numbers, if the strings consist of nothing else.
     #[must_use]
     pub fn as_numbers(&self) -> Option<Run> {
         if self.before.is_empty() && self.after.is_empty() { Some(self.run) } else { None }
@@ -69,7 +69,7 @@ impl From<Run> for Texts {
     }
 }
 
-/// A format whose texts cannot repeat, split at its count.
+/// A format whose strings cannot repeat, split at its count.
 pub(crate) struct Format<'a> {
     before: &'a str,
     width: usize,
@@ -164,7 +164,7 @@ impl<'a> Format<'a> {
         filled
     }
 
-    /// The date and the count at their places in a text, or `None` if those places have no digits.
+    /// The date and the count at their places in a string, or `None` if those places have no digits.
     /// It does not check the rest of the text.
     pub(crate) fn read(&self, text: &str) -> Option<(u64, u64)> {
         // Every date has the same width, so the count has a fixed distance from both ends.
@@ -184,7 +184,7 @@ impl<'a> Format<'a> {
         Some((date, count))
     }
 
-    /// Where the date's digit with this place value is, in a text without its count. Returns `None`
+    /// Where the date's digit with this place value is, in a string without its count. Returns `None`
     /// if the period has no such digit; a month, for example, has none for the day.
     fn offset_of_digit(&self, place_value: u64) -> Option<usize> {
         // Format two dates that differ only in that digit, and see where the results differ.

@@ -48,7 +48,7 @@ pub(crate) trait Records: KeySpaces + 'static {
         async { Ok(()) }
     }
 
-    /// Asks the servers about themselves and the user's rights. Writes nothing.
+    /// Asks the servers about themselves and the user's permissions. Writes nothing.
     fn cluster(&self) -> impl Future<Output = Result<Cluster, Fault>> + Send;
 
     /// See [`Client::hosts`]. The default suits an address with one host.
@@ -427,7 +427,7 @@ impl<R: Records> Client for ByVersion<R> {
     }
 }
 
-/// Parses the records, and leaves out blocks of another size than the namespace's.
+/// Parses the records, and omits blocks of another size than the namespace's.
 fn reading(Read { server, now, namespace, blocks }: Read) -> Result<Reading, Fault> {
     let Some(entry) = namespace else {
         return Ok(Reading { server, now, namespace: None, nodes: Vec::new() });

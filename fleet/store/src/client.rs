@@ -60,8 +60,8 @@ pub(crate) trait Client: Any + Send + Sync {
         Box::pin(async { Ok(Vec::new()) })
     }
 
-    /// Examines the server's settings and the user's rights. `is_durable` is the address's claim, and
-    /// `rights_remedy` the remedy for missing rights.
+    /// Examines the server's settings and the user's permissions. `is_durable` is the address's claim, and
+    /// `rights_remedy` the remedy for missing permissions.
     fn check(self: Arc<Self>, is_durable: bool, rights_remedy: String) -> Answer<Vec<Finding>>;
 
     /// Reports SQL tables that lack their primary keys, and so may have two records for one key.

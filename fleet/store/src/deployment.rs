@@ -49,7 +49,7 @@ impl RemoteStore {
         let needs_window =
             in_address.window.is_some() || terms.window > Some(Margins::default().longest_window);
         terms.window = if needs_window { terms.window.max(in_address.window) } else { None };
-        // Leave out a range that only repeats the default.
+        // Omit a range that only repeats the default.
         terms.nodes = terms.nodes.or(in_address.nodes).filter(|&nodes| nodes != Nodes::All);
 
         // A place has a meaning only together with a fleet id.

@@ -120,7 +120,7 @@ impl Etcd {
     /// etcd keeps every old value until it compacts, and refuses writes when its quota is full. It
     /// shows neither setting, but a read of an old revision shows whether that is gone.
     ///
-    /// Returns `None` if a read fails for another reason, such as missing rights. Those have their own
+    /// Returns `None` if a read fails for another reason, such as missing permissions. Those have their own
     /// finding.
     async fn compaction(&self, key: &str) -> Option<Finding> {
         let read =
@@ -230,7 +230,7 @@ impl Records for Etcd {
         let mut alarm = None;
 
         // Test each right without using it: put the request into the `failure` branch of a
-        // transaction that has no condition. etcd checks the rights for that branch, but never runs
+        // transaction that has no condition. etcd checks the permissions for that branch, but never runs
         // it.
         for (right, request) in [("read", "request_range"), ("write", "request_put")] {
             let transaction = json!({ "failure": [{ request: { "key": key } }] });

@@ -79,7 +79,7 @@ impl RemoteStore {
         let is_damaged = key_damage.is_some();
         findings.extend(key_damage);
 
-        // If missing rights keep us from the fleet's record, every further read would only repeat
+        // If missing permissions keep us from the fleet's record, every further read would only repeat
         // that finding.
         let lacks_rights =
             |finding: &Finding| finding.level == Level::Fault && finding.topic == "rights";

@@ -166,7 +166,7 @@ impl RemoteStore {
         self
     }
 
-    /// Refuses the server unless it has this reserve, from which ids go on while the server is away.
+    /// Refuses the server unless it has this reserve, from which ids are generated while the server is unreachable.
     /// An unused server records it. `?outage=1h` in the address does the same.
     #[must_use]
     pub const fn reserving(mut self, reserve: Reserve) -> Self {
@@ -326,7 +326,7 @@ impl RemoteStore {
         self.client.terms.address(&*self.connection, self.client.named_terms())
     }
 
-    /// Whether the address has a password, which the other methods leave out.
+    /// Whether the address has a password, which the other methods omit.
     #[must_use]
     pub fn has_password(&self) -> bool {
         self.connection.address.has_password()

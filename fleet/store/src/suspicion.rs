@@ -7,7 +7,7 @@
 /// The key of the note.
 pub(crate) const KEY: &str = "suspicion";
 
-/// The texts of the note, in which 1 is the format.
+/// The strings of the note, in which 1 is the format.
 pub(crate) const OPEN: &str = "1.open";
 pub(crate) const CLOSED: &str = "1.closed";
 

@@ -56,7 +56,7 @@ impl Certificates {
         })
     }
 
-    /// The verifier of server certificates. Without an authority, it is the result of `otherwise`.
+    /// The verifier of server certificates. Without a certificate authority, it is the result of `otherwise`.
     #[cfg(feature = "tls")]
     pub(crate) fn verifier(
         &self,

@@ -246,7 +246,7 @@ proptest! {
     }
 }
 
-/// Simulates a ticker thread that gets no processor time: the cached tick falls behind the clock's
+/// Simulates a ticker thread that gets no CPU time: the cached tick falls behind the clock's
 /// tick.
 struct Starved {
     cached: AtomicU64,

@@ -51,7 +51,7 @@ pub enum BuildError {
         /// The scheme.
         scheme: Name,
     },
-    /// The layout passed to `Builder::refined` would make ids that are not valid for the scheme, or
+    /// The layout passed to `Builder::refined` would generate ids that are not valid for the scheme, or
     /// from which the scheme would read a different tick.
     NotFiner {
         /// The scheme.

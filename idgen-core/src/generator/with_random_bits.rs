@@ -67,7 +67,7 @@ impl<G: Generator> Generator for WithRandomBits<G> {
     }
 }
 
-/// Tasks do not join the inner queue, because its threads make ids without the random bits.
+/// Tasks do not join the inner queue, because its threads generate ids without the random bits.
 impl<G: ErasedGenerator> ErasedGenerator for WithRandomBits<G> {
     fn scheme(&self) -> &Scheme {
         self.ids.scheme()

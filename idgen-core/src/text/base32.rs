@@ -1,7 +1,7 @@
 //! Crockford's base 32 of fixed width: 13 characters for 64 bits, 26 for 128, most
 //! significant first.
 //!
-//! Crockford's alphabet leaves out I, L, O and U. Encoding writes upper case. Decoding accepts
+//! Crockford's alphabet omits I, L, O and U. Encoding writes upper case. Decoding accepts
 //! either case, and reads I and L as 1, and O as 0. Apart from these variants, each integer has
 //! only one text: the hyphens and the check symbol that Crockford allows are errors here.
 //!
@@ -24,7 +24,7 @@ pub(super) static RADIX: Radix<32, 1024> = Radix::new(b"0123456789ABCDEFGHJKMNPQ
     .alias(b'O', 0)
     .in_either_case();
 
-/// Regular expressions of base 32 texts, for 64 and 128 bits.
+/// Regular expressions of base 32 strings, for 64 and 128 bits.
 pub(super) const PATTERNS: [&str; 2] =
     [r"^[0-9A-FILOa-filo][0-9A-TV-Za-tv-z]{12}$", r"^[0-7ILOilo][0-9A-TV-Za-tv-z]{25}$"];
 
@@ -85,7 +85,7 @@ mod tests {
         assert_eq!((error.at(), error.found()), (0, Some('8')));
     }
 
-    /// The expected texts were computed independently, by long division in Python.
+    /// The expected strings were computed independently, by long division in Python.
     #[test]
     fn reference_long_division() {
         for (text, word) in [

@@ -3,9 +3,9 @@
 //! This form uses Bitcoin's alphabet, which omits the easily confused characters 0, I, O and l. The
 //! digit for zero is therefore "1".
 //!
-//! An id is written as one number and padded on the left with "1" to the fixed width, so that texts
+//! An id is written as one number and padded on the left with "1" to the fixed width, so that strings
 //! sort as the ids do. Bitcoin's own encoding has no fixed width: it writes one "1" for each
-//! leading zero byte, so its texts do not sort.
+//! leading zero byte, so its strings do not sort.
 //!
 //! Source: Bitcoin Core, `src/base58.h` and `src/base58.cpp`; the alphabet is also in
 //! draft-msporny-base58-03, section 2.
@@ -15,7 +15,7 @@ use super::radix::Radix;
 pub(super) static RADIX: Radix<58, 3364> =
     Radix::new(b"123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz");
 
-/// Regular expressions for texts in base 58, for 64 and 128 bits.
+/// Regular expressions for strings in base 58, for 64 and 128 bits.
 pub(super) const PATTERNS: [&str; 2] =
     [r"^[1-9A-HJ-NP-Za-j][1-9A-HJ-NP-Za-km-z]{10}$", r"^[1-9A-HJ-NP-Y][1-9A-HJ-NP-Za-km-z]{21}$"];
 
@@ -49,7 +49,7 @@ mod tests {
         }
     }
 
-    /// The expected texts were computed independently, by long division in Python.
+    /// The expected strings were computed independently, by long division in Python.
     #[test]
     fn reference_long_division() {
         for (text, word) in [

@@ -1,7 +1,7 @@
 //! Base 62 of fixed width: 11 characters for 64 bits, 22 for 128, most significant first.
 //!
 //! Base 62 has no standard. This module uses KSUID's alphabet: 0-9, A-Z, a-z. That alphabet is in
-//! the order of ASCII, so that texts sort as the integers do. Other alphabets put lower case first.
+//! the order of ASCII, so that strings sort as the integers do. Other alphabets put lower case first.
 //!
 //! Source: KSUID, `base62.go`, <https://github.com/segmentio/ksuid>.
 
@@ -10,14 +10,14 @@ use super::radix::Radix;
 pub(super) static RADIX: Radix<62, 3844> =
     Radix::new(b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz");
 
-/// Regular expressions for texts in base 62, for 64 and 128 bits.
+/// Regular expressions for strings in base 62, for 64 and 128 bits.
 pub(super) const PATTERNS: [&str; 2] = [r"^[0-9A-L][0-9A-Za-z]{10}$", r"^[0-7][0-9A-Za-z]{21}$"];
 
 #[cfg(test)]
 mod tests {
     use crate::text::Form;
 
-    /// The expected texts were computed independently, by long division in Python.
+    /// The expected strings were computed independently, by long division in Python.
     #[test]
     fn reference_long_division() {
         for (text, word) in [

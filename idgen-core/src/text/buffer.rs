@@ -30,7 +30,7 @@ impl TextBuf {
     /// 40 bytes, and can be written as five `u64` values.
     const CAPACITY: usize = 39;
 
-    /// Builds a text of `len` characters from `words`. Each `u64` packs eight characters, with the
+    /// Builds a string of `len` characters from `words`. Each `u64` packs eight characters, with the
     /// first one in its lowest byte.
     ///
     /// The buffer is written eight bytes at a time for speed. A CPU stalls if it has to load a

@@ -21,7 +21,7 @@ const SAFE_DIGITS: usize = 19;
 /// combined as `front * SAFE_VALUES + back`.
 const SAFE_VALUES: u64 = 10_u64.pow(19);
 
-/// Regular expressions of decimal texts, for 64 and 128 bits.
+/// Regular expressions of decimal strings, for 64 and 128 bits.
 pub(super) const PATTERNS: [&str; 2] = [r"^(0|[1-9][0-9]{0,19})$", r"^(0|[1-9][0-9]{0,38})$"];
 
 /// Number of digits of the greatest integer.

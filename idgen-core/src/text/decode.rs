@@ -1,4 +1,4 @@
-//! Reads a text in any form.
+//! Reads a string in any form.
 
 use super::{Form, ParseError, base32, base58, base62, decimal, diagnosis, hex, uuid};
 use crate::Word;

@@ -21,7 +21,7 @@ pub(super) fn diagnose<W: Word>(form: Form, text: &str) -> ParseError {
     ParseError { form, wide: is_wide::<W>(), at, found, fault, lower: false }
 }
 
-/// Finds the first error in a text of fixed width, and returns its byte offset and kind.
+/// Finds the first error in a string of fixed width, and returns its byte offset and kind.
 ///
 /// Extra characters are reported as a wrong length, even if they are also invalid. An overflow is
 /// reported only if the length is right.

@@ -134,7 +134,7 @@ impl ParseError {
         matches!(self.fault, Fault::Overflow)
     }
 
-    /// Adapts the error to a text whose digits begin after `offset` bytes.
+    /// Adapts the error to a string whose digits begin after `offset` bytes.
     pub(crate) const fn after(mut self, offset: usize) -> Self {
         self.at += offset;
         self

@@ -198,7 +198,7 @@ impl Form {
         }
     }
 
-    /// Reads the same texts as [`decode`](Self::decode), one character at a time, so that it can
+    /// Reads the same strings as [`decode`](Self::decode), one character at a time, so that it can
     /// run at compile time.
     pub(crate) const fn decode_const<W: Word>(self, text: &str) -> Option<u128> {
         let text = text.as_bytes();

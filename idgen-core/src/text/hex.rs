@@ -7,7 +7,7 @@ use super::TextBuf;
 use super::vectors::Vectors;
 use crate::Word;
 
-/// Regular expressions of hexadecimal texts, for 64 and 128 bits.
+/// Regular expressions of hexadecimal strings, for 64 and 128 bits.
 pub(super) const PATTERNS: [&str; 2] = [r"^[0-9A-Fa-f]{16}$", r"^[0-9A-Fa-f]{32}$"];
 
 /// Number of characters in the text of any integer of type `W`.

@@ -12,8 +12,8 @@
 //! Decoding looks up four characters at a time and adds the results. It need not multiply them,
 //! because the table entries are already multiplied by `BASE^3`, `BASE^2`, `BASE` or 1.
 //!
-//! Architecture invariant: texts sort in the same order as their integers. This needs two things.
-//! First, all texts of an integer type have the same width, which is just enough for the largest
+//! Architecture invariant: strings sort in the same order as their integers. This needs two things.
+//! First, all strings of an integer type have the same width, which is just enough for the largest
 //! integer. Second, the symbols of the alphabet are in ascending order. [`Radix::new`] checks the
 //! alphabet at compile time.
 
@@ -263,7 +263,7 @@ impl<const BASE: usize, const PAIRS: usize> Radix<BASE, PAIRS> {
         front + back
     }
 
-    /// Returns the number of characters in the last group of a text (one to eight), and `BASE` to
+    /// Returns the number of characters in the last group of a string (one to eight), and `BASE` to
     /// the power of that number.
     const fn last_group(width: usize) -> (usize, u64) {
         let characters = (width - 1) % GROUP + 1;

@@ -16,7 +16,7 @@ use crate::Word;
 /// Number of characters of the text.
 pub(super) const WIDTH: usize = 36;
 
-/// Regular expressions of UUID texts, for 64 and 128 bits.
+/// Regular expressions of UUID strings, for 64 and 128 bits.
 pub(super) const PATTERNS: [&str; 2] = [
     r"^0{8}-0{4}-0{4}-[0-9A-Fa-f]{4}-[0-9A-Fa-f]{12}$",
     r"^[0-9A-Fa-f]{8}-([0-9A-Fa-f]{4}-){3}[0-9A-Fa-f]{12}$",

@@ -1,4 +1,4 @@
-//! Tests what the conformance suite leaves out: that the random bits vary, that ids are in order
+//! Tests what the conformance suite omits: that the random bits vary, that ids are in order
 //! across threads, and that no node field holds the address of a real machine.
 
 use std::collections::HashSet;

@@ -44,7 +44,7 @@ pub(super) fn literal(text: &str) -> String {
     }
 }
 
-/// Returns a dollar-quote delimiter that ends in `name`, and occurs in none of the texts.
+/// Returns a dollar-quote delimiter that ends in `name`, and occurs in none of the strings.
 pub(super) fn delimiter(name: &str, texts: &[&str]) -> String {
     let mut mark = format!("${name}$");
     while texts.iter().any(|text| text.contains(&mark)) {

@@ -36,7 +36,7 @@ pub(crate) fn is_same_kind(one: &Entry, other: &Entry) -> bool {
     kind(one) == kind(other)
 }
 
-/// The entry of this scheme, if it makes ids and is the first of its kind in the catalog. Slow tests
+/// The entry of this scheme, if it generates ids and is the first of its kind in the catalog. Slow tests
 /// take only these.
 pub(crate) fn first_of_its_kind(name: &str) -> Option<&'static Entry> {
     let entry = idgen::find(name).filter(|entry| entry.makes_ids())?;

@@ -1,4 +1,4 @@
-//! Public ids. `bindings/vectors.json` has their reference texts.
+//! Public ids. `bindings/vectors.json` has their reference strings.
 
 use idgen::public::{Error, Numbers, PublicIds};
 use proptest::prelude::*;
@@ -31,7 +31,7 @@ proptest! {
         }
     }
 
-    /// Unrelated texts agree in about 0.5 of their 22 digits, and half of the pairs ascend.
+    /// Unrelated strings agree in about 0.5 of their 22 digits, and half of the pairs ascend.
     #[test]
     fn prop_neighbours_have_unrelated_texts(first in 0..u64::MAX - 1_000) {
         let ids = orders(OLD);

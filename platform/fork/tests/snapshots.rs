@@ -130,7 +130,7 @@ fn copies_draw_different_random_bits() {
         let generators: [&dyn Fn() -> u128; 7] = [
             &|| UuidV4::generate().into(),
             &|| v4.generate().unwrap().into(),
-            // Leave out the time, which could tell the copies apart.
+            // Omit the time, which could tell the copies apart.
             &|| u128::from(UuidV7::generate()) % (1 << 48),
             &|| u128::from(v7.generate().unwrap()) % (1 << 48),
             &|| u128::from(UuidV1::generate()) % (1 << 48),
@@ -318,7 +318,7 @@ fn the_hook_stops_generators_without_a_lease_on_all_threads_and_moves_the_clock(
     });
 }
 
-/// The clock steps forward while threads make ids, and no copy exists.
+/// The clock steps forward while threads generate ids, and no copy exists.
 #[test]
 fn false_alarms_fail_no_call() {
     static RESTORES: AtomicU64 = AtomicU64::new(0);

@@ -1,4 +1,4 @@
-//! Fuzzes the text forms of ids. Parsing never panics. Parsing and then formatting a text gives its
+//! Fuzzes the text forms of ids. Parsing never panics. Parsing and then formatting a string gives its
 //! canonical form. Formatting and then parsing an integer gives the same integer.
 #![no_main]
 

@@ -17,7 +17,7 @@
 //! - [`Fleet`]: no tick is granted twice when a fleet moves to another store, when a node id passes
 //!   from one store's range to another's, or after a witness has noticed a restore. The model can
 //!   switch off each [`Guard`].
-//! - [`Reserve`]: ids go on from the reserve in an outage. No tick is issued twice if the store
+//! - [`Reserve`]: id generation continues from the reserve in an outage. No tick is issued twice if the store
 //!   loses writes, or if the reserve ends, or if it loses writes once while the reserve ends. The
 //!   model can switch off each [`Rule`].
 //! - [`Vote`]: no tick is issued twice when a namespace changes its configuration, through aborts,

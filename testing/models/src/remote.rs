@@ -105,7 +105,7 @@ impl Remote {
     fn ask(&self, state: &State, holding: &mut Holding, length: u64) -> Option<Update> {
         // A real holder estimates the store's time. Here the holder knows it exactly. That hides no
         // bug: at worst, a holder that overestimates asks for a window that ends too late, and the
-        // store refuses it (`Part::End`). If a test leaves out that safeguard, let the holder
+        // store refuses it (`Part::End`). If a test omits that safeguard, let the holder
         // overestimate by 3 ticks.
         let beyond = if self.lacks(Part::End) { 3 } else { 0 };
         let now = time(state.now + SERVER_SKEW + beyond);

@@ -19,7 +19,7 @@
 //! - *Losses.* The store forgets all marks, which is the worst case. It keeps any version of the
 //!   fleet's record, or none. The next request notices the loss in both namespaces.
 //!
-//! The model leaves out adding a reserve to a store that is in use, moves, restores that the store
+//! The model omits adding a reserve to a store that is in use, moves, restores that the store
 //! does not notice, and the change between the two generators of a process.
 
 use stateright::{Model, Property};
@@ -70,7 +70,7 @@ pub struct Reserve {
     /// Whether the operator can run `idgen store reserve off`.
     pub ends: bool,
     /// Whether the store can stop answering for good. The model then looks for an execution in which
-    /// ids go on.
+    /// id generation continues.
     pub has_outage: bool,
     /// The safeguard that is left out.
     pub without: Option<Rule>,

@@ -22,7 +22,7 @@ pub enum Fault {
     Pause,
     /// A process is paused in the middle of a call to the disk or the server.
     ///
-    /// During the pause, another process takes a node id, makes ids and ends. If the paused
+    /// During the pause, another process takes a node id, generates ids and ends. If the paused
     /// process's node id is free, the other process can get it. Sometimes the folder is also
     /// removed, or the server is replaced.
     PauseInCall,

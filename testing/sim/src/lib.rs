@@ -2,7 +2,7 @@
 //! Users do not need this crate: it tests idgen itself.
 //!
 //! Each seed makes a *world*: hosts with their own clocks, and processes on them that lease node
-//! ids and make ids. The leases are recorded in a folder on a shared disk, or on a server that can
+//! ids and generate ids. The leases are recorded in a folder on a shared disk, or on a server that can
 //! lose its last writes (see [`Place`]). On servers, an operator also moves the fleet, divides its
 //! node ids between two stores, or restores a backup.
 //!
@@ -12,7 +12,7 @@
 //!
 //! The simulator injects [faults](Fault) into the world, one after the other. It checks that no id
 //! repeats, and that the ids of each generator increase. At the end all faults stop, and every
-//! process must be able to make ids again.
+//! process must be able to generate ids again.
 //!
 //! ```
 //! use idgen_sim::World;

@@ -12,7 +12,7 @@ pub struct Report {
     pub worlds: u64,
     /// Hours of simulated time that processes lived, summed over all processes.
     pub node_hours: f64,
-    /// The part of `node_hours` in which processes were able to make ids.
+    /// The part of `node_hours` in which processes were able to generate ids.
     pub issuing_hours: f64,
     /// Number of ids, all different.
     pub ids: u64,

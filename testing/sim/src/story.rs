@@ -159,7 +159,7 @@ impl Fault {
         faults.retain(|fault| !Story::OWN_FAULTS.contains(fault));
         faults.extend(story.faults());
         if has_reserve || story == Story::ShiftingReserve {
-            // After a loss, a reserve is away for long. With frequent losses it would never be used.
+            // After a loss, a reserve is unavailable for long. With frequent losses it would never be used.
             faults.retain(|fault| *fault != Self::PromotedReplica || random.below(4) == 0);
             faults.extend([Self::CutOff; 4]);
         }

@@ -56,7 +56,7 @@ pub struct World {
     faults: BTreeMap<Fault, u64>,
     /// How long processes lived, summed over all of them, in nanoseconds.
     lived: u128,
-    /// The part of `lived` in which the processes were able to make ids.
+    /// The part of `lived` in which the processes were able to generate ids.
     issued: u128,
 }
 
@@ -281,7 +281,7 @@ impl World {
         self.env.log(what);
     }
 
-    /// Gives a process its turn: starts it if it is dead, and lets it renew its lease and make ids.
+    /// Gives a process its turn: starts it if it is dead, and lets it renew its lease and generate ids.
     fn run_process(&mut self, number: usize) {
         let began = self.now();
         if began < self.processes[number].idle_until || !self.is_deployed(number) {
@@ -324,7 +324,7 @@ impl World {
             self.delay_restart(number);
         }
         // If this process waited or made slow calls, simulated time has passed for all processes.
-        // Count that time in the statistics of how long processes lived and could make ids.
+        // Count that time in the statistics of how long processes lived and could generate ids.
         self.live_for(self.now() - began);
     }
 

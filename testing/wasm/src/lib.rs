@@ -9,7 +9,7 @@ use idgen::prelude::*;
 use idgen::uuid::{UuidV1, UuidV6};
 use wasm_bindgen::prelude::*;
 
-/// Makes `count` ids in the named way, and returns their texts.
+/// Makes `count` ids in the named way, and returns their strings.
 #[wasm_bindgen]
 pub fn ids(way: &str, count: usize) -> Result<Vec<String>, JsError> {
     Ok(match way {

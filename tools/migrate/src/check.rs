@@ -82,7 +82,7 @@ pub(crate) const TYPES: &str = "types";
 pub(crate) const COLUMNS: &str = "columns";
 /// The database generates the old ids, but cannot generate the new ones.
 pub(crate) const KEY_DEFAULT: &str = "key-default";
-/// The views for the next version of an app have the columns, defaults and rights of their tables.
+/// The views for the next version of an app have the columns, defaults and privileges of their tables.
 pub(crate) const VIEWS: &str = "views";
 
 /// No client takes numbers from the old key's sequence, and writes them as new ids.

@@ -58,7 +58,7 @@ impl Headroom {
         for (table, column) in
             catalog.all_columns().filter(|(_, column)| column.kind == Kind::Integer)
         {
-            // `None` for a table that cannot be migrated, which `catalog.tables` leaves out.
+            // `None` for a table that cannot be migrated, which `catalog.tables` omits.
             let number = catalog.tables.iter().position(|known| known == table);
             let Some(KeyRange { last, greatest }) =
                 read_key_range(session, &catalog, number, table, column).await?

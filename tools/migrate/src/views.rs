@@ -46,7 +46,7 @@ pub struct Views {
 
 impl Views {
     /// Prepares to create the views of these migrations in `schema`. If the schema exists, its views
-    /// get the columns, defaults and rights that the tables have now. `migrations` may then be empty,
+    /// get the columns, defaults and privileges that the tables have now. `migrations` may then be empty,
     /// and the migrations may have been forgotten.
     ///
     /// # Errors
@@ -171,7 +171,7 @@ impl Views {
     }
 
     /// Returns the statements that create a role for the next version of the app. That role has the
-    /// rights and settings of `role`, but the schema of views comes first in its `search_path`. Its
+    /// privileges and settings of `role`, but the schema of views comes first in its `search_path`. Its
     /// name joins both names, as in `app_next`. `None` stands for the owner of the migrated table.
     ///
     /// # Errors

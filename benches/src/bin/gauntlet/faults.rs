@@ -226,7 +226,7 @@ fn lateness(made: &mut Made, next: &mut Next, millis: &dyn Fn(u128) -> i64) -> R
 
 /// Checks that a restart with the clock set back repeats no id.
 ///
-/// A forked child makes ids, and exits without releasing anything, as in a crash. The parent, which
+/// A forked child generates ids, and exits without releasing anything, as in a crash. The parent, which
 /// has made no ids yet, then sets the clock back and acts as the restarted program.
 fn restart(subject: &Subject, folder: &Path) -> Verdict {
     let before = in_child(|| {

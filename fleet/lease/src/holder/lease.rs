@@ -144,7 +144,7 @@ impl Lease {
     }
 
     /// Says that the lease's layout is a successor, and when it began. After the next change of the
-    /// layout, [`Leased::succession`](crate::Leased::succession) then leaves out still older ids.
+    /// layout, [`Leased::succession`](crate::Leased::succession) then omits still older ids.
     pub fn since(mut self, change: Option<UnixTime>) -> Self {
         self.since = change;
         self

@@ -116,7 +116,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         state.rest().phase() == Phase::Awake && node.is_some_and(|node| node.is_renewing())
     }
 
-    /// The state of the [reserve](crate::fleet::Reserve), from which ids go on while
+    /// The state of the [reserve](crate::fleet::Reserve), from which ids are generated while
     /// [`health`](Self::health) is bad. `None` if the store has no reserve, or the node id is fixed.
     #[must_use]
     pub fn reserve(&self) -> Option<ReserveHealth> {

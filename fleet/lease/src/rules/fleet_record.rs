@@ -3,7 +3,7 @@
 //! A *fleet* is the set of processes that take their node ids from one store. The record has the
 //! fleet's identity, the range of node ids that the store grants, the part of them that is set
 //! aside for outages (the *reserve*), and the store's state in a move to another server. It is one
-//! of the store's *notes*, which are short texts under a key.
+//! of the store's *notes*, which are short strings under a key.
 //!
 //! A move first *seals* its source, which then grants nothing more. The target is *arriving* until
 //! the copy is complete. Two random numbers keep overlapping attempts apart: `seal` identifies the

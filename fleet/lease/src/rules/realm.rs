@@ -102,7 +102,7 @@ impl Realm {
             _ => name.to_string(),
         };
 
-        // Leave out `--namespace` if the command derives the same name by itself. With `--layout`,
+        // Omit `--namespace` if the command derives the same name by itself. With `--layout`,
         // it always calls the scheme `custom`, so a scheme with another name needs the flag.
         let is_implied =
             self.namespace == self.original && (!self.by_layout || name.as_str() == "custom");

@@ -131,7 +131,7 @@ pub trait Records: Store + Changes {
     /// If the store cannot be reached.
     fn namespaces(&self) -> Result<Vec<Name>, StoreError>;
 
-    /// Like [`namespaces`](Self::namespaces), but quick, and without special rights. The list can
+    /// Like [`namespaces`](Self::namespaces), but quick, and without special permissions. The list can
     /// be incomplete on a Redis that has many other keys or denies `SCAN`.
     ///
     /// # Errors
@@ -153,7 +153,7 @@ pub trait Records: Store + Changes {
     /// If the store cannot be reached, or the namespace's own record cannot be read.
     fn contents(&self, namespace: Name) -> Result<Option<Contents>, StoreError>;
 
-    /// Fails if [`contents`](Self::contents) leaves out a record because it is unreadable.
+    /// Fails if [`contents`](Self::contents) omits a record because it is unreadable.
     #[doc(hidden)]
     fn check_marks(&self, _namespace: Name) -> Result<(), StoreError> {
         Ok(())

@@ -19,7 +19,7 @@ const HALF: u8 = 50;
 /// The longest outage, in seconds. A reserve is also unavailable for this long after a loss.
 const MAX_OUTAGE_SECONDS: u32 = 7 * 86_400;
 
-/// How long ids go on without the store, and how many node ids are set aside for that.
+/// How long id generation continues without the store, and how many node ids are set aside for that.
 ///
 /// # Example
 /// ```
@@ -65,7 +65,7 @@ impl Reserve {
         }
     }
 
-    /// How long ids go on without the store.
+    /// How long id generation continues without the store.
     #[must_use]
     pub const fn outage(self) -> Duration {
         Duration::from_secs(self.seconds as u64)

@@ -48,25 +48,25 @@ impl StoredScheme {
     }
 }
 
-/// The layout in a text that [`StoredScheme::describe`] has written, or `None` if it is unreadable.
+/// The layout in a string that [`StoredScheme::describe`] has written, or `None` if it is unreadable.
 pub(crate) fn layout_in(description: &str) -> Option<Layout> {
     let (_scheme, rest) = description.split_once(" ids of ")?;
     let layout = rest.split(' ').next()?;
     layout.parse().ok()
 }
 
-/// The name of the scheme in such a text.
+/// The name of the scheme in such a string.
 pub(crate) fn scheme_in(description: &str) -> &str {
     description.split(' ').next().unwrap_or_default()
 }
 
-/// The tick length and the epoch in such a text, if it has them.
+/// The tick length and the epoch in such a string, if it has them.
 pub(crate) fn time_in(description: &str) -> Option<&str> {
     let (_layout, time) = description.split_once(" in ticks of ")?;
     Some(time)
 }
 
-/// Whether two such texts describe one id space: the same tick, node id and sequence number give
+/// Whether two such strings describe one id space: the same tick, node id and sequence number give
 /// the same id in both. The names of schemes and fields may differ, and so may the division of a
 /// node id into fields.
 pub(crate) fn is_same_space(one: &str, other: &str) -> bool {
@@ -100,7 +100,7 @@ impl<'a> IdSpace<'a> {
     }
 }
 
-/// The name of the scheme in such a text, with a fingerprint of the whole text.
+/// The name of the scheme in such a string, with a fingerprint of the whole text.
 /// Returns `None` if that is not a valid name.
 pub(crate) fn namespace_by_layout(description: &str) -> Option<Name> {
     // Truncate the name, so that it stays within the length limit with its suffix.
@@ -116,7 +116,7 @@ pub(crate) fn stem<'a>(name: &'a str, separator: &str) -> Option<&'a str> {
     if is_fingerprint { stem.strip_suffix(separator) } else { None }
 }
 
-/// Whether such a text describes a *short counter*.
+/// Whether such a string describes a *short counter*.
 ///
 /// After a loss, a scheme without time continues at the microseconds since 1970, which lie above
 /// every count that the store may have forgotten. A short counter has too few bits for that.

@@ -2,7 +2,7 @@
 //!
 //! A *fence* is the time at which a voted [change](crate::change) takes effect. A namespace can
 //! have two: one where it begins, and one where it ends. The store keeps them in *notes*, short
-//! texts that a holder reads after each grant.
+//! strings that a holder reads after each grant.
 //!
 //! A change is *binding* once it is committed, and *final* once it can no longer be aborted. A node
 //! id's *mark* is the end of its last window. A *reserve* is a second namespace with long windows for

@@ -16,7 +16,7 @@ pub fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
     std::fs::read(path).map(decoded)
 }
 
-/// Like [`read`], for a file that must be a text.
+/// Like [`read`], for a file that must be a string.
 ///
 /// # Errors
 /// If the file cannot be read, or is neither in UTF-8 nor in UTF-16 with a byte-order mark.
@@ -26,7 +26,7 @@ pub fn read_text(path: impl AsRef<Path>) -> io::Result<String> {
     String::from_utf8(read(path)?).map_err(unknown)
 }
 
-/// Converts a text to UTF-8. Bytes that fail to decode are not a text, and are returned unchanged.
+/// Converts a string to UTF-8. Bytes that fail to decode are not a string, and are returned unchanged.
 fn decoded(bytes: Vec<u8>) -> Vec<u8> {
     let of_utf16 = |unit: fn([u8; 2]) -> u16| {
         let units: Vec<_> = bytes.as_chunks().0.iter().copied().map(unit).collect();

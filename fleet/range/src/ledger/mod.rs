@@ -2,7 +2,7 @@
 //! store.
 //!
 //! **Invariant:** a write succeeds only if neither the record nor the store's incarnation has
-//! changed since the record was read. (The incarnation is a text that changes whenever the store
+//! changed since the record was read. (The incarnation is a string that changes whenever the store
 //! may have lost writes.) A record's `next` only grows, with one exception: the process that
 //! reserved the last range may give back the numbers that it has not issued.
 //!

@@ -25,7 +25,7 @@ use crate::served::{Change, Description, Server};
 use crate::stride::Stride;
 use crate::texts::Format;
 
-/// An ordered sequence takes up to this many numbers as texts, which needs no read before it. It
+/// An ordered sequence takes up to this many numbers as strings, which needs no read before it. It
 /// takes more as a range, which has a short answer and a higher limit.
 const MAX_ORDERED_TEXTS: u64 = 100;
 
@@ -157,7 +157,7 @@ impl Served<'_> {
         let expires = self.ledger.clock.monotonic() + GRANT_LASTS;
         let empty_grant = Grant { run, date: 0, era: restore::era(), expires };
 
-        // The server has two requests: one for finished texts, and one for a range.
+        // The server has two requests: one for finished strings, and one for a range.
         let is_short_ordered = last_seen.kind == Kind::Ordered && *needed <= MAX_ORDERED_TEXTS;
         let asks_for_texts = *needed > 0 && (last_seen.kind.reuses_numbers() || is_short_ordered);
 
@@ -341,7 +341,7 @@ impl Served<'_> {
     }
 }
 
-/// Parses the texts of one answer. Returns `None` if the sequence cannot have issued them, for
+/// Parses the strings of one answer. Returns `None` if the sequence cannot have issued them, for
 /// whatever reason; the caller reports that.
 fn read_texts(record: &Record, texts: &[String]) -> Option<Taken> {
     let Taken { date, run } = match &record.kind {
@@ -362,14 +362,14 @@ fn read_texts(record: &Record, texts: &[String]) -> Option<Taken> {
         return None;
     }
 
-    // Only the first texts were parsed. To check them all, format the run again and compare. The
+    // Only the first strings were parsed. To check them all, format the run again and compare. The
     // era and the expiry play no part in formatting.
     let grant = Grant { run, date, era: 0, expires: GRANT_LASTS };
     let expected = grant.texts(&record.kind).ok()?;
     if expected.iter().eq(texts.iter().cloned()) { Some(Taken { date, run }) } else { None }
 }
 
-/// Infers a run from the first two of its decimal texts. Returns `None` if they begin no valid run.
+/// Infers a run from the first two of its decimal strings. Returns `None` if they begin no valid run.
 fn read_decimal_run(record: &Record, texts: &[String]) -> Option<Run> {
     // Every number of a sequence fits both `i64` and `u64`.
     let number = |text: &String| u64::try_from(text.parse::<i64>().ok()?).ok();

@@ -20,8 +20,8 @@ impl Sequence {
         self.lock().record.kind.clone()
     }
 
-    /// Takes `count` consecutive numbers as texts. This works for every [`Kind`], and is the only
-    /// way to take from a dated sequence. All texts of one call have the same date.
+    /// Takes `count` consecutive numbers as strings. This works for every [`Kind`], and is the only
+    /// way to take from a dated sequence. All strings of one call have the same date.
     ///
     /// # Errors
     /// As for [`take`](Self::take).

@@ -2,7 +2,7 @@
 //! number.
 //!
 //! A sequence with a full buffer may not contact the store for an hour, and would not learn that it
-//! has stopped. But a loss stops all sequences of a store together, and a recovery mends them
+//! has stopped. But a loss stops all sequences of a store together, and a recovery repairs them
 //! together. So a review reads a small sample, and reads all records only if that shows a change.
 
 use core::time::Duration;
@@ -38,7 +38,7 @@ impl Sequences {
     /// In a forked child, it includes the inherited sequences that the child has used.
     ///
     /// From time to time, the call compares the sequences with the store in the background, with a
-    /// few requests. A later call then shows that they have stopped, or have been mended. A sequence
+    /// few requests. A later call then shows that they have stopped, or have been repaired. A sequence
     /// that is stopped as a precaution still issues the numbers in its buffer.
     #[must_use]
     pub fn statuses(&self) -> Vec<Status> {

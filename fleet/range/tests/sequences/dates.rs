@@ -63,7 +63,7 @@ fn step(clock_error: BoxedStrategy<i64>) -> impl Strategy<Value = Step> {
     ]
 }
 
-/// Runs the steps from shortly before a midnight, and returns all texts in the order of their issue.
+/// Runs the steps from shortly before a midnight, and returns all strings in the order of their issue.
 fn run(kind: &Kind, midnight: i64, steps: &[Step]) -> Vec<String> {
     let store = Store::at(midnight - 12);
     store.process().create_with("bills", kind, None).unwrap();

@@ -27,7 +27,7 @@ pub(crate) struct Inaccessible {
 }
 
 impl Cluster {
-    /// `rights_remedy` is the remedy for missing rights.
+    /// `rights_remedy` is the remedy for missing permissions.
     pub(crate) fn findings(self, rights_remedy: &str) -> Vec<Finding> {
         let Self { product, voters, denied, inaccessible, alarm, losses, extra_findings } = self;
         let product = product.trim_end();

@@ -36,7 +36,7 @@ impl Info {
     }
 }
 
-/// Runs all checks of the server. `rights_remedy` is the remedy for missing rights.
+/// Runs all checks of the server. `rights_remedy` is the remedy for missing permissions.
 pub(crate) async fn findings(
     mut connection: Link,
     prefix: &str,

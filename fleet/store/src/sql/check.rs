@@ -1,4 +1,4 @@
-//! Checks the settings of SQL databases, and the user's rights.
+//! Checks the settings of SQL databases, and the user's privileges.
 //!
 //! A server may lack a setting, or hide it from this user. So most queries here treat an error as
 //! "not shown", and the check continues.
@@ -51,7 +51,7 @@ impl<DB: Engine> Database<'_, DB> {
         others: Option<OtherTables>,
         is_durable: bool,
     ) -> Result<Vec<Finding>, Fault> {
-        // SQLite has no users. The caller checks the rights on its file.
+        // SQLite has no users. The caller checks the privileges on its file.
         if DB::NAME == "SQLite" {
             let mut findings = self.sqlite().await?;
             findings.extend(self.check_shared_schema().await);

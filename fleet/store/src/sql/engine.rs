@@ -48,7 +48,7 @@ pub(crate) trait Engine: Database + EvidenceSource {
     /// may have dropped it without telling either side.
     const REPLACE_AFTER: Option<Duration> = None;
 
-    /// A query for the server's lowest limit on connections. It returns three texts: the limit's
+    /// A query for the server's lowest limit on connections. It returns three strings: the limit's
     /// name, its value, and how many connections are open.
     const CONNECTION_LIMIT: &'static str = "";
 

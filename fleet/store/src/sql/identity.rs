@@ -3,7 +3,7 @@
 //! The *token* is a random number in a table, and the server's *identity* is made from it. A new
 //! token tells all clients that writes may be lost. The *evidence* is a set of facts that a restore
 //! or a failover changes, recorded together with the token. It is stored as a *note*: a row of the
-//! table of namespaces that holds a text. A *guard* is a fact that is cheap enough to check in
+//! table of namespaces that holds a string. A *guard* is a fact that is cheap enough to check in
 //! each statement: see `evidence::Purpose`.
 //!
 //! **Invariant:** a statement sees the server's identity only while the guards that the client last
@@ -143,7 +143,7 @@ impl Identity {
         // runs an earlier release.
         let recorded = stored.as_ref().filter(|stored| stored.get(TOKEN) == live.get(TOKEN));
 
-        // Keep the recorded facts that this client cannot read. Other clients may have more rights.
+        // Keep the recorded facts that this client cannot read. Other clients may have more privileges.
         let mut to_record = recorded.cloned().unwrap_or_default();
         for probe in probes.iter().filter(|probe| probe.is_recorded()) {
             if let Some(value) = live.get(probe.fact) {

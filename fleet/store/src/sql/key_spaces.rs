@@ -1,6 +1,6 @@
 //! Sequences and notes in SQL databases.
 //!
-//! A *key space* is one of these two kinds of texts under a key. An entry's *incarnation* is the
+//! A *key space* is one of these two kinds of strings under a key. An entry's *incarnation* is the
 //! server's identity when it was read, and a write of a sequence succeeds only under the same one.
 
 use std::sync::atomic::Ordering;

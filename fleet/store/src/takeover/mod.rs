@@ -60,7 +60,7 @@ impl Source {
         Self { address: address.into(), name: name.into(), kind: Kind::Sequence { headroom } }
     }
 
-    /// A key of Redis or Valkey. To stop the counter, idgen replaces its number with a text, so
+    /// A key of Redis or Valkey. To stop the counter, idgen replaces its number with a string, so
     /// `INCR` fails.
     #[must_use]
     pub fn redis_counter(address: &str, key: &str) -> Self {

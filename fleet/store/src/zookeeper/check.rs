@@ -1,7 +1,7 @@
-//! Checks the user's rights on ZooKeeper. Each node has an ACL of its own, so the check tries each.
+//! Checks the user's permissions on ZooKeeper. Each node has an ACL of its own, so the check tries each.
 //!
-//! ZooKeeper tests the rights before the version. So a write of a version that no node has shows the
-//! rights, and changes nothing.
+//! ZooKeeper tests the permissions before the version. So a write of a version that no node has shows the
+//! permissions, and changes nothing.
 
 use futures_util::future::try_join_all;
 use zookeeper_client::{Client as Session, Error};
@@ -128,7 +128,7 @@ impl ZooKeeper {
     }
 
     /// Tests the right to create a node, and creates none: the transaction's second step always
-    /// fails, but only after ZooKeeper has checked the rights for the first.
+    /// fails, but only after ZooKeeper has checked the permissions for the first.
     async fn may_create(&self, session: &Session, path: &str) -> Result<bool, Fault> {
         let mut writer = session.new_multi_writer();
         writer.add_create(path, b"", &create_options(&self.root_acl()))?;

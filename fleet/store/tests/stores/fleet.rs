@@ -1,4 +1,4 @@
-//! Runs fifty processes that make ids with one store, and kills or pauses some of them.
+//! Runs fifty processes that generate ids with one store, and kills or pauses some of them.
 //!
 //! The layout has only 64 node ids. Processes that start after a fault are therefore likely to
 //! reuse the node ids of earlier processes, and would repeat their ids if the store did not prevent

@@ -1,4 +1,4 @@
-//! Tests a fleet with a reserve while its store is away. `fleet::outlasts` checks the ids.
+//! Tests a fleet with a reserve while its store is unreachable. `fleet::outlasts` checks the ids.
 
 use idgen_rig::{Postgres, Proxy, Redis, free_port, wait_until};
 

@@ -46,7 +46,7 @@ impl Driver {
         let clock = ScriptedClock::at(UnixTime::EPOCH);
         let began = clock.monotonic();
         let elapsed = || clock.monotonic() - began;
-        // `own` tries to make this caller's id. `words` below would make ids for other waiting callers.
+        // `own` tries to make this caller's id. `words` below would generate ids for other waiting callers.
         let own = || if elapsed() >= ready_at { Ok(()) } else { Err(stall) };
         let wait_for = |_, at_most: Duration| {
             clock.wait(at_most.min(TICK));

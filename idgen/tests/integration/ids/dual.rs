@@ -11,7 +11,7 @@ use idgen::prelude::*;
 use idgen::text::Form;
 use idgen::{ErrorKind, Place, Recipe, Timebase, UnixTime};
 
-/// A scheme with only 20 ids a second.
+/// A scheme with only 20 ids per second.
 enum Scarce {}
 
 impl IdScheme for Scarce {

@@ -111,7 +111,7 @@ fn rare_ids_are_spread() {
     assert!((0..64).filter(|&shard| made.iter().any(|id| id % 64 == shard)).count() > 32);
 }
 
-/// All sessions make ids while the clock jumps forwards and back.
+/// All sessions generate ids while the clock jumps forwards and back.
 #[test]
 #[ignore = "needs a server: scripts/test postgres"]
 fn no_id_repeats_while_the_clock_steps() {

@@ -4,7 +4,7 @@
 //! pair `k` holds bits `10 * k` to `10 * k + 9` of the number. These ten bits start 0, 2, 4 or 6
 //! bits into a byte, so they always lie within two bytes.
 //!
-//! To write a text, a shuffle copies each pair's two bytes into a 16-bit vector lane. A
+//! To write a string, a shuffle copies each pair's two bytes into a 16-bit vector lane. A
 //! multiplication then shifts each lane by its own amount. Reading takes these steps in reverse.
 
 use super::hex::window;

@@ -108,7 +108,7 @@ fn check_typed<E: Entity, S: IdScheme>(word: u128) {
     }
 }
 
-/// Whether a text in one form might also be valid in the other form. This can happen between base
+/// Whether a string in one form might also be valid in the other form. This can happen between base
 /// 58 and base 62, and between decimal and any form.
 fn overlap(one: Form, other: Form) -> bool {
     let is_base58_or_62 = |form| matches!(form, Form::Base58 | Form::Base62);

@@ -1,5 +1,5 @@
 //! The store in the model. It runs the real rules of `idgen_lease::remote`, with small limits. It
-//! can also leave out one safeguard (a `Part`), to show that the safeguard is needed.
+//! can also omit one safeguard (a `Part`), to show that the safeguard is needed.
 
 use core::time::Duration;
 

@@ -152,7 +152,7 @@ impl Drill {
         Ok(Mishap::None)
     }
 
-    /// Leaves out a term, and deploys the address if `store check --strict` accepts it.
+    /// Omits a term, and deploys the address if `store check --strict` accepts it.
     fn edit(&mut self) -> Outcome<Mishap> {
         let term = ["nodes=", "outage=", "window="][pick(&mut self.random, 3)];
         let edited = self

@@ -123,7 +123,7 @@ impl Drill {
         Duration::from_millis(millis.try_into().unwrap_or(0))
     }
 
-    /// A process with a reserve makes ids without a pause, even if the store restarts now.
+    /// A process with a reserve generates ids without a pause, even if the store restarts now.
     fn cross_the_fence(&mut self, space: usize, fence: UnixTime) -> Outcome<Mishap> {
         self.pass(self.time_until(fence).saturating_sub(9 * STEP))?;
         let Some(app) = self.apps.get(space) else { return Ok(Mishap::None) };

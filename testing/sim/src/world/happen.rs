@@ -286,7 +286,7 @@ impl World {
     }
 
     /// Returns a closure to run while process `number` is paused in a call. In the closure, time
-    /// passes, and another process starts, makes ids and ends.
+    /// passes, and another process starts, generates ids and ends.
     pub(super) fn interlude(&mut self, number: usize) -> Box<dyn FnOnce() + Send> {
         let env = self.env.clone();
         let number = if self.is_deployed(number) { number } else { 0 };

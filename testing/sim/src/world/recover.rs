@@ -1,11 +1,11 @@
-//! The last phase of a simulation: ends all faults, and checks that every process makes ids again.
+//! The last phase of a simulation: ends all faults, and checks that every process generates ids again.
 
 use core::time::Duration;
 
 use super::World;
 use crate::process::Host;
 
-/// How long processes may take to make ids again after all faults have stopped.
+/// How long processes may take to generate ids again after all faults have stopped.
 ///
 /// The limit is generous, because a clock may have been ten minutes off, a frozen clock may be
 /// hours behind, and a window can be an hour long.
@@ -34,7 +34,7 @@ impl World {
         }
     }
 
-    /// Waits until every process makes ids again.
+    /// Waits until every process generates ids again.
     pub(super) fn recover(&mut self) -> Result<(), String> {
         let end = self.now() + PATIENCE;
         let mut waiting: Vec<_> = (0..self.processes.len()).collect();

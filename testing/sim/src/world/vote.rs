@@ -45,7 +45,7 @@ impl World {
     fn proposal(&mut self, sequence_bits: u32) -> Proposal {
         let mut proposal = Proposal::default();
         (proposal.gap, proposal.wait) = (GAP, self.env.longest);
-        // Without a reserve, one range leaves out a fixed node id.
+        // Without a reserve, one range omits a fixed node id.
         let first = u64::from(!self.env.names_reserve);
         let ranges = [Nodes::All, Nodes::Range(0, 13), Nodes::Range(first, 15)];
         match self.random.below(4) {

@@ -156,7 +156,7 @@ impl<C: Client> Pass<C> {
     }
 }
 
-/// The ids of a sample that the checks look at. A page may leave out a referrer's own ids.
+/// The ids of a sample that the checks look at. A page may omit a referrer's own ids.
 pub(super) fn subject<O: Clone, N: Clone>(sample: &Sample<O, N>) -> Known<O, N> {
     sample.reference.clone().unwrap_or_else(|| sample.ids())
 }

@@ -17,7 +17,7 @@ struct Fleet {
     records: Vec<Ids>,
     /// For each record, the id that its writer gave to a client, and the writer's phase.
     given: Vec<(Either<u32, u32>, Phase)>,
-    /// The phase in which the operator leaves out the backfill.
+    /// The phase in which the operator omits the backfill.
     forgotten: Option<Phase>,
 }
 

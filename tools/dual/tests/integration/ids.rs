@@ -1,4 +1,4 @@
-//! Ids as texts, and in stored records.
+//! Ids as strings, and in stored records.
 
 use idgen_core::Id;
 use idgen_dual::{Either, New, Old, ParseEitherError};

@@ -5,7 +5,7 @@ use serde::Serialize;
 use crate::engine::dialect;
 use crate::schema::Plan;
 
-/// The node ids with which the database makes ids. It takes no lease, so no store may grant them.
+/// The node ids with which the database generates ids. It takes no lease, so no store may grant them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct NodeIds {
@@ -18,7 +18,7 @@ pub struct NodeIds {
 }
 
 impl Plan {
-    /// The node ids with which the database makes ids. A widening uses none.
+    /// The node ids with which the database generates ids. A widening uses none.
     #[must_use]
     pub fn node_ids(&self) -> Option<NodeIds> {
         if self.widens() {

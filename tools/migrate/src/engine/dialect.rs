@@ -201,7 +201,7 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         Box::pin(session.run(sql))
     }
 
-    /// Whether the new key has a default that makes ids, once the last phase has dropped the
+    /// Whether the new key has a default that generates ids, once the last phase has dropped the
     /// triggers. This matters only if the old key has a default.
     fn generates_keys(&self, plan: &Plan) -> bool;
 
@@ -299,7 +299,7 @@ pub(crate) struct Facts {
     /// Begins the statement that creates or replaces a view at once. `None` if a transaction must
     /// drop and create the view instead.
     pub(crate) replace_view: Option<&'static str>,
-    /// The type of texts of any length.
+    /// The type of strings of any length.
     pub(crate) long_text: &'static str,
     /// The options that end the CREATE TABLE statements for this crate's own tables.
     pub(crate) table_options: &'static str,
@@ -308,7 +308,7 @@ pub(crate) struct Facts {
     /// The warning that the plan shows for the phase `expanded`: how the new columns and triggers
     /// affect apps.
     pub(crate) expanding: &'static str,
-    /// Whether `SELECT *` leaves out the new columns until the last phase.
+    /// Whether `SELECT *` omits the new columns until the last phase.
     pub(crate) hides_new_columns: bool,
     /// Whether an INSERT without a list of columns fails once the new columns exist.
     pub(crate) inserts_need_names: bool,

@@ -24,7 +24,7 @@ pub(crate) struct Rehearsing {
 }
 
 impl Rehearsing {
-    /// Lists the objects that a `Catalog` leaves out.
+    /// Lists the objects that a `Catalog` omits.
     pub(crate) async fn read_objects(
         &self,
         session: &mut Session,

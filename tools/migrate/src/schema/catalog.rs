@@ -62,7 +62,7 @@ impl Catalog {
     }
 
     /// Appends to these columns every column that refers to one of them, directly or through other
-    /// foreign keys. A column is given as its table's number and its name. The search leaves out
+    /// foreign keys. A column is given as its table's number and its name. The search omits
     /// the columns in `except`.
     pub(crate) fn with_referring(
         &self,

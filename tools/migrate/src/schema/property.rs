@@ -66,7 +66,7 @@ pub(crate) enum Property<'a> {
     /// The rows' creation time is in a generated column. The stored text is a JSON list of the
     /// columns from which that time is computed.
     TimeInputs,
-    /// The database stores texts in UTF-16.
+    /// The database stores strings in UTF-16.
     Utf16,
     /// In `swapped`, SQLite's tables keep the keys on old ids that no trigger can imitate: a rowid
     /// that SQLite generates, and foreign keys whose parent row may come later.

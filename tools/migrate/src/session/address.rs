@@ -39,7 +39,7 @@ pub fn warnings_about(address: &str) -> Vec<String> {
     }
 }
 
-/// What can be shown of a text in an unknown form, where a password could be anywhere. A single word
+/// What can be shown of a string in an unknown form, where a password could be anywhere. A single word
 /// or a path is shown whole.
 pub(super) fn scheme_only(address: &str) -> String {
     match address.split_once("://") {

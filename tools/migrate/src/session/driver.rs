@@ -57,7 +57,7 @@ pub(super) struct Facts {
     pub(super) codes: Codes,
 }
 
-/// A pattern for database errors: an error code, and a text that the error's message must contain.
+/// A pattern for database errors: an error code, and a string that the error's message must contain.
 /// The text is empty if the code alone is enough.
 pub(super) type ErrorPattern = (&'static str, &'static str);
 

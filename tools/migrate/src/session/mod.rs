@@ -1,6 +1,6 @@
 //! A session with a database. Everything else in this crate reaches a database through it.
 //!
-//! Statements are text, with `?` for each parameter. Parameters and results are integers and texts,
+//! Statements are text, with `?` for each parameter. Parameters and results are integers and strings,
 //! and the statements cast them to other types. Engine-specific code is in the file of each driver.
 
 mod address;

@@ -128,7 +128,7 @@ async fn try_lock(connected: &mut Connected, name: &str) -> Result<Option<String
     take_lock(connected, &take, &holder, &[]).await
 }
 
-/// Writes `$1`, `$2`, … for each `?` outside of quoted names and texts.
+/// Writes `$1`, `$2`, … for each `?` outside of quoted names and strings.
 fn statement(sql: &str) -> Cow<'_, str> {
     let mut text = String::with_capacity(sql.len());
     let mut quote = None;

@@ -1,4 +1,4 @@
-//! Parameters of statements and fields of results: NULL, integers and texts.
+//! Parameters of statements and fields of results: NULL, integers and strings.
 
 use serde_json::Value as Json;
 

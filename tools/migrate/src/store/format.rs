@@ -29,7 +29,7 @@ struct Wrapped {
 
 pub(super) fn write(plan: &Plan) -> Result<String, Error> {
     let mut plan = plan.clone();
-    // Leave out what each command derives from the database again.
+    // Omit what each command derives from the database again.
     plan.forget_variants();
     plan.set(Property::Remains, false);
     let text = json(&plan)?;

@@ -125,7 +125,7 @@ pub(super) async fn record(
         let text = store::json(&Declared { when, zero })?;
         plan.set_text(Property::Declared(carrier.table, &carrier.column.name), Some(text));
 
-        // If the declaration is wrong, rows of other types look like dangling references. Leave out
+        // If the declaration is wrong, rows of other types look like dangling references. Omit
         // the finding about those then, because it advises deleting the rows.
         if found.iter().all(|finding| finding.risk != Risk::Stop) {
             found.extend(declaration_findings(session, plan, carrier).await?);
@@ -155,7 +155,7 @@ pub(super) fn full_name(table: &Table, column: &Column) -> String {
     format!("{}.{}", schema::full_name(table), column.name)
 }
 
-/// Compares whole texts, so the names may contain dots.
+/// Compares whole strings, so the names may contain dots.
 pub(super) fn has_name(table: &Table, column: &Column, name: &str) -> bool {
     name == full_name(table, column) || name == format!("{}.{}", table.name, column.name)
 }

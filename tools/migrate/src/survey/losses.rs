@@ -180,7 +180,7 @@ pub(super) fn uncopyable_index_finding(
     Finding::stop(LOST, format!("index {name} of {table} {odd}, {what}{draft}"))
 }
 
-/// Translates `FoundIndex::odd` into the usual database terms, for a message. The texts in that
+/// Translates `FoundIndex::odd` into the usual database terms, for a message. The strings in that
 /// field cannot be changed, because stored plans contain them.
 fn in_plain_words(odd: &str) -> &str {
     match odd {

@@ -131,7 +131,7 @@ async fn old_ids(
     Ok(session.texts(&query).await?.iter().map(|id| normalized(id)).collect())
 }
 
-/// Whether a text is a UUID, with all its hyphens or with none.
+/// Whether a string is a UUID, with all its hyphens or with none.
 pub(super) fn is_uuid(text: &str) -> bool {
     let groups: Vec<_> = text.split('-').map(str::len).collect();
     text.bytes().all(|byte| byte == b'-' || byte.is_ascii_hexdigit())

@@ -13,7 +13,7 @@ use crate::obstacles::closed;
 use crate::rehearsal::{rehearse, unplanned};
 use crate::trial::{PAIR, Trial, accepting};
 
-/// The type of a post is a text that would end an SQL string.
+/// The type of a post is a string that would end an SQL string.
 const BLOG: &str = "CREATE TABLE p (id INT PRIMARY KEY, n INT, parent_id INT NOT NULL); \
     CREATE TABLE tags (id INT PRIMARY KEY); \
     CREATE TABLE e (n INT PRIMARY KEY, p_id INT); CREATE INDEX e_by_p ON e (p_id); \

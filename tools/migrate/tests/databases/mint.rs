@@ -16,7 +16,7 @@ use crate::references::quick_options;
 use crate::server::{Database, run};
 use crate::shop::{self, Flake, Path, now, old_id};
 
-/// A customer's ids as texts.
+/// A customer's ids as strings.
 pub(crate) type Customer = Known<String, String>;
 
 /// A source of both ids of a row. A function returns the old id as a string, and the generator `G`

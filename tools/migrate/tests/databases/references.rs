@@ -136,7 +136,7 @@ async fn both_references_of_a_row_are_completed(engine: Engine) {
         let (one, other) =
             (session.number(one, &[]).await.unwrap(), session.number(other, &[]).await.unwrap());
         let mut written = vec![("a, b", "1, 2".to_owned(), "b = 1".to_owned())];
-        // `by_new` is the first phase in which an app can leave out the old ids. It comes later on
+        // `by_new` is the first phase in which an app can omit the old ids. It comes later on
         // SQLite, where triggers fire only after a row is written. That is too late to fill in the
         // old column `a`, which is NOT NULL.
         let by_new = if engine == Engine::Sqlite { Phase::Swapped } else { Phase::Constrained };

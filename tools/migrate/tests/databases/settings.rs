@@ -10,8 +10,8 @@ use crate::trial::{PAIR, Trial, accepting};
 
 static TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 
-/// Sets up a test in which the operator has rights on one database only, while the test's own
-/// session has all rights. Also returns the administrator's address.
+/// Sets up a test in which the operator has privileges on one database only, while the test's own
+/// session has all privileges. Also returns the administrator's address.
 async fn with_operator(settings: &str) -> (Trial, String) {
     let database = Database::on(Engine::MariaDb, "IDGEN_TEST_MYSQL_LOGGING").await;
     let admin = database.address.clone();

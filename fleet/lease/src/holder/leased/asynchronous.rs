@@ -2,7 +2,7 @@
 //!
 //! Each call first tries the generator directly. If that *stalls* (has no id right now), the call
 //! discards the stall and joins the lease's queue, which tries again and reports any failure. The
-//! caller at the front of the queue also makes ids for those behind it, and hands them over as
+//! caller at the front of the queue also generates ids for those behind it, and hands them over as
 //! plain integers, called *words*.
 
 use core::convert::identity;

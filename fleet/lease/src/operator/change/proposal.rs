@@ -2,7 +2,7 @@
 //!
 //! The *fence* is the time at which a voted [change](crate::change) takes effect. A *holder* is a
 //! process with a node id. A *loss* means that the server may have forgotten writes, as after a
-//! failover or a restore. The *gap* is a time after the fence whose old ids a new layout leaves out.
+//! failover or a restore. The *gap* is a time after the fence whose old ids a new layout omits.
 
 use core::time::Duration;
 

@@ -247,7 +247,7 @@ fn committed_door(source: &Fleet, to: &Client, door: &Door) -> Option<Door> {
 
 /// The target's address for the source's record. One that does not fit is cut, and ends in its hash.
 fn shortened_address(source: &Fleet, label: &str) -> String {
-    // Leave out characters that JSON would escape, so that the length in the record is known.
+    // Omit characters that JSON would escape, so that the length in the record is known.
     let is_plain = |letter: &char| letter.is_ascii_graphic() && !"\"\\".contains(*letter);
     let address: String = label.chars().filter(is_plain).collect();
     let room = source.room_for_address();

@@ -9,7 +9,7 @@ use idgen_fork::List;
 use super::StoreError;
 use crate::text::password::without_password;
 
-/// The most texts that a process keeps. Causes can contain times, so there is no other limit.
+/// The most strings that a process keeps. Causes can contain times, so there is no other limit.
 const MAX_TEXTS: usize = 1_024;
 
 /// A longer cause is cut after this many characters.
@@ -103,7 +103,7 @@ fn redacted(cause: &dyn ToString) -> String {
     words.join(" ").chars().take(MAX_CAUSE_CHARS).collect()
 }
 
-/// A copy of the text that is never freed. Equal texts share one copy. Returns `None` if the process
+/// A copy of the text that is never freed. Equal strings share one copy. Returns `None` if the process
 /// has too many.
 fn interned(text: &str) -> Option<&'static str> {
     static TEXTS: List<String> = List::new();

@@ -139,7 +139,7 @@ impl Search<'_> {
     }
 
     /// Lists the blocks of the wanted size that overlap a recorded block, sorted by when their next
-    /// window can start. Leaves out a block if that start is too far in the future.
+    /// window can start. Omits a block if that start is too far in the future.
     fn previously_used_blocks(&self, marks: &Marks) -> Vec<Block> {
         let mut candidates = Vec::new();
         for (recorded, _) in marks {

@@ -1,6 +1,6 @@
 //! Implements the operator's traits, [`Records`] and [`Changes`], for a state folder.
 //!
-//! They list and read whole namespaces, and keep *notes*: short texts under a key. To *fence* a
+//! They list and read whole namespaces, and keep *notes*: short strings under a key. To *fence* a
 //! namespace is to make the next renewal of each holder fail, so that it reads the notes again.
 //! A *fenced* namespace also has a format number that older releases refuse. The *seal* is the note
 //! that says that the fleet has moved to another store.

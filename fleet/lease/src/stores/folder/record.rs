@@ -22,7 +22,7 @@ pub(super) trait Stored: for<'a> Deserialize<'a> {
     const NEWEST: u32 = FORMAT;
 }
 
-/// The subfolder for *notes*, the short texts about the whole fleet. No namespace has this name,
+/// The subfolder for *notes*, the short strings about the whole fleet. No namespace has this name,
 /// because their names contain no dot.
 pub(super) const NOTES: &str = "fleet.d";
 

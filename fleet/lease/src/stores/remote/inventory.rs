@@ -1,6 +1,6 @@
 //! Implements the operator's traits, [`Records`] and [`Changes`], for a server.
 //!
-//! They list and read whole namespaces, and keep *notes*: short texts under a key. To *fence* a
+//! They list and read whole namespaces, and keep *notes*: short strings under a key. To *fence* a
 //! namespace is to make the next renewal of each holder fail, so that it reads the notes again.
 //! On a server, that is done by replacing the namespace's *token*, which every write has to name.
 

@@ -1,7 +1,7 @@
 //! The atomic steps that a server provides, and the records that they read and write.
 //!
 //! A *loss* means that the server may have forgotten writes, as after a failover or a restore. Its
-//! *identity* is a text that changes then. A *visit* is a note that the server with a given identity is
+//! *identity* is a string that changes then. A *visit* is a note that the server with a given identity is
 //! the fleet's own store, and not a copy of it.
 
 use core::fmt;

@@ -74,7 +74,7 @@ fn node_ids_with_files_of_another_user_are_skipped() {
 }
 
 /// A node id is also skipped if a folder has the name of its lock file. This test can use the real
-/// file system, because creating such a folder needs no special rights.
+/// file system, because creating such a folder needs no special permissions.
 #[test]
 fn a_node_id_with_a_folder_for_a_lock_file_is_skipped() {
     let folder = tempfile::tempdir().unwrap();

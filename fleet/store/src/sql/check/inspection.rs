@@ -25,7 +25,7 @@ impl<DB: Engine> SqlClient<DB> {
     pub(in crate::sql) async fn findings(&self, is_durable: bool) -> Result<Vec<Finding>, Fault> {
         let prefix = &self.locate().await?.prefix;
         let others = self.other_tables().await?;
-        // If the user may not read the tables, the finding about rights says so.
+        // If the user may not read the tables, the finding about privileges says so.
         let examined = self.examine().await.ok().flatten();
         let blind_spot = self.blind_spot(examined.as_deref()).await?;
         let verdict = examined.as_ref().map(|examined| examined.verdict);

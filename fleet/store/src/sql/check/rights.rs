@@ -76,7 +76,7 @@ impl<DB: Engine> Database<'_, DB> {
         Ok(Finding::ok(TOPIC, "the user may read, insert and update"))
     }
 
-    /// Tries each kind of statement with `EXPLAIN`, which needs the same rights but runs nothing.
+    /// Tries each kind of statement with `EXPLAIN`, which needs the same privileges but runs nothing.
     async fn access(&mut self, table: &str, column: &str) -> Result<TableAccess, Fault> {
         let statements = [
             ("SELECT", format!("{column} FROM {table}")),
@@ -93,7 +93,7 @@ impl<DB: Engine> Database<'_, DB> {
                 }
                 Err(error) if is_denied(&error) => access.denied.push(right),
                 Err(error @ sqlx::Error::Io(_)) => return Err(error.into()),
-                // Other errors, such as that of a read-only server, say nothing about rights.
+                // Other errors, such as that of a read-only server, say nothing about privileges.
                 _ => {}
             }
         }
@@ -154,7 +154,7 @@ impl<DB: Engine> Database<'_, DB> {
     }
 
     /// Prepares a `CREATE TABLE` without running it. That is enough for the server to check the
-    /// rights.
+    /// privileges.
     async fn creation_on_mysql(&mut self, table: &str) -> Creation {
         let sql = format!(
             "PREPARE idgen_check FROM 'CREATE TABLE {table} (one int)'; DEALLOCATE PREPARE idgen_check"

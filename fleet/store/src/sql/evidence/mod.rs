@@ -168,7 +168,7 @@ impl Probe {
 
 /// A set of facts. Its text form is `name=value name=value`.
 ///
-/// Clients can have different rights, and so read different facts. A fact that is absent on one
+/// Clients can have different privileges, and so read different facts. A fact that is absent on one
 /// side of a comparison proves nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Evidence(BTreeMap<String, String>);

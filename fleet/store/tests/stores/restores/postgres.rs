@@ -42,7 +42,7 @@ fn a_restore_is_remembered_until_the_operator_deals_with_it() {
     for flags in ["", "--no-unlogged-table-data"] {
         let last = shop.next().unwrap();
         shell(&format!("d=$(pg_dump -c {flags} {db}); psql {db} <<<\"$d\""));
-        // A process that only makes ids replaces the token.
+        // A process that only generates ids replaces the token.
         take(&shop.store(), Wanted::Any { bits: 0 });
         crash();
         assert!(shop.sequences().resume().is_err() && durable.next().is_err(), "{flags}");

@@ -1,6 +1,6 @@
-//! Lets an INSERT leave out a NOT NULL column of ids, so that a trigger can fill it in.
+//! Lets an INSERT omit a NOT NULL column of ids, so that a trigger can fill it in.
 //!
-//! MariaDB has a problem with an `INSERT … SELECT` that leaves out a NOT NULL column without a
+//! MariaDB has a problem with an `INSERT … SELECT` that omits a NOT NULL column without a
 //! default. It refuses the statement before any trigger can fill the column. With `INSERT IGNORE`,
 //! it writes 0 to the column instead.
 //!

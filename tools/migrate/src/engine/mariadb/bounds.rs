@@ -1,9 +1,9 @@
 //! Converts the bounds of chunks for the types whose usual text loses their value or their order.
 //!
 //! - The text of a BIT is raw bytes.
-//! - An index sorts an ENUM or a SET by its number, but a comparison with a text uses its labels.
+//! - An index sorts an ENUM or a SET by its number, but a comparison with a string uses its labels.
 //! - The text of a FLOAT has six digits.
-//! - The server may compare a DECIMAL with a text as two DOUBLEs, and a TIME as two texts.
+//! - The server may compare a DECIMAL with a string as two DOUBLEs, and a TIME as two strings.
 
 use super::{Dialect, MariaDb};
 use crate::engine::NUMBERED;
@@ -24,7 +24,7 @@ pub(super) fn write<'a>(bound: &'a str, column: &Column) -> (String, &'a str) {
     match (type_name(column), bound.strip_prefix(NUMBERED)) {
         ("bit" | "enum" | "set", Some(number)) => (cast("UNSIGNED"), number),
         ("float", _) => (cast("DOUBLE"), bound),
-        // Leave out UNSIGNED and ZEROFILL, which a cast does not take.
+        // Omit UNSIGNED and ZEROFILL, which a cast does not take.
         ("decimal", _) => (cast(column.sql_type.split(' ').next().unwrap_or_default()), bound),
         ("time", _) => (cast("TIME(6)"), bound),
         _ => (MariaDb.write("?", column), bound),

@@ -355,7 +355,7 @@ async fn read_references(
             continue;
         }
 
-        // `TABLES` leaves out partitioned and system-versioned tables. Only the latter can have
+        // `TABLES` omits partitioned and system-versioned tables. Only the latter can have
         // foreign keys.
         let Some(&table) = table_positions.get(&from) else {
             let what = format!(

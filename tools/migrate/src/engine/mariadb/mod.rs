@@ -51,7 +51,7 @@ static FACTS: Facts = Facts {
     uuid_type: ("BINARY(16)", Kind::Bytes),
     integer_type: "BIGINT",
     prepare: None,
-    // With the rights of its definer, the view would break when that user is dropped.
+    // With the privileges of its definer, the view would break when that user is dropped.
     replace_view: Some("CREATE OR REPLACE SQL SECURITY INVOKER VIEW"),
     long_text: "LONGTEXT",
     table_options: " ENGINE = InnoDB CHARACTER SET utf8mb4",

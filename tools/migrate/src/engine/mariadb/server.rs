@@ -1,4 +1,4 @@
-//! Checks the server's settings and the operator's rights. Also rereads the properties of columns
+//! Checks the server's settings and the operator's privileges. Also rereads the properties of columns
 //! and triggers that may change during a migration.
 //!
 //! A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column out.
@@ -16,7 +16,7 @@ use crate::schema::{Carrier, Finding, Plan, Property};
 use crate::session::Session;
 
 /// A statement that tests whether this user may create triggers. It always fails, because its table
-/// does not exist. But the server checks rights first, so the error code gives the answer.
+/// does not exist. But the server checks privileges first, so the error code gives the answer.
 const TRIGGER_PROBE: &str = "CREATE TRIGGER idgen_migrate_probe BEFORE INSERT ON idgen_migrate_no_such_table FOR EACH ROW DO 0";
 
 /// Like `TRIGGER_PROBE`, for the right to create views.

@@ -28,7 +28,7 @@ use crate::{Error, Phase};
 /// - Another database user began the migration. Triggers run as the user that created them, and
 ///   that user may have been dropped. So the triggers are recreated as the current user.
 /// - idgen's first release began the migration. That release did not set the column defaults that
-///   let an INSERT leave out an id (see `blanks`), so they are added.
+///   let an INSERT omit an id (see `blanks`), so they are added.
 pub(super) fn repair_triggers(
     plan: &Plan,
     lanes: &Lanes,

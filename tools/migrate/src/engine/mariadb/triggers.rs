@@ -196,7 +196,7 @@ fn create(
     };
     let mut sql = [create("insert", &insert), create("update", &update)].concat();
 
-    // If an INSERT leaves out a column of ids, the column may get one of our placeholder defaults
+    // If an INSERT omits a column of ids, the column may get one of our placeholder defaults
     // (see `blanks`). The app's own triggers must not see that placeholder. So add a trigger that
     // fires before them, and replaces the placeholder with NULL.
     if let Some(first) = plan.text_of(Property::FirstTrigger(table)) {
@@ -229,7 +229,7 @@ fn insert_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error>
         return Ok(new_id);
     }
 
-    // After the swap, a client may leave out the old id too.
+    // After the swap, a client may omit the old id too.
     Ok([old_ids::bypass_nearly_full_counter(plan), new_id, old_ids::generate_old_id(plan)].concat())
 }
 

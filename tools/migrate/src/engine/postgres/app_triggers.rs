@@ -238,11 +238,11 @@ impl<'a> Definition<'a> {
         let marker = format!("'{SETTLING}'");
         let is_extended = all[when..execute].iter().any(|token| token.text == marker);
         let app_condition = if is_extended {
-            // The text is `WHEN (((our test) AND condition))`, so leave out two closing
+            // The text is `WHEN (((our test) AND condition))`, so omit two closing
             // parentheses. If the app had no condition, there is no AND.
             find(&["AND"]).map(|and| and + 1..execute - 2)
         } else if when < execute {
-            // Leave out `WHEN (` and `)`.
+            // Omit `WHEN (` and `)`.
             Some(when + 2..execute - 1)
         } else {
             None

@@ -230,7 +230,7 @@ fn create_statements(view: &ViewRow) -> Vec<String> {
     sql
 }
 
-/// Returns SQL that takes back the rights that a new view has by default.
+/// Returns SQL that takes back the privileges that a new view has by default.
 fn revoke_all(view: &str) -> String {
     let view = Postgres.literal(view);
     execute_for_each(

@@ -434,7 +434,7 @@ async fn read_partitions(
         let name = row.name;
         let root_name = catalog.tables[root].name.clone();
 
-        // `TABLES` leaves out foreign tables, so that is what an unlisted partition is.
+        // `TABLES` omits foreign tables, so that is what an unlisted partition is.
         let Some(table) = table_oids.position_of(row.table_oid) else {
             let what = "is a foreign table, which cannot get the new columns: detach it first";
             refuse_table(catalog, root, format!("the partition {name} of {root_name} {what}"));

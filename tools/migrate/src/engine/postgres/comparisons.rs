@@ -41,7 +41,7 @@ pub(super) fn operands(tokens: &[Token<'_>], at: usize) -> Vec<Range<usize>> {
 
 /// If an operand is a constant, with any casts, returns its value.
 pub(super) fn constant(operand: &[Token<'_>]) -> Option<String> {
-    // Leave out brackets and casts. The type `character varying` has two words.
+    // Omit brackets and casts. The type `character varying` has two words.
     let is_type = |i: usize| i > 0 && operand[i - 1].is_any(&[":", "character"]);
     let is_punctuation = |i: usize| operand[i].is_any(&["(", ")", "[", "]", ":"]);
     let rest: Vec<_> = (0..operand.len()).filter(|i| !is_type(*i) && !is_punctuation(*i)).collect();

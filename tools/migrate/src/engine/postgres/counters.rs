@@ -20,7 +20,7 @@ const RECORDED: &str = "\
     WHERE f.adrelid = a.attrelid AND f.adnum = a.attnum";
 
 /// Returns a subquery with the object ids of the column's sequences, among others. The server does
-/// not record a sequence that is named in a text. So the query also searches the default, the
+/// not record a sequence that is named in a string. So the query also searches the default, the
 /// default's functions, and the triggers that assign the column.
 pub(super) fn feeding() -> String {
     // The first pattern finds assignments to `NEW.column`. The second finds

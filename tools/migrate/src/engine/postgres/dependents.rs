@@ -49,7 +49,7 @@ impl Reader for Postgres {
              WHERE NOT g.tgisinternal AND g.tgparentid = 0 AND NOT {is_ours}"
         );
 
-        // This leaves out trigger functions, our own functions, and those of extensions.
+        // This omits trigger functions, our own functions, and those of extensions.
         let routines = format!(
             "SELECT CASE p.prokind WHEN 'p' THEN 'procedure ' ELSE 'function ' END || p.oid::regprocedure::text, \
              oidvectortypes(p.proargtypes) || ' ' || p.prosrc, NULL, p.proname::text, \

@@ -13,7 +13,7 @@ use crate::schema::{Plan, Property};
 /// Returns a query for a digest of the old and the new columns, with their indexes, constraints and
 /// defaults. An object that is created again has another object id.
 ///
-/// The digest leaves out what the server derives for a partition, which may arrive at any time.
+/// The digest omits what the server derives for a partition, which may arrive at any time.
 pub(super) fn query(plan: &Plan) -> String {
     let columns = plan.carriers.iter().map(|carrier| {
         let [table, old, new] = literals(plan, carrier);

@@ -347,7 +347,7 @@ impl Meaning {
                 self.read_expression(node.field("arg"));
                 Value::Plain
             }
-            // Older versions leave out the suffix.
+            // Older versions omit the suffix.
             "COALESCEEXPR" | "COALESCE" => {
                 let values = self.read_list(node.field("args")).into_values();
                 values.fold(Value::Null, |all, value| self.merge(all, value))

@@ -191,7 +191,7 @@ async fn rewrite(
     Ok(one_line(&tokens, &texts))
 }
 
-/// Joins the texts that stand for these tokens, with one space where the tokens have any.
+/// Joins the strings that stand for these tokens, with one space where the tokens have any.
 fn one_line(tokens: &[Token<'_>], texts: &[String]) -> String {
     let mut line = String::new();
     for (i, text) in texts.iter().enumerate().filter(|(_, text)| !text.is_empty()) {

@@ -1,4 +1,4 @@
-//! Reads the rights, the comment and the statistics settings of columns, and copies those of an old
+//! Reads the privileges, the comment and the statistics settings of columns, and copies those of an old
 //! column to its new column.
 
 use serde::Deserialize;
@@ -79,7 +79,7 @@ pub(super) fn set(plan: &Plan, carrier: &Carrier, setting: &Setting, value: Opti
     Step::exclusive(title, sql).on([carrier.table])
 }
 
-/// The statement that copies the rights.
+/// The statement that copies the privileges.
 pub(super) fn copy_privileges(plan: &Plan, carrier: &Carrier) -> String {
     column_block(include_str!("sql/copy_privileges.sql"), plan, carrier)
 }

@@ -287,7 +287,7 @@ fn replace(plan: &Plan) -> Step {
 /// Returns SQL that moves a column's default or identity to its copy, and widens its sequence.
 ///
 /// The sequence of an identity cannot move. So the copy gets a sequence with the same name, the
-/// same settings, the same position and the same rights. `ALTER SEQUENCE` has locked the original
+/// same settings, the same position and the same privileges. `ALTER SEQUENCE` has locked the original
 /// by then, so no client can take a number in between.
 fn move_default(plan: &Plan, carrier: &Carrier) -> String {
     column_block(include_str!("sql/move_default.sql"), plan, carrier)

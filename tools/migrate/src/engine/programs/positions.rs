@@ -267,7 +267,7 @@ fn lists_columns(statement: &[Word]) -> bool {
     statement[start..].iter().take_while(|word| !word.spells("FROM")).any(|word| word.spells(","))
 }
 
-/// Leaves out each pair of parentheses that follows one of `openers`, with its contents.
+/// Omits each pair of parentheses that follows one of `openers`, with its contents.
 fn without_groups<'a>(words: impl Iterator<Item = &'a Word>, openers: &[&str]) -> Vec<&'a Word> {
     let mut kept = Vec::new();
     let mut depth = 0;

@@ -87,7 +87,7 @@ fn expected(plan: &Plan, number: usize, form: Form) -> Option<Vec<String>> {
     Some(items(plan, number, &parse(created.first()?).ok()?))
 }
 
-/// The texts of the columns, constraints and options of `plan.tables[number]`. They leave out the new
+/// The strings of the columns, constraints and options of `plan.tables[number]`. They omit the new
 /// columns, unless the app has given them clauses.
 fn items(plan: &Plan, number: usize, definition: &Definition) -> Vec<String> {
     let is_new = |name: &str| plan.carriers_of(number).any(|carrier| carrier.new == name);

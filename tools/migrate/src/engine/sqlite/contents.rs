@@ -263,7 +263,7 @@ async fn record_kind_of_times(session: &mut Session, plan: &mut Plan) -> Result<
     Ok(())
 }
 
-/// Adds a finding if creation times are texts in different formats or with different offsets from
+/// Adds a finding if creation times are strings in different formats or with different offsets from
 /// UTC, which would not sort by time.
 async fn check_times(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     record_kind_of_times(session, plan).await?;

@@ -6,7 +6,7 @@ use crate::session::Session;
 
 pub(super) const QUERIES: Rehearsing = Rehearsing {
     is_replica: "SELECT 0",
-    // A renamed column comes back in quotes, so the texts are compared without them.
+    // A renamed column comes back in quotes, so the strings are compared without them.
     objects: "
 SELECT type || ' ' || name AS what, NULL AS owning_column,
     replace(replace(replace(replace(sql, '\"', ''), '`', ''), '[', ''), ']', '') AS definition

@@ -134,7 +134,7 @@ pub(super) fn find_carrier<'a>(plan: &'a Plan, table: usize, column: &str) -> Op
     plan.carriers_of(table).find(|carrier| carrier.column.name.eq_ignore_ascii_case(column))
 }
 
-/// Whether a text contains the name of one of the table's old id columns.
+/// Whether a string contains the name of one of the table's old id columns.
 pub(super) fn mentions_old(plan: &Plan, table: usize, text: &str) -> bool {
     let words = tokens(text);
     words.iter().filter_map(Token::name).any(|name| find_carrier(plan, table, &name).is_some())

@@ -111,7 +111,7 @@ impl Comparison<'_> {
         self.plan.indexes.iter().filter(of_app).map(with_shape).collect()
     }
 
-    /// The indexes of a table on old ids, and those on new ids alone. Both lists leave out a
+    /// The indexes of a table on old ids, and those on new ids alone. Both lists omit a
     /// planned primary key, and the indexes that migrations have added for their own use.
     fn found_indexes(&self, table: usize) -> TableIndexes {
         let plan = self.plan;

@@ -1,4 +1,4 @@
-//! Single cases of rights, further tables, refreshes, and the role for the next version.
+//! Single cases of privileges, further tables, refreshes, and the role for the next version.
 
 use idgen_migrate::plan::Wish;
 use idgen_migrate::session::{Engine, Session};

@@ -210,7 +210,7 @@ impl Pair {
     }
 
     /// Changes a table in both databases. The status and the last gate must notice, and a refresh
-    /// must mend the views.
+    /// must repair the views.
     async fn change(&mut self, number: usize, (first, change): (&str, &str)) {
         let table = match change.contains("$t") {
             true => self.shape.tables[number % self.shape.tables.len()].name,

@@ -207,7 +207,7 @@ fn compare_rights(
     }
 
     // A view with `security_invoker` applies the table's row security. Any other view has its
-    // owner's rights, and needs a guard that fails once the table gets row security.
+    // owner's privileges, and needs a guard that fails once the table gets row security.
     if table.has_row_security && !present.is_invoker {
         differences.changes.push(format!("{view} lacks the row security of its table"));
     } else if present.is_invoker && !wanted.is_invoker {

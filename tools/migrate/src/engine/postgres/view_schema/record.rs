@@ -71,7 +71,7 @@ pub(in crate::engine::postgres) async fn refresh(
     let first = schemas(session, plan).await?.into_iter().next();
     plan.set_text(Property::Views, first.map(|(schema, _)| schema));
 
-    // Views make ids from a sequence of their own.
+    // Views generate ids from a sequence of their own.
     let query = "SELECT count(*) FROM pg_class WHERE format('%s.\"%s\"', relnamespace::regnamespace, \
         replace(relname, '\"', '\"\"')) = ?::text AND relkind = 'S'";
     let count = session.number(query, &[view_positions(plan).into()]).await?;

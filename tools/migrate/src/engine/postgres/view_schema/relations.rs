@@ -19,7 +19,7 @@ FROM (SELECT) AS one LEFT JOIN pg_namespace n ON nspname = ?::text";
 
 /// Describes as a `Relation` each table and view of a schema, and each table of a JSON list.
 ///
-/// The query tree of a view names the origin of each column. The rights of a table are narrowed to
+/// The query tree of a view names the origin of each column. The privileges of a table are narrowed to
 /// the roles that may use its schema: a grant to any other role passes to those of its members that may.
 const RELATIONS: &str = "
 SELECT json_build_object(
@@ -102,7 +102,7 @@ pub(super) struct Relation {
     pub(super) owner: String,
     pub(super) is_view: bool,
     pub(super) has_row_security: bool,
-    /// Whether the view has `security_invoker`, so that the client's own rights apply to its table.
+    /// Whether the view has `security_invoker`, so that the client's own privileges apply to its table.
     pub(super) is_invoker: bool,
     /// Whether the view calls our function that refuses a table with row security.
     pub(super) is_guarded: bool,

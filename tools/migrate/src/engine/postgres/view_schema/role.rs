@@ -1,6 +1,6 @@
 //! Writes the statements that create the role for the next version of an app.
 //!
-//! A member of a role inherits its rights, but neither its settings nor its attributes.
+//! A member of a role inherits its privileges, but neither its settings nor its attributes.
 
 use serde::Deserialize;
 

@@ -17,7 +17,7 @@ const GRANTEE: &str = "CASE it.grantee WHEN 0 THEN 'PUBLIC' ELSE it.grantee::reg
 /// Puts `sql` between statements that let it create objects in the schema, and that then take this
 /// right from every role. `roles` lists the quoted names of the roles that need it.
 ///
-/// The next version's role inherits the rights of the schema's owner. If the owner kept the right,
+/// The next version's role inherits the privileges of the schema's owner. If the owner kept the right,
 /// an ORM's `CREATE TABLE IF NOT EXISTS` would create an empty table that hides the real one.
 pub(in crate::engine::postgres) fn with_create_privilege(
     schema: &str,
@@ -34,12 +34,12 @@ pub(in crate::engine::postgres) fn with_create_privilege(
     [vec![open], sql, vec![execute_for_each(&creators, &close)]].concat()
 }
 
-/// The function that every query of a view calls if the view has its owner's rights.
+/// The function that every query of a view calls if the view has its owner's privileges.
 fn row_security_guard(schema: &str) -> String {
     Postgres.full_name(Some(schema), "idgen_refuse_row_security")
 }
 
-/// Returns the statements that give the schema its record, its rights and its function.
+/// Returns the statements that give the schema its record, its privileges and its function.
 pub(super) fn set_up_schema(schema: &str, contents: &Contents) -> Result<Vec<String>, Error> {
     let name = Postgres.quote(schema);
     let guard = row_security_guard(schema);
@@ -48,7 +48,7 @@ pub(super) fn set_up_schema(schema: &str, contents: &Contents) -> Result<Vec<Str
     Ok(vec![
         format!("COMMENT ON SCHEMA {name} IS {}", Postgres.literal(&record::comment(contents)?)),
         // The server skips a schema that a role may not use, and the role would get the old ids
-        // without an error. Each view has rights of its own.
+        // without an error. Each view has privileges of its own.
         format!("GRANT USAGE ON SCHEMA {name} TO PUBLIC"),
         format!(
             "CREATE OR REPLACE FUNCTION {guard}(regclass) RETURNS boolean LANGUAGE plpgsql \
@@ -80,7 +80,7 @@ pub(super) fn create_or_update_view(
     let query = format!("SELECT {} FROM {table}", listed.collect::<Vec<_>>().join(", "));
     sql.push(match wanted.is_invoker {
         true => format!("CREATE OR REPLACE VIEW {view} WITH (security_invoker) AS {query}"),
-        // The owner's rights would bypass row security that the table gets later. The check option
+        // The owner's privileges would bypass row security that the table gets later. The check option
         // makes an INSERT call the guard too.
         false => format!(
             "CREATE OR REPLACE VIEW {view} AS {query} WHERE {guard}({table}) WITH LOCAL CHECK OPTION",
@@ -111,7 +111,7 @@ pub(super) fn create_or_update_view(
     sql
 }
 
-/// Returns SQL that revokes the rights of all roles but the owner, also on the view's columns.
+/// Returns SQL that revokes the privileges of all roles but the owner, also on the view's columns.
 fn revoke_all(view: &str) -> String {
     let view = Postgres.literal(view);
     let grantees = format!(

@@ -14,14 +14,14 @@ use crate::engine::postgres::names::view_function;
 use crate::engine::viewing::{Running, Scope, ShownTable};
 use crate::schema::{Carrier, Plan};
 
-/// The rights that mean the same on a view as on its table.
+/// The privileges that mean the same on a view as on its table.
 const COPIED_PRIVILEGES: [&str; 4] = ["SELECT", "INSERT", "UPDATE", "DELETE"];
 
 pub(super) struct View {
     pub(super) table: ShownTable,
     pub(super) columns: Vec<ViewColumn>,
-    /// Whether the table's own rights and policies apply to each client. Otherwise the view reads
-    /// the table with its owner's rights.
+    /// Whether the table's own privileges and policies apply to each client. Otherwise the view reads
+    /// the table with its owner's privileges.
     pub(super) is_invoker: bool,
     pub(super) rights: BTreeSet<Right>,
 }
@@ -140,7 +140,7 @@ impl View {
     }
 }
 
-/// Lists the columns that the view leaves out, besides the old columns that have an alias.
+/// Lists the columns that the view omits, besides the old columns that have an alias.
 fn withheld_columns<'a>(
     scope: &'a Scope,
     snapshot: &'a Snapshot,
@@ -283,7 +283,7 @@ fn view_default(
     if column.is_key || is_serial { None } else { Some(default) }
 }
 
-/// Returns the table's rights, with the view's names of the columns.
+/// Returns the table's privileges, with the view's names of the columns.
 fn rights(table: &Relation, columns: &[ViewColumn]) -> BTreeSet<Right> {
     let copied =
         table.rights.iter().filter(|right| COPIED_PRIVILEGES.contains(&right.privilege.as_str()));

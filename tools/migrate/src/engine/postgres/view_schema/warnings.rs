@@ -56,7 +56,7 @@ pub(super) fn of_view(scope: &Scope, table: &Relation, view: &View) -> Vec<Strin
     warnings
 }
 
-/// Warns of defaults and rights that an old column has, but its new column lacks.
+/// Warns of defaults and privileges that an old column has, but its new column lacks.
 fn of_old_columns(scope: &Scope, table: &Relation) -> Vec<String> {
     let rights = |column: &String| -> BTreeSet<_> {
         let own = table.rights.iter().filter(|right| right.column.as_ref() == Some(column));

@@ -187,7 +187,7 @@ impl List<'_> {
         let mut variants =
             vec![(drop.clone(), String::new()), (format!("{drop}; {add}"), String::new())];
         if table.name == "users" && !self.widens {
-            // The comparison with the original leaves out a table with such a name.
+            // The comparison with the original omits a table with such a name.
             let backup = if self.engine == Engine::Postgres {
                 "idgen_migrate.backup"
             } else {

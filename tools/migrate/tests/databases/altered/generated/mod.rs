@@ -231,7 +231,7 @@ fn pick<T: Copy>(random: &mut SplitMix64, all: &[T]) -> T {
 async fn run(engine: Engine, target: &Target, seed: u64) -> Result<String, String> {
     let random = &mut SplitMix64::new(seed);
     let mut scenario = Scenario::random(engine, target, random);
-    // MySQL has no unique index on long texts.
+    // MySQL has no unique index on long strings.
     if engine == Engine::MariaDb && is_mysql().await {
         scenario.oddities.retain(|it| *it == special_tables::PREFIX_INDEX);
     }

@@ -206,7 +206,7 @@ fn add_change(write: &mut redis::Pipeline, key: &str, field: &str, change: Chang
     }
 }
 
-/// The old and the new id as strings. The text of a missing id is empty.
+/// The old and the new id as strings. The string of a missing id is empty.
 fn texts(ids: &Pair) -> [String; 2] {
     let old = ids.old.map(|Old(id)| id.to_string());
     let new = ids.new.map(|New(id)| id.to_string());

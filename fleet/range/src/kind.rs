@@ -48,7 +48,7 @@ pub enum Kind {
         /// The least time between two issues of one number: whole seconds, up to 3,650 days.
         reuse_after: Duration,
     },
-    /// The count begins at 1 in each period, and is issued in a string with the date. No text comes
+    /// The count begins at 1 in each period, and is issued in a string with the date. No string comes
     /// twice. It needs the feature `zones`; see [`take_texts`](crate::Sequence::take_texts).
     Dated {
         /// Up to 64 bytes, such as `INV-{date}-{n:05}`. `{n}` is the count, and `{n:05}` pads it

@@ -89,7 +89,7 @@ fn edges() -> Vec<u128> {
     edges
 }
 
-/// Encodes the integers and returns their strings. Checks that each text decodes to its integer, and
+/// Encodes the integers and returns their strings. Checks that each string decodes to its integer, and
 /// has a valid width.
 fn texts_of<W: Word>(form: Form, words: impl IntoIterator<Item = W>) -> Vec<TextBuf> {
     let text_of = |word: W| {
@@ -132,7 +132,7 @@ fn check_pattern_of_edges<W: Word>() {
     }
 }
 
-/// Checks that a form's pattern matches a string if and only if the text can be decoded. The strings
+/// Checks that a form's pattern matches a string if and only if it can be decoded. The strings
 /// are made from the encoding of 1, by putting each ASCII character at each place.
 ///
 /// Some patterns also match a few numbers that are too large for `W`, but changing a single

@@ -162,7 +162,7 @@ proptest! {
         prop_assert_eq!(first.as_bytes().cmp(second.as_bytes()), a.cmp(&b));
     }
 
-    /// Each id has exactly one text: if a string can be decoded, encoding the result gives the same
+    /// Each id has exactly one string: if a string can be decoded, encoding the result gives the same
     /// text.
     #[test]
     fn prop_a_text_that_is_read_is_the_one_that_is_written(

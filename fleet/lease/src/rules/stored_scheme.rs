@@ -100,7 +100,7 @@ impl<'a> IdSpace<'a> {
     }
 }
 
-/// The name of the scheme in such a string, with a fingerprint of the whole text.
+/// The name of the scheme in such a string, with a fingerprint of the whole string.
 /// Returns `None` if that is not a valid name.
 pub(crate) fn namespace_by_layout(description: &str) -> Option<Name> {
     // Truncate the name, so that it stays within the length limit with its suffix.

@@ -236,7 +236,7 @@ fn assert_new_ids_are_greater(survivors: &[&[&str]]) {
                         .concat();
                     let list: Value = serde_json::from_str(&stdout(&list)).unwrap();
                     let mut nodes = list.as_array().unwrap().iter().cloned();
-                    nodes.find(|found| found["node"] == node).expect(line)
+                    nodes.find(|found| found["node"] == node).unwrap_or_else(|| panic!("{line}"))
                 };
                 let before = listed();
                 let ids = stdout(&[&["generate", "-n", "3"], &state[..], &arguments].concat());

@@ -76,7 +76,6 @@ mod stride;
 #[cfg(feature = "router")]
 pub use host::{AcceptError, Handover, Host, HostError};
 /// A re-export of the generators and id types, for programs that depend only on this crate.
-#[doc(hidden)]
 pub use idgen_core;
 pub use instagram::Instagram;
 #[cfg(feature = "router")]

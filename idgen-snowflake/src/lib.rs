@@ -48,7 +48,6 @@ mod presets;
 mod snowflake;
 
 /// A re-export of the generators and id types, for programs that depend only on this crate.
-#[doc(hidden)]
 pub use idgen_core;
 pub use presets::{Baidu, Discord, Js53, Leaf, Mastodon, Twitter};
 pub use snowflake::Snowflake;

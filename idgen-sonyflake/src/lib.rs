@@ -50,7 +50,6 @@ mod settings;
 mod sonyflake;
 
 /// A re-export of the generators and id types, for programs that depend only on this crate.
-#[doc(hidden)]
 pub use idgen_core;
 #[cfg(feature = "private-ip")]
 pub use machine::{PrivateIpError, private_ipv4};

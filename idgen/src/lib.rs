@@ -350,9 +350,24 @@ pub use idgen_input as input;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
+/// | to | see |
+/// |---|---|
+/// | generate ids for any shard, in any process | [`Sharded`](instagram::Sharded) |
+/// | generate ids with one writer per shard, or decode Instagram ids | [`Instagram`](instagram::Instagram) |
+/// | find the server of a key, a shard or an id; add servers; move shards | [`Router`](instagram::Router) |
+/// | run one generator for each shard of a server, and hand shards over | [`Host`](instagram::Host) |
+/// | generate plain numbers that interleave: odd and even, or every N-th | [`Stride`](instagram::Stride) |
 #[cfg(feature = "instagram")]
-#[doc(inline)]
-pub use idgen_instagram as instagram;
+pub mod instagram {
+    #[doc(hidden)]
+    #[doc(no_inline)]
+    pub use idgen_instagram::*;
+    #[doc(inline)]
+    pub use idgen_instagram::{
+        AcceptError, CATALOG, Change, Handover, Host, HostError, Instagram, Move, Plan, Retired,
+        Router, RouterError, Shard, ShardError, Sharded, Stride, StrideError, hash_of_key,
+    };
+}
 /// Logical clocks, whose ids are in causal order.
 ///
 /// Generate them with [`Ids`], and pass each id that you receive to [`Ids::observe`]:
@@ -417,11 +432,22 @@ pub use idgen_range as sequence;
 ///
 /// On several machines, set `IDGEN_STORE` to a shared server, as [`Ids::from_env`] describes. If you
 /// assign node ids yourself, use [`IdsBuilder::node`], which rejects a node id that is in use on the
-/// same store. The lower-level generators shown below have no such check.
+/// same store. The lower-level generators in [`generator`] have no such check.
 ///
+/// [`Snowflake`](snowflake::Snowflake) is the default layout. The other types match the ids of
+/// existing systems, except [`Js53`](snowflake::Js53), whose ids fit a JavaScript number.
 #[cfg(feature = "snowflake")]
-#[doc(inline)]
-pub use idgen_snowflake as snowflake;
+pub mod snowflake {
+    // Inlining a whole scheme crate would also copy the core's pages, because the crate re-exports
+    // the core. So these modules list what rustdoc shows, and the hidden glob exports the rest.
+    #[doc(hidden)]
+    #[doc(no_inline)]
+    pub use idgen_snowflake::*;
+    #[doc(inline)]
+    pub use idgen_snowflake::{
+        Baidu, CATALOG, Discord, Js53, Leaf, Mastodon, Snowflake, Twitter, others,
+    };
+}
 /// Sonyflake ids: 64-bit integers that sort by time, for up to 65,536 machines.
 ///
 /// Generate them with [`Ids`], which leases a unique machine id:
@@ -436,9 +462,23 @@ pub use idgen_snowflake as snowflake;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///
+/// [`Sonyflake`](sonyflake::Sonyflake) has the layout and epoch of version 1 of Sony's library, and
+/// [`SonyflakeV2`](sonyflake::SonyflakeV2) has the defaults of version 2.
+/// [`Settings`](sonyflake::Settings) lets you choose the field widths, tick length and start time.
 #[cfg(feature = "sonyflake")]
-#[doc(inline)]
-pub use idgen_sonyflake as sonyflake;
+pub mod sonyflake {
+    #[doc(hidden)]
+    #[doc(no_inline)]
+    pub use idgen_sonyflake::*;
+    #[doc(inline)]
+    pub use idgen_sonyflake::{
+        CATALOG, PublicAddressError, Settings, SettingsError, Sonyflake, SonyflakeV2,
+        machine_id_from_private_ipv4,
+    };
+    #[cfg(feature = "private-ip")]
+    #[doc(inline)]
+    pub use idgen_sonyflake::{PrivateIpError, private_ipv4};
+}
 /// Stores that lease node ids to all of your machines, such as PostgreSQL or Redis.
 ///
 /// Pass the server's address to [`Ids::open`], or set it in `IDGEN_STORE`:

@@ -8,7 +8,7 @@ use idgen_migrate::{Error, Migration, Options, Phase};
 use super::changes::Change;
 use super::model::{Table, on_old};
 use super::operator::statements_after;
-use super::{Scenario, oddities};
+use super::{Scenario, special_tables};
 use crate::altered::{catalog, reopen};
 use crate::dump::rows;
 use crate::trial::{Trial, accepting};
@@ -26,7 +26,7 @@ pub(super) fn options(accepted: &[&str]) -> Options {
 
 impl App {
     pub(super) async fn new(scenario: &Scenario) -> Self {
-        let Scenario { engine, target, tables, oddities, .. } = scenario;
+        let Scenario { engine, target, tables, special_tables, .. } = scenario;
         let schema = tables.iter().map(Table::create).chain(oddities.iter().map(|it| (*it).into()));
         let trial =
             Trial::of(*engine, &Vec::from_iter(schema).join("; "), "users", target.clone()).await;

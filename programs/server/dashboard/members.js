@@ -8,19 +8,19 @@ export function showMembers({ gossip }) {
   if (!gossip) return;
   const { members, conflicts, rate } = gossip;
   const up = members.filter((member) => member.is_up).length;
-  show("gossip-total", `${up} of ${members.length} up, ${amount(rate)} ids/s in all`);
+  show("gossip-total", `${up} of ${members.length} up, ${amount(rate)} ids/s in total`);
   const here = (row) => (row === members[0] ? badge("this replica", "info") : null);
   show("members", table(members, [
     ["Member", (row) => element("span", "", row.address, " ", here(row))],
     ["State", (row) => (row.is_up ? badge("up", "good") : badge("down", "critical"))],
     ["Node ids", (row) => element("span", "", ...row.holdings.map(holding))],
     ["Ids/s", (row) => amount(row.is_up ? row.rate : null)],
-    ["Clock against median", clock],
+    ["Clock offset from median", clock],
     ["Last report", (row) => ago(row.report_age_seconds)],
   ]));
   byId("conflicts").hidden = !conflicts.length;
   show("conflicts", table(conflicts, [
-    ["Doubled node id", nodes],
+    ["Duplicate node id", nodes],
     ["With", (row) => row.other],
     ["State", (row) => (row.is_over ? badge("over", "quiet") : badge("open", "critical"))],
     ["Ids that may have repeated", repeated],

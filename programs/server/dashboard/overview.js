@@ -21,11 +21,11 @@ function tiles({ ids, numbers, requests, clock, generators }) {
   const { count, errors } = requests.last_minute;
   const [fullest] = generators.toSorted((a, b) => b.space_used - a.space_used);
   return [
-    tile("Ids a second", amount(ids.rate), `${amount(ids.total)} since the start`),
-    tile("Numbers a second", amount(numbers.rate), `${amount(numbers.total)} since the start`),
-    tile("Requests a second", amount(requests.rate), `${amount(requests.total)} since the start`),
+    tile("Ids per second", amount(ids.rate), `${amount(ids.total)} since startup`),
+    tile("Numbers per second", amount(numbers.rate), `${amount(numbers.total)} since startup`),
+    tile("Requests per second", amount(requests.rate), `${amount(requests.total)} since startup`),
     tile(
-      "Request time, p99", duration(requests.last_minute.p99_seconds),
+      "Request latency, p99", duration(requests.last_minute.p99_seconds),
       `median ${duration(requests.last_minute.p50_seconds)}`,
     ),
     tile(
@@ -44,10 +44,10 @@ function showCharts({ ids, requests, generators, clock, uptime_seconds }) {
   const sources = new Map([
     ["All requests", requests],
     ["All ids", ids],
-    ...generators.map(({ namespace, activity }) => [`Ids of ${namespace}`, activity]),
+    ...generators.map(({ namespace, activity }) => [`Ids from ${namespace}`, activity]),
   ]);
   const source = sources.get(offer("source", [...sources.keys()].map((name) => [name, name])));
-  const [things, thing] = source === requests ? ["Requests", "a request"] : ["Ids", "an id"];
+  const [things, thing] = source === requests ? ["Requests", "Request"] : ["Ids", "Id"];
   // The series end with the last finished second. The seconds before the start have no value.
   const end = Math.floor(Date.parse(clock.now) / 1_000) - 1;
   const series = (name) => {
@@ -55,7 +55,7 @@ function showCharts({ ids, requests, generators, clock, uptime_seconds }) {
     const shown = all.slice(-60 * Math.max(1, Math.ceil(uptime_seconds / 60)));
     return shown.map((value, index) => (shown.length - index > uptime_seconds ? null : value));
   };
-  rate.update(`${things} a second`, series("count"), end);
-  latency.update(`Time for ${thing}, p99`, series("p99_seconds"), end);
-  errors.update("Errors a second", series("errors"), end);
+  rate.update(`${things} per second`, series("count"), end);
+  latency.update(`${thing} latency, p99`, series("p99_seconds"), end);
+  errors.update("Errors per second", series("errors"), end);
 }

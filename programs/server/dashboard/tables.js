@@ -55,7 +55,7 @@ function showGenerators(generators) {
     ["Lease left", (row) => duration(row.state === "idle" ? null : row.lease_left_seconds)],
     ...(generators.some((row) => row.reserve) ? [["Reserve", (row) => reserve(row.reserve)]] : []),
     ["Id space used", (row) => gauge(row.space_used)],
-    ["Last day", (row) => day(row.layout_end)],
+    ["Layout ends", (row) => day(row.layout_end)],
   ]));
 }
 

@@ -87,7 +87,7 @@ impl Access {
         source: Source,
     ) -> Result<&Arc<Caller>, Refusal> {
         if source == Source::OtherSite {
-            return Err(Reason::Forbidden.because("pages of other sites may not use this server"));
+            return Err(Reason::Forbidden.because("pages from other sites may not use this server"));
         }
         // A stranger's page cannot know a token, so the other sources matter only without one.
         match (token, &self.anonymous) {
@@ -122,11 +122,12 @@ impl Anonymous {
 
     /// The default rights of a server without tokens.
     pub(crate) fn implicit(caller: Caller) -> Self {
-        let doubt = caller
-            .is_admin
-            .then_some("the request came through a proxy; without tokens, ask the server directly");
+        let doubt = caller.is_admin.then_some(
+            "the request came through a proxy; send it directly to the server, or configure a \
+                 token",
+        );
         let proxy = Caller { is_admin: false, doubt, ..caller.clone() };
-        let doubt = Some("the header Host has a name that --allow-host does not list");
+        let doubt = Some("the name in the Host header is not listed in --allow-host");
         let unknown_host = Caller { may_monitor: false, doubt, ..proxy.clone() };
         Self { direct: caller.into(), proxy: proxy.into(), unknown_host: unknown_host.into() }
     }
@@ -137,10 +138,10 @@ impl Anonymous {
             Source::Proxy => Ok(&self.proxy),
             Source::UnknownHost => Ok(&self.unknown_host),
             Source::RefusedHost => Err(Reason::Forbidden
-                .because("the header Host has a name that --allow-host does not list")),
+                .because("the name in the Host header is not listed in --allow-host")),
             Source::OtherOrigin | Source::OtherSite => Err(Reason::Forbidden.because(
-                "pages of other sites and ports need a token to use this server; if a proxy \
-                 serves both, let it pass the header Host on, or list its name with --allow-host",
+                "pages from other sites and ports need a token to use this server; if a proxy \
+                 serves both, make it forward the Host header, or pass its name to --allow-host",
             )),
         }
     }
@@ -164,7 +165,8 @@ impl Caller {
             return Ok(());
         }
         let name = excerpt(name);
-        Err(Reason::Forbidden.because(format!("this needs a token with the namespace '{name}'")))
+        Err(Reason::Forbidden
+            .because(format!("this request needs a token with the namespace '{name}'")))
     }
 
     pub(crate) fn check_monitor(&self) -> Result<(), Refusal> {
@@ -176,8 +178,8 @@ impl Caller {
     }
 
     pub(crate) fn check_lease(&self) -> Result<&LeaseRight, Refusal> {
-        let why =
-            "this needs a token with lease = N, where N is the most node ids that it may have";
+        let why = "this request needs a token with lease = N, where N is the maximum number of node ids \
+             that it may borrow";
         self.lease.as_ref().ok_or_else(|| Reason::Forbidden.because(why))
     }
 
@@ -191,7 +193,7 @@ impl Caller {
         self.check_namespace(name)?;
         if count > self.max_range {
             let limit = self.max_range;
-            let message = format!("a range may have {limit} numbers at most (limits.max-range)");
+            let message = format!("a range may have at most {limit} numbers (limits.max-range)");
             return Err(Reason::TooManyIds.because(message));
         }
         Ok(())
@@ -210,8 +212,8 @@ impl Caller {
         let (limit, most) = (rate.per_second, self.largest_batch());
         if count > most {
             return Err(Reason::TooManyIds.because(format!(
-                "the rate is limited to {limit} a second, so a request without a token may take \
-                 {most} at most"
+                "the rate is limited to {limit} per second, so a request without a token may take \
+                 at most {most}"
             )));
         }
         rate.charge(count).map(|()| charge())
@@ -243,7 +245,8 @@ impl Caller {
             return Ok(());
         }
         let why = self.doubt.map(|doubt| format!(", because {doubt}")).unwrap_or_default();
-        Err(Reason::Forbidden.because(format!("this needs a token with {right} = true{why}")))
+        Err(Reason::Forbidden
+            .because(format!("this request needs a token with {right} = true{why}")))
     }
 }
 

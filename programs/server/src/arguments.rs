@@ -202,7 +202,9 @@ impl TypedValueParser for NodeParser {
 fn address(text: &str) -> Result<SocketAddr, &'static str> {
     match text.strip_prefix("localhost:").unwrap_or(text).parse::<u16>() {
         Ok(port) => Ok((Ipv4Addr::LOCALHOST, port).into()),
-        Err(_) => text.parse().or(Err("give a port or an address: 7474, 0.0.0.0:7474, [::]:7474")),
+        Err(_) => text
+            .parse()
+            .or(Err("expected a port or an address, such as 7474, 0.0.0.0:7474 or [::]:7474")),
     }
 }
 
@@ -210,7 +212,9 @@ fn host(text: &str) -> Result<String, &'static str> {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.:[]".contains(&byte);
     match !text.is_empty() && text.bytes().all(is_allowed) {
         true => Ok(text.into()),
-        false => Err("give a host's name, perhaps with a port: ids.example.com, ids:8080"),
+        false => {
+            Err("expected a host name with an optional port, such as ids.example.com or ids:8080")
+        }
     }
 }
 

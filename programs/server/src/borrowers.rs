@@ -123,10 +123,14 @@ impl LeaseRight {
         max_wait: Duration,
     ) -> Result<OwnedSemaphorePermit, Refusal> {
         if self.renewals.turns.available_permits() == 0 {
-            return Err(Reason::Busy.because("the store is busy with renewals, which come first"));
+            return Err(
+                Reason::Busy.because("the store is busy with renewals, which have priority")
+            );
         }
         let Ok(_waiting) = self.waiting_starts.try_acquire() else {
-            return Err(Reason::Busy.because("too many borrowers with this token start at once"));
+            return Err(
+                Reason::Busy.because("too many borrowers with this token are starting at once")
+            );
         };
         self.starts.turn(max_wait).await
     }
@@ -145,7 +149,8 @@ impl Queue {
         self.rate.iter().try_for_each(|rate| rate.charge(1))?;
         match timeout(max_wait, Arc::clone(&self.turns).acquire_owned()).await {
             Ok(Ok(turn)) => Ok(turn),
-            _ => Err(Reason::Busy.because("too many borrowers with this token wait for the store")),
+            _ => Err(Reason::Busy
+                .because("too many borrowers with this token are waiting for the store")),
         }
     }
 }

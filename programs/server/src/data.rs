@@ -34,7 +34,7 @@ fn value(scheme: &Scheme, field: &Field, given: &[Parameter<'_>]) -> Result<u64,
     let mut texts = given.iter().filter(|(key, _)| key == name.as_str()).map(|(_, text)| text);
     let Some(text) = texts.next() else {
         return Err(format!(
-            "each {} id needs a value for '{name}'; add the parameter {name}=N, with N in 0..={last}",
+            "each {} id needs a value for '{name}'; add the parameter {name}=N, with N from 0 to {last}",
             scheme.name
         ));
     };
@@ -42,5 +42,6 @@ fn value(scheme: &Scheme, field: &Field, given: &[Parameter<'_>]) -> Result<u64,
         return Err(format!("{name} is given twice"));
     }
     let value = text.parse().ok().filter(|&value| value <= last);
-    value.ok_or_else(|| format!("{name} '{}' is not a whole number in 0..={last}", excerpt(text)))
+    value
+        .ok_or_else(|| format!("{name} '{}' is not a whole number from 0 to {last}", excerpt(text)))
 }

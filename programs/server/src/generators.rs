@@ -269,7 +269,7 @@ fn recipe(value: &str) -> Result<Recipe, Error> {
                 Some(name) => Err(text::fault(
                     path,
                     format!(
-                        "the data field '{name}' has the name of a parameter of /v1/ids; rename it"
+                        "the data field '{name}' has the same name as a parameter of /v1/ids; rename it"
                     ),
                 )),
                 None => Ok(recipe),
@@ -277,8 +277,8 @@ fn recipe(value: &str) -> Result<Recipe, Error> {
         }
         None => own_name(value).and_then(built_in_named).ok_or_else(|| {
             Error::usage(format!(
-                "--generator: '{value}' is neither a file nor a scheme with a generator; see \
-             `idgen schemes`"
+                "--generator: '{value}' is neither a file nor a scheme that idgen can generate; \
+             see `idgen schemes`"
             ))
         }),
     }

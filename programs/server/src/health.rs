@@ -113,7 +113,7 @@ fn obstacle(service: &Service, sequences: &[Status], advice: &Advice) -> Option<
         Ok(served) if served.can_issue() => None,
         Ok(served) => {
             let state = if is_spare(served) { State::Degraded } else { State::Unavailable };
-            Some((state, format!("{} issues no ids", served.scheme().name)))
+            Some((state, format!("{} cannot issue ids", served.scheme().name)))
         }
         Err(refusal) => Some((State::Starting, refusal.told(advice.shows_store).message)),
     })
@@ -154,7 +154,9 @@ fn problems_of_lending(service: &Service, advice: &Advice) -> Vec<String> {
     });
     let jump = config.ticket_keys.as_ref().and_then(|_| service.lending()?.clock_jump());
     let jump = jump.map(|seconds| {
-        format!("the store's clock has jumped by {seconds:+.0} s; check the clock of its machine")
+        format!(
+            "the store's clock has jumped by {seconds:+.0} s; check the clock on the store's host"
+        )
     });
     refusals.chain(jump).collect()
 }

@@ -92,9 +92,9 @@ impl Leftovers {
             };
             for Status { name, .. } in self.in_folder.iter().filter(is_behind).take(MAX_NAMED) {
                 warn!(
-                    "the sequence '{name}' is further in this machine's state folder than in the \
-                     store; unless the two are unrelated, numbers repeat until you run `idgen store \
-                     move FOLDER {}`",
+                    "the sequence '{name}' is further ahead in this machine's state folder than \
+                     in the store; unless the two are unrelated, numbers repeat until you run \
+                     `idgen store move FOLDER {}`",
                     advice.argument()
                 );
             }

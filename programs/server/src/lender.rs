@@ -67,8 +67,9 @@ impl<'a> Admitted<'a> {
         }
         if recipe.scheme.layout.payload_bits() > 0 {
             let why = format!(
-                "{name} cannot be lent, because not every borrower fills its random bits or data; \
-                 ask this server for the ids, or give the app the store's address"
+                "{name} cannot be lent, because not all borrowers can fill its random bits or \
+                 data fields; request the ids from this server, or give the app the store's \
+                 address"
             );
             return Err(Reason::BadRequest.because(why));
         }

@@ -100,7 +100,7 @@ pub(crate) fn bind(address: SocketAddr, flag: &str) -> Result<TcpListener, Error
         socket.listen(BACKLOG)
     };
     listen().map_err(|error| {
-        Error::data(format!("cannot listen on {address}: {error}; give another {flag}"))
+        Error::data(format!("cannot listen on {address}: {error}; pass another address to {flag}"))
     })
 }
 
@@ -109,7 +109,7 @@ impl Connections {
         let files = raise_limit_on_files();
         let possible = files.saturating_sub(RESERVED_FILES).max(files / 4);
         if possible < service.config().limits.max_connections {
-            warn!("the limit on open files caps connections at {possible}; raise `ulimit -n`");
+            warn!("the open file limit caps connections at {possible}; raise `ulimit -n`");
         }
         let (refusing, patient, stop) = Default::default();
         let exempt = Arc::new([MAX_EXEMPT; 2].map(Semaphore::new));

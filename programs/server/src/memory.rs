@@ -37,7 +37,7 @@ impl Memory {
         match self.0.fetch_update(Relaxed, Relaxed, add) {
             Ok(_) => Ok(Reservation { reserved: Arc::clone(&self.0), bytes }),
             Err(_) => Err(Reason::Busy.because(format!(
-                "the {} MiB for large answers are in use; retry, or ask for fewer ids at once",
+                "all {} MiB of memory for large responses are in use; retry, or ask for fewer ids at once",
                 limit >> 20
             ))),
         }

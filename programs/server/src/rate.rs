@@ -37,7 +37,8 @@ impl Rate {
     pub(crate) fn charge(&self, count: u64) -> Result<(), Refusal> {
         self.take(count, SystemClock.monotonic()).map_err(|wait| {
             let (limit, millis) = (self.per_second, wait.as_millis() + 1);
-            let message = format!("the rate is limited to {limit} a second; retry in {millis} ms");
+            let message =
+                format!("the rate is limited to {limit} per second; retry in {millis} ms");
             Reason::RateLimited(wait).because(message)
         })
     }

@@ -95,7 +95,7 @@ async fn serve(arguments: &Arguments, service: &Arc<Service>) -> Result<(), Erro
         () = signals.stop(reload) => {}
         Err(error) = service.generators.start_required() => return Err(error),
     }
-    info!("stopping: open requests are still answered");
+    info!("stopping: finishing in-flight requests");
     service.begin_drain();
     let limits = service.config().limits;
     let drain = async {
@@ -139,7 +139,7 @@ fn listen(arguments: &Arguments, service: &Arc<Service>) -> Result<Connections, 
     }
     if let Some(next) = service.place.next() {
         let next = next.next_store().records().place();
-        info!("if the fleet has moved, or when it does, its store is {next}");
+        info!("after the fleet has moved, its store is {next}");
     }
     if config.ticket_keys.is_some() {
         info!("lending node ids: borrowers need IDGEN_STORE={url} and IDGEN_TOKEN");

@@ -287,7 +287,7 @@ impl Service {
         if bytes > limits.answer_memory() {
             let most = (limits.answer_memory() - FRAME_BYTES) / id_bytes;
             return Err(Reason::TooManyIds.because(format!(
-                "an answer of this kind may have {most} values at most (limits.answer-memory-mib)"
+                "a response in this format may have at most {most} values (limits.answer-memory-mib)"
             )));
         }
         self.memory.buffer(bytes, limits.answer_memory())
@@ -343,7 +343,7 @@ impl Service {
 fn batch_size(count: u64, limits: &Limits) -> Result<usize, Refusal> {
     let limit = limits.max_batch;
     usize::try_from(count).ok().filter(|_| count <= limit).ok_or_else(|| {
-        let message = format!("a batch may have {limit} ids at most (limits.max-batch)");
+        let message = format!("a batch may have at most {limit} ids (limits.max-batch)");
         Reason::TooManyIds.because(message)
     })
 }
@@ -368,8 +368,8 @@ fn place(arguments: &Arguments) -> Result<Place, Error> {
         // A deployment template leaves an empty value if one is missing. On a folder each, the
         // replicas would issue the same numbers.
         (Some(address), _) if address.trim().is_empty() => Err(Error::usage(
-            "--store is empty; set it to the address of the store that all replicas share, or to \
-             use a folder, remove it or give --state DIR",
+            "--store is empty; set it to the address of the store that all replicas share, or \
+             omit it to use a state folder (--state DIR)",
         )),
         (Some(address), _) => Place::server(address).map_err(Error::usage),
         (None, Some(folder)) => {
@@ -383,7 +383,7 @@ fn place(arguments: &Arguments) -> Result<Place, Error> {
             if let Some(folder) = idgen::state_folder() {
                 idgen::check_state_folder(&folder).map_err(Error::usage)?;
             }
-            Place::from_env().map_err(|error| Error::usage(format!("{error} or give --state DIR")))
+            Place::from_env().map_err(|error| Error::usage(format!("{error} or pass --state DIR")))
         }
     };
     let place = place?.real_store().map_err(Error::usage)?;

@@ -124,8 +124,9 @@ impl Timed {
     /// Returns the error to send to the client if it did not finish its request in time.
     pub(crate) fn overdue(&self) -> Option<Refusal> {
         let limit = self.client_timeout;
-        ((self.is_in_request || self.expected == Expected::Rest) && self.reading.has_passed())
-            .then(|| Reason::TooSlow.because(format!("no complete request came within {limit:?}")))
+        ((self.is_in_request || self.expected == Expected::Rest) && self.reading.has_passed()).then(
+            || Reason::TooSlow.because(format!("no complete request arrived within {limit:?}")),
+        )
     }
 
     /// Writes the last bytes, and closes the connection.

@@ -69,7 +69,7 @@ impl Troubles {
     pub(crate) fn note_limit_of_connections(&self, limit: usize, lacks_files: bool) {
         if self.is_due(Subject::Connections) {
             let remedy = match lacks_files {
-                true => "raise the limit on open files (`ulimit -n`) and restart",
+                true => "raise the open file limit (`ulimit -n`) and restart",
                 false => "raise limits.max-connections and reload",
             };
             warn!(
@@ -82,7 +82,7 @@ impl Troubles {
     /// Warns that a client expects a counter to begin again, as a rate limiter does.
     pub(crate) fn note_expiry(&self, name: &str) {
         if self.is_due(Subject::Expiry) {
-            warn!("a client asked for '{}' to expire, but a sequence never does", excerpt(name));
+            warn!("a client asked for '{}' to expire, but sequences never expire", excerpt(name));
         }
     }
 

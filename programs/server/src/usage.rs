@@ -78,13 +78,14 @@ impl Collector for Occupancy {
     fn encode(&self, mut out: DescriptorEncoder<'_>) -> fmt::Result {
         let gauges = [
             ("idgen_connections_open", "Connections within the limit.", self.open.receiver_count()),
-            ("idgen_connections_limit", "The limit of connections.", self.limit.load(Relaxed)),
+            ("idgen_connections_limit", "The connection limit.", self.limit.load(Relaxed)),
         ];
         for (name, help, value) in gauges {
             let gauge = out.encode_descriptor(name, help, None, MetricType::Gauge)?;
             ConstGauge::new(value as f64).encode(gauge)?;
         }
-        let (name, help) = ("idgen_connections_refused", "Connections over the limit.");
+        let (name, help) =
+            ("idgen_connections_refused", "Connections that arrived over the limit.");
         let counter = out.encode_descriptor(name, help, None, MetricType::Counter)?;
         ConstCounter::new(self.refused.load(Relaxed)).encode(counter)
     }

@@ -83,8 +83,9 @@ impl Limits {
 }
 
 fn duration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
-    let text = String::deserialize(deserializer)
-        .map_err(|_| de::Error::custom("write a duration in quotes and with a unit: \"10s\""))?;
+    let text = String::deserialize(deserializer).map_err(|_| {
+        de::Error::custom("expected a quoted duration with a unit, such as \"10s\"")
+    })?;
     match idgen::config::parse_duration(&text).map_err(de::Error::custom)? {
         duration if duration <= LONGEST => Ok(duration),
         _ => Err(de::Error::custom(format!("{text} is longer than 24 hours"))),

@@ -81,7 +81,7 @@ impl Config {
         }
         if new.certificate_problem().is_some() && self.certificate_problem().is_none() {
             return Err(Error::data(
-                "the new certificate has expired, and the present one has not",
+                "the new certificate has expired, but the current one is still valid",
             ));
         }
         // An editor or a deployment may leave the file empty for a moment. A reload at that moment
@@ -149,7 +149,7 @@ impl File {
 /// whole line, which may contain a secret.
 fn explained(text: &str, error: &toml::de::Error) -> String {
     if text.parse::<toml::Table>().is_ok_and(|table| table.contains_key("scheme")) {
-        return "this file describes a scheme; give it with --generator instead".into();
+        return "this file describes a scheme; pass it to --generator instead".into();
     }
     let start = error.span().map_or(0, |span| span.start);
     let line = text.get(..start).unwrap_or_default().matches('\n').count() + 1;

@@ -46,7 +46,7 @@ impl SequenceSettings {
             (Some(offset), Some(step)) => {
                 Ok(options.stride(Stride::new(offset, step).map_err(fault)?))
             }
-            _ => Err(Error::data("[sequences]: give both step and offset, or neither")),
+            _ => Err(Error::data("[sequences]: set both step and offset, or neither")),
         }
     }
 

@@ -43,10 +43,10 @@ impl Tls {
             .collect::<Result<Vec<_>, _>>()
             .ok()
             .filter(|chain| !chain.is_empty())
-            .ok_or_else(|| fault(&chain_file, "found no certificate in PEM form"))?;
+            .ok_or_else(|| fault(&chain_file, "found no certificate in PEM format"))?;
         let expiry = expiry_of(&chain[0]);
         let key = PrivateKeyDer::from_pem_slice(read(&key_file)?.as_bytes())
-            .map_err(|_| fault(&key_file, "found no unencrypted private key in PEM form"))?;
+            .map_err(|_| fault(&key_file, "found no unencrypted private key in PEM format"))?;
         #[allow(deprecated, reason = "ring lacks post-quantum keys, but the stores use ring too")]
         let ring = || rustls::crypto::ring::default_provider().into();
         let provider = CryptoProvider::get_default().cloned().unwrap_or_else(ring);

@@ -69,8 +69,8 @@ impl Context<'_> {
         if named.is_empty() && std::env::var_os(TOKEN_VARIABLE).is_some() {
             if !self.arguments.allow_anonymous {
                 return Err(Error::data(format!(
-                    "{TOKEN_VARIABLE} is empty, as if its secret were missing; set it, or remove it \
-                     to serve without a token"
+                    "{TOKEN_VARIABLE} is empty; set it to the secret, or unset it to serve \
+                     without a token"
                 )));
             }
             tracing::warn!("{TOKEN_VARIABLE} is empty, so clients need no token");
@@ -102,15 +102,17 @@ impl Context<'_> {
         if let Some(address) = public.filter(|_| !self.arguments.allow_anonymous) {
             return Err(Error::usage(format!(
                 "other machines could use {address} without a token; require one with \
-                 {TOKEN_VARIABLE} or --config, or give --allow-anonymous"
+                 {TOKEN_VARIABLE} or --config, or pass --allow-anonymous"
             )));
         }
         let fault = |message: String| Error::data(format!("{ANONYMOUS}: {message}"));
         if rights.secret.is_some() || rights.secret_file.is_some() {
-            return Err(fault("a secret belongs in a table [tokens.NAME]".into()));
+            return Err(fault("a secret belongs in a [tokens.NAME] table".into()));
         }
         if rights.lease.is_some() {
-            return Err(fault("only a token can have lease; move it to [tokens.NAME]".into()));
+            return Err(fault(
+                "only a token can have the lease permission; move it to [tokens.NAME]".into(),
+            ));
         }
         let caller = self.caller(ANONYMOUS, rights).map_err(fault)?;
         let usage = caller.usage.filter(|_| has_tokens);
@@ -120,7 +122,9 @@ impl Context<'_> {
     fn caller(&self, name: &str, rights: Rights) -> Result<Caller, String> {
         let Rights { namespaces, rate, monitor, admin, lease, leases_half, .. } = rights;
         if namespaces.is_empty() && !monitor && !admin {
-            return Err("it has no rights; add namespaces = [\"*\"], or a list of names".into());
+            return Err(
+                "it has no permissions; add namespaces = [\"*\"], or a list of names".into()
+            );
         }
         let has_inner_star = |name: &&String| name.strip_suffix('*').unwrap_or(name).contains('*');
         if let Some(name) = namespaces.iter().find(has_inner_star) {
@@ -155,12 +159,12 @@ impl Rights {
         let text = match (&self.secret, &self.secret_file) {
             (Some(secret), None) => secret.clone(),
             (None, Some(file)) => read(&folder.join(file)).map_err(|error| error.to_string())?,
-            _ => return Err("give either secret or secret-file".into()),
+            _ => return Err("set exactly one of secret and secret-file".into()),
         };
         let secret = text.trim();
         if secret.len() < MIN_SECRET_CHARS || !secret.bytes().all(|byte| byte.is_ascii_graphic()) {
             return Err(format!(
-                "a secret needs {MIN_SECRET_CHARS} or more ASCII characters and no space; \
+                "a secret needs {MIN_SECRET_CHARS} or more ASCII characters, without spaces; \
                  `idgen generate uuid-v4` prints a good secret"
             ));
         }

@@ -53,16 +53,18 @@ pub(super) async fn read_body(request: Request, service: &Service) -> Result<Req
     }
     let (mut head, body) = request.into_parts();
     if body.size_hint().lower() > MAX_BODY_BYTES as u64 {
-        return Err(Reason::TooLarge.because("a request's body may have 4 KiB at most"));
+        return Err(Reason::TooLarge.because("the request body is larger than the limit of 4 KiB"));
     }
     // The body needs its own time limit. The connection's timer (`Timed`) assumes that a request is
     // complete once the server writes anything, but the server can write `100 Continue` before the
     // body arrives. From then on, only the much longer `idle-timeout` would apply.
     let limit = service.config().limits.client_timeout;
     let read = timeout(limit, axum::body::to_bytes(body, MAX_BODY_BYTES)).await;
-    let late = |_| Reason::TooSlow.because(format!("the body did not come within {limit:?}"));
+    let late =
+        |_| Reason::TooSlow.because(format!("the request body did not arrive within {limit:?}"));
     let bytes = read.map_err(late)?.map_err(|_| {
-        Reason::BadRequest.because("the body was cut off, came too slowly, or has over 4 KiB")
+        Reason::BadRequest
+            .because("the request body is incomplete, or larger than the limit of 4 KiB")
     })?;
     // `read_text` removes the byte order mark that PowerShell and Notepad write. JSON is recognised
     // by its first character and not by the content type, because `curl -d` labels every body as a
@@ -185,7 +187,7 @@ impl Call {
             Some("text") => Ok(Format::Text),
             Some("binary") => Ok(Format::Binary),
             Some(other) => Err(Reason::BadRequest
-                .because(format!("format '{}' is not json, text or binary", excerpt(other)))),
+                .because(format!("unknown format '{}'; use json, text or binary", excerpt(other)))),
         }
     }
 
@@ -212,7 +214,7 @@ pub(super) fn count(name: &str, value: Option<&str>) -> Result<u64, Refusal> {
 /// Reads a parameter that is true or false. The default is false.
 pub(super) fn is_true(name: &str, value: Option<&str>) -> Result<bool, Refusal> {
     let flag = value.map_or(Ok(false), str::parse);
-    flag.map_err(|_| Reason::BadRequest.because(format!("{name} is true or false")))
+    flag.map_err(|_| Reason::BadRequest.because(format!("{name} must be true or false")))
 }
 
 impl FromRequest<Arc<Service>> for Call {
@@ -229,7 +231,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Name {
     async fn from_request_parts(head: &mut Parts, state: &S) -> Result<Self, Refusal> {
         match Path::from_request_parts(head, state).await {
             Ok(Path(name)) => Ok(Self(name)),
-            Err(_) => Err(Reason::BadRequest.because("the name in the path is not UTF-8")),
+            Err(_) => Err(Reason::BadRequest.because("the name in the path is not valid UTF-8")),
         }
     }
 }

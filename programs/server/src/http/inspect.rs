@@ -28,7 +28,9 @@ pub(super) async fn inspect(call: Call) -> Answer {
     let caller = call.caller()?;
     let [id, namespace] = call.parameters(["id", "namespace"])?;
     let id = id.filter(|id| (1..=MAX_ID_BYTES).contains(&id.len())).ok_or_else(|| {
-        Reason::BadRequest.because(format!("give the parameter id, with 1 to {MAX_ID_BYTES} bytes"))
+        Reason::BadRequest.because(format!(
+            "the parameter id is required, and must have 1 to {MAX_ID_BYTES} bytes"
+        ))
     })?;
     let (bare, now) = (bare(&id), SystemClock.wall());
     let text = Text { id: bare.text, form: bare.form };
@@ -63,7 +65,7 @@ pub(super) async fn inspect(call: Call) -> Answer {
         let since = namespace.and_then(|name| generators.present(name).ok());
         let since = since.and_then(|recipe| recipe.succession?.predecessor().since);
         let older = since.map(|since| {
-            format!(" from {since} on; for an older id, give `idgen inspect` the earlier file")
+            format!(" from {since} on; for an older id, run `idgen inspect` with the earlier scheme file")
         });
         let message = format!("'{id}' is not an id of {kind}{}", older.unwrap_or_default());
         return Err(Reason::BadRequest.because(message));
@@ -95,7 +97,7 @@ fn guesses<'f>(served: &'f [Format], text: Text<'_>, now: UnixTime) -> Vec<Readi
     guessed.iter_mut().for_each(|guess| guess.probability *= 1.0 - share);
     for reading in &mut own {
         reading.probability = each;
-        reading.note.get_or_insert_with(|| "this server makes such ids".into());
+        reading.note.get_or_insert_with(|| "this server generates such ids".into());
     }
     own.extend(guessed);
     own

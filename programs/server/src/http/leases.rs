@@ -20,7 +20,7 @@ pub(super) async fn lend(Name(namespace): Name, call: Call) -> Answer {
         let admitted = Admitted::new(&call.service, &caller, &namespace)?;
         let [holder, nonce, ticket] = call.parameters(["holder", "nonce", "ticket"])?;
         let holder = required(holder.as_deref(), 1..=100, u8::is_ascii_graphic)
-            .ok_or_else(|| bad("holder needs 1 to 100 ASCII characters without a space"))?;
+            .ok_or_else(|| bad("holder needs 1 to 100 ASCII characters, without spaces"))?;
         let is_plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"-_".contains(byte);
         let nonce = required(nonce.as_deref(), 16..=64, is_plain)
             .ok_or_else(|| bad("nonce needs 16 to 64 ASCII letters, digits, - and _"))?;
@@ -54,7 +54,11 @@ pub(super) async fn release(Name(namespace): Name, call: Call) -> Answer {
     let release = async {
         let admitted = Admitted::new(&call.service, &caller, &namespace)?;
         let [ticket] = call.parameters(["ticket"])?;
-        admitted.release(&ticket.ok_or_else(|| bad("give the ticket of the last answer"))?).await
+        admitted
+            .release(&ticket.ok_or_else(|| {
+                bad("the parameter ticket is missing; pass the ticket from the last response")
+            })?)
+            .await
     };
     release.await.map_err(|refusal| caller.refused(refusal))?;
     Ok(answer::json(&json!({ "status": "released" })))

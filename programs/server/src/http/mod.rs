@@ -253,5 +253,5 @@ async fn no_route(uri: Uri) -> Refusal {
 }
 
 async fn wrong_method() -> Refusal {
-    Reason::WrongMethod.because("this route takes other methods; the header Allow lists them")
+    Reason::WrongMethod.because("this route does not support the method; see the Allow header")
 }

@@ -28,7 +28,7 @@ pub(super) async fn resume(call: Call) -> Answer {
     call.service.troubles.forget();
     for status in &resumed {
         warn!(
-            "the sequence '{}' resumes at {}, as {} asked",
+            "the sequence '{}' resumes at {}, as requested by {}",
             status.name, status.next, caller.name
         );
     }
@@ -44,8 +44,8 @@ pub(super) async fn confirm(call: Call) -> Answer {
     let [declared] = call.parameters(["none_missing"])?;
     if !is_true("none_missing", declared.as_deref())? {
         return Err(Reason::BadRequest.because(
-            "a sequence that the store has lost would begin at 1 again, and a restore with errors \
-             can lose any of them; set all lost sequences, and then add none_missing=true",
+            "a restore with errors can lose any sequence, which would then restart at 1; set all \
+             lost sequences, and then add none_missing=true",
         ));
     }
     call.service.ask(&caller, Subject::Operator, Sequences::confirm).await?;

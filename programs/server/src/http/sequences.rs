@@ -56,7 +56,8 @@ pub(super) async fn next(Name(name): Name, call: Call) -> Answer {
     let (count, format) =
         (call::count("count", count.as_deref())?, call.format(format.as_deref())?);
     if format == Format::Binary {
-        return Err(Reason::BadRequest.because("texts have no binary format; use json or text"));
+        return Err(Reason::BadRequest
+            .because("this route returns strings, which have no binary format; use json or text"));
     }
     let mut buffer = call.service.buffer(count, MAX_TEXT_BYTES)?;
     let Some(texts) = call.take::<Texts>(&caller, &name, Form::Texts, count).await? else {
@@ -117,7 +118,8 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
         (false, _) => Sequences::set_next,
         (true, None) => Sequences::change_stride,
         (true, Some(_)) => {
-            let why = "change_stride keeps the kind; leave out the parameters of the kind";
+            let why = "change_stride cannot change the sequence's kind; omit cycle, reuse_after, \
+                 format, per, zone and ordered";
             return Err(Reason::BadRequest.because(why));
         }
     };
@@ -125,14 +127,14 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
         Some(Ok(next)) => Some(next),
         None if kind.is_some() => None,
         _ => {
-            let why = "give the parameter next, with the next number to issue";
+            let why = "the parameter next must be set to the next number to issue";
             return Err(Reason::BadRequest.because(why));
         }
     };
     let only_new = is_true("only_new", only_new.as_deref())?;
     if only_new && (changes_stride || next.is_some() && kind.is_some()) {
-        let why =
-            "only_new goes with next alone; a kind without next never moves a sequence either";
+        let why = "only_new can only be combined with next; to create another kind of sequence without \
+             moving an existing one, omit only_new and next";
         return Err(Reason::BadRequest.because(why));
     }
     let is_confirmed = is_true("confirm_leap", confirm_leap.as_deref())?;
@@ -149,7 +151,7 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
             (Some(kind), Some(next)) => sequences.set_next_with(&name, kind, next)?,
             (None, Some(first)) if only_new => {
                 if sequences.create_if_new(&name, first)? {
-                    info!("the sequence '{name}' is created at {first}");
+                    info!("the sequence '{name}' was created, starting from {first}");
                 }
                 return sequences.status(&name);
             }
@@ -157,7 +159,7 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
             (kind, None) => return create(sequences, &name, &kind.clone().unwrap_or_default()),
         }
         let next = next.unwrap_or_default();
-        info!("the sequence '{name}' is set to continue at {next}");
+        info!("the sequence '{name}' was set to continue at {next}");
         sequences.status(&name)
     };
     let status = call.service.ask(&caller, Subject::Operator, set).await?;
@@ -176,7 +178,7 @@ pub(super) fn write_numbers(run: &Run, separator: u8, out: &mut Vec<u8>) {
 /// Creates a sequence, unless it exists with this kind.
 fn create(sequences: &Sequences, name: &str, kind: &Kind) -> Result<Status, Error> {
     match sequences.create_with(name, kind, None) {
-        Ok(_) => info!("the sequence '{name}' is created as {kind}"),
+        Ok(_) => info!("the sequence '{name}' was created as {kind}"),
         Err(Error::Exists { .. }) if sequences.status(name)?.kind == *kind => {}
         Err(error) => return Err(error),
     }
@@ -198,8 +200,8 @@ fn read_kind(parameters: [Option<&str>; 6]) -> Result<Option<Kind>, Refusal> {
             Ok(Some(Kind::Dated { format: format.into(), period, zone: zone.into(), is_ordered }))
         }
         _ => Err(bad.because(
-            "these parameters name no kind; give cycle and reuse_after alone, or format and zone, \
-             perhaps with per and ordered",
+            "these parameters do not describe a kind of sequence; pass either cycle and \
+             reuse_after, or format and zone with optional per and ordered",
         )),
     }
 }

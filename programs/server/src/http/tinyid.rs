@@ -95,7 +95,8 @@ async fn segment(call: Call, style: Style) -> Answer {
 async fn take(call: &Call, count: u64) -> Result<Option<Run>, Refusal> {
     let caller = call.caller_by_parameter()?;
     let name = call.parameter("bizType");
-    let name = name.ok_or_else(|| Reason::BadRequest.because("give the parameter bizType"))?;
+    let name =
+        name.ok_or_else(|| Reason::BadRequest.because("the parameter bizType is missing"))?;
     let count = count.min(caller.max_range).min(caller.largest_batch());
     call.take(&caller, &name, Form::Lasting, count).await
 }

@@ -43,14 +43,14 @@ const STORE_UNREADABLE: Alert = Alert::new(
 const RECORD_DAMAGED: Alert = Alert::new(
     "IdgenRecordDamaged",
     Severity::Warning,
-    "The record of a node id is damaged",
+    "A node id's record is damaged",
     "Check the disk and the clock, then free the node id with idgen node release.",
 );
 const HOLDER_SILENT: Alert = Alert::new(
     "IdgenHolderSilent",
     Severity::Warning,
     "The holder of a node id has stopped reporting",
-    "Check whether the process runs and can reach the store. Its node id becomes free by itself.",
+    "Check whether the process is running and can reach the store. Its node id becomes free by itself.",
 );
 const NODE_IDS_LOW: Alert = Alert::new(
     "IdgenNodeIdsLow",
@@ -118,7 +118,7 @@ pub(super) fn firing(
         // The rule's own advice lists the possible causes, because Prometheus does not know which.
         let advice = match (rule.name, &detail) {
             ("IdgenReserveLow", Some(_)) => {
-                "Without the store, ids stop when the reserve runs out."
+                "Without the store, id generation stops when the reserve runs out."
             }
             _ => rule.advice,
         };

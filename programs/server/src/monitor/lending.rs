@@ -103,7 +103,7 @@ impl Collector for Accounts {
         }
         let help = "Node ids that count against a token's cap.";
         self.encode_gauge(&mut out, "idgen_lent_node_ids", help, |share| share.lent)?;
-        let help = "The most node ids that a token may have.";
+        let help = "Maximum number of node ids that a token may borrow.";
         self.encode_gauge(&mut out, "idgen_lent_node_ids_limit", help, |share| share.cap)?;
         let help = "A token's requests for windows that were refused.";
         let mut family =

@@ -97,7 +97,9 @@ impl Queues {
         let mut state = self.state();
         state.check_no_pause()?;
         if !state.has_room(&subject) {
-            return Err(Reason::Busy.because("too many requests wait for the store; retry later"));
+            return Err(
+                Reason::Busy.because("too many requests are waiting for the store; retry later")
+            );
         }
         if let Some(queue) = state.waiting.get_mut(&subject) {
             queue.push_back(job);

@@ -170,7 +170,10 @@ fn unknown(name: &[u8]) -> Refusal {
     let shown = excerpt(&String::from_utf8_lossy(name));
     match is_any(name, KNOWN) {
         true => bad(&format!("wrong number of arguments for '{}' command", shown.to_lowercase())),
-        false => bad(&format!("unknown command '{shown}'; idgen counts with INCR, INCRBY and GET")),
+        false => bad(&format!(
+            "unknown command '{shown}'; idgen supports counter commands such as INCR, INCRBY and \
+             GET"
+        )),
     }
 }
 
@@ -187,7 +190,7 @@ fn is_any(word: &[u8], names: &[&str]) -> bool {
 }
 
 fn text(key: &[u8]) -> Result<&str, Refusal> {
-    str::from_utf8(key).map_err(|_| bad("a key must be text in UTF-8"))
+    str::from_utf8(key).map_err(|_| bad("a key must be valid UTF-8"))
 }
 
 fn number(word: &[u8]) -> Result<u64, Refusal> {

@@ -287,7 +287,7 @@ impl<'a> Session<'a> {
     async fn last(&self, key: &str) -> Result<Option<u64>, Refusal> {
         match self.service.sequence(self.caller()?, key).await {
             Ok(sequence) if matches!(sequence.kind(), Kind::Dated { .. }) => {
-                let why = "this sequence has texts, not numbers; use /v1/sequences/NAME/next";
+                let why = "this sequence issues strings, not numbers; use /v1/sequences/NAME/next";
                 Err(Reason::BadRequest.because(why))
             }
             Ok(sequence) => match sequence.status().error {
@@ -366,7 +366,7 @@ impl Queue {
         let limit = service.config().limits.answer_memory();
         if chunks * UNCOUNTED > limit {
             return Err(Reason::TooLarge.because(format!(
-                "this transaction needs more than the {} MiB for large answers \
+                "this transaction needs more than the {} MiB of memory for large responses \
                  (limits.answer-memory-mib); send fewer commands at once",
                 limit >> 20
             )));

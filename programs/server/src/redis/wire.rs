@@ -30,7 +30,7 @@ pub(super) enum ReadError {
     Broken(&'static str),
 }
 
-const TOO_LONG: ReadError = ReadError::Broken("a command may have 16 KiB at most");
+const TOO_LONG: ReadError = ReadError::Broken("the command is larger than the limit of 16 KiB");
 
 impl<'a> Words<'a> {
     pub(super) fn as_slice(&self) -> &[&'a [u8]] {

@@ -26,7 +26,9 @@ fn a_replica_stays_ready_while_it_has_numbers_and_resumes_over_http() {
     let last = *wire.numbers(1).unwrap().end().max(with_ids.numbers(1).unwrap().end());
 
     assert!(store.daemon.stop(Signal::TERM).success());
-    wait_until("the first window has ended", || wire.health().contains("snowflake issues no ids"));
+    wait_until("the first window has ended", || {
+        wire.health().contains("snowflake cannot issue ids")
+    });
     assert!(wire.is_ready() && wire.numbers(1).is_ok());
     wait_until("the replica with a named generator is not ready", || !with_ids.is_ready());
     // A request for ids shows that clients need the generator.

@@ -21,7 +21,7 @@ fn a_startup_error_names_the_cause_and_hides_secrets() {
     for (flags, config, code, words) in [
         ("--redis 0.0.0.0:0", "", 2, "--allow-anonymous"),
         ("--redis [::]:0", "[anonymous]\nmonitor = true", 2, "--allow-anonymous"),
-        (&taken, "", 1, "give another --redis"),
+        (&taken, "", 1, "pass another address to --redis"),
         ("--generator snowflak", "", 2, "idgen schemes"),
         ("--generator ulid --generator ulid", "", 2, "two generators"),
         ("--state server.toml/state", "", 1, "snowflake cannot start"),
@@ -31,7 +31,7 @@ fn a_startup_error_names_the_cause_and_hides_secrets() {
         ("", "[tokens]\na = 'hunter2hunter2'", 1, "line 2, key tokens.a: expected a table"),
         ("", "[tokens.a]\nsecret = 'hunter2hunter2", 1, "line 2"),
         ("", "[tokens.a]\nsecret = 'hunter2'", 1, "8 or more"),
-        ("", "[tokens.a]\nsecret = 'hunter2hunter2'", 1, "no rights"),
+        ("", "[tokens.a]\nsecret = 'hunter2hunter2'", 1, "no permissions"),
         ("", "[tls]\ncertificate = 'server.toml'\nkey = 'k'", 1, "no certificate"),
         ("", "[scheme]\nlike = 'twitter'", 1, "--generator"),
     ] {
@@ -54,7 +54,7 @@ fn an_empty_address_does_not_mean_the_folder() {
         ("", &[][..], 2, "IDGEN_STORE is empty"),
         (" ", &[], 2, "IDGEN_STORE is empty"),
         ("", &["--store", ""], 2, "--store is empty"),
-        ("", &["--state", "state"], 1, "give another --listen"),
+        ("", &["--state", "state"], 1, "pass another address to --listen"),
     ] {
         let mut server = command(folder.path());
         let server = server.env("IDGEN_STORE", variable).args(["--listen", &taken]).args(flags);

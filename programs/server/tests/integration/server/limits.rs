@@ -22,22 +22,22 @@ fn a_rate_covers_both_protocols_and_changes_without_a_restart() {
     let server = Server::start("rate = 1");
     assert_eq!(server.get("/v1/ids/ulid?count=60").status, 200);
     let refused = server.get("/v1/ids/ulid");
-    refused.assert_refused(429, "1 a second");
+    refused.assert_refused(429, "1 per second");
     assert!(refused.header("retry-after").is_some());
     assert!(Peer::connect(&server.redis).command("INCR a").starts_with("-TRYAGAIN"));
 
     server.configure("max-batch = 5");
     server.signal(Signal::HUP);
     eventually(|| server.get("/v1/ids/ulid?count=5").status == 200);
-    server.get("/v1/ids/ulid?count=6").assert_refused(400, "5 ids at most");
+    server.get("/v1/ids/ulid?count=6").assert_refused(400, "at most 5 ids");
 }
 
 #[test]
 fn one_request_takes_a_minute_of_the_rate_at_most() {
     let server = Server::start("rate = 10");
-    server.get("/v1/sequences/a/numbers?count=10000000").assert_refused(400, "600 at most");
+    server.get("/v1/sequences/a/numbers?count=10000000").assert_refused(400, "at most 600");
     server.get("/v1/ids/ulid?count=601").assert_refused(400, "too_many_ids");
-    assert!(Peer::connect(&server.redis).command("INCRBY a 601").contains("600 at most"));
+    assert!(Peer::connect(&server.redis).command("INCRBY a 601").contains("at most 600"));
 }
 
 #[test]
@@ -162,6 +162,6 @@ fn an_answer_does_not_lift_the_time_limit_of_an_unfinished_request() {
     let mut http = Peer::connect(&server.http);
     http.send("POST /v1/ids HTTP/1.1\r\nexpect: 100-continue\r\ncontent-length: 7\r\n\r\n");
     assert_eq!([http.line(), http.line()], ["HTTP/1.1 100 Continue", ""]);
-    http.reply().assert_refused(408, "the body did not come");
+    http.reply().assert_refused(408, "the request body did not arrive");
     assert!(redis.line().contains("no complete request"));
 }

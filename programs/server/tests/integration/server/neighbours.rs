@@ -134,7 +134,7 @@ fn the_dashboard_counts_all_sequences_and_lists_the_busy_ones() {
 #[test]
 fn a_request_that_can_never_fit_the_memory_is_not_told_to_retry() {
     let server = Server::start("answer-memory-mib = 8");
-    server.get("/v1/sequences/a/next?count=100000").assert_refused(400, "52428 values at most");
+    server.get("/v1/sequences/a/next?count=100000").assert_refused(400, "at most 52428 values");
 }
 
 #[test]

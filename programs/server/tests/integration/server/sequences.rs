@@ -88,7 +88,7 @@ fn a_cycle_is_served_only_where_clients_use_numbers_at_once() {
         assert_eq!(put("cycle=1..3&reuse_after=1h").json()["kind"], "cycle 1..3, reuse after 1h");
     }
     put("cycle=1..4&reuse_after=1h").assert_refused(409, "already exists");
-    put("cycle=1..3&reuse_after=1h&ordered=true").assert_refused(400, "name no kind");
+    put("cycle=1..3&reuse_after=1h&ordered=true").assert_refused(400, "do not describe a kind");
     server.get("/v1/sequences/codes/numbers").assert_refused(400, "/v1/sequences/NAME/next");
     assert!(server.get("/tinyid/id/nextId?bizType=codes").text().contains("is a cycle"));
 

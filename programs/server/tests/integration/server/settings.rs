@@ -33,7 +33,7 @@ fn variables_alone_set_up_a_server_and_a_reload_reads_its_token_again() {
         server.request(&line, &format!("authorization: Bearer {token}\r\n"), "")
     };
     assert_eq!(ask(5, "the-first-token").json()["scheme"], "ulid");
-    ask(6, "the-first-token").assert_refused(400, "5 ids at most");
+    ask(6, "the-first-token").assert_refused(400, "at most 5 ids");
     assert!(server.log().contains(r#""token":"$IDGEN_TOKEN_FILE""#));
     eventually(|| server.log().contains("twitter: node id 77"));
 
@@ -66,8 +66,8 @@ fn a_wrong_variable_opens_nothing() {
     for (name, value, words) in [
         ("IDGEN_ALLOW_ANONYMOUS", "false", "without a token"),
         ("IDGEN_ALLOW_ANONYMOUS", "perhaps", "--allow-anonymous"),
-        ("IDGEN_ALLOW_HOST", "*", "a host's name"),
-        ("IDGEN_REDIS", "redis://app:hunter2@cache", "give a port"),
+        ("IDGEN_ALLOW_HOST", "*", "a host name"),
+        ("IDGEN_REDIS", "redis://app:hunter2@cache", "expected a port"),
         ("IDGEN_TOKEN", "", "IDGEN_TOKEN is empty"),
         ("IDGEN_TOKEN_FILE", "", "--token-file"),
         ("IDGEN_TOKEN_FILE", "empty", "8 or more"),

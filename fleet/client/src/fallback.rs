@@ -37,8 +37,7 @@ impl Unstarted {
         store: impl Store + 'static,
     ) -> Result<Self, Error> {
         if scheme.layout.payload_bits() > 0 {
-            let problem =
-                "ids have random bits or data, which no fallback fills; make them with Ids";
+            let problem = "ids have random bits or data, which a fallback cannot fill; generate them with Ids";
             return Err(Error::Setting(format!("{} {problem}", scheme.name)));
         }
         let name = Name::try_new(namespace)

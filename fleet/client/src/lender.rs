@@ -102,7 +102,7 @@ impl Lender {
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
         let exposed = self.replicas.addresses().iter().filter(|replica| is_exposed(replica));
-        let warning = |replica| format!("the token goes to {replica} unencrypted; use https://");
+        let warning = |replica| format!("the token is sent to {replica} unencrypted; use https://");
         exposed.map(warning).collect()
     }
 

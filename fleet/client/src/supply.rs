@@ -168,7 +168,7 @@ impl Supply {
         let mut values = Vec::new();
         values
             .try_reserve_exact(count)
-            .map_err(|_| Error::Setting(format!("a batch of {count} does not fit into memory")))?;
+            .map_err(|_| Error::Setting(format!("a batch of {count} does not fit in memory")))?;
         values.extend(core::iter::from_fn(|| self.stamp.pop()).take(count).map(typed));
         Ok(values)
     }

@@ -213,13 +213,13 @@ fn base_url(address: &str) -> Result<String, Error> {
     // This error does not quote the address, because a user name, query or fragment may hold a
     // secret.
     if address.contains(['@', '?', '#']) {
-        let problem = "an address cannot contain @, ? or #; give a token to Builder::token";
+        let problem = "an address cannot contain @, ? or #; pass a token to Builder::token";
         return Err(Error::Setting(problem.into()));
     }
     let address = address.trim().trim_end_matches('/');
     let uri = address.parse::<Uri>().ok().filter(has_host_and_valid_port);
     let problem = match uri.as_ref().and_then(Uri::scheme_str) {
-        Some("https") if cfg!(not(feature = "tls")) => "needs the feature `tls` of idgen-client",
+        Some("https") if cfg!(not(feature = "tls")) => "needs the `tls` feature of idgen-client",
         Some("http" | "https") => return Ok(address.into()),
         _ => "is not of the form http://host:7474",
     };
@@ -240,7 +240,7 @@ pub(crate) fn bearer(token: &str) -> Result<HeaderValue, Error> {
     let token = token.trim_start_matches('\u{feff}').trim();
     let is_usable = !token.is_empty() && token.is_ascii();
     let value = HeaderValue::try_from(format!("Bearer {token}")).ok().filter(|_| is_usable);
-    let problem = "the token is empty, or has a control character or one outside ASCII";
+    let problem = "the token is empty, or contains a control character or a non-ASCII character";
     let mut value = value.ok_or_else(|| Error::Setting(problem.into()))?;
     value.set_sensitive(true);
     Ok(value)
@@ -253,8 +253,9 @@ fn tls_config(roots_pem: Option<&[u8]>) -> Result<ureq::tls::TlsConfig, Error> {
 
     let mut roots = RootCerts::PlatformVerifier;
     if let Some(pem) = roots_pem {
-        let invalid =
-            || Error::Setting("root_certificates and ssl-ca= need certificates in PEM".into());
+        let invalid = || {
+            Error::Setting("root_certificates and ssl-ca= need certificates in PEM format".into())
+        };
         let mut certificates = Vec::new();
         for item in parse_pem(pem) {
             if let PemItem::Certificate(certificate) = item.map_err(|_| invalid())? {
@@ -288,7 +289,7 @@ mod tests {
     #[test]
     fn a_token_may_begin_with_a_byte_order_mark() {
         assert_eq!(bearer("\u{feff}secret\r\n").unwrap(), "Bearer secret");
-        assert!(bearer("sécret").unwrap_err().to_string().contains("outside ASCII"));
+        assert!(bearer("sécret").unwrap_err().to_string().contains("non-ASCII"));
     }
 
     #[test]

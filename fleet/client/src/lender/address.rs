@@ -21,7 +21,7 @@ impl Address {
     pub(super) fn parse(text: &str) -> Result<Self, Error> {
         let (hosts, options) = text.trim().split_once('?').unwrap_or((text.trim(), ""));
         if hosts.contains(['@', '#']) {
-            return Err(invalid("cannot contain @ or #; put the token into IDGEN_TOKEN"));
+            return Err(invalid("cannot contain @ or #; put the token in IDGEN_TOKEN"));
         }
         let mut address = Self::default();
         let mut scheme = None;
@@ -52,8 +52,8 @@ impl Address {
             "password-file" => self.token_file = file,
             _ => {
                 return Err(invalid(&format!(
-                    "takes only the options ssl-ca= and password-file=, not {}=; the token belongs \
-                     into IDGEN_TOKEN, and a store's options into the address that `idgen serve` has",
+                    "takes only the options ssl-ca= and password-file=, not {}=; put the token in \
+                     IDGEN_TOKEN, and store options in the store address of `idgen serve`",
                     printable(name)
                 )));
             }

@@ -34,7 +34,8 @@ impl Connections {
         if cfg!(not(feature = "tls"))
             && address.replicas.iter().any(|it| it.starts_with("https://"))
         {
-            let need = "https:// needs the feature store-tls of idgen, or tls of idgen-client";
+            let need =
+                "https:// needs idgen's `store-tls` feature, or idgen-client's `tls` feature";
             return Err(Error::Setting(need.into()));
         }
         let authority_file = address.authority_file.clone();
@@ -114,7 +115,7 @@ pub(super) fn distrust(error: &ureq::Error) -> Option<String> {
     };
     match cause {
         InvalidCertificate(UnknownIssuer) => Some(format!(
-            "{cause}; if your own authority has signed it, add ?ssl-ca=FILE to the address"
+            "{cause}; if a private certificate authority signed it, add ?ssl-ca=FILE to the address"
         )),
         InvalidCertificate(_) => Some(cause.to_string()),
         _ => None,

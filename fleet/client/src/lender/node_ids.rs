@@ -39,7 +39,7 @@ impl Store for Lender {
                 return refuse("no blocks of node ids; take a single one, or use the real store");
             }
             (_, None) => {
-                return refuse("node ids only for schemes with a time; use the real store");
+                return refuse("node ids only for schemes with a timestamp; use the real store");
             }
         };
         let new = || Loan::new(Arc::clone(&self.replicas), *realm, timebase);

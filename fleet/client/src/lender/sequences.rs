@@ -134,8 +134,8 @@ impl Lender {
 
     fn needs_store(&self) -> Error {
         let why = format!(
-            "this needs the real store, but {self} is an idgen server; use the address that the \
-             server has as its store"
+            "this needs the real store, but {self} is an idgen server; use the address of that \
+             server's store"
         );
         Error::Refused { why }
     }

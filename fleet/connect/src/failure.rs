@@ -44,12 +44,12 @@ pub(crate) fn certificate_advice(error: &sqlx::Error) -> Option<&'static str> {
 
         return Some(match fault {
             UnknownIssuer | BadSignature => {
-                "if a private authority has signed the server's certificate, name it with ssl-ca=FILE"
+                "if a private certificate authority signed the server's certificate, add ssl-ca=FILE"
             }
             NotValidForName | NotValidForNameContext { .. } => {
                 "use one of the certificate's names as the host"
             }
-            _ => "check the server's certificate, and any list of revoked ones",
+            _ => "check the server's certificate, and any certificate revocation list",
         });
     }
     _ = error;

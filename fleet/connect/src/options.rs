@@ -216,7 +216,7 @@ fn duration(option: &str) -> Result<Duration, String> {
         .filter(|it| it.subsec_nanos() == 0 && (1..=168 * 3_600).contains(&it.as_secs()))
         .ok_or_else(|| {
             format!(
-                "{name} is a duration in whole seconds, from 1s to 168h; for example {name}=10m"
+                "{name} must be a duration in whole seconds, from 1s to 168h; for example {name}=10m"
             )
         })
 }

@@ -351,12 +351,16 @@ impl Request<'_> {
             Some(Kind::MySql) => {
                 options("ssl-mode (such as VERIFY_IDENTITY), ssl-ca, ssl-cert and ssl-key")
             }
-            Some(Kind::Sqlite) => "a file needs no TLS".into(),
-            Some(Kind::Redis) if self.scheme.ends_with("unix") => "a socket needs no TLS".into(),
+            Some(Kind::Sqlite) => "a file does not use TLS".into(),
+            Some(Kind::Redis) if self.scheme.ends_with("unix") => {
+                "a socket does not use TLS".into()
+            }
             Some(Kind::Redis) => begin("rediss"),
             Some(Kind::Etcd) => begin("etcds"),
             Some(Kind::Kubernetes) => begin("kubernetess"),
-            Some(Kind::ZooKeeper) | None => "this kind of server has no TLS here".into(),
+            Some(Kind::ZooKeeper) | None => {
+                "idgen does not support TLS for this kind of server".into()
+            }
         }
     }
 }

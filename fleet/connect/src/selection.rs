@@ -69,8 +69,8 @@ fn repeats(url: &str, name: &str, value: &str) -> bool {
 pub(crate) fn check_ignored(names: &[String]) -> Result<(), String> {
     match names.iter().find(|name| SELECTORS.contains(&&*letters(name))) {
         Some(name) => Err(format!(
-            "idgen cannot follow the option '{name}'; name the server and the database before the ?, \
-             and remove the option"
+            "idgen does not support the option '{name}'; name the server and the database before \
+             the ?, and remove the option"
         )),
         None => Ok(()),
     }

@@ -29,8 +29,8 @@ pub(crate) fn check(kind: Option<Kind>, url: &str) -> Result<(), String> {
     }
     if sent.iter().any(|text| has_joined_password(text)) {
         return Err(
-            "the password is joined to another part of the address; separate options by & \
-            in a URL, and by spaces in libpq's form"
+            "the password is joined to another part of the address; separate options with & in a \
+            URL, and with spaces in libpq's form"
                 .into(),
         );
     }

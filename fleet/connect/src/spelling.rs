@@ -71,7 +71,7 @@ pub(crate) fn without_jdbc_mode(address: &str) -> String {
 
 /// The warning for a form whose driver finds its servers in the SRV records of the host.
 pub(crate) fn srv_warning(address: &str) -> Option<Warning> {
-    let fact = "idgen looks up no SRV records, and takes the name for a host";
+    let fact = "idgen does not look up SRV records, and treats the name as a host name";
     address.starts_with("jdbc:mysql+srv:").then(|| Warning::new(fact, "name the primary"))
 }
 
@@ -277,7 +277,7 @@ mod tests {
             assert!(read(form).is_err_and(|error| !error.contains("secret")), "{form}");
         }
         let srv = crate::Address::of_app("jdbc:mysql+srv:replication://db/shop").unwrap();
-        assert!(srv.warnings()[0].contains("no SRV records"));
+        assert!(srv.warnings()[0].contains("not look up SRV records"));
     }
 
     #[test]

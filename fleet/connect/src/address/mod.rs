@@ -82,7 +82,11 @@ impl Address {
         if service.is_some_and(|it| it.origin == Origin::Address)
             && address.parts().hosts.is_empty()
         {
-            return Err("no file has the address's service; name the file in PGSERVICEFILE".into());
+            return Err(
+                "no service file defines the address's service; set PGSERVICEFILE to the file's \
+                 path"
+                    .into(),
+            );
         }
         Ok(address)
     }
@@ -149,16 +153,18 @@ impl Address {
                     port(host_and_port(host).1)?;
                 }
                 if self.url.contains('#') {
-                    let what = "idgen reads no database or login after the # in the address";
+                    let what = "idgen ignores any database or login after the # in the address";
                     self.warnings.push(Warning::new(what, "within a value, write # as %23"));
                 }
             }
             _ => {}
         }
         if let Some(service) = &self.settings.missing_service {
-            let what =
-                format!("{} has no effect, because no file has that service", service.subject());
-            self.warnings.push(Warning::new(what, "name the file in PGSERVICEFILE"));
+            let what = format!(
+                "{} has no effect, because no service file defines that service",
+                service.subject()
+            );
+            self.warnings.push(Warning::new(what, "set PGSERVICEFILE to the file's path"));
         }
         Ok(())
     }
@@ -377,7 +383,7 @@ fn with_password(address: &str, file: &str) -> Result<String, String> {
         return Err(format!("password-file is {file}, which is empty"));
     }
     let (scheme, rest) =
-        address.split_once("://").ok_or("this address has no place for a password")?;
+        address.split_once("://").ok_or("this kind of address does not take a password")?;
     let (user, host) = rest.rsplit_once('@').unwrap_or(("", rest));
     if user.contains(':') {
         return Err("the address has both a password and password-file; remove one".into());

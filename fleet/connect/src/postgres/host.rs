@@ -169,8 +169,8 @@ impl Host {
     #[cfg(not(feature = "tls"))]
     async fn open(&self, options: PgConnectOptions) -> sqlx::Result<PgConnection> {
         if self.exceeds_driver(&options) {
-            let why = "revocation lists, a demand for TLS 1.3, and hostaddr with a verified host \
-                need the feature `tls`";
+            let why = "revocation lists, requiring TLS 1.3, and hostaddr with a verified host \
+                need the `tls` feature";
             return Err(Error::Configuration(why.into()));
         }
         self.open_directly(options).await

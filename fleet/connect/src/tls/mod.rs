@@ -48,12 +48,12 @@ pub fn config(
 fn identity(chain: &[u8], key: &[u8]) -> Result<CertifiedKey, Fault> {
     let chain = CertificateDer::pem_slice_iter(chain).collect::<Result<Vec<_>, _>>().ok();
     let chain = chain.filter(|chain| !chain.is_empty());
-    let chain = chain.ok_or("the client's certificate is not in PEM form")?;
+    let chain = chain.ok_or("the client certificate is not in PEM format")?;
     // pgJDBC wants its keys in DER, and libpq reads those too.
     let key = PrivateKeyDer::from_pem_slice(key).ok().or_else(|| key.to_vec().try_into().ok());
     let key = key.and_then(|key| provider().key_provider.load_private_key(key).ok()).ok_or(
-        "the key of the client's certificate is encrypted, or is no key of RSA, P-256, P-384 or \
-         Ed25519; `openssl pkey` decrypts a key",
+        "the client certificate's key is encrypted, or is not an RSA, P-256, P-384 or Ed25519 \
+         key; `openssl pkey` decrypts a key",
     )?;
     let identity = CertifiedKey::new(chain, key);
     // rustls cannot read a certificate of version 1, but the server may.

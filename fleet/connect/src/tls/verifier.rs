@@ -57,9 +57,10 @@ impl Authorities {
     /// If it has no certificate.
     pub fn in_file(file: &str, pem: &[u8]) -> Result<Self, Fault> {
         let listed = CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>();
-        let listed = listed.map_err(|error| format!("{file} has a broken certificate: {error}"))?;
+        let listed =
+            listed.map_err(|error| format!("{file} contains an invalid certificate: {error}"))?;
         let roots = roots(listed.clone());
-        let roots = roots.ok_or_else(|| format!("{file} has no certificate in PEM form"))?;
+        let roots = roots.ok_or_else(|| format!("{file} has no certificate in PEM format"))?;
         Ok(Self { roots, file: Some(file.into()), listed })
     }
 
@@ -69,8 +70,7 @@ impl Authorities {
     /// If it has none.
     pub fn of_system() -> Result<Self, Fault> {
         let roots = roots(rustls_native_certs::load_native_certs().certs);
-        let roots =
-            roots.ok_or("no authority's certificate was found; name a PEM file in ssl-ca")?;
+        let roots = roots.ok_or("no CA certificate was found; set ssl-ca to a PEM file")?;
         Ok(Self { roots, file: None, listed: Vec::new() })
     }
 
@@ -137,8 +137,9 @@ impl Trust {
         let listed = &self.authorities.listed;
         if !listed.contains(der) {
             return Err(refusal(format!(
-                "the server's certificate is an authority itself, and is not in {}; if you trust it, \
-                 put it into the file of ssl-ca, or else issue one with basicConstraints=CA:FALSE",
+                "the server's certificate is itself a CA certificate, and is not in {}; if you \
+                 trust it, add it to the ssl-ca file, or else issue one with \
+                 basicConstraints=CA:FALSE",
                 self.authorities.shown()
             )));
         }
@@ -185,9 +186,9 @@ impl ServerCertVerifier for Verifier {
         let verdict = match &parsed {
             // Any server could show such a certificate, so it is no reason to skip the check.
             Some(own) if own.has_version_1() => Err(refusal(format!(
-                "the server's certificate has X.509 version 1, so idgen cannot check it against {}; \
-                 issue one with a subjectAltName, or encrypt without any check and any file of \
-                 authorities",
+                "the server's certificate has X.509 version 1, so idgen cannot check it against \
+                 {}; issue one with a subjectAltName, or encrypt without verification and without \
+                 a CA file",
                 trust.authorities.shown()
             ))),
             Some(own) if own.is_authority() => trust

@@ -76,7 +76,7 @@ impl fmt::Display for Conflict {
             (first, last) => write!(f, "{namespace}: node ids {first} to {last} are doubled"),
         }?;
         let outcome = match (self.has_yielded, self.is_over) {
-            (true, _) => "this process is the younger and has stopped using it",
+            (true, _) => "this process started later, and has stopped using it",
             (false, true) => "one of the two has stopped using it",
             (false, false) => "both may still use it",
         };

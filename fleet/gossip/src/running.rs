@@ -129,7 +129,7 @@ impl Running {
                 has_warned = true;
                 self.log(&format!(
                     "gossip: a datagram from {source} is not signed with our secret; further ones \
-                     are only counted"
+                     are counted but not logged"
                 ));
             }
         }

@@ -44,8 +44,8 @@ pub(crate) fn own_address(local: SocketAddr, seeds: &[SocketAddr]) -> io::Result
     let source = seeds.iter().filter_map(source_for).min_by_key(IpAddr::is_loopback);
     source.map(|ip| SocketAddr::new(ip, local.port())).ok_or_else(|| {
         invalid(format!(
-            "gossip listens on {local}, and no address to join shows how the others reach this \
-             machine; name the address to advertise"
+            "gossip listens on {local}, and this machine's address cannot be determined from the \
+             addresses to join; set the address to advertise"
         ))
     })
 }

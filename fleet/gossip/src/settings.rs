@@ -73,7 +73,7 @@ impl Settings {
         let mut secret = Vec::new();
         if std::fs::File::open(path)?.take(MAX_FILE + 1).read_to_end(&mut secret)? as u64 > MAX_FILE
         {
-            return Err(invalid(format!("the file of the secret has over {MAX_FILE} bytes")));
+            return Err(invalid(format!("the secret file is larger than {MAX_FILE} bytes")));
         }
         Ok(self.secret(secret))
     }
@@ -99,9 +99,9 @@ impl Settings {
             self = self.secret(secret.as_encoded_bytes());
         }
         self.seeds.iter().try_for_each(|seed| seeds::check(seed))?;
-        let remedy = "make one with `openssl rand -hex 32`, and give it to all members";
+        let remedy = "generate one with `openssl rand -hex 32`, and give it to all members";
         if self.secrets.iter().any(|secret| secret.len() < MIN_SECRET) {
-            let message = format!("the secret for gossip has under {MIN_SECRET} bytes; {remedy}");
+            let message = format!("the gossip secret is shorter than {MIN_SECRET} bytes; {remedy}");
             return Err(invalid(message));
         }
         let mut own = [self.listen].into_iter().chain(self.advertise);

@@ -171,8 +171,8 @@ fn a_seed_may_be_a_name_and_a_dropped_member_says_farewell() {
 fn wrong_settings_are_refused_without_showing_the_secret() {
     for (settings, expected) in [
         (Settings::new(([0, 0, 0, 0], 0).into()), "needs a secret"),
-        (loopback().secret("hunter2"), "under 16 bytes"),
-        (loopback().secret(""), "under 16 bytes"),
+        (loopback().secret("hunter2"), "shorter than 16 bytes"),
+        (loopback().secret(""), "shorter than 16 bytes"),
         (loopback().seeds(["ids-1"]), "a host with a port"),
         (loopback().secret(SECRET).advertise(([127, 0, 0, 1], 0).into()), "no member can reach"),
     ] {

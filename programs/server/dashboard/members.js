@@ -1,4 +1,4 @@
-// Shows what the replica knows from gossip: all members, and its own doubled node ids.
+// Shows what the replica knows from gossip: all members, and its own duplicate node ids.
 
 import { badge, byId, code, element, show, table } from "./dom.js";
 import { NONE, ago, amount, duration } from "./format.js";

@@ -47,7 +47,7 @@ function showCharts({ ids, requests, generators, clock, uptime_seconds }) {
     ...generators.map(({ namespace, activity }) => [`Ids from ${namespace}`, activity]),
   ]);
   const source = sources.get(offer("source", [...sources.keys()].map((name) => [name, name])));
-  const [things, thing] = source === requests ? ["Requests", "Request"] : ["Ids", "Id"];
+  const [plural, singular] = source === requests ? ["Requests", "Request"] : ["Ids", "Id"];
   // The series end with the last finished second. The seconds before the start have no value.
   const end = Math.floor(Date.parse(clock.now) / 1_000) - 1;
   const series = (name) => {
@@ -55,7 +55,7 @@ function showCharts({ ids, requests, generators, clock, uptime_seconds }) {
     const shown = all.slice(-60 * Math.max(1, Math.ceil(uptime_seconds / 60)));
     return shown.map((value, index) => (shown.length - index > uptime_seconds ? null : value));
   };
-  rate.update(`${things} per second`, series("count"), end);
-  latency.update(`${thing} latency, p99`, series("p99_seconds"), end);
+  rate.update(`${plural} per second`, series("count"), end);
+  latency.update(`${singular} latency, p99`, series("p99_seconds"), end);
   errors.update("Errors per second", series("errors"), end);
 }

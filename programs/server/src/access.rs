@@ -14,12 +14,12 @@ use crate::usage::Usage;
 /// secrets.
 pub(crate) struct Access {
     pub(crate) tokens: Vec<(String, Arc<Caller>)>,
-    /// The rights of clients that send no token; `None` if such clients are refused.
+    /// The permissions of clients that send no token; `None` if such clients are refused.
     pub(crate) anonymous: Option<Anonymous>,
 }
 
-/// The rights of clients without a token, for each [`Source`] that is not refused. All three share
-/// one rate limit.
+/// The permissions of clients without a token, for each [`Source`] that is not refused. All three
+/// share one rate limit.
 pub(crate) struct Anonymous {
     direct: Arc<Caller>,
     proxy: Arc<Caller>,
@@ -43,8 +43,8 @@ pub(crate) enum Source {
     OtherSite,
 }
 
-/// A set of rights and limits. All clients that send the same token count as one caller, and so do
-/// all clients that send no token.
+/// A set of permissions and limits. All clients that send the same token count as one caller, and
+/// so do all clients that send no token.
 #[derive(Clone, Debug)]
 pub(crate) struct Caller {
     /// The token's name in the metrics and the log.
@@ -59,8 +59,8 @@ pub(crate) struct Caller {
     pub(crate) is_admin: bool,
     /// `None` if the caller may not borrow node ids.
     pub(crate) lease: Option<LeaseRight>,
-    /// Why the caller lacks a right that other clients without a token have.
-    pub(crate) doubt: Option<&'static str>,
+    /// Why the caller lacks a permission that other clients without a token have.
+    pub(crate) restriction: Option<&'static str>,
     /// A copy of `limits.max-range`, which saves each `INCR` a look at the configuration.
     pub(crate) max_range: u64,
     pub(crate) rate: Option<Rate>,
@@ -68,8 +68,8 @@ pub(crate) struct Caller {
     pub(crate) usage: Option<Arc<Usage>>,
 }
 
-/// What a request has cost of its caller's rate. Unless the request is served, it costs only as much
-/// as one id.
+/// The amount that a request has charged to its caller's rate limit. If the request is not served,
+/// dropping the charge refunds all but one id.
 #[must_use]
 pub(crate) struct Charge<'a> {
     caller: &'a Caller,
@@ -89,7 +89,8 @@ impl Access {
         if source == Source::OtherSite {
             return Err(Reason::Forbidden.because("pages from other sites may not use this server"));
         }
-        // A stranger's page cannot know a token, so the other sources matter only without one.
+
+        // A malicious page cannot know a token, so the other sources matter only without one.
         match (token, &self.anonymous) {
             (Some(token), _) if !self.tokens.is_empty() => self.by_token(token),
             (_, Some(anonymous)) => anonymous.caller(source),
@@ -114,21 +115,23 @@ impl Access {
 }
 
 impl Anonymous {
-    /// Rights that the operator has written down. They hold behind a proxy too.
+    /// Permissions that the operator has configured. They apply behind a proxy too.
     pub(crate) fn explicit(caller: Caller) -> Self {
         let direct = Arc::new(caller);
         Self { proxy: Arc::clone(&direct), unknown_host: Arc::clone(&direct), direct }
     }
 
-    /// The default rights of a server without tokens.
+    /// The default permissions of a server without tokens.
     pub(crate) fn implicit(caller: Caller) -> Self {
-        let doubt = caller.is_admin.then_some(
+        let restriction = caller.is_admin.then_some(
             "the request came through a proxy; send it directly to the server, or configure a \
                  token",
         );
-        let proxy = Caller { is_admin: false, doubt, ..caller.clone() };
-        let doubt = Some("the name in the Host header is not listed in --allow-host");
-        let unknown_host = Caller { may_monitor: false, doubt, ..proxy.clone() };
+        let proxy = Caller { is_admin: false, restriction, ..caller.clone() };
+
+        let restriction = Some("the name in the Host header is not listed in --allow-host");
+        let unknown_host = Caller { may_monitor: false, restriction, ..proxy.clone() };
+
         Self { direct: caller.into(), proxy: proxy.into(), unknown_host: unknown_host.into() }
     }
 
@@ -199,23 +202,31 @@ impl Caller {
         Ok(())
     }
 
-    /// The most that the rate allows in one request. A token pays for a large request by waiting.
-    /// Clients without one share their rate, so the debt of one would lock out all others.
+    /// Returns the largest request that the rate limit allows.
+    ///
+    /// After a large request, a caller has to wait until its debt is paid off. Clients without a
+    /// token share one rate limit, so one large request would lock out all of them.
     pub(crate) fn largest_batch(&self) -> u64 {
-        self.rate.as_ref().filter(|_| !self.has_token).map_or(u64::MAX, Rate::per_minute)
+        match &self.rate {
+            Some(rate) if !self.has_token => rate.per_minute(),
+            _ => u64::MAX,
+        }
     }
 
     /// Counts ids or numbers against the caller's rate limit, and fails if the limit is exceeded.
     pub(crate) fn charge(&self, count: u64) -> Result<Charge<'_>, Refusal> {
         let charge = || Charge { caller: self, count };
         let Some(rate) = &self.rate else { return Ok(charge()) };
-        let (limit, most) = (rate.per_second, self.largest_batch());
+
+        let limit = rate.per_second;
+        let most = self.largest_batch();
         if count > most {
             return Err(Reason::TooManyIds.because(format!(
                 "the rate is limited to {limit} per second, so a request without a token may take \
                  at most {most}"
             )));
         }
+
         rate.charge(count).map(|()| charge())
     }
 
@@ -234,8 +245,8 @@ impl Caller {
         self.tell(refusal)
     }
 
-    /// Adds the cause to a refusal if the caller has an operator's token. The implicit rights are
-    /// not enough, because an unnoticed proxy gives them to all its clients.
+    /// Adds the cause to a refusal if the caller has an operator's token. The default permissions
+    /// are not enough, because an undetected proxy would give them to all its clients.
     pub(crate) fn tell(&self, refusal: Refusal) -> Refusal {
         refusal.told(self.has_token && self.may_see_store())
     }
@@ -244,14 +255,17 @@ impl Caller {
         if is_given {
             return Ok(());
         }
-        let why = self.doubt.map(|doubt| format!(", because {doubt}")).unwrap_or_default();
+        let why = self
+            .restriction
+            .map(|restriction| format!(", because {restriction}"))
+            .unwrap_or_default();
         Err(Reason::Forbidden
             .because(format!("this request needs a token with {right} = true{why}")))
     }
 }
 
 impl Charge<'_> {
-    /// Counts a request that has got its ids or numbers.
+    /// Counts a request that has received its ids or numbers.
     pub(crate) fn served(self) {
         self.caller.served(self.count);
         std::mem::forget(self);

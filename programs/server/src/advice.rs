@@ -1,6 +1,8 @@
-//! Names the store in the commands that an error of a sequence advises. Without the store, such a
-//! command would act on the operator's own folder. Hides the store from readers that must not learn
-//! its address.
+//! Words the errors of sequences for a particular reader.
+//!
+//! Such an error often suggests an `idgen` command. The command has to name the server's store, or it
+//! would act on the operator's own state folder. Readers who must not learn the store's address get a
+//! placeholder instead.
 
 use idgen::Place;
 use idgen::store::Source;
@@ -8,7 +10,7 @@ use idgen_range::Error;
 
 use crate::refusal::{Reason, Refusal, SEE_LOG, store_failed};
 
-/// The flag that selects the server's store in the command `idgen`.
+/// The flag that selects the server's store in an `idgen` command.
 #[derive(Clone, Debug)]
 pub(crate) struct Advice {
     flag: &'static str,
@@ -19,7 +21,7 @@ pub(crate) struct Advice {
 }
 
 impl Advice {
-    /// For the log, and for callers with the admin right.
+    /// For the log, and for callers with the admin permission.
     pub(crate) fn full(place: &Place) -> Self {
         let value = match place.present() {
             Source::Server(store) => store.address_with_options(),
@@ -44,7 +46,7 @@ impl Advice {
         self.place.as_deref().map_or("URL".into(), idgen::lease::shell::quoted)
     }
 
-    /// An error of the store, or a replacement for it.
+    /// Returns the store's error, or a pointer to the log if the reader may not see it.
     pub(crate) fn cause(&self, error: impl ToString) -> String {
         if self.shows_store { error.to_string() } else { SEE_LOG.into() }
     }
@@ -73,6 +75,7 @@ impl Advice {
             Error::Moved => Reason::Unavailable,
             _ => Reason::Conflict,
         };
+
         let mut refusal = reason.because(self.message(error)).of_kind(error.kind());
         refusal.remedies = error.ways_out().into();
         refusal

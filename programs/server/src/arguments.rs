@@ -139,13 +139,17 @@ pub(crate) enum LogFormat {
 }
 
 impl Arguments {
-    /// The values of `--generator`. Commas separate values only if each is a scheme or a file. So a
-    /// file's name may have one, and an error quotes a wrong value whole, with any password hidden.
+    /// Returns the values of `--generator`.
+    ///
+    /// A value is split at commas only if each part is a scheme or a file. A file name may therefore
+    /// contain a comma, and an error quotes an invalid value whole, so that a password can be hidden.
     pub(crate) fn generators(&self) -> Vec<&str> {
         let is_scheme = |part: &str| idgen_guess::own_name(part).and_then(built_in_named).is_some();
         let is_known = |part: &str| is_scheme(part) || Path::new(part).exists();
+
         let values = self.generators.iter().flat_map(|value| {
-            value.splitn(if value.split(',').all(is_known) { usize::MAX } else { 1 }, ',')
+            let max_parts = if value.split(',').all(is_known) { usize::MAX } else { 1 };
+            value.splitn(max_parts, ',')
         });
         values.collect()
     }

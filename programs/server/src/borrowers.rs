@@ -1,4 +1,6 @@
-//! What a replica keeps about the borrowers of one token: their queues, and why they were refused.
+//! Tracks the borrowers of each token: their queues, and why they were refused.
+//!
+//! A *start* is a borrower's first request, which has no ticket. A *renewal* has one.
 //!
 //! **Invariant:** a renewal waits only for other renewals of its token. Starts, ids and numbers use
 //! up neither its turns nor its rate.
@@ -24,14 +26,14 @@ const RUNNING_STARTS: usize = 2;
 /// retries, and more would only wait in vain.
 const WAITING_STARTS: usize = 64;
 
-/// How much each refused start lengthens the pause of the next. Without that, the retries of thousands
-/// of starts would leave a replica no time to serve any.
+/// How much each refused start adds to the `Retry-After` of the next. Otherwise, when thousands of
+/// borrowers start together, their retries would leave the replica no time to serve any of them.
 const PAUSE_PER_START: Duration = Duration::from_millis(10);
 
-/// Borrowers obey no longer `Retry-After`.
+/// The longest `Retry-After` that borrowers obey.
 const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 
-/// A refused borrower asks again within this time. So after it, the refusals have ended.
+/// A refused borrower retries within this time, so a longer silence means that the problem is over.
 const QUIET: Duration = Duration::from_secs(10);
 
 /// A refusal that a retry usually cures is a problem only if such refusals go on for this long.
@@ -50,7 +52,7 @@ const COUNTED: [(&str, Duration); 9] = [
     ("ticket_refused", PERSISTENT),
 ];
 
-/// The right to borrow node ids. Each token waits in its own queues, so that it cannot delay another.
+/// The permission to borrow node ids. Each token has its own queues, so it cannot delay another.
 #[derive(Clone, Debug)]
 pub(crate) struct LeaseRight {
     /// The most node ids in one namespace. `None` means half of all.
@@ -90,13 +92,14 @@ struct Streak {
 }
 
 impl LeaseRight {
-    /// A right that takes over the queues and the counts of the one before a reload.
+    /// Creates the permission. After a reload, it takes over the queues and counts of `old`.
     pub(crate) fn new(cap: Option<u64>, rate: Option<NonZeroU64>, old: Option<&Self>) -> Self {
         let permits = |count| Arc::new(Semaphore::new(count));
         let queue = |running, old: Option<&Queue>| Queue {
             turns: old.map_or_else(|| permits(running), |old| Arc::clone(&old.turns)),
             rate: rate.map(|rate| Rate::new(rate, old.and_then(|old| old.rate.as_ref()))),
         };
+
         Self {
             cap,
             starts: queue(RUNNING_STARTS, old.map(|old| &old.starts)),
@@ -162,11 +165,13 @@ impl Refusals {
         let Some(index) = COUNTED.iter().position(|(counted, _)| *counted == code) else {
             return false;
         };
+
         let tally = &mut self.tallies()[index];
-        let going_on = tally.streak.take().filter(|streak| now - streak.last < QUIET);
-        let first = going_on.map_or(now, |streak| streak.first);
+        let ongoing = tally.streak.take().filter(|streak| now - streak.last < QUIET);
+        let first = ongoing.map_or(now, |streak| streak.first);
         tally.count += 1;
         tally.streak = Some(Streak { first, last: now, latest: refusal.clone() });
+
         now - first >= COUNTED[index].1
     }
 
@@ -181,7 +186,8 @@ impl Refusals {
     pub(crate) fn problem(&self, now: Instant) -> Option<Refusal> {
         self.tallies().iter().zip(COUNTED).find_map(|(tally, (_, least))| {
             let Streak { first, last, latest } = tally.streak.as_ref()?;
-            (now - *last < QUIET && *last - *first >= least).then(|| latest.clone())
+            let is_ongoing = now - *last < QUIET;
+            (is_ongoing && *last - *first >= least).then(|| latest.clone())
         })
     }
 
@@ -213,9 +219,11 @@ mod tests {
         let _running = turns.acquire_many(RUNNING_STARTS.try_into().unwrap()).await.unwrap();
         let mut waiting: Vec<_> =
             (0..WAITING_STARTS).map(|_| Box::pin(right.turn_to_start(LONG))).collect();
+
         assert!(waiting.iter_mut().all(|start| at_once(start.as_mut()).is_pending()));
         assert!(matches!(at_once(pin!(right.turn_to_start(LONG))), Poll::Ready(Err(Reason::Busy))));
         assert!(matches!(at_once(pin!(right.turn_to_renew(LONG))), Poll::Ready(Ok(_))));
+
         waiting.pop();
         assert!(at_once(pin!(right.turn_to_start(LONG))).is_pending());
     }
@@ -235,7 +243,8 @@ mod tests {
 
     #[test]
     fn refused_starts_pause_longer_in_a_storm() {
-        let (right, now) = (LeaseRight::new(None, None, None), Instant::now());
+        let right = LeaseRight::new(None, None, None);
+        let now = Instant::now();
         let pauses: Vec<_> = (0..1_000).map(|_| right.pause_of_start(now)).collect();
         assert_eq!([pauses[0], pauses[99], pauses[100], pauses[999]], [1, 1, 2, 5]);
         assert_eq!(right.pause_of_start(now + LONGEST_PAUSE), 1);
@@ -243,12 +252,15 @@ mod tests {
 
     #[test]
     fn a_passing_refusal_is_a_problem_only_while_it_persists() {
-        let (refusals, begun) = (Refusals::default(), Instant::now());
+        let refusals = Refusals::default();
+        let begun = Instant::now();
         let at = |seconds| begun + Duration::from_secs(seconds);
         let problem = |seconds| refusals.problem(at(seconds)).map(|refusal| refusal.reason);
         let busy = Reason::Busy.because("busy");
+
         assert_eq!([0, 4, 5].map(|second| refusals.note(&busy, at(second))), [false, false, true]);
         assert_eq!([14, 15].map(problem), [Some(Reason::Busy), None]);
+
         assert!(!refusals.note(&busy, at(15)));
         assert!(refusals.note(&Reason::TooManyNodes.because("cap"), at(16)));
         assert_eq!(problem(16), Some(Reason::TooManyNodes));

@@ -31,6 +31,7 @@ pub(crate) fn has_field(scheme: &Scheme, name: &str) -> bool {
 fn value(scheme: &Scheme, field: &Field, given: &[Parameter<'_>]) -> Result<u64, String> {
     let name = field.name();
     let last = field.max();
+
     let mut texts = given.iter().filter(|(key, _)| key == name.as_str()).map(|(_, text)| text);
     let Some(text) = texts.next() else {
         return Err(format!(
@@ -41,6 +42,7 @@ fn value(scheme: &Scheme, field: &Field, given: &[Parameter<'_>]) -> Result<u64,
     if texts.next().is_some() {
         return Err(format!("{name} is given twice"));
     }
+
     let value = text.parse().ok().filter(|&value| value <= last);
     value
         .ok_or_else(|| format!("{name} '{}' is not a whole number from 0 to {last}", excerpt(text)))

@@ -1,4 +1,4 @@
-//! Notices a client that leaves while its request waits, so that the work for it can stop.
+//! Detects a client that disconnects while its request waits, so that the work for it can stop.
 //!
 //! A client that has closed its connection looks like one that has only finished sending, as `nc -N`
 //! does. The second still reads its answer. Only a write tells them apart, because a closed socket
@@ -16,7 +16,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::timed::Timed;
 
-/// Every answer of HTTP begins with these bytes, so the server can send them before it has one.
+/// Every HTTP response begins with these bytes, so the server can send them before it is ready.
 const START_OF_HTTP: &[u8] = b"HTTP/1.";
 
 /// A client that only finishes sending does so within this time after its last command.
@@ -34,6 +34,7 @@ pub(crate) async fn unless<T, D: Future<Output = ()>>(
     {
         return Ok(answer);
     }
+
     tokio::select! {
         biased;
         answer = answer => Ok(answer),
@@ -41,8 +42,10 @@ pub(crate) async fn unless<T, D: Future<Output = ()>>(
     }
 }
 
-/// Returns when a client of the Redis protocol has left. Its replies have no common start, so the
-/// time at which its input ends must decide.
+/// Returns when a Redis client has disconnected.
+///
+/// Redis replies have no common prefix to probe with. Instead, if the input ends promptly, the client
+/// is assumed to be still reading. If it ends later, the client has given up.
 pub(crate) async fn of_redis(stream: &mut Timed) {
     match timeout(PROMPTLY, poll_fn(|context| stream.poll_end_of_input(context))).await {
         Ok(Ok(())) => std::future::pending().await,
@@ -56,12 +59,13 @@ impl<'a> Shared<'a> {
         Self(Mutex::new(stream))
     }
 
-    /// Returns when a client of HTTP has left. At the end of its input, sends the start of the answer
-    /// byte by byte, until a write fails.
+    /// Returns when an HTTP client has disconnected. Once its input ends, sends the start of the
+    /// response byte by byte, until a write fails.
     pub(crate) async fn departure_of_http(&self) {
         if poll_fn(|context| self.stream().poll_end_of_input(context)).await.is_err() {
             return;
         }
+
         let mut pause = Duration::from_millis(1);
         for _ in START_OF_HTTP {
             match poll_fn(|context| self.stream().poll_send_ahead(context, START_OF_HTTP)).await {
@@ -70,6 +74,7 @@ impl<'a> Shared<'a> {
             }
             pause *= 4;
         }
+
         std::future::pending().await
     }
 

@@ -68,34 +68,42 @@ impl Generators {
             required: values.len().max(1),
             place,
             metrics,
-            // Only a lease that renews notices that the store has lost a borrower's window.
+            // A lender always renews, because that is how it notices that the store has lost
+            // a borrower's window.
             always_renew: arguments.always_renew || arguments.lend_key_file.is_some(),
         };
+
         let with_node = |mut recipe: Recipe| {
-            recipe.settings.node =
-                arguments.node().filter(|_| recipe.needs_node()).or(recipe.settings.node);
+            if arguments.node().is_some() && recipe.needs_node() {
+                recipe.settings.node = arguments.node();
+            }
             recipe
         };
+
         let values = values.into_iter().chain(default);
         let named = values.map(|value| Ok((value, with_node(recipe(value)?))));
         let named: Vec<_> = named.collect::<Result<_, Error>>()?;
+
         for &(value, recipe) in &named {
             if arguments.node().is_some() {
                 recipe
                     .check_settings()
                     .map_err(|error| Error::usage(format!("--node: {error}")))?;
             }
+
             // The operator may serve an old layout beside its successor.
             let first = first_name(&recipe);
             let is_taken = named.iter().any(|(_, other)| other.scheme.name == first)
                 || generators.slot(first.as_str()).is_ok();
-            if !generators.add(if is_taken { recipe.scheme.name } else { first }, recipe) {
+            let served_name = if is_taken { recipe.scheme.name } else { first };
+            if !generators.add(served_name, recipe) {
                 let name = recipe.scheme.name;
                 let message =
                     format!("two generators are named {name}; set scheme.name in {value}");
                 return Err(Error::usage(message));
             }
         }
+
         for recipe in built_in() {
             generators.add(recipe.scheme.name, with_node(recipe));
         }
@@ -107,7 +115,7 @@ impl Generators {
     }
 
     /// The generator's own name for what a client has asked for, such as `uuid-v7` for `v7`. Check
-    /// the client's rights against this name.
+    /// the client's permissions against this name.
     pub(crate) fn own_name<'a>(&self, name: &'a str) -> &'a str {
         match self.slots.iter().any(|slot| slot.is_named(name)) {
             true => name,
@@ -119,11 +127,14 @@ impl Generators {
         self.slots.iter().map(|slot| &slot.recipe)
     }
 
-    /// The [`recipes`](Self::recipes) that clients are told of. A client may ask each of them for an id
-    /// without giving data, so one that needs data is listed only if the operator has named it.
+    /// Returns the [`recipes`](Self::recipes) that `/v1/generators` lists.
+    ///
+    /// A client may request an id from each of them without passing data fields. So a generator that
+    /// needs data is listed only if the operator has named it.
     pub(crate) fn listed(&self) -> impl Iterator<Item = &Recipe> {
         let others = self.recipes().skip(self.required);
-        let without_data = others.filter(|it| it.scheme.layout.data_fields().next().is_none());
+        let without_data =
+            others.filter(|recipe| recipe.scheme.layout.data_fields().next().is_none());
         self.recipes().take(self.required).chain(without_data)
     }
 
@@ -148,7 +159,7 @@ impl Generators {
         self.slot(recipe.scheme.name.as_str()).map_or(*recipe, |slot| slot.leased())
     }
 
-    /// The generators that run.
+    /// Returns the generators that are running.
     pub(crate) fn started(&self) -> impl Iterator<Item = &Arc<Served>> {
         self.slots.iter().filter_map(|slot| slot.served.get())
     }
@@ -171,6 +182,7 @@ impl Generators {
             self.begin(slot);
             let _ = Box::pin(timeout(max_wait, slot.settled())).await;
         }
+
         slot.outcome().inspect_err(|refusal| {
             if refusal.reason == Reason::Unavailable {
                 let scheme = &slot.recipe.scheme;
@@ -188,6 +200,7 @@ impl Generators {
             for slot in required {
                 slot.settled().await;
             }
+
             match self.required().find_map(Result::err) {
                 None => break,
                 Some(refusal)
@@ -198,6 +211,7 @@ impl Generators {
                 Some(_) => sleep(RETRY_PAUSE).await,
             }
         }
+
         info!("ready");
         Ok(())
     }
@@ -207,6 +221,7 @@ impl Generators {
     fn add(&mut self, name: Name, mut recipe: Recipe) -> bool {
         // Leaf begins each millisecond at a random number, and its users shard by `id % n`.
         recipe.settings.spread |= name.as_str() == LEAF && recipe.scheme.layout.sequence_bits() > 0;
+
         let namespace = recipe.scheme.name;
         let is_new = self.slot(namespace.as_str()).is_err();
         if is_new {
@@ -243,14 +258,18 @@ impl Generators {
             attempt.is_running |= is_due;
             is_due
         });
+
         if is_due {
             // Without a window, an idle replica would fail as soon as its server does.
-            let is_required = self.slots[..self.required].iter().any(|it| Arc::ptr_eq(it, slot));
+            let is_required =
+                self.slots[..self.required].iter().any(|other| Arc::ptr_eq(other, slot));
             let always_renew = self.always_renew || (is_required && self.place.folder().is_none());
             let slot = Arc::clone(slot);
-            let (place, metrics) = (self.place.clone(), self.metrics.clone());
+            let place = self.place.clone();
+            let metrics = self.metrics.clone();
             tokio::task::spawn_blocking(move || {
-                let (name, recipe) = (slot.recipe.scheme.name, slot.leased());
+                let name = slot.recipe.scheme.name;
+                let recipe = slot.leased();
                 slot.settle(Served::start(name, recipe, &place, &metrics, always_renew));
             });
         }
@@ -303,6 +322,7 @@ impl Slot {
         let message = failure.as_ref().map(Refusal::in_full);
         let last_failure = failure.map(|refusal| (Instant::now(), refusal));
         let before = self.attempt.send_replace(Attempt { is_running: false, last_failure });
+
         let logged = before.last_failure.map(|(_, refusal)| refusal.in_full());
         if let Some(message) = message.filter(|message| Some(message) != logged.as_ref()) {
             warn!("{message}");

@@ -13,21 +13,24 @@ pub(crate) fn join(arguments: &Arguments, metrics: &Metrics) -> Result<Option<Go
     if arguments.gossip.is_empty() {
         return Ok(None);
     }
+
     let seeds = arguments.gossip.iter().map(|seed| match seed.parse::<u16>() {
         Ok(port) => format!("127.0.0.1:{port}"),
         Err(_) => seed.clone(),
     });
     let listen = arguments.gossip_listen.unwrap_or(arguments.listen);
     let log = |line: &str| warn!("{line}");
+
     let mut settings = Settings::new(listen).seeds(seeds).metrics(metrics).log(log);
     if let Some(address) = arguments.gossip_advertise {
         settings = settings.advertise(address);
     }
     if let Some(path) = &arguments.gossip_secret_file {
-        // The message leaves out the path, in case the operator has given the secret itself.
+        // The message omits the path, in case the operator has passed the secret itself.
         let unreadable = |error| Error::data(format!("--gossip-secret-file: {error}"));
         settings = settings.secret_file(path).map_err(unreadable)?;
     }
+
     settings.join().map(Some).map_err(|error: io::Error| match error.kind() {
         ErrorKind::InvalidInput => Error::usage(format!("--gossip: {error}; see --help")),
         _ => Error::data(error),

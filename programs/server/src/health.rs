@@ -70,8 +70,8 @@ impl Report {
     }
 }
 
-/// Notices stopped sequences even if no client or probe asks. Only a remote store can stop them by
-/// itself, so on a folder the server sleeps.
+/// Logs stopped sequences, even if no client or probe asks for them. Only a remote store can stop a
+/// sequence by itself, so with a state folder this task ends and the server can stay idle.
 pub(crate) async fn watch_sequences(service: &Service) {
     while service.place.folder().is_none() || service.place.next().is_some() {
         tokio::time::sleep(WATCH_INTERVAL).await;
@@ -87,11 +87,11 @@ pub(crate) async fn watch_certificate(service: &Service) {
     }
 }
 
-/// The state of the open sequences. Logs their errors.
+/// Returns the status of each open sequence, and logs their errors.
 fn logged_statuses(service: &Service) -> Vec<Status> {
     let statuses = service.sequences().statuses();
     let errors = statuses.iter().filter_map(|status| status.error.as_ref());
-    errors.take(MAX_SEQUENCES).for_each(|error| service.troubles.note(error));
+    errors.take(MAX_SEQUENCES).for_each(|error| service.failure_log.note(error));
     statuses
 }
 
@@ -100,6 +100,7 @@ fn obstacle(service: &Service, sequences: &[Status], advice: &Advice) -> Option<
     if service.is_draining() {
         return Some((State::Draining, "the server is stopping".into()));
     }
+
     // If the operator has named no generator and no client has used one, the server may be meant
     // only for sequences. A load balancer should then keep it while it has numbers.
     let has_numbers =
@@ -109,6 +110,7 @@ fn obstacle(service: &Service, sequences: &[Status], advice: &Advice) -> Option<
             && sequences.iter().any(has_numbers)
             && !served.was_asked()
     };
+
     service.generators.required().find_map(|generator| match generator {
         Ok(served) if served.can_issue() => None,
         Ok(served) => {
@@ -121,10 +123,11 @@ fn obstacle(service: &Service, sequences: &[Status], advice: &Advice) -> Option<
 
 fn minor_problems(service: &Service, sequences: &[Status], advice: &Advice) -> Vec<String> {
     let leases = service.generators.started().filter_map(|served| {
-        let health = Some(served.health()).filter(|it| !it.is_good())?;
-        let cause = health.error().map_or_else(|| health.to_string(), |it| advice.cause(it));
+        let health = Some(served.health()).filter(|health| !health.is_good())?;
+        let cause = health.error().map_or_else(|| health.to_string(), |error| advice.cause(error));
         Some(format!("{}: {cause}", served.scheme().name))
     });
+
     let reserves = service.generators.started().filter_map(|served| {
         let mut reserve = served.reserve()?;
         let is_needed = reserve.is_in_use && served.health().error().is_some();
@@ -132,31 +135,38 @@ fn minor_problems(service: &Service, sequences: &[Status], advice: &Advice) -> V
         reserve.error.take_if(|_| !advice.shows_store);
         (is_needed || is_low).then(|| format!("{}: {reserve}", served.scheme().name))
     });
+
     let sequences = sequences.iter().filter_map(|status| {
-        let wait = status.free_at.filter(|&time| status.buffered == 0 && time > SystemClock.wall());
-        let wait = || wait.map(|time| format!("the cycle has no free number before {time}"));
+        let free_at =
+            status.free_at.filter(|&time| status.buffered == 0 && time > SystemClock.wall());
+        let wait = || free_at.map(|time| format!("the cycle has no free number before {time}"));
         let problem = status.error.as_ref().map(|error| advice.message(error)).or_else(wait)?;
         Some(format!("{}: {problem}", status.name))
     });
+
     let leftovers = service.leftovers.problems(advice);
     let certificate = service.config().certificate_problem().map(String::from);
     let sequences = sequences.take(MAX_SEQUENCES);
+
     let problems = leases.chain(reserves).chain(sequences).chain(leftovers).chain(certificate);
-    problems.chain(problems_of_lending(service, advice)).collect()
+    problems.chain(lending_problems(service, advice)).collect()
 }
 
-/// None of these makes the replica unready, because the other replicas would have them too.
-fn problems_of_lending(service: &Service, advice: &Advice) -> Vec<String> {
+/// Returns the problems with lending node ids. None of them makes the replica unready, because the
+/// other replicas would have them too.
+fn lending_problems(service: &Service, advice: &Advice) -> Vec<String> {
     let config = service.config();
     let refusals = config.borrowing().filter_map(|(caller, right)| {
         let cause = right.refusals.problem(Instant::now())?.told(advice.shows_store).message;
         Some(format!("borrowers with the token {} are refused: {cause}", caller.name))
     });
+
     let jump = config.ticket_keys.as_ref().and_then(|_| service.lending()?.clock_jump());
     let jump = jump.map(|seconds| {
         format!(
             "the store's clock has jumped by {seconds:+.0} s; check the clock on the store's host"
         )
     });
+
     refusals.chain(jump).collect()
 }

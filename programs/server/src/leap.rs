@@ -1,4 +1,4 @@
-//! The guard against a mistyped next number, for every protocol.
+//! Guards against a mistyped next number for a sequence, in every protocol.
 
 use idgen_range::{MAX_NUMBER, Status};
 
@@ -15,6 +15,7 @@ pub(crate) fn check_leap(old: Option<&Status>, next: u64) -> Result<(), Refusal>
     if next > limit || limit - next >= limit.saturating_sub(from) / 1_000 {
         return Ok(());
     }
+
     Err(Reason::Conflict.because(format!(
         "next={next} would use up nearly all numbers up to the limit of {limit}, and a sequence \
          never goes back; if you mean that, add confirm_leap=true to a PUT"

@@ -1,5 +1,5 @@
-//! Finds sequences that this machine's state folder has and the server's store lacks, as after an
-//! operator has added `--store` without a move.
+//! Finds sequences that this machine's state folder has and the server's store lacks, for example
+//! because an operator has added `--store` without running `idgen store move`.
 
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -33,7 +33,7 @@ pub(crate) struct Leftovers {
 
 /// The state folder that may have held the sequences before the store did.
 pub(crate) fn earlier_folder(place: &Place) -> Option<PathBuf> {
-    idgen::state_folder().filter(|_| place.folder().is_none())
+    if place.folder().is_none() { idgen::state_folder() } else { None }
 }
 
 /// Lists a folder's sequences. A failure does not prevent the start, because each creation checks again.
@@ -82,10 +82,13 @@ impl Leftovers {
         let missing = self.in_folder.iter().filter(|old| !stored.contains_key(&old.name));
         let missing = missing.filter_map(|old| sequences.check_folder(&old.name, None).err());
         let missing: Vec<_> = missing.take(MAX_NAMED).collect();
-        if self.missing.load().is_none() {
+
+        let is_first_comparison = self.missing.load().is_none();
+        if is_first_comparison {
             missing.iter().for_each(|error| warn!("{}", advice.message(error)));
+
             // Another machine may have created the sequence. It may also be unrelated, so it is
-            // neither refused nor a problem of health.
+            // neither refused nor reported as a health problem.
             let is_behind = |old: &&Status| {
                 !old.kind.reuses_numbers()
                     && stored.get(&old.name).is_some_and(|&next| next < old.next)
@@ -99,6 +102,7 @@ impl Leftovers {
                 );
             }
         }
+
         self.missing.store(Some(Arc::new(missing)));
     }
 }

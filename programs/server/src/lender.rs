@@ -1,4 +1,4 @@
-//! Lends node ids, after checking the caller's rights, its limits and its ticket.
+//! Lends node ids, after checking the caller's permissions, its limits and its ticket.
 //! [`Lending`] makes all decisions about node ids and windows.
 
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::service::Service;
 /// How long a request waits for its turn, or for the replica's own generator.
 ///
 /// A borrower gives up after 2 s. With a longer queue, each request would be served just as its
-/// borrower leaves. Its repetition costs more than the request did, so the queue would never drain.
+/// borrower gives up. The retry costs more than the first request, so the queue would never drain.
 const SHORT_WAIT: Duration = Duration::from_millis(500);
 
 /// How long a request waits while the store is failing. It still calls the store, so the first
@@ -53,12 +53,16 @@ impl<'a> Admitted<'a> {
         let keys = service.config().ticket_keys.clone().ok_or_else(|| {
             Reason::NotFound.because("this server lends no node ids; start it with --lend-key-file")
         })?;
-        let (right, generators) = (caller.check_lease()?, &service.generators);
+
+        let right = caller.check_lease()?;
+        let generators = &service.generators;
+
         // A borrower with the settings of a voted successor names that successor's namespace.
         let name =
             generators.recipe(namespace).map_or(Configuration::stem(namespace), |_| namespace);
         caller.check_namespace(name)?;
         let recipe = generators.recipe(name)?;
+
         // Without node bits there is one node id, and the replica needs that for itself.
         let has_node_ids = recipe.needs_node() && recipe.scheme.layout.node_bits() > 0;
         if !has_node_ids || recipe.scheme.timebase.is_none() {
@@ -73,6 +77,7 @@ impl<'a> Admitted<'a> {
             );
             return Err(Reason::BadRequest.because(why));
         }
+
         let scope = TicketScope { account: &caller.name, namespace: recipe.scheme.name.as_str() };
         let realm = Realm::of(generators.leased(recipe).scheme);
         let is_in_outage = service.outage.is_going_on(Instant::now());
@@ -84,20 +89,26 @@ impl<'a> Admitted<'a> {
         let LeaseRequest { holder, nonce, ticket } = *request;
         let loan = ticket.map(|ticket| self.verify(ticket)).transpose()?;
         let digest = self.keys.digest(self.scope, holder, nonce, ticket);
+
         // Only the replica's own lease notices that the store has silently lost writes.
         let own = self.service.generators.get(self.scope.namespace, self.short_wait()).await;
         own.map_err(|refusal| self.with_window(refusal))?;
+
         let turn = match loan {
             Some(_) => self.right.turn_to_renew(self.short_wait()).await,
             None => self.right.turn_to_start(self.short_wait()).await,
         };
         let turn = turn.map_err(|refusal| self.without_turn(refusal))?;
-        let (holder, account, cap) = (holder.to_owned(), self.caller.name.clone(), self.right.cap);
+
+        let holder = holder.to_owned();
+        let account = self.caller.name.clone();
+        let cap = self.right.cap;
         let lend = move |lending: &Lending, realm: &Realm| {
             let borrower = Borrower { holder: &holder, account: &account, cap, digest };
             lending.lend(realm, &borrower, loan.as_ref())
         };
         let lent = self.run(turn, lend).await?;
+
         let ticket = self.keys.sign(self.scope, &lent.loan);
         Ok((lent, ticket))
     }
@@ -124,6 +135,7 @@ impl<'a> Admitted<'a> {
         let lending = self.service.lending().ok_or_else(|| store_failed("it is a folder"))?;
         let realm = self.realm;
         let outage = Arc::clone(&self.service.outage);
+
         let running = tokio::task::spawn_blocking(move || {
             let _turn = turn;
             outage.begin_call(Instant::now());
@@ -132,6 +144,7 @@ impl<'a> Admitted<'a> {
             outage.end_call(answer.as_ref().is_err_and(is_failure), Instant::now());
             answer
         });
+
         match timeout(max_wait, running).await {
             Ok(Ok(Ok(done))) => {
                 self.caller.served(0);
@@ -144,7 +157,8 @@ impl<'a> Admitted<'a> {
         }
     }
 
-    /// In an outage, the calls that hang have all turns. A start should not wait as for a busy lender.
+    /// Adjusts the refusal for a request that got no turn. In an outage, hung calls occupy all turns.
+    /// Reporting that as "busy" would make a starting borrower wait far longer than it should.
     fn without_turn(&self, refusal: Refusal) -> Refusal {
         match refusal.reason {
             Reason::Busy if self.is_in_outage => store_failed("it does not answer"),
@@ -170,7 +184,7 @@ impl<'a> Admitted<'a> {
 /// Counts a refused request for windows, and logs it if it is a problem. Returns the refusal to send.
 pub(crate) fn refused(service: &Service, caller: &Caller, refusal: Refusal) -> Refusal {
     if caller.lease.as_ref().is_some_and(|right| right.refusals.note(&refusal, Instant::now())) {
-        service.troubles.note_borrowers(&caller.name, refusal.cause());
+        service.failure_log.note_borrowers(&caller.name, refusal.cause());
     }
     caller.refused(refusal)
 }

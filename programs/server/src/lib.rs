@@ -36,6 +36,7 @@ mod config;
 mod data;
 mod departure;
 mod error;
+mod failure_log;
 mod generators;
 mod gossip;
 mod health;
@@ -59,7 +60,6 @@ mod service;
 mod signals;
 mod taken;
 mod timed;
-mod troubles;
 mod usage;
 
 pub use arguments::{Arguments, EXAMPLES};

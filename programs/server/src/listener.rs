@@ -28,14 +28,14 @@ const BACKLOG: u32 = 4_096;
 /// is longer than most firewalls remember a connection.
 const KEEPALIVE: Duration = Duration::from_secs(300);
 
-/// A connection over the limit stays open for a while, so that its client can ask for a page of
-/// operators, or read the error. At most this many stay open at a time. Any further ones are closed
-/// as soon as the error is written.
+/// A connection over the limit stays open briefly, so that its client can request an operator page
+/// or read the error. At most this many stay open at a time. Any further ones are closed as soon as
+/// the error is written.
 const MAX_REFUSING: usize = 128;
 
 /// If more than this many of them are open, the oldest is closed at once. A flood of clients then
 /// leaves room for an operator.
-const MAX_PATIENT: usize = 64;
+const MAX_LINGERING: usize = 64;
 
 /// How many requests of each [`Exemption`] are answered over the limit at a time.
 const MAX_EXEMPT: usize = 32;
@@ -49,7 +49,7 @@ const RESERVED_FILES: usize = 256 + MAX_REFUSING;
 pub(crate) enum Exemption {
     /// It asks for health, metrics, the dashboard or a reload.
     Operator,
-    /// It asks for a window. A balancer may lead each of its retries here again.
+    /// It asks for a window. A load balancer may send each of its retries here again.
     Borrower,
 }
 
@@ -80,10 +80,10 @@ pub(crate) struct Connections {
     /// Each connection over the limit holds a receiver, so the channel counts these connections.
     refusing: watch::Sender<()>,
     /// The latest connections over the limit. Cancelling one ends its waits.
-    patient: Arc<Mutex<VecDeque<CancellationToken>>>,
+    lingering: Arc<Mutex<VecDeque<CancellationToken>>>,
     /// The turns of each [`Exemption`].
     exempt: Arc<[Semaphore; 2]>,
-    /// The number of connections that the limit on open files allows.
+    /// The number of connections that the open file limit allows.
     possible: usize,
     stop: CancellationToken,
 }
@@ -99,6 +99,7 @@ pub(crate) fn bind(address: SocketAddr, flag: &str) -> Result<TcpListener, Error
         socket.bind(address)?;
         socket.listen(BACKLOG)
     };
+
     listen().map_err(|error| {
         Error::data(format!("cannot listen on {address}: {error}; pass another address to {flag}"))
     })
@@ -106,14 +107,20 @@ pub(crate) fn bind(address: SocketAddr, flag: &str) -> Result<TcpListener, Error
 
 impl Connections {
     pub(crate) fn new(service: Arc<Service>) -> Self {
-        let files = raise_limit_on_files();
+        let files = raise_open_file_limit();
         let possible = files.saturating_sub(RESERVED_FILES).max(files / 4);
         if possible < service.config().limits.max_connections {
             warn!("the open file limit caps connections at {possible}; raise `ulimit -n`");
         }
-        let (refusing, patient, stop) = Default::default();
-        let exempt = Arc::new([MAX_EXEMPT; 2].map(Semaphore::new));
-        Self { service, refusing, patient, exempt, possible, stop }
+
+        Self {
+            service,
+            refusing: watch::Sender::default(),
+            lingering: Arc::default(),
+            exempt: Arc::new([MAX_EXEMPT; 2].map(Semaphore::new)),
+            possible,
+            stop: CancellationToken::new(),
+        }
     }
 
     /// Accepts connections until [`drain`](Self::drain) is called.
@@ -123,7 +130,7 @@ impl Connections {
                 Ok((socket, peer)) => {
                     self.admit(socket, peer, protocol.clone());
                     if self.refusing.receiver_count() >= MAX_REFUSING {
-                        // Let the connections that have to hurry close first.
+                        // Give the evicted connections time to close.
                         sleep(Duration::from_millis(1)).await;
                     }
                 }
@@ -147,13 +154,16 @@ impl Connections {
         let limit = config.limits.max_connections.min(self.possible);
         let occupancy = &self.service.occupancy;
         occupancy.limit.store(limit, Relaxed);
+
         if occupancy.open.receiver_count() >= limit {
             occupancy.refused.fetch_add(1, Relaxed);
-            self.service.troubles.note_limit_of_connections(limit, limit == self.possible);
+            self.service.failure_log.note_connection_limit(limit, limit == self.possible);
             let message = format!("too many connections: the limit is {limit}; retry later");
             return self.turn_away(socket, peer, protocol, Reason::Busy.because(message));
         }
-        let (counted, stop) = (occupancy.open.subscribe(), self.stop.child_token());
+
+        let counted = occupancy.open.subscribe();
+        let stop = self.stop.child_token();
         spawn(async move {
             if let Ok(stream) = prepare(socket, peer, config).await {
                 protocol.converse(stream, stop).await;
@@ -162,15 +172,17 @@ impl Connections {
         });
     }
 
-    /// Ends the waits of an old connection over the limit, and returns the token for a new one.
+    /// Evicts the oldest lingering connection if there are too many, and returns the eviction token
+    /// for a new one.
     fn make_room(&self) -> CancellationToken {
-        let mut patient = self.patient.lock().unwrap_or_else(PoisonError::into_inner);
-        if patient.len() >= MAX_PATIENT {
-            patient.pop_front().inspect(CancellationToken::cancel);
+        let mut lingering = self.lingering.lock().unwrap_or_else(PoisonError::into_inner);
+        if lingering.len() >= MAX_LINGERING {
+            lingering.pop_front().inspect(CancellationToken::cancel);
         }
-        let hurry = CancellationToken::new();
-        patient.push_back(hurry.clone());
-        hurry
+
+        let eviction = CancellationToken::new();
+        lingering.push_back(eviction.clone());
+        eviction
     }
 
     fn turn_away(
@@ -183,21 +195,25 @@ impl Connections {
         let config = Arc::clone(&self.service.config());
         if self.refusing.receiver_count() < MAX_REFUSING {
             let counted = self.refusing.subscribe();
-            let hurry = self.make_room();
+            let eviction = self.make_room();
             let exempt = Arc::clone(&self.exempt);
+
             spawn(async move {
                 let _counted = counted;
-                let prepared = until(&hurry, prepare(socket, peer, config)).await;
+                let prepared = until(&eviction, prepare(socket, peer, config)).await;
                 let Some(Ok(mut stream)) = prepared else { return };
-                if let Some(Some(exemption)) = until(&hurry, protocol.exemption(&mut stream)).await
+
+                if let Some(Some(exemption)) =
+                    until(&eviction, protocol.exemption(&mut stream)).await
                     && let Ok(_permit) = exempt[exemption as usize].try_acquire()
                 {
                     return protocol.answer_once(stream).await;
                 }
-                until(&hurry, stream.close_with(&protocol.refuse(&refusal))).await;
+                until(&eviction, stream.close_with(&protocol.refuse(&refusal))).await;
             });
             return;
         }
+
         let answer = protocol.refuse(&refusal);
         if config.tls.is_none() {
             // Too many refused connections are open already, so write the error and close at once.
@@ -213,12 +229,12 @@ pub(crate) fn spawn(task: impl Future<Output = ()> + Send + 'static) {
     tokio::spawn(task);
 }
 
-/// Awaits the future until `hurry` is cancelled. It is polled at least once.
-async fn until<T>(hurry: &CancellationToken, future: impl Future<Output = T>) -> Option<T> {
+/// Awaits the future until `eviction` is cancelled. It is polled at least once.
+async fn until<T>(eviction: &CancellationToken, future: impl Future<Output = T>) -> Option<T> {
     tokio::select! {
         biased;
         done = future => Some(done),
-        () = hurry.cancelled() => None,
+        () = eviction.cancelled() => None,
     }
 }
 
@@ -238,7 +254,7 @@ async fn prepare(socket: TcpStream, peer: SocketAddr, config: Arc<Config>) -> io
 
 /// Raises the soft limit on open files to the hard limit, and returns the limit in effect.
 #[cfg(unix)]
-fn raise_limit_on_files() -> usize {
+fn raise_open_file_limit() -> usize {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
     let maximum = getrlimit(Resource::Nofile).maximum;
@@ -249,7 +265,7 @@ fn raise_limit_on_files() -> usize {
 }
 
 #[cfg(not(unix))]
-fn raise_limit_on_files() -> usize {
+fn raise_open_file_limit() -> usize {
     usize::MAX
 }
 

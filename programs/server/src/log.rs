@@ -1,4 +1,4 @@
-//! Writes the server's events of `tracing` to standard error, as text or as JSON.
+//! Writes the server's `tracing` events to standard error, as text or as JSON.
 //!
 //! **Invariant:** the log has no secret. So it takes no events from other crates, whose messages
 //! could quote a query or a login.
@@ -30,12 +30,13 @@ pub(crate) fn start(arguments: &Arguments) {
         LogLevel::Info => Level::INFO,
         LogLevel::Debug => Level::DEBUG,
     };
+
     let ours = Targets::new().with_target("idgen_server", level).with_target(ACCESS, Level::INFO);
     let subscriber = tracing_subscriber::registry().with(Lines(arguments.log_format)).with(ours);
     let _ = tracing::subscriber::set_global_default(subscriber);
 }
 
-/// Logs an event of a lease.
+/// Logs a lease event.
 pub(crate) fn log_event(namespace: &str, event: &Event) {
     match event {
         Event::Acquired { block, .. } if block.bits() == 0 => {
@@ -88,8 +89,10 @@ struct Lines(LogFormat);
 impl<S: Subscriber> Layer<S> for Lines {
     fn on_event(&self, event: &tracing::Event<'_>, _: Context<'_, S>) {
         let now = UnixTime::from_nanos(SystemClock.wall().as_millis() * 1_000_000);
-        let (level, mut fields) = (event.metadata().level(), Fields::default());
+        let level = event.metadata().level();
+        let mut fields = Fields::default();
         event.record(&mut fields);
+
         let mut line = match self.0 {
             LogFormat::Text => format!("{now} {level}"),
             LogFormat::Json => format!(r#"{{"time":"{now}","level":"{level}""#),
@@ -102,6 +105,7 @@ impl<S: Subscriber> Layer<S> for Lines {
             };
         }
         line += if self.0 == LogFormat::Json { "}\n" } else { "\n" };
+
         // A closed standard error must not stop the server.
         let _ = std::io::stderr().write_all(line.as_bytes());
     }

@@ -6,7 +6,7 @@
 
 use idgen::{Name, Recipe};
 
-/// The built-in schemes that the server makes, also those whose requests must give data.
+/// The built-in schemes that the server can generate, including those that need data fields.
 pub(crate) fn built_in() -> impl Iterator<Item = Recipe> {
     let entries = idgen::catalog().iter().chain(idgen::presets());
     entries.filter_map(|entry| Recipe::load_with_data(entry.scheme.name.as_str()).ok())
@@ -20,8 +20,10 @@ pub(crate) fn built_in_named(name: &str) -> Option<Recipe> {
 pub(crate) fn first_name(recipe: &Recipe) -> Name {
     let own = recipe.scheme.name;
     // If the operator has named the successor, that name stays.
-    let both = recipe.succession.filter(|_| stem(own) != own);
-    both.map_or(own, |both| stem(both.predecessor().scheme.name))
+    match recipe.succession {
+        Some(both) if stem(own) != own => stem(both.predecessor().scheme.name),
+        _ => own,
+    }
 }
 
 /// The recipe under another name. It must not start a lease, because the name selects the namespace.
@@ -30,13 +32,14 @@ pub(crate) const fn renamed(mut recipe: Recipe, name: Name) -> Recipe {
     recipe
 }
 
-/// The name without the endings that a plan (`-next`, `-next2`) and a vote (`-c1a2b3c4d`) add.
+/// The name without the suffixes that a plan (`-next`, `-next2`) and a vote (`-c1a2b3c4d`) add.
 fn stem(name: Name) -> Name {
     let is_added = |end: &str| match (end.strip_prefix("next"), end.strip_prefix('c')) {
         (Some(number), _) => number.bytes().all(|byte| byte.is_ascii_digit()),
         (_, Some(hash)) => hash.len() == 8 && hash.bytes().all(|byte| byte.is_ascii_hexdigit()),
         _ => false,
     };
+
     let shorter = name.as_str().rsplit_once('-').filter(|(_, end)| is_added(end));
     shorter.and_then(|(start, _)| Name::try_new(start).ok()).map_or(name, stem)
 }

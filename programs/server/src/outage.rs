@@ -1,4 +1,4 @@
-//! Tells from a lender's calls whether its store is failing.
+//! Detects from a lender's calls whether its store is failing.
 //!
 //! A borrower has only a few seconds to find a replica that works. So it must not spend them on one
 //! that waits for its store.
@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The store is failing if calls run, and none has ended for this long. A borrower retries after 2 s.
+/// The store is failing if calls are running, but none has ended for this long. A borrower retries
+/// after 2 s.
 const SILENT_FOR: Duration = Duration::from_millis(1_500);
 
 /// After this time, a failed call says nothing about the store.
@@ -57,7 +58,8 @@ mod tests {
 
     #[test]
     fn an_outage_begins_with_silence_or_a_failure_and_ends_with_an_answer() {
-        let (outage, begun) = (Outage::default(), Instant::now());
+        let outage = Outage::default();
+        let begun = Instant::now();
         let at = |seconds| begun + Duration::from_secs(seconds);
         outage.begin_call(at(0));
         outage.begin_call(at(1));

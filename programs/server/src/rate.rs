@@ -36,7 +36,8 @@ impl Rate {
     /// Takes `count` ids from the bucket, unless it is empty.
     pub(crate) fn charge(&self, count: u64) -> Result<(), Refusal> {
         self.take(count, SystemClock.monotonic()).map_err(|wait| {
-            let (limit, millis) = (self.per_second, wait.as_millis() + 1);
+            let limit = self.per_second;
+            let millis = wait.as_millis() + 1;
             let message =
                 format!("the rate is limited to {limit} per second; retry in {millis} ms");
             Reason::RateLimited(wait).because(message)
@@ -49,6 +50,7 @@ impl Rate {
         let now = u64::try_from(now.as_nanos()).unwrap_or(u64::MAX);
         let cost = self.cost(count);
         let limit = now.saturating_add(SECOND_NANOS);
+
         let pay = |full_at: u64| (full_at < limit).then(|| full_at.max(now).saturating_add(cost));
         match self.full_at.fetch_update(Relaxed, Relaxed, pay) {
             Ok(_) => Ok(()),

@@ -66,7 +66,7 @@ impl Refusal {
         Self { cause: Some(cause.to_string().into()), ..self }
     }
 
-    /// The refusal with the cause in its message, or else with a note where to find the cause.
+    /// Moves the cause into the message if `shows_cause` is set. Otherwise points to the log.
     pub(crate) fn told(self, shows_cause: bool) -> Self {
         let message = match &self.cause {
             Some(cause) if shows_cause => format!("{}: {cause}", self.message),

@@ -28,7 +28,7 @@ pub(crate) struct Served {
     meter: Meter,
 }
 
-/// A request for ids that has passed the checks of rights and limits.
+/// A request for ids that has passed the permission and limit checks.
 pub(crate) struct Order<'a> {
     pub(crate) caller: &'a Caller,
     pub(crate) charge: Charge<'a>,
@@ -40,7 +40,7 @@ pub(crate) struct Order<'a> {
 }
 
 impl Served {
-    /// Starts the generator that clients know by `name`. Blocks until its first id can be made.
+    /// Starts the generator that clients know by `name`. Blocks until it can generate an id.
     pub(crate) fn start(
         name: Name,
         recipe: Recipe,
@@ -52,9 +52,11 @@ impl Served {
             let message = format!("the layout of {name} has ended; see `idgen schemes`");
             return Err(Reason::Retired.because(message));
         }
+
         let meter = metrics.meter(name.as_str(), &renamed(recipe, name).scheme);
         meter.set_leased_in(recipe.scheme.name);
         let watching = meter.clone();
+
         let lease = place
             .lease_without_warning(recipe)
             .when_idle(if always_renew { Idle::Renew } else { Idle::Rest })
@@ -66,6 +68,7 @@ impl Served {
         if let Some(probe) = ids.lease_probe() {
             meter.attach(probe);
         }
+
         if recipe.needs_node() {
             // The lease has started, so a store that cannot list its namespaces is no reason to
             // fail.
@@ -73,6 +76,7 @@ impl Served {
             let warnings = overlaps(place.records(), Some(recipe.scheme.name), &is_built_in);
             warnings.unwrap_or_default().iter().for_each(|warning| warn!("{warning}"));
         }
+
         Ok(Self { recipe: renamed(recipe, name), ids, meter })
     }
 
@@ -105,8 +109,8 @@ impl Served {
         self.ids.reserve()
     }
 
-    /// Whether a request would get ids. This check makes no id, so health probes do not cause an
-    /// idle lease to renew its window.
+    /// Whether a request would get ids. This check generates no id, so health probes do not cause
+    /// an idle lease to renew its window.
     pub(crate) fn can_issue(&self) -> bool {
         self.ids.can_generate()
     }
@@ -152,17 +156,22 @@ impl<'a> Order<'a> {
         self.served.scheme()
     }
 
-    /// Makes the ids, and passes them to `write` piece by piece. No piece is empty.
+    /// Generates the ids, and passes them to `write` piece by piece. No piece is empty.
     pub(crate) async fn fill(self, mut write: impl FnMut(&[u128])) -> Result<(), Refusal> {
         let Self { ids, served: Served { meter, .. }, .. } = &self;
-        let (mut single, mut piece) = ([0], Vec::new());
+
+        // A request for one id needs no allocation.
+        let mut single = [0];
+        let mut piece = Vec::new();
         let words: &mut [u128] = if self.count == 1 {
             &mut single
         } else {
             piece.resize(self.count.min(PIECE), 0);
             &mut piece
         };
-        let (mut left, mut first_stall) = (self.count, None);
+
+        let mut left = self.count;
+        let mut first_stall = None;
         while left > 0 {
             let began = Instant::now();
             let piece = &mut words[..left.min(PIECE)];
@@ -173,15 +182,17 @@ impl<'a> Order<'a> {
                     Box::pin(self.wait(*first_stall.get_or_insert(began), piece)).await?
                 }
             };
+
             meter.issued(&words[..made], began.elapsed());
             write(&words[..made]);
             left -= made;
         }
+
         self.charge.served();
         Ok(())
     }
 
-    /// Waits in the generator's queue, and returns how many ids the front of `piece` has then. All
+    /// Waits in the generator's queue, fills the front of `piece`, and returns the number of ids. All
     /// waits of a request share one `max_wait`.
     async fn wait(&self, first_stall: Instant, piece: &mut [u128]) -> Result<usize, Refusal> {
         let Self { ids, served: Served { meter, .. }, .. } = &self;
@@ -191,6 +202,7 @@ impl<'a> Order<'a> {
             Stall::WindowEnded { .. } if ids.health().error().is_some() => Duration::ZERO,
             _ => left,
         };
+
         ids.fill_part_async(piece, max_wait).await.map_err(|error| {
             meter.failed();
             self.caller.refused(self.served.refusal(error))
@@ -202,7 +214,7 @@ impl<'a> Order<'a> {
 /// later, or on another replica, even if an operator has to act first.
 fn failed_start(name: Name, error: &LeaseError) -> Refusal {
     let is_foreign =
-        matches!(error, LeaseError::Store(it) if matches!(**it, StoreError::Foreign { .. }));
+        matches!(error, LeaseError::Store(cause) if matches!(**cause, StoreError::Foreign { .. }));
     let is_temporary = error.kind() != ErrorKind::Invalid && !is_foreign;
     let reason = if is_temporary { Reason::Unavailable } else { Reason::Conflict };
     reason.because(format!("{name} cannot start")).caused_by(error).of_kind(error.kind())

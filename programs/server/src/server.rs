@@ -38,7 +38,9 @@ pub fn run(arguments: &Arguments) -> Result<(), Error> {
     let service = Arc::new(Service::new(arguments)?);
     let lockout = service.place.folder().map(|store| LockoutCheck::begin(store.folder()));
     let runtime = runtime(arguments)?;
+
     let served = runtime.block_on(serve(arguments, &service));
+
     runtime.block_on(close_sequences(&service));
     runtime.shutdown_timeout(SHUTDOWN_TIME);
     let gossip = service.gossip.clone();
@@ -56,6 +58,7 @@ async fn close_sequences(service: &Service) {
     if let Err(refusal) = service.numbers.close(max_wait).await {
         warn!("cannot return unused numbers, so they leave gaps: {}", refusal.cause());
     }
+
     let advice = Advice::full(&service.place);
     let errors = service.sequences().in_use().into_iter().filter_map(|open| open.status().error);
     let stopped = errors.filter(|error| matches!(error, idgen_range::Error::Stopped { .. }));
@@ -78,6 +81,7 @@ async fn serve(arguments: &Arguments, service: &Arc<Service>) -> Result<(), Erro
     if arguments.ignores_node_variable() {
         warn!("IDGEN_NODE is not a number, so it is ignored; set it to a node id, or remove it");
     }
+
     // The call may wait for the store, which must not delay the start.
     let place = service.place.clone();
     tokio::task::spawn_blocking(move || place.warnings().iter().for_each(|line| warn!("{line}")));
@@ -89,12 +93,14 @@ async fn serve(arguments: &Arguments, service: &Arc<Service>) -> Result<(), Erro
     spawn(async move { watch_sequences(&watched).await });
     let watched = Arc::clone(service);
     spawn(async move { watch_certificate(&watched).await });
+
     // `reload` logs its result, and a failed reload leaves the old configuration in effect.
     let reload = || drop(service.reload());
     tokio::select! {
         () = signals.stop(reload) => {}
         Err(error) = service.generators.start_required() => return Err(error),
     }
+
     info!("stopping: finishing in-flight requests");
     service.begin_drain();
     let limits = service.config().limits;
@@ -115,6 +121,7 @@ fn listen(arguments: &Arguments, service: &Arc<Service>) -> Result<Connections, 
     let redis = arguments.redis.map(|address| bind(address, "--redis")).transpose()?;
     let connections = Connections::new(Arc::clone(service));
     let config = service.config();
+
     let announce = |protocol: &str, listener: &TcpListener| {
         let address = listener.local_addr().map_err(Error::data)?;
         let url = format!("{protocol}{}://{address}", if config.tls.is_some() { "s" } else { "" });
@@ -122,12 +129,14 @@ fn listen(arguments: &Arguments, service: &Arc<Service>) -> Result<Connections, 
         let _ = writeln!(std::io::stdout(), "listening on {url}");
         Ok::<_, Error>(url)
     };
+
     let url = announce("http", &http)?;
     spawn(connections.clone().accept(http, Http::new(service)));
     if let Some(redis) = redis {
         announce("redis", &redis)?;
         spawn(connections.clone().accept(redis, Redis::new(service)));
     }
+
     if let Some(address) = service.gossip.as_ref().and_then(Gossip::address) {
         info!("{}", gossip::promise(&service.place));
         info!("gossip: the other members reach this one at {address}");
@@ -144,6 +153,7 @@ fn listen(arguments: &Arguments, service: &Arc<Service>) -> Result<Connections, 
     if config.ticket_keys.is_some() {
         info!("lending node ids: borrowers need IDGEN_STORE={url} and IDGEN_TOKEN");
     }
+
     let has_tokens = !config.access.tokens.is_empty();
     if arguments.public_address().is_some() && has_tokens && config.tls.is_none() {
         warn!("tokens cross the network unencrypted; add [tls] to the configuration");

@@ -1,8 +1,8 @@
 //! What the server does, independent of the protocol.
 //!
 //! **Invariant:** ids and numbers leave the server only through [`Service::order`] and
-//! [`Service::take`]. Both check the caller's right to the namespace, the size of the request and
-//! the rate limit.
+//! [`Service::take`]. Both check that the caller may use the namespace, the size of the request
+//! and the rate limit.
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -25,6 +25,7 @@ use crate::arguments::Arguments;
 use crate::config::{Config, Limits};
 use crate::data::{self, Parameter};
 use crate::error::Error;
+use crate::failure_log::FailureLog;
 use crate::generators::Generators;
 use crate::leftovers::{Leftovers, earlier_folder};
 use crate::memory::{Buffer, Memory, Reservation};
@@ -33,7 +34,6 @@ use crate::outage::Outage;
 use crate::refusal::{Reason, Refusal};
 use crate::served::Order;
 use crate::taken::{Form, Taken, open_or_explain};
-use crate::troubles::Troubles;
 use crate::usage::Occupancy;
 
 /// Room for the text before and after the ids of an answer.
@@ -46,12 +46,12 @@ pub(crate) struct Service {
     pub(crate) gossip: Option<Gossip>,
     pub(crate) numbers: Numbers,
     pub(crate) leftovers: Leftovers,
-    pub(crate) troubles: Arc<Troubles>,
+    pub(crate) failure_log: Arc<FailureLog>,
     pub(crate) outage: Arc<Outage>,
     pub(crate) occupancy: Occupancy,
     pub(crate) arguments: Arguments,
     pub(crate) started: Instant,
-    /// What lends the node ids of the present store, with that store's address. A move replaces both.
+    /// The current store's address, and its [`Lending`]. Moving to another store replaces both.
     lending: Mutex<Option<(String, Arc<Lending>)>>,
     memory: Memory,
     config: ArcSwap<Config>,
@@ -62,7 +62,9 @@ impl Service {
     pub(crate) fn new(arguments: &Arguments) -> Result<Self, Error> {
         let config = Config::read(arguments, None)?;
         config.certificate_warning().inspect(|warning| warn!("{warning}"));
-        let (place, metrics) = (place(arguments)?, Metrics::new());
+
+        let place = place(arguments)?;
+        let metrics = Metrics::new();
         if config.ticket_keys.is_some() && place.remote().is_none() {
             return Err(Error::usage(
                 "--lend-key-file needs --store, because a state folder cannot lend node ids; on a \
@@ -74,21 +76,25 @@ impl Service {
             let next = place.next().map(|next| next.next_store().lending());
             drop((place.remote().map(|store| store.lending()), next));
         }
-        let (store, options) = (place.sequence_store(), config.sequences.options()?);
+
+        let store = place.sequence_store();
+        let options = config.sequences.options()?;
         let sequences = match earlier_folder(&place) {
             Some(folder) => Sequences::after_folder(folder, store, options),
             None => Sequences::new(store, options),
         };
         metrics.watch_sequences(&sequences);
+
         let gossip = crate::gossip::join(arguments, &metrics)?;
         let place = gossip.iter().cloned().fold(place, Place::with_gossip);
+
         Ok(Self {
             generators: Generators::new(arguments, place.clone(), metrics.clone())?,
             gossip,
             metrics,
             lending: Mutex::default(),
             leftovers: Leftovers::new(&place, &sequences),
-            troubles: Arc::new(Troubles::new(place.clone())),
+            failure_log: Arc::new(FailureLog::new(place.clone())),
             started: Instant::now(),
             place,
             numbers: Numbers::new(sequences),
@@ -137,16 +143,18 @@ impl Service {
         caller.check_namespace(namespace).map_err(refused)?;
         let limits = self.config().limits;
         let size = batch_size(count, &limits).map_err(refused)?;
+
         let recipe = self.generators.recipe(namespace).map_err(refused)?;
         let values = data::values(&recipe.scheme, data).map_err(refused)?;
+
         let served = self.generators.get(namespace, limits.max_wait).await.map_err(refused)?;
         let ids = served.ids_with(&values).map_err(refused)?;
         let charge = caller.charge(count).map_err(refused)?;
         Ok(Order { caller, charge, served, ids, count: size, max_wait: limits.max_wait })
     }
 
-    /// Takes `count` consecutive numbers from a sequence, after checking the caller's rights and
-    /// limits.
+    /// Takes `count` consecutive numbers from a sequence, after checking the caller's permissions
+    /// and limits.
     pub(crate) async fn take<T: Taken>(
         &self,
         caller: &Caller,
@@ -155,12 +163,15 @@ impl Service {
         count: u64,
     ) -> Result<T, Refusal> {
         let charge = caller.admit_range(name, count).map_err(|refusal| caller.refused(refusal))?;
-        let buffered = self.sequences().cached(name).and_then(|it| form.take_buffered(&it, count));
+
+        let buffered =
+            self.sequences().cached(name).and_then(|sequence| form.take_buffered(&sequence, count));
         let taken = match buffered {
             Some(run) => run.into(),
             // The box keeps the future small for requests that need not wait.
             None => T::from_texts(Box::pin(self.take_in_turn(caller, name, form, count)).await?),
         };
+
         charge.served();
         Ok(taken)
     }
@@ -175,6 +186,7 @@ impl Service {
     ) -> Result<(), Refusal> {
         caller.check_range(name, count)?;
         drop(caller.charge(1)?);
+
         let creates = self.creates(form);
         let subject = Subject::Sequence(name.into());
         let name = name.to_owned();
@@ -195,7 +207,8 @@ impl Service {
         after: String,
         limit: usize,
     ) -> Result<Vec<Status>, Refusal> {
-        let (max_wait, user) = (self.config().limits.max_wait, Arc::clone(caller));
+        let max_wait = self.config().limits.max_wait;
+        let user = Arc::clone(caller);
         let is_wanted = move |status: &Status| status.name > after && user.may_use(&status.name);
         let found = self.numbers.list(max_wait, limit, is_wanted).await;
         found.map_err(|refusal| self.report(caller, refusal))
@@ -247,7 +260,7 @@ impl Service {
         self.told(caller, Box::pin(self.numbers.ask(subject, max_wait, call)).await)
     }
 
-    /// What lends the node ids of the present store; `None` if that is a folder.
+    /// Returns the current store's [`Lending`], or `None` if the store is a folder.
     pub(crate) fn lending(&self) -> Option<Arc<Lending>> {
         let store = self.place.remote()?;
         let place = store.records().place();
@@ -264,7 +277,7 @@ impl Service {
         }
     }
 
-    /// A text that tells this server's fleet from others, and reveals nothing about its store.
+    /// Returns a string that identifies this server's fleet, and reveals nothing about its store.
     pub(crate) async fn identity(&self, caller: &Caller) -> Result<String, Refusal> {
         let place = self.place.clone();
         let read = move |_: &Sequences| identity(&place).map_err(idgen_range::Error::unavailable);
@@ -275,7 +288,7 @@ impl Service {
     pub(crate) fn encode_metrics(&self, more: impl Collector) -> String {
         let config = self.config();
         let tokens = config.access.callers();
-        let tokens = tokens.filter_map(|it| Some((it.name.clone(), it.usage.clone()?)));
+        let tokens = tokens.filter_map(|caller| Some((caller.name.clone(), caller.usage.clone()?)));
         let expiry = config.tls.as_ref().and_then(|tls| tls.expiry);
         crate::usage::encode(&self.metrics, self.occupancy.clone(), expiry, tokens.collect(), more)
     }
@@ -325,16 +338,18 @@ impl Service {
     /// Logs the error in an answer of the store, and words it for this caller.
     fn told<T>(&self, caller: &Caller, answer: Answer<T>) -> Result<T, Refusal> {
         let refusal = |error| {
-            self.troubles.note(&error);
+            self.failure_log.note(&error);
             self.advice(caller).refusal(&error)
         };
-        answer.and_then(|it| it.map_err(refusal)).map_err(|refusal| self.report(caller, refusal))
+        answer
+            .and_then(|result| result.map_err(refusal))
+            .map_err(|refusal| self.report(caller, refusal))
     }
 
     /// Logs a failure of the sequences' store, and returns the refusal to send.
     fn report(&self, caller: &Caller, refusal: Refusal) -> Refusal {
         if refusal.reason == Reason::Unavailable {
-            self.troubles.note_outage(refusal.cause());
+            self.failure_log.note_outage(refusal.cause());
         }
         caller.tell(refusal)
     }
@@ -342,10 +357,13 @@ impl Service {
 
 fn batch_size(count: u64, limits: &Limits) -> Result<usize, Refusal> {
     let limit = limits.max_batch;
-    usize::try_from(count).ok().filter(|_| count <= limit).ok_or_else(|| {
-        let message = format!("a batch may have at most {limit} ids (limits.max-batch)");
-        Reason::TooManyIds.because(message)
-    })
+    match usize::try_from(count) {
+        Ok(size) if count <= limit => Ok(size),
+        _ => {
+            let message = format!("a batch may have at most {limit} ids (limits.max-batch)");
+            Err(Reason::TooManyIds.because(message))
+        }
+    }
 }
 
 /// A hash of the fleet's id. A store that was never set up has none, so its place stands for it.
@@ -365,8 +383,8 @@ fn identity(place: &Place) -> Result<String, StoreError> {
 /// The folder or the store that the flags name, or else the environment.
 fn place(arguments: &Arguments) -> Result<Place, Error> {
     let place = match (&arguments.store, &arguments.state) {
-        // A deployment template leaves an empty value if one is missing. On a folder each, the
-        // replicas would issue the same numbers.
+        // A deployment template leaves the flag empty if its value is missing. If each replica then
+        // used its own folder, they would issue the same numbers.
         (Some(address), _) if address.trim().is_empty() => Err(Error::usage(
             "--store is empty; set it to the address of the store that all replicas share, or \
              omit it to use a state folder (--state DIR)",
@@ -376,7 +394,9 @@ fn place(arguments: &Arguments) -> Result<Place, Error> {
             idgen::check_state_folder(folder).map_err(Error::usage)?;
             Ok(Place::in_folder(folder))
         }
-        (None, None) if std::env::var(STORE_VARIABLE).is_ok_and(|it| !it.trim().is_empty()) => {
+        (None, None)
+            if std::env::var(STORE_VARIABLE).is_ok_and(|address| !address.trim().is_empty()) =>
+        {
             Place::from_env().map_err(Error::usage)
         }
         (None, None) => {
@@ -386,6 +406,7 @@ fn place(arguments: &Arguments) -> Result<Place, Error> {
             Place::from_env().map_err(|error| Error::usage(format!("{error} or pass --state DIR")))
         }
     };
+
     let place = place?.real_store().map_err(Error::usage)?;
     let place = arguments.window.into_iter().try_fold(place, Place::with_window);
     place.map_err(Error::usage)?.following().map_err(Error::usage)

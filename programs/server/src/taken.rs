@@ -10,8 +10,8 @@ pub(crate) enum Form {
     /// Like `Numbers`, for a client that learns only the last. If `INCRBY key 3` returns 9, the
     /// client assumes that it owns 7, 8 and 9. With a step of 2, the 8 belongs to another store.
     Neighbours,
-    /// Numbers that a client library may keep in a buffer for any time. A cycle has no such numbers:
-    /// its wait could be over before the client issues them.
+    /// Numbers that a client library may buffer indefinitely. A cycle cannot provide these, because
+    /// it could reuse a number before the client has issued it.
     Lasting,
     /// The texts of any kind of sequence.
     Texts,

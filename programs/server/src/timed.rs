@@ -2,7 +2,7 @@
 //!
 //! A time limit starts when the stream first has to wait. It covers the whole request or answer,
 //! and is not reset when more bytes arrive. A client therefore cannot hold a connection open by
-//! sending one byte a second.
+//! sending one byte per second.
 //!
 //! The stream does not parse requests, so it has to guess where one ends. When the server begins to
 //! write an answer, the stream assumes that the request was complete. The client then has
@@ -107,7 +107,9 @@ impl Timed {
         context: &mut Context<'_>,
         start: &[u8],
     ) -> Poll<io::Result<()>> {
-        if let Some(&byte) = start.get(self.sent_ahead).filter(|_| self.is_flushed) {
+        if self.is_flushed
+            && let Some(&byte) = start.get(self.sent_ahead)
+        {
             self.sent_ahead += ready!(Pin::new(&mut self.stream).poll_write(context, &[byte]))?;
         }
         Poll::Ready(Ok(()))
@@ -124,9 +126,10 @@ impl Timed {
     /// Returns the error to send to the client if it did not finish its request in time.
     pub(crate) fn overdue(&self) -> Option<Refusal> {
         let limit = self.client_timeout;
-        ((self.is_in_request || self.expected == Expected::Rest) && self.reading.has_passed()).then(
-            || Reason::TooSlow.because(format!("no complete request arrived within {limit:?}")),
-        )
+        let is_incomplete = self.is_in_request || self.expected == Expected::Rest;
+        (is_incomplete && self.reading.has_passed()).then(|| {
+            Reason::TooSlow.because(format!("no complete request arrived within {limit:?}"))
+        })
     }
 
     /// Writes the last bytes, and closes the connection.
@@ -174,11 +177,13 @@ impl AsyncRead for Timed {
             self.set_in_request(true);
             return Poll::Ready(Ok(()));
         }
+
         let read = Pin::new(&mut self.stream).poll_read(context, buffer);
         if read.is_ready() {
             self.set_in_request(true);
             return read;
         }
+
         let limit = match (self.is_in_request, self.expected) {
             (true, _) | (_, Expected::Rest) => self.client_timeout,
             (false, Expected::Request) => self.idle_timeout,
@@ -196,11 +201,13 @@ impl AsyncWrite for Timed {
     ) -> Poll<io::Result<usize>> {
         self.set_in_request(false);
         self.is_flushed = false;
+
         if self.sent_ahead > 0 {
             let skipped = self.sent_ahead.min(bytes.len());
             self.sent_ahead -= skipped;
             return Poll::Ready(Ok(skipped));
         }
+
         let written = Pin::new(&mut self.stream).poll_write(context, bytes);
         self.limit_write(written, context)
     }
@@ -215,6 +222,7 @@ impl AsyncWrite for Timed {
         {
             return self.poll_write(context, first);
         }
+
         self.set_in_request(false);
         self.is_flushed = false;
         let written = Pin::new(&mut self.stream).poll_write_vectored(context, parts);

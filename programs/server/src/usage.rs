@@ -62,12 +62,14 @@ pub(crate) fn encode(
         let help = "Unix time at which the server's certificate expires";
         registry.register(name, help, ConstGauge::new(expiry as f64));
     }
+
     registry.register_collector(Box::new(metrics.clone()));
     registry.register_collector(Box::new(occupancy));
     if !tokens.is_empty() {
         registry.register_collector(Box::new(Tokens(tokens)));
     }
     registry.register_collector(Box::new(more));
+
     let mut encoded = String::new();
     let written = text::encode(&mut encoded, &registry);
     debug_assert!(written.is_ok(), "writing to a string cannot fail");
@@ -84,8 +86,8 @@ impl Collector for Occupancy {
             let gauge = out.encode_descriptor(name, help, None, MetricType::Gauge)?;
             ConstGauge::new(value as f64).encode(gauge)?;
         }
-        let (name, help) =
-            ("idgen_connections_refused", "Connections that arrived over the limit.");
+        let name = "idgen_connections_refused";
+        let help = "Connections that arrived over the limit.";
         let counter = out.encode_descriptor(name, help, None, MetricType::Counter)?;
         ConstCounter::new(self.refused.load(Relaxed)).encode(counter)
     }
@@ -97,12 +99,14 @@ struct Tokens(Vec<(String, Arc<Usage>)>);
 impl Collector for Tokens {
     fn encode(&self, mut out: DescriptorEncoder<'_>) -> fmt::Result {
         let counter = |count: &AtomicU64| ConstCounter::new(count.load(Relaxed));
-        let (name, help) = ("idgen_token_issued", "Ids and numbers that a token has taken.");
+        let name = "idgen_token_issued";
+        let help = "Ids and numbers that a token has taken.";
         let mut family = out.encode_descriptor(name, help, None, MetricType::Counter)?;
         for (token, usage) in &self.0 {
             counter(&usage.issued).encode(family.encode_family(&[("token", token.as_str())])?)?;
         }
-        let (name, help) = ("idgen_token_requests", "A token's requests for ids and numbers.");
+        let name = "idgen_token_requests";
+        let help = "A token's requests for ids and numbers.";
         let mut family = out.encode_descriptor(name, help, None, MetricType::Counter)?;
         for (token, usage) in &self.0 {
             for (outcome, count) in OUTCOMES.iter().zip(&usage.requests) {

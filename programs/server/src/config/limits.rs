@@ -1,4 +1,4 @@
-//! The table `[limits]`.
+//! The `[limits]` table of the configuration file.
 
 use std::num::NonZeroU64;
 use std::time::Duration;
@@ -73,6 +73,7 @@ impl Limits {
         if let Some((key, _)) = zeros.iter().find(|(_, is_zero)| *is_zero) {
             return Err(format!("limits.{key} must be greater than 0"));
         }
+
         let needed = (self.max_batch.saturating_mul(MAX_ID_BYTES as u64) >> 20) + 1;
         if needed > self.answer_memory_mib as u64 {
             let batch = self.max_batch;

@@ -44,24 +44,26 @@ struct File {
 
 impl Config {
     /// Reads the file of `--config` and the files that it names. Without the flag, returns the
-    /// defaults. Each caller takes over the counts and the debt that it has in `old`.
+    /// defaults. Each caller keeps the counts and the rate limit debt that it has in `old`.
     pub(crate) fn read(arguments: &Arguments, old: Option<&Self>) -> Result<Self, Error> {
         let path = arguments.config.as_deref();
         let File { limits, tokens, anonymous, tls, sequences } =
             path.map(File::read).transpose()?.unwrap_or_default();
+
         let folder = path.and_then(Path::parent).unwrap_or(Path::new(""));
         let old = old.map(|old| &old.access);
         let access =
             Context { limits: &limits, arguments, folder, old }.access(tokens, anonymous)?;
         let tls = tls.map(|tls| tls.identity(folder)).transpose()?;
         let ticket_keys = read_ticket_keys(arguments, &access)?;
+
         Ok(Self { limits, access, tls, sequences, ticket_keys })
     }
 
     /// The callers that may borrow node ids. There are none if the server does not lend.
     pub(crate) fn borrowing(&self) -> impl Iterator<Item = (&Caller, &LeaseRight)> {
-        let callers = self.access.callers().filter(|_| self.ticket_keys.is_some());
-        callers.filter_map(|caller| Some((&**caller, caller.lease.as_ref()?)))
+        let callers = self.ticket_keys.is_some().then(|| self.access.callers());
+        callers.into_iter().flatten().filter_map(|caller| Some((&**caller, caller.lease.as_ref()?)))
     }
 
     pub(crate) fn certificate_problem(&self) -> Option<&'static str> {
@@ -99,10 +101,12 @@ impl Config {
 fn read_ticket_keys(arguments: &Arguments, access: &Access) -> Result<Option<TicketKeys>, Error> {
     const FIRST: &str = "--lend-key-file";
     const SECOND: &str = "--lend-second-key-file";
+
     let fault = |flag: &str, message: &str| Error::data(format!("{flag}: {message}"));
     let read = |flag, path: Option<&Path>| {
         path.map(text::read_unnamed).transpose().map_err(|error| fault(flag, &error))
     };
+
     let Some(first) = read(FIRST, arguments.lend_key_file.as_deref())? else { return Ok(None) };
     if access.tokens.is_empty() {
         return Err(Error::usage(
@@ -110,10 +114,12 @@ fn read_ticket_keys(arguments: &Arguments, access: &Access) -> Result<Option<Tic
              set IDGEN_TOKEN, or give a token lease = N in --config",
         ));
     }
+
     let second = read(SECOND, arguments.lend_second_key_file.as_deref())?;
     // A key is the whole text, which may have several lines.
     let second = second.as_deref().map(str::trim).filter(|secret| !secret.is_empty());
     let secrets = [Some(first.trim()), second].into_iter().flatten();
+
     for (flag, secret) in [FIRST, SECOND].into_iter().zip(secrets.clone()) {
         if access.tokens.iter().any(|(token, _)| token == secret) {
             return Err(fault(flag, "the key is also a token, so its clients could forge tickets"));
@@ -124,13 +130,14 @@ fn read_ticket_keys(arguments: &Arguments, access: &Access) -> Result<Option<Tic
             return Err(fault(flag, rule));
         }
     }
+
     Ok(TicketKeys::new(secrets))
 }
 
 /// Checks the keys and values in a file for `--config`. It reads no secret and no certificate.
 ///
 /// # Errors
-/// The first fault.
+/// If the file cannot be read or is invalid. The error describes the first problem.
 pub fn check_file(path: &Path) -> Result<(), Error> {
     File::read(path).map(drop)
 }
@@ -151,10 +158,12 @@ fn explained(text: &str, error: &toml::de::Error) -> String {
     if text.parse::<toml::Table>().is_ok_and(|table| table.contains_key("scheme")) {
         return "this file describes a scheme; pass it to --generator instead".into();
     }
+
     let start = error.span().map_or(0, |span| span.start);
     let line = text.get(..start).unwrap_or_default().matches('\n').count() + 1;
     let key = DeTable::parse(text).ok().and_then(|table| key_at(table.get_ref(), start));
     let key = key.map(|key| format!(", key {key}")).unwrap_or_default();
+
     let wanted = match error.message().rsplit_once(", expected ") {
         Some((_, "a nonzero u64")) => "a whole number above 0, without quotes",
         Some((_, "u64" | "usize")) => "a whole number, without quotes",

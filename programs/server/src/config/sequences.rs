@@ -1,4 +1,4 @@
-//! The table `[sequences]`.
+//! The `[sequences]` table of the configuration file.
 
 use idgen_range::{Options, Stride};
 use serde::Deserialize;
@@ -41,6 +41,7 @@ impl SequenceSettings {
         let fault = |error| Error::data(format!("[sequences]: {error}"));
         let options = Options::new().max_open(self.max_open);
         let options = options.sizes(self.min_refill, self.max_refill).map_err(fault)?;
+
         match (self.offset, self.step) {
             (None, None) => Ok(options),
             (Some(offset), Some(step)) => {

@@ -8,12 +8,12 @@ use idgen::config::MAX_CONFIG_BYTES;
 
 use crate::error::Error;
 
-/// The text of a file in any usual encoding.
+/// Reads a text file in any common encoding.
 pub(crate) fn read(path: &Path) -> Result<String, Error> {
     read_unnamed(path).map_err(|error| fault(path, error))
 }
 
-/// Like `read`, but an error leaves out the path, in case the operator has given a secret instead.
+/// Like `read`, but an error omits the path, in case the operator has passed the secret itself.
 pub(crate) fn read_unnamed(path: &Path) -> Result<String, String> {
     let file = File::open(path).map_err(|error| error.to_string())?;
     idgen::input::read_text(file, MAX_CONFIG_BYTES).map_err(|error| error.to_string())

@@ -1,4 +1,4 @@
-//! The table `[tls]`.
+//! The `[tls]` table of the configuration file.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -38,18 +38,23 @@ pub(crate) struct Identity {
 impl Tls {
     /// Reads both files. Relative paths start in `folder`.
     pub(super) fn identity(&self, folder: &Path) -> Result<Identity, Error> {
-        let (chain_file, key_file) = (folder.join(&self.certificate), folder.join(&self.key));
+        let chain_file = folder.join(&self.certificate);
+        let key_file = folder.join(&self.key);
+
         let chain = CertificateDer::pem_slice_iter(read(&chain_file)?.as_bytes())
             .collect::<Result<Vec<_>, _>>()
             .ok()
             .filter(|chain| !chain.is_empty())
             .ok_or_else(|| fault(&chain_file, "found no certificate in PEM format"))?;
         let expiry = expiry_of(&chain[0]);
+
         let key = PrivateKeyDer::from_pem_slice(read(&key_file)?.as_bytes())
             .map_err(|_| fault(&key_file, "found no unencrypted private key in PEM format"))?;
+
         #[allow(deprecated, reason = "ring lacks post-quantum keys, but the stores use ring too")]
         let ring = || rustls::crypto::ring::default_provider().into();
         let provider = CryptoProvider::get_default().cloned().unwrap_or_else(ring);
+
         ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, key))
@@ -59,7 +64,7 @@ impl Tls {
 }
 
 impl Identity {
-    /// Whether clients would refuse the certificate for its age.
+    /// Whether clients would reject the certificate as expired.
     pub(super) fn has_expired(&self) -> bool {
         self.expiry.is_some_and(|expiry| expiry < UnixTime::now().as_secs())
     }

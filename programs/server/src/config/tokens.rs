@@ -1,4 +1,4 @@
-//! The tables `[tokens.NAME]` and `[anonymous]`.
+//! The `[tokens.NAME]` and `[anonymous]` tables of the configuration file.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
@@ -15,7 +15,7 @@ use crate::borrowers::LeaseRight;
 use crate::error::Error;
 use crate::rate::Rate;
 
-/// The environment variable with a token that has all rights.
+/// The environment variable with a token that has all permissions.
 const TOKEN_VARIABLE: &str = "IDGEN_TOKEN";
 
 /// The name of the caller without a token.
@@ -23,7 +23,7 @@ const ANONYMOUS: &str = "[anonymous]";
 
 const MIN_SECRET_CHARS: usize = 8;
 
-/// A token and its rights, as the file describes them.
+/// A token and its permissions, as the file describes them.
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 #[serde(expecting = "a table with keys such as secret and namespaces")]
@@ -66,6 +66,9 @@ impl Context<'_> {
             let secret = read_unnamed(path).map_err(unreadable)?;
             named.insert(format!("${TOKEN_VARIABLE}_FILE"), with_all(secret));
         }
+
+        // A deployment whose secret is missing sets an empty variable. That must not silently open
+        // the server to all clients.
         if named.is_empty() && std::env::var_os(TOKEN_VARIABLE).is_some() {
             if !self.arguments.allow_anonymous {
                 return Err(Error::data(format!(
@@ -75,6 +78,7 @@ impl Context<'_> {
             }
             tracing::warn!("{TOKEN_VARIABLE} is empty, so clients need no token");
         }
+
         let mut tokens: Vec<(String, _)> = Vec::new();
         for (name, rights) in named {
             let fault = |message: String| Error::data(format!("token {name}: {message}"));
@@ -84,6 +88,7 @@ impl Context<'_> {
             }
             tokens.push((secret, Arc::new(self.caller(&name, rights).map_err(fault)?)));
         }
+
         let anonymous = self.anonymous(anonymous, !tokens.is_empty())?;
         Ok(Access { tokens, anonymous })
     }
@@ -99,12 +104,15 @@ impl Context<'_> {
             None if has_tokens => return Ok(None),
             None => (Rights { admin: public.is_none(), ..Rights::all() }, Anonymous::implicit),
         };
-        if let Some(address) = public.filter(|_| !self.arguments.allow_anonymous) {
+        if let Some(address) = public
+            && !self.arguments.allow_anonymous
+        {
             return Err(Error::usage(format!(
                 "other machines could use {address} without a token; require one with \
                  {TOKEN_VARIABLE} or --config, or pass --allow-anonymous"
             )));
         }
+
         let fault = |message: String| Error::data(format!("{ANONYMOUS}: {message}"));
         if rights.secret.is_some() || rights.secret_file.is_some() {
             return Err(fault("a secret belongs in a [tokens.NAME] table".into()));
@@ -114,8 +122,9 @@ impl Context<'_> {
                 "only a token can have the lease permission; move it to [tokens.NAME]".into(),
             ));
         }
+
         let caller = self.caller(ANONYMOUS, rights).map_err(fault)?;
-        let usage = caller.usage.filter(|_| has_tokens);
+        let usage = if has_tokens { caller.usage } else { None };
         Ok(Some(finish(Caller { has_token: false, usage, ..caller })))
     }
 
@@ -130,9 +139,11 @@ impl Context<'_> {
         if let Some(name) = namespaces.iter().find(has_inner_star) {
             return Err(format!("the * in '{name}' is only allowed at the end"));
         }
+
         let old = self.old.and_then(|old| old.callers().find(|caller| caller.name == name));
         let old_rate = old.and_then(|old| old.rate.as_ref());
         let old_lease = old.and_then(|old| old.lease.as_ref());
+
         let may_lease = leases_half || lease.is_some();
         let rate = rate.or(self.limits.rate);
         Ok(Caller {
@@ -142,7 +153,7 @@ impl Context<'_> {
             may_monitor: monitor,
             is_admin: admin,
             lease: may_lease.then(|| LeaseRight::new(lease.map(u64::from), rate, old_lease)),
-            doubt: None,
+            restriction: None,
             max_range: self.limits.max_range,
             rate: rate.map(|rate| Rate::new(rate, old_rate)),
             usage: Some(old.and_then(|old| old.usage.clone()).unwrap_or_default()),
@@ -161,6 +172,7 @@ impl Rights {
             (None, Some(file)) => read(&folder.join(file)).map_err(|error| error.to_string())?,
             _ => return Err("set exactly one of secret and secret-file".into()),
         };
+
         let secret = text.trim();
         if secret.len() < MIN_SECRET_CHARS || !secret.bytes().all(|byte| byte.is_ascii_graphic()) {
             return Err(format!(

@@ -28,7 +28,7 @@ pub(super) fn with_type(content_type: HeaderValue, body: impl Into<Body>) -> Res
     response
 }
 
-/// The answer to a probe, for which nothing was taken.
+/// Builds the empty response to a `HEAD` or `OPTIONS` request, which takes no numbers.
 pub(super) fn empty(content_type: HeaderValue) -> Response {
     with_type(content_type, ())
 }
@@ -71,7 +71,7 @@ pub(super) fn http_date(unix_second: u64) -> String {
     httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_secs(unix_second))
 }
 
-/// Names the routes that do the work of the commands in a message. A caller may have no shell.
+/// Returns the HTTP equivalent of the command that a message suggests, for callers without a shell.
 fn routes_for(remedies: &[Remedy]) -> &'static str {
     match remedies.first() {
         Some(Remedy::Set(_)) => "; over HTTP, set is `PUT /v1/sequences/NAME?next=N`",
@@ -88,10 +88,12 @@ fn refused(Refusal { reason, message, kind, remedies, window, .. }: &Refusal) ->
         ErrorKind::Unavailable => "unavailable",
         ErrorKind::Refused => "refused",
     };
+
     let mut body = json!({ "error": { "code": code, "kind": kind, "message": message } });
     if let Some(window) = window {
         body["error"]["window_ms"] = json!(window.as_millis());
     }
+
     let mut response = with_type(JSON, ()).map(|_| format!("{body}\n"));
     *response.status_mut() = status.try_into().unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     if let Some(seconds) = reason.retry_after() {

@@ -51,10 +51,12 @@ pub(super) async fn read_body(request: Request, service: &Service) -> Result<Req
     if request.body().is_end_stream() {
         return Ok(request);
     }
+
     let (mut head, body) = request.into_parts();
     if body.size_hint().lower() > MAX_BODY_BYTES as u64 {
         return Err(Reason::TooLarge.because("the request body is larger than the limit of 4 KiB"));
     }
+
     // The body needs its own time limit. The connection's timer (`Timed`) assumes that a request is
     // complete once the server writes anything, but the server can write `100 Continue` before the
     // body arrives. From then on, only the much longer `idle-timeout` would apply.
@@ -66,6 +68,7 @@ pub(super) async fn read_body(request: Request, service: &Service) -> Result<Req
         Reason::BadRequest
             .because("the request body is incomplete, or larger than the limit of 4 KiB")
     })?;
+
     // `read_text` removes the byte order mark that PowerShell and Notepad write. JSON is recognised
     // by its first character and not by the content type, because `curl -d` labels every body as a
     // form.
@@ -73,6 +76,7 @@ pub(super) async fn read_body(request: Request, service: &Service) -> Result<Req
         .map_err(|error| Reason::BadRequest.because(format!("the body is not text: {error}")))?;
     let text = text.trim();
     let posted = if text.starts_with(['{', '[']) { json_as_query(text)? } else { text.into() };
+
     head.extensions.insert(Posted(posted.into()));
     Ok(Request::from_parts(head, Body::empty()))
 }
@@ -83,7 +87,7 @@ impl Call {
         Self { service: Arc::clone(service), head, source }
     }
 
-    /// The caller that the header `Authorization` identifies.
+    /// The caller that the `Authorization` header identifies.
     pub(super) fn caller(&self) -> Result<Arc<Caller>, Refusal> {
         let token = self.head.headers.get(AUTHORIZATION).and_then(|header| {
             let (kind, token) = header.as_bytes().split_at_checked("Bearer ".len())?;
@@ -98,11 +102,11 @@ impl Call {
         self.service.caller(Some(token.as_bytes()), self.source)
     }
 
-    /// Returns the caller if it has admin rights, and a refusal otherwise.
+    /// Returns the caller if it has the admin permission, and a refusal otherwise.
     pub(super) fn admin(&self) -> Result<Arc<Caller>, Refusal> {
-        // Web pages must not reach the admin routes, even if `[anonymous]` has the right. After DNS
-        // rebinding a page's requests look like those of our own origin, but they still have this
-        // header.
+        // Web pages must not reach the admin routes, even if `[anonymous]` has the permission. After
+        // DNS rebinding, a page's requests look like those of our own origin, but they still have
+        // this header.
         if self.head.headers.contains_key(ORIGIN) {
             return Err(Reason::Forbidden.because("a web page may not change the server"));
         }
@@ -111,7 +115,7 @@ impl Call {
         Ok(caller)
     }
 
-    /// Whether the client reads no body, as a link checker does. Such a request takes no number.
+    /// Whether this is a `HEAD` or `OPTIONS` request, as from a link checker. It takes no numbers.
     pub(super) fn is_probe(&self) -> bool {
         matches!(self.head.method, Method::HEAD | Method::OPTIONS)
     }
@@ -163,7 +167,8 @@ impl Call {
                 if take((key.clone(), value)) {
                     continue;
                 }
-                let (key, names) = (excerpt(&key), names.join(", "));
+                let key = excerpt(&key);
+                let names = names.join(", ");
                 let message = format!("there is no parameter '{key}'; this route takes: {names}");
                 return Err(Reason::BadRequest.because(message));
             };
@@ -174,7 +179,7 @@ impl Call {
         Ok(values)
     }
 
-    /// The format that the parameter names. Without the parameter, the header `Accept` decides.
+    /// The format that the parameter names. Without the parameter, the `Accept` header decides.
     pub(super) fn format(&self, parameter: Option<&str>) -> Result<Format, Refusal> {
         let accepted = self.head.headers.get(ACCEPT).map_or(&b""[..], |value| value.as_bytes());
         match parameter {

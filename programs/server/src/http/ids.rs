@@ -24,6 +24,7 @@ pub(super) async fn by_name(Name(namespace): Name, call: Call) -> Answer {
 pub(super) async fn list(call: Call) -> Answer {
     let caller = call.caller()?;
     let generators = &call.service.generators;
+
     let names = generators.listed().map(|recipe| recipe.scheme.name.as_str());
     let allowed =
         names.filter(|name| caller.may_use(name)).flat_map(|name| generators.present(name));
@@ -38,19 +39,24 @@ pub(super) async fn describe(Name(namespace): Name, call: Call) -> Answer {
     Ok(answer::json(&description(&call.service.generators.present(namespace)?)))
 }
 
-/// Makes the ids that a request asks for, and returns the content type and the body.
+/// Generates the ids that a request asks for, and returns the content type and the body.
 pub(super) async fn batch(call: &Call, namespace: &str) -> Result<(HeaderValue, Buffer), Refusal> {
     let caller = call.caller()?;
+
     let mut data = Vec::new();
     let [count, format, form] = call.parameters_and(USUAL_PARAMETERS, |parameter| {
         let generators = &call.service.generators;
         let name = generators.own_name(namespace);
-        // `order` refuses a namespace that is unknown or forbidden, and tells nothing of its fields.
-        let recipe = generators.recipe(name).ok().filter(|_| caller.may_use(name));
-        let is_taken = recipe.is_none_or(|it| data::has_field(&it.scheme, &parameter.0));
+        // If the namespace is unknown or forbidden, accept every parameter. `order` refuses the
+        // request later, without revealing the namespace's fields.
+        let is_accepted = match generators.recipe(name) {
+            Ok(recipe) if caller.may_use(name) => data::has_field(&recipe.scheme, &parameter.0),
+            _ => true,
+        };
         data.push(parameter);
-        is_taken
+        is_accepted
     })?;
+
     let count = call::count("count", count.as_deref())?;
     let format = call.format(format.as_deref())?;
     let form = form.map(|form| form.parse::<Form>()).transpose();
@@ -61,6 +67,7 @@ pub(super) async fn batch(call: &Call, namespace: &str) -> Result<(HeaderValue, 
     let order = call.service.order(&caller, namespace, count, &data).await?;
     let scheme = order.scheme();
     let writer = Writer { scheme, format, form: form.unwrap_or(scheme.text) };
+
     let mut buffer = call.service.buffer(count, writer.id_bytes())?;
     writer.begin(&mut buffer.bytes);
     order.fill(|words| writer.append(words, &mut buffer.bytes)).await?;

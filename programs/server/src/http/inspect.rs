@@ -1,4 +1,4 @@
-//! The route `/v1/inspect`, which takes an id apart.
+//! The `/v1/inspect` route, which decodes an id into its fields.
 
 use idgen::clock::{Clock, SystemClock};
 use idgen::input::{MAX_ID_BYTES, bare, excerpt};
@@ -32,12 +32,14 @@ pub(super) async fn inspect(call: Call) -> Answer {
             "the parameter id is required, and must have 1 to {MAX_ID_BYTES} bytes"
         ))
     })?;
-    let (bare, now) = (bare(&id), SystemClock.wall());
+    let bare = bare(&id);
+    let now = SystemClock.wall();
     let text = Text { id: bare.text, form: bare.form };
 
     let generators = &call.service.generators;
     let namespace = namespace.as_deref().map(|name| generators.own_name(name));
     let may_see = |name: &str| caller.check_monitor().or_else(|_| caller.check_namespace(name));
+
     let scheme = match &namespace {
         Some(namespace) => {
             may_see(namespace)?;
@@ -49,19 +51,24 @@ pub(super) async fn inspect(call: Call) -> Answer {
             let visible = names.filter(|name| may_see(name).is_ok());
             let recipes = visible.flat_map(|name| generators.present(name));
             let mut successions = recipes.filter_map(|recipe| recipe.succession);
-            successions.find(|both| is_from_successor(both, text, now)).map(|it| *it.successor())
+            successions
+                .find(|both| is_from_successor(both, text, now))
+                .map(|both| *both.successor())
         }
     };
+
     let format = scheme.map(Format::of);
-    let in_use = generators.in_use().filter(|it| may_see(it.scheme.name.as_str()).is_ok());
+    let in_use = generators.in_use().filter(|recipe| may_see(recipe.scheme.name.as_str()).is_ok());
     let served: Vec<_> =
-        in_use.filter_map(|it| scheme_of(&it, text, now)).map(Format::of).collect();
+        in_use.filter_map(|recipe| scheme_of(&recipe, text, now)).map(Format::of).collect();
     let readings = match (&format, &namespace) {
         (None, None) => guesses(&served, text, now),
         _ => format.iter().filter_map(|format| idgen_guess::read(format, text, now)).collect(),
     };
+
     if readings.is_empty() {
-        let (id, kind) = (excerpt(&id), namespace.unwrap_or("any known format"));
+        let id = excerpt(&id);
+        let kind = namespace.unwrap_or("any known format");
         let since = namespace.and_then(|name| generators.present(name).ok());
         let since = since.and_then(|recipe| recipe.succession?.predecessor().since);
         let older = since.map(|since| {
@@ -70,6 +77,7 @@ pub(super) async fn inspect(call: Call) -> Answer {
         let message = format!("'{id}' is not an id of {kind}{}", older.unwrap_or_default());
         return Err(Reason::BadRequest.because(message));
     }
+
     Ok(answer::json(&json!({
         "id": text.id,
         "certainty": namespace.is_none().then(|| Certainty::of(&readings).label()),
@@ -77,21 +85,26 @@ pub(super) async fn inspect(call: Call) -> Answer {
     })))
 }
 
-/// Ranks the formats that fit the id. The served ones come first if they can have made it.
+/// Ranks the formats that fit the id. The served ones come first if they could have generated it.
 fn guesses<'f>(served: &'f [Format], text: Text<'_>, now: UnixTime) -> Vec<Reading<'f>> {
     let mut guessed = Guesser::at(now).rank(text);
     idgen_guess::put_layout_first(&mut guessed);
+
     let readings = served.iter().filter_map(|format| idgen_guess::read(format, text, now));
     let mut own: Vec<_> = readings.filter(|reading| can_be_served(reading, now)).collect();
-    // The id is likelier to be new than old. An id without a time says least.
-    own.sort_by_key(|it| {
-        it.time.map_or(i128::MAX, |time| (now.as_millis() - time.as_millis()).abs())
+    // The id is likelier to be new than old. Readings without a timestamp come last.
+    own.sort_by_key(|reading| {
+        reading.time.map_or(i128::MAX, |time| (now.as_millis() - time.as_millis()).abs())
     });
-    let first = |readings: &[Reading<'_>]| readings.first().map(|it| it.format.scheme);
+
+    let first = |readings: &[Reading<'_>]| readings.first().map(|reading| reading.format.scheme);
     if own.is_empty() || (own.len() == 1 && first(&own) == first(&guessed)) {
         return guessed;
     }
-    guessed.retain(|guess| own.iter().all(|it| it.format.scheme != guess.format.scheme));
+
+    guessed.retain(|guess| own.iter().all(|reading| reading.format.scheme != guess.format.scheme));
+
+    // Split `share` evenly among the served formats, and leave the rest to the other guesses.
     let share = if guessed.is_empty() { 1.0 } else { SERVED_SHARE };
     let each = share / own.len() as f64;
     guessed.iter_mut().for_each(|guess| guess.probability *= 1.0 - share);
@@ -99,19 +112,21 @@ fn guesses<'f>(served: &'f [Format], text: Text<'_>, now: UnixTime) -> Vec<Readi
         reading.probability = each;
         reading.note.get_or_insert_with(|| "this server generates such ids".into());
     }
+
     own.extend(guessed);
     own
 }
 
-/// Whether the id has the text form of the reading's scheme, and a time at which a replica can have
-/// made it.
+/// Whether the id has the text form of the reading's scheme, and a time at which a replica could
+/// have generated it.
 fn can_be_served(reading: &Reading<'_>, now: UnixTime) -> bool {
     let Some(scheme) = reading.format.scheme else { return false };
-    let is_built_in = idgen::find(scheme.name.as_str()).is_some_and(|it| it.scheme == scheme);
+    let is_built_in = idgen::find(scheme.name.as_str()).is_some_and(|entry| entry.scheme == scheme);
     let oldest = if is_built_in { RECENT_MILLIS } else { i128::MAX };
     let is_recent = |time: UnixTime| {
         (-CLOCKS_APART_MILLIS..=oldest).contains(&(now.as_millis() - time.as_millis()))
     };
+
     let has_right_time = match (reading.time, reading.word) {
         (Some(time), _) => is_recent(time),
         // A Lamport counter begins at the microseconds since 1970.
@@ -128,7 +143,7 @@ fn scheme_of(recipe: &Recipe, text: Text<'_>, now: UnixTime) -> Option<Scheme> {
     recipe.succession.map_or(Some(recipe.scheme), |both| both.scheme_of(word(&both, text, now)?))
 }
 
-/// Whether the successor can have made this id by now.
+/// Whether the successor could have generated this id by now.
 fn is_from_successor(both: &Succession, text: Text<'_>, now: UnixTime) -> bool {
     let word = word(both, text, now).filter(|word| both.successor_ids().contains(word));
     let time = word.and_then(|word| both.time(word));
@@ -148,6 +163,7 @@ fn description(reading: &Reading<'_>) -> Value {
             fields.push(field(part.name().as_str(), Some(part.bits()), value.to_string()));
         }
     }
+
     json!({
         "scheme": reading.format.name(),
         "form": reading.spelling.name(),

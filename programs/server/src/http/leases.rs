@@ -16,8 +16,10 @@ use crate::refusal::{Reason, Refusal};
 pub(super) async fn lend(Name(namespace): Name, call: Call) -> Answer {
     let caller = call.caller()?;
     let mut is_renewal = false;
+
     let lend = async {
         let admitted = Admitted::new(&call.service, &caller, &namespace)?;
+
         let [holder, nonce, ticket] = call.parameters(["holder", "nonce", "ticket"])?;
         let holder = required(holder.as_deref(), 1..=100, u8::is_ascii_graphic)
             .ok_or_else(|| bad("holder needs 1 to 100 ASCII characters, without spaces"))?;
@@ -26,6 +28,7 @@ pub(super) async fn lend(Name(namespace): Name, call: Call) -> Answer {
             .ok_or_else(|| bad("nonce needs 16 to 64 ASCII letters, digits, - and _"))?;
         let ticket = ticket.as_deref().filter(|ticket| !ticket.is_empty());
         is_renewal = ticket.is_some();
+
         let (lent, ticket) = admitted.lend(&LeaseRequest { holder, nonce, ticket }).await?;
         Ok(answer::json(&lent.answer(&ticket, nonce)))
     };
@@ -33,13 +36,16 @@ pub(super) async fn lend(Name(namespace): Name, call: Call) -> Answer {
         Ok(answer) => return Ok(answer),
         Err(refusal) => refused(&call.service, &caller, refusal),
     };
+
     let is_busy = refusal.reason == Reason::Busy;
     let is_unavailable = refusal.reason == Reason::Unavailable;
     let mut answer = refusal.into_response();
-    // Behind a balancer of TCP connections, only a new connection can lead to another replica.
+
+    // Behind a TCP load balancer, only a new connection can lead to another replica.
     if is_unavailable || (is_renewal && is_busy) {
         answer.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
     }
+
     // A running borrower has little time left, so it should retry at its own, faster pace.
     if is_renewal && (is_busy || is_unavailable) {
         answer.headers_mut().remove(RETRY_AFTER);

@@ -1,4 +1,4 @@
-//! The HTTP protocol: the table of routes, and the life of a connection.
+//! The HTTP protocol: the routing table, and the lifecycle of a connection.
 
 mod answer;
 mod call;
@@ -91,6 +91,7 @@ impl Http {
             .with_state(Arc::clone(service))
             .method_not_allowed_fallback(wrong_method)
             .fallback(no_route);
+
         let requests = service.metrics.requests("http");
         let lends = service.arguments.lend_key_file.is_some();
         let lease_requests = lends.then(|| service.metrics.requests("leases"));
@@ -110,9 +111,10 @@ impl Http {
             Ok(request) if line.is_some() => self.with_token_name(request),
             unlogged => (unlogged, None),
         };
+
         let began = Instant::now();
         let mut response = match request {
-            // An operator's change goes on even if its client leaves.
+            // An operator's change continues even if the client disconnects.
             Ok(request) if recorder.is_none() => self.route(request).await,
             Ok(request) => {
                 departure::unless(pin!(self.route(request)), || stream.departure_of_http()).await?
@@ -120,22 +122,24 @@ impl Http {
             Err(refusal) => refusal.into_response(),
         };
         let refused = response.extensions().get::<Reason>().copied();
+
         if let Some((method, path)) = line {
-            let (status, error) =
-                (response.status().as_u16(), refused.map(|it| it.status_and_code().1));
+            let status = response.status().as_u16();
+            let error = refused.map(|reason| reason.status_and_code().1);
             let micros = u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX);
             info!(target: ACCESS, %peer, token, method, path, status, error, micros, "http");
         }
         if let Some(recorder) = recorder {
             recorder.record(refused.map_or(Outcome::Ok, Reason::outcome), began.elapsed());
         }
+
         if self.service.is_draining() {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
         Ok(response)
     }
 
-    /// Where the metrics count a request for this path, if they do.
+    /// Returns the metrics that count requests for this path, if any.
     fn recorder_for(&self, path: &str) -> Option<&Requests> {
         match path.starts_with("/v1/leases/") {
             true => self.lease_requests.as_ref(),
@@ -176,10 +180,12 @@ impl Http {
         // Without this option, hyper may copy an answer into its own buffer. That copy would escape
         // the server's limit on memory for answers.
         builder.writev(true);
+
         let peer = stream.peer;
         let stream = &Shared::new(stream);
         let answer = service_fn(|request| self.answer(request, peer, stream));
         let mut connection = pin!(builder.serve_connection(TokioIo::new(stream), answer));
+
         tokio::select! {
             biased;
             _ = connection.as_mut() => return,
@@ -199,6 +205,7 @@ impl Protocol for Http {
         if needs_hyper {
             self.serve_with_hyper(&mut stream, true, &stop).await;
         }
+
         let last = stream.overdue().map(|refusal| answer::raw(&refusal, "close"));
         stream.close_with(&last.unwrap_or_default()).await;
     }
@@ -212,6 +219,7 @@ impl Protocol for Http {
         let mut start = [0; 64];
         let len = timeout(PROBE_TIME, stream.read(&mut start)).await.ok()?.ok()?;
         stream.put_back(&start[..len]);
+
         let path = start[..len].split(|byte| b" ?".contains(byte)).nth(1)?;
         match str::from_utf8(path).ok()? {
             path if is_for_operators(path) => Some(Exemption::Operator),
@@ -226,7 +234,7 @@ impl Protocol for Http {
     }
 }
 
-/// Whether the server answers this path even at its limit of connections.
+/// Whether the server answers this path even at its connection limit.
 fn is_for_operators(path: &str) -> bool {
     ["/", "/alerts.yml", "/metrics", "/v1/reload", "/v1/status"].contains(&path)
         || ["/health", "/dashboard/"].iter().any(|prefix| path.starts_with(prefix))

@@ -39,7 +39,7 @@ pub(super) async fn fleet(call: Call) -> Answer {
     Ok(answer::json(&json!({ "identity": identity })))
 }
 
-/// The description, with this server's limits in place of the default ones.
+/// Returns the OpenAPI description, with this server's limits in place of the default ones.
 pub(super) async fn openapi(call: Call) -> Response {
     let limits = call.service.config().limits;
     let text = include_str!("../../openapi.json");
@@ -57,18 +57,20 @@ fn report(call: &Call) -> Report {
     Report::collect(&call.service, &advice)
 }
 
-/// Answers a health probe, which needs no token. Only callers with the `monitor` right get the list
-/// of problems, because the list names namespaces and the store.
+/// Answers a health probe, which needs no token. Only callers with the `monitor` permission get
+/// the list of problems, because the list names namespaces and the store.
 fn health_response(call: &Call, report: &Report, is_good: bool) -> Response {
     let mut body = json!({ "status": report.state.name() });
     if call.caller().and_then(|caller| caller.check_monitor()).is_ok() {
         body["problems"] = json!(report.problems);
-        let generators = call.service.generators.started().map(|it| {
-            let (name, gap) = (it.scheme().name.as_str(), it.clock_gap());
-            json!({ "name": name, "can_generate": it.can_issue(), "clock_gap_seconds": gap })
+        let generators = call.service.generators.started().map(|served| {
+            let name = served.scheme().name.as_str();
+            let gap = served.clock_gap();
+            json!({ "name": name, "can_generate": served.can_issue(), "clock_gap_seconds": gap })
         });
         body["generators"] = generators.collect();
     }
+
     let status = if is_good { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     (status, answer::json(&body)).into_response()
 }

@@ -14,24 +14,28 @@ use crate::refusal::Reason;
 pub(super) async fn resume(call: Call) -> Answer {
     let caller = call.admin()?;
     caller.check_namespace("*")?;
+
     let [declared] = call.parameters(["nothing_was_lost"])?;
     let is_declared = is_true("nothing_was_lost", declared.as_deref())?;
-    // Such a store has its records from a snapshot or a replica, which usually lags.
+    // After a restart, such a store loads its records from a snapshot or a replica, which usually
+    // lacks the last writes.
     if !is_declared && call.service.place.sequence_store().may_come_back_empty() {
         return Err(Reason::BadRequest.because(
             "this store usually loses its last writes in a restart, and numbers would then repeat; \
              set each sequence instead, or add nothing_was_lost=true if the store has every write",
         ));
     }
+
     let resume = if is_declared { Sequences::declare_nothing_lost } else { Sequences::resume };
     let resumed = call.service.ask(&caller, Subject::Operator, resume).await?;
-    call.service.troubles.forget();
+    call.service.failure_log.forget();
     for status in &resumed {
         warn!(
             "the sequence '{}' resumes at {}, as requested by {}",
             status.name, status.next, caller.name
         );
     }
+
     let advice = call.service.advice(&caller);
     let resumed: Vec<_> = resumed.iter().map(|status| description(status, &advice)).collect();
     Ok(answer::json(&json!({ "resumed": resumed })))
@@ -41,6 +45,7 @@ pub(super) async fn resume(call: Call) -> Answer {
 pub(super) async fn confirm(call: Call) -> Answer {
     let caller = call.admin()?;
     caller.check_namespace("*")?;
+
     let [declared] = call.parameters(["none_missing"])?;
     if !is_true("none_missing", declared.as_deref())? {
         return Err(Reason::BadRequest.because(
@@ -48,8 +53,9 @@ pub(super) async fn confirm(call: Call) -> Answer {
              lost sequences, and then add none_missing=true",
         ));
     }
+
     call.service.ask(&caller, Subject::Operator, Sequences::confirm).await?;
-    call.service.troubles.forget();
+    call.service.failure_log.forget();
     warn!("{} has confirmed that no sequence is missing", caller.name);
     Ok(answer::json(&json!({ "status": "confirmed" })))
 }

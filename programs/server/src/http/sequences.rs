@@ -28,16 +28,21 @@ const PAGE: usize = 1_000;
 pub(super) async fn take(Name(name): Name, call: Call) -> Answer {
     let caller = call.caller()?;
     let [count, format] = call.parameters(["count", "format"])?;
-    let (count, format) =
-        (call::count("count", count.as_deref())?, call.format(format.as_deref())?);
+    let count = call::count("count", count.as_deref())?;
+    let format = call.format(format.as_deref())?;
+
     if format == Format::Json {
         let Some(run) = call.take::<Run>(&caller, &name, Form::Lasting, count).await? else {
             return Ok(answer::empty(answer::JSON));
         };
-        let (name, first, last, step) = (Value::from(name), run.first, run.last(), run.step);
+        let name = Value::from(name);
+        let first = run.first;
+        let last = run.last();
+        let step = run.step;
         let range = format!(r#""first":"{first}","last":"{last}","count":{count},"step":{step}"#);
         return Ok(answer::with_type(answer::JSON, format!("{{\"sequence\":{name},{range}}}\n")));
     }
+
     // Reserve memory before taking the numbers, so that a lack of memory wastes no numbers.
     let mut buffer = call.service.buffer(count, MAX_NUMBER_BYTES)?;
     let content_type = if format == Format::Text { answer::TEXT } else { answer::BINARY };
@@ -53,21 +58,24 @@ pub(super) async fn take(Name(name): Name, call: Call) -> Answer {
 pub(super) async fn next(Name(name): Name, call: Call) -> Answer {
     let caller = call.caller()?;
     let [count, format] = call.parameters(["count", "format"])?;
-    let (count, format) =
-        (call::count("count", count.as_deref())?, call.format(format.as_deref())?);
+    let count = call::count("count", count.as_deref())?;
+    let format = call.format(format.as_deref())?;
     if format == Format::Binary {
         return Err(Reason::BadRequest
             .because("this route returns strings, which have no binary format; use json or text"));
     }
+
     let mut buffer = call.service.buffer(count, MAX_TEXT_BYTES)?;
     let Some(texts) = call.take::<Texts>(&caller, &name, Form::Texts, count).await? else {
         return Ok(answer::empty(if format == Format::Text { answer::TEXT } else { answer::JSON }));
     };
+
     let out = &mut buffer.bytes;
     if format == Format::Text {
         texts.iter().for_each(|text| out.extend(text.bytes().chain(*b"\n")));
         return Ok(answer::from_buffer((answer::TEXT, buffer)));
     }
+
     out.extend_from_slice(b"{\"values\":[");
     texts.iter().for_each(|text| out.extend(Value::from(text).to_string().bytes().chain(*b",")));
     out.pop(); // the comma after the last text
@@ -80,9 +88,11 @@ pub(super) async fn list(call: Call) -> Answer {
     let [after] = call.parameters(["after"])?;
     let after = after.unwrap_or_default().into_owned();
     let advice = call.service.advice(&caller);
+
     let found = call.service.list(&caller, after, PAGE + 1).await?;
     let page: Vec<_> = found.iter().take(PAGE).map(|status| description(status, &advice)).collect();
     let text = format!("{}\n", json!({ "sequences": page, "more": found.len() > PAGE }));
+
     let mut buffer = call.service.buffer(1, text.len())?;
     buffer.bytes.extend_from_slice(text.as_bytes());
     Ok(answer::from_buffer((answer::JSON, buffer)))
@@ -112,6 +122,7 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
         "zone",
         "ordered",
     ])?;
+
     let kind = read_kind(kind.each_ref().map(Option::as_deref))?;
     let changes_stride = is_true("change_stride", change_stride.as_deref())?;
     let set_next = match (changes_stride, &kind) {
@@ -123,6 +134,7 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
             return Err(Reason::BadRequest.because(why));
         }
     };
+
     let next = match next.map(|next| next.parse::<u64>()) {
         Some(Ok(next)) => Some(next),
         None if kind.is_some() => None,
@@ -131,14 +143,18 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
             return Err(Reason::BadRequest.because(why));
         }
     };
+
     let only_new = is_true("only_new", only_new.as_deref())?;
     if only_new && (changes_stride || next.is_some() && kind.is_some()) {
         let why = "only_new can only be combined with next; to create another kind of sequence without \
              moving an existing one, omit only_new and next";
         return Err(Reason::BadRequest.because(why));
     }
+
     let is_confirmed = is_true("confirm_leap", confirm_leap.as_deref())?;
-    if let Some(next) = next.filter(|_| !is_confirmed) {
+    if let Some(next) = next
+        && !is_confirmed
+    {
         let name = name.clone();
         let old = call
             .service
@@ -146,6 +162,7 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
             .await?;
         check_leap(old.as_ref(), next)?;
     }
+
     let set = move |sequences: &Sequences| {
         match (&kind, next) {
             (Some(kind), Some(next)) => sequences.set_next_with(&name, kind, next)?,
@@ -163,7 +180,8 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
         sequences.status(&name)
     };
     let status = call.service.ask(&caller, Subject::Operator, set).await?;
-    call.service.troubles.forget();
+
+    call.service.failure_log.forget();
     Ok(answer::json(&description(&status, &call.service.advice(&caller))))
 }
 
@@ -188,7 +206,8 @@ fn create(sequences: &Sequences, name: &str, kind: &Kind) -> Result<Status, Erro
 /// The kind that the parameters name, if they name one.
 fn read_kind(parameters: [Option<&str>; 6]) -> Result<Option<Kind>, Refusal> {
     let [cycle, reuse_after, format, per, zone, ordered] = parameters;
-    let (is_ordered, bad) = (is_true("ordered", ordered)?, Reason::BadRequest);
+    let is_ordered = is_true("ordered", ordered)?;
+    let bad = Reason::BadRequest;
     match ([cycle, reuse_after], [format, per, zone]) {
         ([None, None], [None, None, None]) => Ok(is_ordered.then_some(Kind::Ordered)),
         ([Some(numbers), Some(wait)], [None, None, None]) if !is_ordered => {
@@ -196,7 +215,8 @@ fn read_kind(parameters: [Option<&str>; 6]) -> Result<Option<Kind>, Refusal> {
             Kind::cycle(numbers, wait).map(Some).map_err(|error| bad.because(error))
         }
         ([None, None], [Some(format), per, Some(zone)]) => {
-            let period = per.map_or(Ok(Period::Day), str::parse).map_err(|it| bad.because(it))?;
+            let period =
+                per.map_or(Ok(Period::Day), str::parse).map_err(|error| bad.because(error))?;
             Ok(Some(Kind::Dated { format: format.into(), period, zone: zone.into(), is_ordered }))
         }
         _ => Err(bad.because(
@@ -207,9 +227,10 @@ fn read_kind(parameters: [Option<&str>; 6]) -> Result<Option<Kind>, Refusal> {
 }
 
 pub(super) fn description(status: &Status, advice: &Advice) -> Value {
-    // An operator could take a stale number for a safe one, so it has a key of its own.
+    // An operator could mistake a stale number for a safe one, so it has a separate key.
     let (next, stale_next) =
         if status.is_stale() { (0, Some(status.next)) } else { (status.next, None) };
+
     json!({
         "name": status.name,
         "state": status.state.name(),

@@ -40,28 +40,37 @@ pub(super) async fn converse(
     stop: &CancellationToken,
 ) -> io::Result<bool> {
     let mut stopped = pin!(stop.cancelled());
-    let (mut input, mut writer) = (vec![0; MAX_BYTES], Writer::default());
+    let mut input = vec![0; MAX_BYTES];
+    let mut writer = Writer::default();
     let mut last: Option<Plain<'_>> = None;
+
     loop {
         let len = tokio::select! {
             biased;
             read = stream.read(&mut input) => read?,
             () = &mut stopped => return Ok(false),
         };
+
         // Most clients send the same bytes each time, so parse only if the bytes have changed.
         if last.as_ref().is_none_or(|plain| plain.bytes != input[..len]) {
             last = Plain::parse(service, &input[..len]);
         }
+
         // While the server shuts down, pass even plain requests to hyper, whose answers tell the
         // client that the connection will close.
-        let Some(plain) = last.as_ref().filter(|_| !service.is_draining()) else {
-            stream.put_back(&input[..len]);
-            return Ok(len > 0);
+        let plain = match &last {
+            Some(plain) if !service.is_draining() => plain,
+            _ => {
+                stream.put_back(&input[..len]);
+                return Ok(len > 0);
+            }
         };
+
         let began = Instant::now();
         let batch = ids::batch(&plain.call, plain.namespace);
         let shared = Shared::new(stream);
         let batch = departure::unless(pin!(batch), || shared.departure_of_http()).await?;
+
         match batch {
             Ok((content_type, body)) => {
                 requests.record(Outcome::Ok, began.elapsed());
@@ -91,20 +100,26 @@ impl<'a> Plain<'a> {
         let is_plain = head.parse(bytes) == Ok(httparse::Status::Complete(bytes.len()))
             && matches!((head.method, head.version), (Some("GET" | "POST"), Some(1)))
             && head.headers.iter().all(is_plain_header);
-        let mut request = Request::builder().uri(head.path.filter(|_| is_plain)?);
+        if !is_plain {
+            return None;
+        }
+
+        let mut request = Request::builder().uri(head.path?);
         for header in head.headers {
             request = request.header(header.name, header.value);
         }
         let request = request.body(Body::empty()).ok()?;
+
         let namespace = match request.uri().path().strip_prefix("/v1/ids")? {
             "" => service.generators.default_namespace(),
             rest => {
                 let asked = rest.strip_prefix('/')?;
-                // A token's rights concern the name in the request.
+                // Permissions are checked against the name in the request, so leave aliases to hyper.
                 let name = service.generators.recipe(asked).ok()?.scheme.name.as_str();
                 (name == asked).then_some(name)?
             }
         };
+
         let call = Call::new(service, request.into_parts().0);
         Some(Self { bytes: bytes.into(), namespace, call })
     }
@@ -125,7 +140,7 @@ fn is_plain_header(header: &httparse::Header<'_>) -> bool {
 #[derive(Default)]
 struct Writer {
     output: Vec<u8>,
-    /// The value of the header `Date`, and its Unix time in seconds.
+    /// The value of the `Date` header, and its Unix time in seconds.
     date: (String, u64),
 }
 
@@ -140,6 +155,7 @@ impl Writer {
         if self.date.1 != second {
             self.date = (answer::http_date(second), second);
         }
+
         // Append a small body to the headers, so that one system call sends both. Send a large body
         // separately, because an extra system call is cheaper than the copy.
         let (small, large) = body.split_at(if body.len() <= UNCOUNTED { body.len() } else { 0 });
@@ -156,6 +172,7 @@ impl Writer {
         ] {
             self.output.extend_from_slice(part);
         }
+
         stream.write_all(&self.output).await?;
         stream.write_all(large).await
     }

@@ -26,9 +26,11 @@ struct Seen<'a> {
 }
 
 pub(super) fn of(headers: &HeaderMap, arguments: &Arguments) -> Source {
-    let (seen, hosts) = (Seen::read(headers), &arguments.allowed_hosts);
+    let seen = Seen::read(headers);
+    let hosts = &arguments.allowed_hosts;
     let is_listed = |name: &str| hosts.iter().any(|host| name_of(host).eq_ignore_ascii_case(name));
     let is_unknown = seen.host.map(name_of).is_some_and(|name| !is_own(name) && !is_listed(name));
+
     match seen.fetch_site {
         Some("cross-site") => Source::OtherSite,
         Some("same-site") => Source::OtherOrigin,
@@ -53,6 +55,7 @@ impl<'a> Seen<'a> {
             let name = name.as_str();
             seen.is_forwarded |= matches!(name, "forwarded" | "via" | "x-real-ip")
                 || name.starts_with("x-forwarded-");
+
             let place = match name {
                 "host" => &mut seen.host,
                 "x-forwarded-host" => &mut seen.forwarded_host,
@@ -75,9 +78,9 @@ impl<'a> Seen<'a> {
     fn is_from_browser(&self) -> bool {
         self.fetch_site.or(self.origin).or(self.referer).is_some()
             || self.language.is_some() && self.fetch_mode.is_none()
-            || self
-                .agent
-                .is_some_and(|it| it.starts_with("Mozilla/") && !it.contains("PowerShell/"))
+            || self.agent.is_some_and(|agent| {
+                agent.starts_with("Mozilla/") && !agent.contains("PowerShell/")
+            })
     }
 
     fn names_other_origin(&self, hosts: &[String]) -> bool {
@@ -85,6 +88,7 @@ impl<'a> Seen<'a> {
         // A sandboxed page has the origin `null`.
         let Some((_, rest)) = page.split_once("://") else { return true };
         let page = rest.split_once('/').map_or(rest, |(host, _)| host);
+
         let own = [self.host, self.forwarded_host].into_iter().flatten();
         !own.chain(hosts.iter().map(String::as_str)).any(|host| host.eq_ignore_ascii_case(page))
     }
@@ -98,7 +102,7 @@ fn name_of(host: &str) -> &str {
     }
 }
 
-/// Whether no stranger can decide where this name leads.
+/// Whether this is an IP address or a `localhost` name, which an attacker's DNS cannot redirect.
 fn is_own(name: &str) -> bool {
     let last_label = || name.rsplit_once('.').map_or(name, |(_, label)| label);
     // The first comparison only saves time.

@@ -44,12 +44,14 @@ async fn numbers(call: Call, style: Style) -> Answer {
     // tinyid shortens a batch that is too large, instead of refusing it.
     let limit = call.service.config().limits.max_batch;
     let count = call::count("batchSize", asked.as_deref())?.min(limit);
+
     let (content_type, before, after) = match style {
         Style::Json => (answer::JSON, "{\"data\":[", "],\"code\":200,\"message\":\"\"}"),
         Style::Simple => (answer::TEXT, "", ""),
     };
     let mut buffer = call.service.buffer(count, MAX_NUMBER_BYTES)?;
     let Some(run) = take(&call, count).await? else { return Ok(answer::empty(content_type)) };
+
     buffer.bytes.extend_from_slice(before.as_bytes());
     write_numbers(&run, b',', &mut buffer.bytes);
     buffer.bytes.pop(); // the comma after the last number
@@ -70,9 +72,13 @@ async fn segment(call: Call, style: Style) -> Answer {
     let Some(run) = take(&call, size).await? else {
         return Ok(answer::empty(answer::TEXT));
     };
-    let (current, max) = (run.first.saturating_sub(1), run.last());
-    let (delta, remainder) = (run.step, run.first % run.step);
+
+    let current = run.first.saturating_sub(1);
+    let max = run.last();
+    let delta = run.step;
+    let remainder = run.first % run.step;
     let loading = current + (max - current) / 5;
+
     Ok(match style {
         Style::Json => answer::json(&json!({
             "data": {
@@ -114,6 +120,7 @@ fn finish(answered: Answer, style: Style) -> Response {
             Style::Json => answer::json(&json!({ "data": null, "code": code, "message": message })),
             Style::Simple => answer::with_type(answer::TEXT, ""),
         };
+
         let our_code = HeaderValue::from_static(reason.status_and_code().1);
         response.headers_mut().insert("idgen-error", our_code);
         response.extensions_mut().insert(reason); // for the metrics

@@ -113,6 +113,7 @@ pub(super) fn firing(
         let alert = if report.state == health::State::Starting { STARTING } else { NOT_READY };
         alerts.push(Alert { detail: report.problems.first().cloned(), ..alert });
     }
+
     for rule in snapshot.alerts() {
         let detail = detail(rule.name, snapshot, advice);
         // The rule's own advice lists the possible causes, because Prometheus does not know which.
@@ -125,6 +126,7 @@ pub(super) fn firing(
         let alert = Alert::new(rule.name, rule.severity, rule.summary, advice);
         alerts.push(Alert { subjects: rule.subjects, detail, ..alert });
     }
+
     if let Some(warning) = service.config().certificate_warning() {
         alerts.push(Alert { detail: Some(warning), ..CERTIFICATE_EXPIRING });
     }
@@ -149,7 +151,8 @@ pub(super) fn firing(
 /// error message. If several generators or sequences are affected, the detail is about the first
 /// one.
 fn detail(rule: &str, snapshot: &Snapshot, advice: &Advice) -> Option<String> {
-    let (mut generators, mut sequences) = (snapshot.generators.iter(), snapshot.sequences.iter());
+    let mut generators = snapshot.generators.iter();
+    let mut sequences = snapshot.sequences.iter();
     match rule {
         "IdgenCollisionDetected" => {
             generators.find_map(|each| Some(each.scheme.format(each.last_collision?).to_string()))

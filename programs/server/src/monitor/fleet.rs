@@ -85,7 +85,9 @@ fn namespace(records: &Records, place: &Place, own: Option<Block>) -> Value {
         records.nodes.iter().map(|node| (records.state(node, place), node)).collect();
     nodes.retain(|&(state, node)| state != State::Free || records.age(node) < Some(FREE_SECONDS));
     nodes.sort_by_key(|&(state, node)| (Reverse(own == Some(node.block)), state));
+
     let listed = nodes.iter().take(MAX_NODES).map(|&(state, node)| {
+        let window_left = if state == State::Active { records.window_left(node) } else { None };
         json!({
             "first": node.block.first().to_string(),
             "last": node.block.last().to_string(),
@@ -93,7 +95,7 @@ fn namespace(records: &Records, place: &Place, own: Option<Block>) -> Value {
             "is_here": own == Some(node.block),
             "host": node.host,
             "process": node.process,
-            "window_left_seconds": records.window_left(node).filter(|_| state == State::Active),
+            "window_left_seconds": window_left,
             "record_age_seconds": records.age(node),
         })
     });

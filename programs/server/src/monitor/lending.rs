@@ -59,7 +59,10 @@ impl Accounts {
     }
 
     pub(super) fn describe(&self, advice: &Advice) -> Value {
-        let share = |it: &Share| json!({ "namespace": it.namespace.as_str(), "lent": it.lent, "cap": it.cap });
+        let share = |share: &Share| {
+            let namespace = share.namespace.as_str();
+            json!({ "namespace": namespace, "lent": share.lent, "cap": share.cap })
+        };
         let accounts = self.0.iter().map(|account| {
             json!({
                 "token": account.token,
@@ -101,10 +104,12 @@ impl Collector for Accounts {
         if self.0.is_empty() {
             return Ok(());
         }
+
         let help = "Node ids that count against a token's cap.";
         self.encode_gauge(&mut out, "idgen_lent_node_ids", help, |share| share.lent)?;
         let help = "Maximum number of node ids that a token may borrow.";
         self.encode_gauge(&mut out, "idgen_lent_node_ids_limit", help, |share| share.cap)?;
+
         let help = "A token's requests for windows that were refused.";
         let mut family =
             out.encode_descriptor("idgen_lending_refusals", help, None, MetricType::Counter)?;

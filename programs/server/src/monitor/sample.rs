@@ -11,7 +11,9 @@ const LISTED: usize = 8;
 /// written as strings, because JavaScript would round large numbers.
 pub(super) fn describe(scheme: &Scheme, ids: &[u128]) -> Value {
     let fields = scheme.layout.fields().iter().map(|field| {
-        let (name, kind) = (field.name(), field.kind().name());
+        let name = field.name();
+        let kind = field.kind().name();
+
         json!({ "name": name.as_str(), "kind": kind, "ones": ones(field, ids) })
     });
     let latest = ids.iter().take(LISTED).map(|&id| {

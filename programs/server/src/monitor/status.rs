@@ -19,10 +19,12 @@ const MINUTE_SECONDS: u64 = 60;
 pub(crate) fn status(service: &Service, survey: Survey, caller: &Caller) -> Value {
     let advice = Advice::without_commands(&service.place, caller.may_see_store());
     let survey = &survey.told(&advice);
-    let (snapshot, report) = (service.metrics.snapshot(), Report::collect(service, &advice));
+    let snapshot = service.metrics.snapshot();
+    let report = Report::collect(service, &advice);
     let generators = snapshot.generators.iter().map(|each| generator(each, service));
     let sequences = snapshot.first_sequences(MAX_SEQUENCES);
     let accounts = Accounts::collect(service, survey);
+
     json!({
         "version": env!("CARGO_PKG_VERSION"),
         "state": report.state.name(),
@@ -58,6 +60,7 @@ fn generator(generator: &GeneratorSnapshot, service: &Service) -> Value {
         Some(_) if lease_left.is_some_and(|left| left.is_zero()) => "idle",
         Some(_) => "ready",
     };
+
     json!({
         "namespace": generator.namespace,
         "state": state,
@@ -92,13 +95,16 @@ fn sequence(sequence: &idgen_range::Status) -> Value {
 #[expect(clippy::cast_possible_truncation, reason = "a history has 300 seconds")]
 fn activity<'a>(histories: impl IntoIterator<Item = &'a History>) -> Value {
     let mut by_age = vec![Activity::default(); History::SECONDS as usize];
-    let (mut total, mut rate, mut minute) = (0, 0.0, Activity::default());
+    let mut total = 0;
+    let mut rate = 0.0;
+    let mut minute = Activity::default();
     for history in histories {
         total += history.total().count;
         rate += history.rate();
         minute.add(&history.last(MINUTE_SECONDS));
         history.by_age().for_each(|(age, second)| by_age[age as usize].add(second));
     }
+
     let series = |value: fn(&Activity) -> Value| by_age.iter().rev().map(value).collect::<Value>();
     json!({
         "total": total,

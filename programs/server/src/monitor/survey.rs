@@ -75,6 +75,7 @@ impl Surveyor {
             self.spawn(service);
             let _ = timeout(MAX_WAIT, self.0.subscribe().wait_for(|now| !now.is_running)).await;
         }
+
         let mut survey = self.0.borrow().clone();
         if survey.is_running && survey.started.is_some_and(|time| time.elapsed() > OVERDUE) {
             survey.error.get_or_insert_with(|| format!("{} does not answer", service.place));
@@ -83,15 +84,21 @@ impl Surveyor {
     }
 
     fn spawn(&self, service: &Service) {
-        let (state, place) = (self.0.clone(), service.place.clone());
+        let state = self.0.clone();
+        let place = service.place.clone();
         let (served, others) = schemes(service);
-        let borrowing: Vec<_> = service.config().borrowing().map(|(it, _)| it.clone()).collect();
+        let borrowing: Vec<_> =
+            service.config().borrowing().map(|(caller, _)| caller.clone()).collect();
         let lending = (!borrowing.is_empty()).then(|| service.lending()).flatten();
+
         let read = move |(name, realm): Named| {
-            let shares = match lending.as_deref().filter(|_| realm.scheme().timebase.is_some()) {
-                Some(lending) => shares(lending, &borrowing, name, &realm)?,
-                None => Vec::new(),
+            let shares = match lending.as_deref() {
+                Some(lending) if realm.scheme().timebase.is_some() => {
+                    shares(lending, &borrowing, name, &realm)?
+                }
+                _ => Vec::new(),
             };
+
             let available = change::starting_nodes(place.records(), &realm)?;
             let realm = change::present(place.records(), &realm)?;
             let scheme = Scheme { name, ..*realm.scheme() };
@@ -106,6 +113,7 @@ impl Surveyor {
                 read_at: SystemClock.wall(),
             })
         };
+
         let survey = move || {
             // Ignore errors in namespaces that this replica does not serve: another program may
             // rightly use such a namespace with a different layout.
@@ -113,6 +121,7 @@ impl Surveyor {
             let result = served.into_iter().map(&read).chain(others).collect();
             state.send_modify(|survey| survey.finish(result));
         };
+
         // Use a plain thread instead of `spawn_blocking`. The runtime waits for its blocking tasks
         // when it shuts down, so a hung disk would keep the server from stopping.
         if let Err(error) = std::thread::Builder::new().name("idgen-survey".into()).spawn(survey) {
@@ -122,7 +131,7 @@ impl Surveyor {
 }
 
 impl Survey {
-    /// The survey as this reader may see it.
+    /// Hides the store's error if this reader may not see it.
     pub(super) fn told(self, advice: &Advice) -> Self {
         Self { error: self.error.map(|error| advice.cause(error)), ..self }
     }
@@ -130,7 +139,8 @@ impl Survey {
     fn start_if_due(&mut self) -> bool {
         let is_due = !self.is_running && self.started.is_none_or(|time| time.elapsed() >= INTERVAL);
         if is_due {
-            (self.is_running, self.started) = (true, Some(Instant::now()));
+            self.is_running = true;
+            self.started = Some(Instant::now());
         }
         is_due
     }
@@ -142,8 +152,10 @@ impl Survey {
         if let (None, Some(error)) = (before, &self.error) {
             warn!("the store cannot be read: {error}");
         }
+
         if let Ok(namespaces) = result {
-            (self.namespaces, self.succeeded) = (namespaces, Some(Instant::now()));
+            self.namespaces = namespaces;
+            self.succeeded = Some(Instant::now());
         }
     }
 }
@@ -175,7 +187,8 @@ fn schemes(service: &Service) -> (Vec<Named>, Vec<Named>) {
         generators.recipes().zip(generators.required()).map(|(recipe, _)| &recipe.scheme);
     let started = generators.started().map(|served| served.scheme());
     let names: Vec<_> = required.chain(started).map(|scheme| scheme.name).collect();
-    let named = |it: &Recipe| (it.scheme.name, Realm::of(generators.leased(it).scheme));
+
+    let named = |recipe: &Recipe| (recipe.scheme.name, Realm::of(generators.leased(recipe).scheme));
     let (served, others) = leased.map(named).partition(|(name, _)| names.contains(name));
     (served, if service.place.folder().is_some() { others } else { Vec::new() })
 }

@@ -1,6 +1,6 @@
 //! Lets requests wait for the sequences' store without blocking the async runtime.
 //!
-//! **Invariant:** work begins only while its request is waiting, and the request then waits anew for
+//! **Invariant:** work begins only while its request is waiting, and the request then waits again for
 //! the result. So a request that is refused or abandoned before its turn takes no number.
 
 mod creations;
@@ -19,7 +19,7 @@ use crate::taken::Form;
 pub(crate) use queues::Subject;
 use queues::{Job, Queues, Take, Work};
 
-/// What the store has answered, unless the server has refused to ask it or has given up.
+/// The store's answer, or a refusal if the server did not ask the store or stopped waiting for it.
 pub(crate) type Answer<T> = Result<Result<T, Error>, Refusal>;
 
 pub(crate) struct Numbers(Arc<Queues>);
@@ -106,6 +106,7 @@ impl Numbers {
         let (begin, mut begun) = oneshot::channel();
         let answers_before = self.0.answers();
         self.0.push(subject.clone(), Job { begin, work })?;
+
         let turn = match timeout(max_wait, &mut begun).await {
             Ok(turn) => turn.ok(),
             Err(_) => {
@@ -114,6 +115,7 @@ impl Numbers {
                 begun.try_recv().ok()
             }
         };
+
         match turn {
             Some(turn) => turn?,
             None if self.0.answers() != answers_before => {
@@ -123,6 +125,7 @@ impl Numbers {
             }
             None => return Err(self.0.failed_slowly(&subject, answers_before, silent(max_wait))),
         }
+
         let answers_before = self.0.answers();
         match timeout(max_wait, answer).await {
             Ok(answer) => answer.map_err(|_| store_failed("the call has panicked")),

@@ -1,4 +1,4 @@
-//! One queue for each sequence, and the threads at which the queues take turns.
+//! One queue for each sequence, and the threads that serve the queues in turn.
 //!
 //! **Invariant:** a queue has at most one thread, and gives it up after each call to the store. So a
 //! busy sequence delays no other.
@@ -101,15 +101,18 @@ impl Queues {
                 Reason::Busy.because("too many requests are waiting for the store; retry later")
             );
         }
+
         if let Some(queue) = state.waiting.get_mut(&subject) {
             queue.push_back(job);
             return Ok(());
         }
+
         state.waiting.insert(subject.clone(), [job].into());
         match subject {
             Subject::Operator => state.turns.push_front(subject),
             _ => state.turns.push_back(subject),
         }
+
         if state.threads < MAX_THREADS {
             state.threads += 1;
             let queues = Arc::clone(self);
@@ -140,6 +143,7 @@ impl Queues {
             drop(state);
             // The requests of a call that panics learn of it, because their channels close.
             drop(catch_unwind(AssertUnwindSafe(|| self.turn(&subject))));
+
             state = self.state();
             match state.waiting.get(&subject).is_some_and(|queue| !queue.is_empty()) {
                 true => state.turns.push_back(subject),
@@ -157,6 +161,7 @@ impl Queues {
             Work::Call(call) => call(&self.sequences),
             Work::Take(take) => self.take(subject, take),
         };
+
         match &error {
             Some(error @ Error::Unavailable(cause)) if began.elapsed() >= PAUSE => {
                 let refusal = store_failed(cause).of_kind(error.kind());
@@ -179,11 +184,13 @@ impl Queues {
             Ok(sequence) => sequence,
             Err(error) => return first.answer(Err(error)),
         };
+
         let form = first.form;
         let mut all = vec![first];
         if matches!(sequence.kind(), Kind::Ordered | Kind::Dated { is_ordered: true, .. }) {
             all.extend(self.state().begin_all(subject, form));
         }
+
         let total = all.iter().map(|take| take.count).fold(0, u64::saturating_add);
         match form.take(&sequence, total) {
             Ok(mut texts) => all.into_iter().fold(None, |_, take| {
@@ -225,6 +232,7 @@ impl State {
             }
             return queue.len() < MAX_WAITING;
         }
+
         if self.turns.len() >= MAX_QUEUES {
             let (left, wanted) = self.turns.drain(..).partition(|subject| {
                 self.waiting.get(subject).is_none_or(|queue| !queue.iter().any(is_wanted))

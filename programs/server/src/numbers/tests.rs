@@ -48,8 +48,10 @@ async fn a_full_queue_refuses_at_once_and_its_requests_share_one_write() {
     let mut waiting: Vec<_> =
         (0..MAX_WAITING).map(|_| Box::pin(take(&numbers, "busy", LONG))).collect();
     // Without this, Tokio would make the test yield after some polls.
-    tokio::task::unconstrained(async { waiting.iter_mut().for_each(|it| start(it.as_mut())) })
-        .await;
+    tokio::task::unconstrained(async {
+        waiting.iter_mut().for_each(|request| start(request.as_mut()))
+    })
+    .await;
     assert_eq!(take(&numbers, "busy", LONG).await.unwrap_err().reason, Reason::Busy);
     assert_eq!(take(&numbers, "other", LONG).await.unwrap(), 1);
 

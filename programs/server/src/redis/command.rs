@@ -38,7 +38,7 @@ pub(super) enum Command<'a> {
         value: u64,
         replies_ok: bool,
     },
-    /// `EVALSHA`. After any other error than `NOSCRIPT`, Redisson sends it again without end.
+    /// `EVALSHA`. After any error other than `NOSCRIPT`, Redisson resends it forever.
     CachedScript,
     Auth {
         token: &'a [u8],
@@ -79,6 +79,7 @@ impl<'a> Command<'a> {
         let mut buffer = [0; 16];
         let upper = buffer.get_mut(..name.len()).unwrap_or_default();
         upper.iter_mut().zip(name).for_each(|(place, byte)| *place = byte.to_ascii_uppercase());
+
         Ok(match (&*upper, arguments) {
             (b"INCR", [key]) => Self::Increase { key: text(key)?, by: 1 },
             (b"INCRBY", [key, by]) => Self::Increase { key: text(key)?, by: number(by)? },
@@ -151,7 +152,9 @@ impl<'a> Command<'a> {
 
     fn hello(arguments: &[&'a [u8]]) -> Result<Self, Refusal> {
         let version = arguments.first().map(|version| number(version)).transpose()?;
-        let (mut options, mut token) = (arguments.get(1..).unwrap_or_default(), None);
+        let mut options = arguments.get(1..).unwrap_or_default();
+        let mut token = None;
+
         loop {
             options = match options {
                 [] => return Ok(Self::Hello { version, token }),

@@ -55,10 +55,12 @@ impl Protocol for Redis {
             sent: 0,
             reservation: None,
         };
+
         let _ = connection.run(&stop).await;
         if let Some(refusal) = connection.stream.overdue() {
             session::refuse(&mut connection.output, &refusal);
         }
+
         let _ = poll_fn(|context| connection.poll_send(context)).await;
         connection.stream.close_with(b"").await;
     }
@@ -95,6 +97,7 @@ impl Connection<'_> {
             if self.session.is_over() {
                 return Ok(());
             }
+
             self.stream.expect(match self.received {
                 // Set no idle timeout, because the connection pools of Redis clients expect idle
                 // connections to stay open.
@@ -114,7 +117,9 @@ impl Connection<'_> {
     /// many replies have piled up. The caller then sends replies and calls again.
     async fn carry_out(&mut self) -> io::Result<bool> {
         self.session.begin_batch();
-        let (mut rest, enough) = (&self.input[..self.received], self.output.len() + UNCOUNTED);
+        let mut rest = &self.input[..self.received];
+        let enough = self.output.len() + UNCOUNTED;
+
         while self.output.len() < enough && !self.session.is_over() {
             match wire::read(rest) {
                 Ok((words, after)) => {
@@ -131,6 +136,7 @@ impl Connection<'_> {
             }
         }
         self.session.end_batch();
+
         let unread = rest.len();
         self.input.copy_within(self.received - unread..self.received, 0);
         self.received = unread;
@@ -140,6 +146,7 @@ impl Connection<'_> {
     /// Sends replies, and waits for more input.
     fn poll_receive(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         ready!(self.poll_room(context))?;
+
         let mut space = ReadBuf::new(&mut self.input[self.received..]);
         ready!(Pin::new(&mut self.stream).poll_read(context, &mut space))?;
         if space.filled().is_empty() {
@@ -176,9 +183,11 @@ impl Connection<'_> {
                 written => self.sent += written,
             }
         }
+
         self.output.clear();
         self.output.shrink_to(2 * UNCOUNTED);
-        (self.sent, self.reservation) = (0, None);
+        self.sent = 0;
+        self.reservation = None;
         stream.poll_flush(context)
     }
 }

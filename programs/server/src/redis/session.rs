@@ -93,7 +93,8 @@ impl<'a> Session<'a> {
         // Check the client's token again. Since the last batch, the server may have reloaded its
         // configuration, and the token may have been changed or removed.
         self.caller = self.service.caller(self.token.as_deref(), Source::Direct);
-        (self.began, self.served) = (Instant::now(), 0);
+        self.began = Instant::now();
+        self.served = 0;
     }
 
     pub(super) fn end_batch(&self) {
@@ -122,6 +123,7 @@ impl<'a> Session<'a> {
                 *queue = Queue { has_failed: true, ..Queue::default() };
             }
         }
+
         if let Some(peer) = self.logged_peer {
             self.log(peer, words, &out[start..]);
         }
@@ -135,9 +137,11 @@ impl<'a> Session<'a> {
         let parsed = Command::parse(name, arguments).ok();
         let command = parsed.map(|_| String::from_utf8_lossy(name).to_uppercase());
         let key = parsed.and_then(Command::key);
+
         let code =
             reply.strip_prefix(b"-").and_then(|text| text.split(|byte| *byte == b' ').next());
         let error = code.and_then(|code| str::from_utf8(code).ok());
+
         let token = self.caller.as_ref().ok().map(|caller| caller.name.as_str());
         info!(target: ACCESS, %peer, token, command, key, error, "redis");
     }
@@ -148,6 +152,7 @@ impl<'a> Session<'a> {
         if !command.is_public() {
             self.caller()?;
         }
+
         match (command, &mut self.queue) {
             (Command::Exec, Some(_)) => Box::pin(self.exec(out)).await,
             (Command::Discard, Some(_)) => {
@@ -219,7 +224,7 @@ impl<'a> Session<'a> {
             // In Redis, 0 means that the expiry was not set.
             Command::Expire { key } => {
                 self.caller()?.check_namespace(key)?;
-                self.service.troubles.note_expiry(key);
+                self.service.failure_log.note_expiry(key);
                 wire::number(out, b':', 0);
             }
             Command::Create { key, value, replies_ok } => {
@@ -316,7 +321,9 @@ impl<'a> Session<'a> {
             return Ok(());
         }
         self.caller()?;
+
         self.version = version;
+
         // The reply is a map of seven entries. Version 2 has no maps, and uses a flat array.
         out.extend_from_slice(if version == 3 { b"%7\r\n" } else { b"*14\r\n" });
         let texts =
@@ -339,7 +346,8 @@ impl<'a> Session<'a> {
             self.requests.record(Outcome::Denied, self.began.elapsed());
             return false;
         }
-        (self.token, self.caller) = (Some(token.into()), caller);
+        self.token = Some(token.into());
+        self.caller = caller;
         true
     }
 
@@ -362,6 +370,7 @@ impl Queue {
         wire::number(&mut self.bytes, b'*', words.len());
         words.iter().for_each(|word| wire::string(&mut self.bytes, word));
         self.len += 1;
+
         let chunks = (self.bytes.capacity() + self.len * REPLY_BYTES) / UNCOUNTED;
         let limit = service.config().limits.answer_memory();
         if chunks * UNCOUNTED > limit {
@@ -371,6 +380,7 @@ impl Queue {
                 limit >> 20
             )));
         }
+
         while self.memory.len() < chunks {
             self.memory.push(service.reserve(UNCOUNTED)?);
         }

@@ -74,7 +74,7 @@ fn a_replica_without_its_store_closes_the_connection_and_names_the_window() {
 }
 
 #[test]
-fn a_borrower_is_heard_over_the_limit_of_connections() {
+fn a_borrower_is_served_over_the_connection_limit() {
     let server = without_store("max-connections = 1");
     let mut other = Peer::connect(&server.redis);
     assert_eq!(other.command("PING"), "+PONG");

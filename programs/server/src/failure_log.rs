@@ -1,5 +1,5 @@
-//! Logs why clients get no numbers or node ids. Requests and health reports notice the same trouble many
-//! times a second, so each subject gets one line a minute at most.
+//! Logs why clients get no numbers or node ids. Requests and health reports notice the same failure
+//! many times per second, so each subject is logged at most once per minute.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -18,7 +18,7 @@ const INTERVAL: Duration = Duration::from_secs(60);
 /// At most this many sequences are logged in one interval, because clients choose the names.
 const MAX_SUBJECTS: usize = 100;
 
-pub(crate) struct Troubles {
+pub(crate) struct FailureLog {
     place: Place,
     /// When each subject was last logged.
     logged: Mutex<HashMap<Subject, Instant>>,
@@ -33,14 +33,14 @@ enum Subject {
     Sequence(String),
 }
 
-impl Troubles {
+impl FailureLog {
     pub(crate) fn new(place: Place) -> Self {
         Self { place, logged: Mutex::default() }
     }
 
     /// Logs an error of a sequence, unless the caller has caused it.
-    pub(crate) fn note(&self, trouble: &Error) {
-        let subject = match trouble {
+    pub(crate) fn note(&self, error: &Error) {
+        let subject = match error {
             Error::Stopped { name, .. } | Error::Exhausted { name, .. } => {
                 Subject::Sequence(name.clone())
             }
@@ -49,7 +49,7 @@ impl Troubles {
             _ => return,
         };
         if self.is_due(subject) {
-            error!("{}", Advice::full(&self.place).message(trouble));
+            error!("{}", Advice::full(&self.place).message(error));
         }
     }
 
@@ -65,8 +65,8 @@ impl Troubles {
         }
     }
 
-    /// `lacks_files` tells whether the limit on open files allows no more connections.
-    pub(crate) fn note_limit_of_connections(&self, limit: usize, lacks_files: bool) {
+    /// `lacks_files` tells whether the open file limit allows no more connections.
+    pub(crate) fn note_connection_limit(&self, limit: usize, lacks_files: bool) {
         if self.is_due(Subject::Connections) {
             let remedy = match lacks_files {
                 true => "raise the open file limit (`ulimit -n`) and restart",
@@ -86,14 +86,16 @@ impl Troubles {
         }
     }
 
-    /// Lets the next trouble be logged at once. Call this after an operator has mended something.
+    /// Lets the next failure be logged at once. Call this after an operator has fixed something.
     pub(crate) fn forget(&self) {
         self.logged().clear();
     }
 
     fn is_due(&self, subject: Subject) -> bool {
-        let (mut logged, now) = (self.logged(), Instant::now());
+        let mut logged = self.logged();
+        let now = Instant::now();
         logged.retain(|_, time| now - *time < INTERVAL);
+
         let has_room = logged.len() < MAX_SUBJECTS || !matches!(subject, Subject::Sequence(_));
         has_room && !logged.contains_key(&subject) && logged.insert(subject, now).is_none()
     }

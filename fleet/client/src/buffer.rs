@@ -83,7 +83,8 @@ impl Buffer {
     #[inline]
     pub(crate) fn take(&mut self, out: &mut [u128]) -> Option<(usize, Duration)> {
         let (batch, expiry) = self.batches.front_mut()?;
-        let (count, expiry) = (batch.take(out), *expiry);
+        let count = batch.take(out);
+        let expiry = *expiry;
         if batch.len() == 0 {
             self.batches.pop_front();
         }
@@ -102,18 +103,23 @@ impl Buffer {
     /// Adjusts the batch size to the rate of use since the last adjustment, and returns how many
     /// values to request. `missing` is the number of values that a waiting caller still needs.
     pub(crate) fn plan_batch(&mut self, missing: usize, now: Duration) -> usize {
-        let (least, most) = (*self.sizes.start(), *self.sizes.end());
+        let least = *self.sizes.start();
+        let most = *self.sizes.end();
+
         // Size the batch to last for one period. The buffer holds up to two batches, so at a steady
         // rate an id is used within two periods, which is at most `max_age / 2`. Ids therefore
         // expire only if the rate of use drops by more than half.
         let period = LONGEST_PERIOD.min(self.max_age / 4);
         let elapsed = now.saturating_sub(self.sized_at).as_nanos().max(1);
         let per_period = self.used as u128 * period.as_nanos() / elapsed;
+
         self.size = usize::try_from(per_period)
             .unwrap_or(usize::MAX)
             .clamp(self.size / 2, self.size.max(self.used.saturating_mul(GROWTH)))
             .clamp(least, most);
-        (self.used, self.sized_at) = (0, now);
+
+        self.used = 0;
+        self.sized_at = now;
         missing.clamp(self.size, most)
     }
 }
@@ -159,7 +165,7 @@ mod tests {
         let mut script = Scripted::new();
         for (rate, seconds, size) in [(1_000, 5, 1_000), (20_000, 2, 5_000), (100, 40, 100)] {
             script.misses(rate * seconds, SECOND / rate);
-            assert_eq!(script.buffer.batch_size(), size, "at {rate} a second");
+            assert_eq!(script.buffer.batch_size(), size, "at {rate} per second");
         }
     }
 

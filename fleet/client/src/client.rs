@@ -30,8 +30,8 @@ pub struct Client {
 }
 
 impl Client {
-    /// A client with default settings. An address has the form `http://host:7474`, and may end in
-    /// the path under which a proxy offers the server.
+    /// Creates a client with default settings. An address has the form `http://host:7474`, and may
+    /// end in the path under which a proxy offers the server.
     ///
     /// # Errors
     /// If there is no address, or an address has another form.
@@ -70,8 +70,8 @@ impl Client {
         self.new_ids(namespace, None)
     }
 
-    /// Like [`ids_in`](Self::ids_in), with a local generator as a fallback. The fallback makes ids
-    /// while the buffer is empty and the servers fail or are [late](Builder::fallback_after).
+    /// Like [`ids_in`](Self::ids_in), with a local generator as a fallback. The fallback generates
+    /// ids while the buffer is empty and the servers fail or are [late](Builder::fallback_after).
     ///
     /// This call blocks until the store has leased a node id to the generator. The lease ends when
     /// the buffer is dropped.
@@ -207,7 +207,7 @@ impl Builder {
         self
     }
 
-    /// Makes the client, without sending a request.
+    /// Creates the client, without sending a request.
     ///
     /// # Errors
     /// If an address, the token or a certificate is malformed, or a setting is out of its range.

@@ -1,4 +1,4 @@
-//! The local generator that makes ids while the servers are failing or slow.
+//! The local generator that generates ids while the servers are failing or slow.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -40,10 +40,12 @@ impl Unstarted {
             let problem = "ids have random bits or data, which a fallback cannot fill; generate them with Ids";
             return Err(Error::Setting(format!("{} {problem}", scheme.name)));
         }
+
         let name = Name::try_new(namespace)
             .map_err(|error| Error::Setting(format!("namespace {namespace:?}: {error}")))?;
         // The servers lease their node ids under the namespace's name, so the fallback must too.
         let scheme = Scheme { name, ..scheme };
+
         // The lease is renewed even while it is unused. Otherwise the first fallback id would have
         // to wait for the store, just when the servers fail.
         Ok(Self { lease: Lease::new(Realm::of(scheme), store).when_idle(Idle::Renew), scheme })
@@ -110,7 +112,8 @@ mod tests {
         let store = FileStore::new(folder.path());
         let mut unstarted = Unstarted::new(Scheme::of::<Snowflake>(), "orders", store).unwrap();
         unstarted.lease = unstarted.lease.rest_after(Duration::from_millis(1));
-        let (generator, mut ends) = (unstarted.start().unwrap().generator, BTreeSet::new());
+        let generator = unstarted.start().unwrap().generator;
+        let mut ends = BTreeSet::new();
         while ends.len() < 3 {
             assert!(!generator.is_resting());
             ends.insert(generator.window_end());

@@ -10,12 +10,12 @@ use crate::error::Error;
 use crate::status::Status;
 use crate::supply::Supply;
 
-/// A buffer of ids from the servers. Make it once and share it: clones use the same buffer.
+/// A buffer of ids from the servers. Create it once and share it: clones use the same buffer.
 ///
 /// The ids are unique, but not ordered between threads or between the batches of different servers.
 ///
-/// An id contains the time at which the server made it, not the time of the call. The id can be
-/// older than the call by up to [`max_age`](crate::Builder::max_age) plus the duration of one
+/// An id contains the time at which the server generated it, not the time of the call. The id can
+/// be older than the call by up to [`max_age`](crate::Builder::max_age) plus the duration of one
 /// request.
 ///
 /// After a fork, the child process starts with an empty buffer.

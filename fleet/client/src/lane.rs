@@ -98,7 +98,7 @@ impl Stamp {
     ///
     /// `fill` writes ids into the slice that it is given. It returns how many it wrote, and the
     /// stamp's number from [`issue`](Self::issue).
-    pub(crate) fn refill(
+    pub(crate) fn fill_lane(
         &self,
         now: Duration,
         fill: impl FnOnce(&mut [u128]) -> Option<(usize, u64)>,
@@ -108,11 +108,14 @@ impl Stamp {
             if !lane.words.is_empty() && age < ABANDONED {
                 return None;
             }
-            let busy = lane.stamp == self.value() && age < BUSY;
+            let is_busy = lane.stamp == self.value() && age < BUSY;
+
             // Move the vector out of the lane, so that the lane is left empty if `fill` panics.
             let mut words = core::mem::take(&mut lane.words);
-            words.resize(if busy { (lane.length * 2).clamp(1, LONGEST) } else { 1 }, 0);
+            let wanted = if is_busy { (lane.length * 2).clamp(1, LONGEST) } else { 1 };
+            words.resize(wanted, 0);
             let (length, stamp) = fill(&mut words)?;
+
             words.truncate(length);
             words.reverse();
             *lane = Lane { stamp, words, length, filled_at: now };
@@ -140,7 +143,7 @@ mod tests {
 
     /// Refills the lane with 0, 1, 2 and so on, and takes the 0.
     fn refill(stamp: &Stamp, now: Duration) -> Option<u128> {
-        stamp.refill(now, |out| {
+        stamp.fill_lane(now, |out| {
             out.iter_mut().zip(0..).for_each(|(place, word)| *place = word);
             Some((out.len(), stamp.issue()))
         })

@@ -39,7 +39,8 @@ use crate::error::Error;
 const USUAL_WINDOW_MILLIS: u64 = 10_000;
 
 /// The replicas of an `idgen serve` that lends node ids, as a [`Store`](idgen_lease::Store). Ids are
-/// made in this process, which needs no connection to the real store. Clones share their connections.
+/// generated in this process, which needs no connection to the real store. Clones share their
+/// connections.
 ///
 /// A lender has no reserve, and lends no fixed node ids and no blocks. Its schemes must have a time.
 ///
@@ -106,7 +107,7 @@ impl Lender {
         exposed.map(warning).collect()
     }
 
-    /// A text that tells the lender's fleet from others. It is `None` if no replica answers, or if
+    /// Returns a string that identifies the lender's fleet, or `None` if no replica answers, or if
     /// they are too old to tell.
     #[doc(hidden)]
     #[must_use]

@@ -108,6 +108,7 @@ impl Refill {
         if state.order.is_none() {
             self.wake_fetcher.notify_one();
         }
+
         state.order = state.order.max(Some(missing));
         state.ordered_at.get_or_insert(now);
         Ok(())
@@ -164,6 +165,7 @@ impl Refill {
         while let Some(count) = self.next_order() {
             let era = restore::era();
             let fetched = rotation.fetch(count);
+
             let mut state = self.lock();
             match fetched {
                 // The snapshot may contain this answer. The waiting callers order another batch.
@@ -171,10 +173,13 @@ impl Refill {
                 Ok(batch) => {
                     state.buffer.push(batch, SystemClock.monotonic());
                     state.batches += 1;
-                    (state.order, state.ordered_at, state.outage) = (None, None, None);
+                    state.order = None;
+                    state.ordered_at = None;
+                    state.outage = None;
                 }
                 Err(outage) => state.outage = Some(outage),
             }
+
             drop(state);
             self.changed.notify(usize::MAX);
         }
@@ -188,7 +193,8 @@ impl Refill {
             None => NEVER,
         });
         state.fetcher_runs = due.is_some();
-        let (now, missing) = (due?, state.order.take().unwrap_or(0));
+        let now = due?;
+        let missing = state.order.take().unwrap_or(0);
         Some(state.buffer.plan_batch(missing, now))
     }
 
@@ -198,6 +204,7 @@ impl Refill {
             let (mut state, due) = self.sleep_until(&self.wake_timer, alarm);
             state.timer_runs = due.is_some();
             let Some(now) = due else { return };
+
             if state.revoke_lanes_at <= now {
                 state.revoke_lanes_at = NEVER;
                 self.stamp.revoke();
@@ -223,14 +230,17 @@ impl Refill {
     ) -> (MutexGuard<'_, State>, Option<Duration>) {
         let idle_at = SystemClock.monotonic() + IDLE;
         let mut state = self.lock();
+
         loop {
-            let (now, alarm) = (SystemClock.monotonic(), alarm(&state));
+            let now = SystemClock.monotonic();
+            let alarm = alarm(&state);
             if state.closed || (alarm == NEVER && idle_at <= now) {
                 return (state, None);
             }
             if alarm <= now {
                 return (state, Some(now));
             }
+
             let woken = wake.wait_timeout(state, IDLE.min(alarm - now));
             state = woken.unwrap_or_else(PoisonError::into_inner).0;
         }

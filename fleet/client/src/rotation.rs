@@ -62,10 +62,12 @@ impl Rotation {
     /// Fetches up to `count` values, and tries each server at most once. Servers that failed
     /// recently (those whose circuit breaker is open) are tried last.
     pub(crate) fn fetch(&mut self, count: usize) -> Result<Batch, Outage> {
-        let (now, servers) = (SystemClock.monotonic(), self.servers.len());
+        let now = SystemClock.monotonic();
+        let servers = self.servers.len();
         let mut order: Vec<_> = (0..servers).map(|offset| (self.turn + offset) % servers).collect();
         order.retain(|&index| self.breaker(index).retry_at <= now);
         order.sort_by_cached_key(|&index| self.breaker(index).is_open(now));
+
         for index in order {
             match self.fetch_from(index, count) {
                 Ok(batch) => {
@@ -81,20 +83,25 @@ impl Rotation {
                 }
             }
         }
+
         Err(self.outage())
     }
 
     fn fetch_from(&mut self, index: usize, count: usize) -> Result<Batch, Failure> {
-        let (server, now) = (&mut self.servers[index], SystemClock.monotonic());
+        let server = &mut self.servers[index];
+        let now = SystemClock.monotonic();
         if server.scheme_checked_until <= now {
             self.source.check_scheme(&self.transport, index)?;
             server.scheme_checked_until = now + SCHEME_CHECK_LASTS;
         }
+
         loop {
-            let (count, began) = (count.min(server.ceiling.count), SystemClock.monotonic());
+            let count = count.min(server.ceiling.count);
+            let began = SystemClock.monotonic();
             let result = self.source.fetch(&self.transport, index, count);
             let now = SystemClock.monotonic();
             let was_quick = now - began <= self.transport.timeout / QUICK;
+
             match &result {
                 Err(Failure::Answered { error: Error::Refused { code, .. }, .. })
                     if count > 1 && fewer_may_work(code) =>
@@ -130,6 +137,7 @@ impl Rotation {
         let breakers: Vec<_> = (0..self.servers.len()).map(|index| self.breaker(index)).collect();
         let errors = breakers.iter().filter_map(|breaker| breaker.error.as_ref());
         let refusals: Vec<_> = errors.clone().filter(|error| !error.is_temporary()).collect();
+
         let error = if refusals.len() == breakers.len() {
             refusals[0].clone()
         } else {
@@ -139,6 +147,7 @@ impl Rotation {
             });
             Error::Unavailable(reasons.collect::<Vec<_>>().join("; "))
         };
+
         let retry_at = breakers.iter().map(|breaker| breaker.retry_at).min().unwrap_or_default();
         Outage { error, retry_at }
     }

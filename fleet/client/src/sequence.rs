@@ -7,7 +7,7 @@ use crate::error::Error;
 use crate::status::Status;
 use crate::supply::Supply;
 
-/// A buffer of numbers from a sequence. Make it once and share it: clones use the same buffer.
+/// A buffer of numbers from a sequence. Create it once and share it: clones use the same buffer.
 ///
 /// The numbers are unique and fit an `i64`. If there is only one server, they increase from call to
 /// call.

@@ -78,11 +78,13 @@ impl Source {
     ) -> Result<Batch, Failure> {
         let name = utf8_percent_encode(&self.name, ESCAPED);
         let wrong = |what| unexpected(&transport.addresses[server], &format!("{count} {what}"));
+
         let Some(ids) = &self.ids else {
             let path = format!("/v1/sequences/{name}/numbers?count={count}");
             let body = transport.request(server, Method::POST, &path, 0)?;
             return read_run(&body, count).ok_or_else(|| wrong("numbers").into());
         };
+
         let path = format!("/v1/ids/{name}?count={count}&format=binary");
         let body = transport.request(server, Method::POST, &path, count * size_of::<u128>())?;
         let (batch, node) = (ids.read)(&body, count).ok_or_else(|| wrong("valid ids"))?;
@@ -102,12 +104,14 @@ fn compare_schemes(address: &str, body: &[u8], scheme: &Scheme) -> Result<(), Er
     if !served["layout"].is_string() {
         return Err(unexpected(address, "the description of a generator"));
     }
+
     let epoch = scheme.timebase.map(|base| base.epoch().as_nanos().to_string());
     let properties = [
         ("layout", json!(scheme.layout.to_string())),
         ("epoch_unix_nanos", json!(epoch)),
         ("tick_nanos", json!(scheme.timebase.map(|base| base.tick_nanos()))),
     ];
+
     match properties.into_iter().find(|(key, expected)| served[key] != *expected) {
         None => Ok(()),
         Some((key, expected)) => Err(Error::OtherScheme {
@@ -143,7 +147,8 @@ fn node_if_valid<S: IdScheme>(words: &[impl Word]) -> Option<u64> {
 fn read_run(body: &[u8], count: usize) -> Option<Batch> {
     let run: Value = serde_json::from_slice(body).ok()?;
     let number = |key| u64::try_from(run[key].as_str()?.parse::<i64>().ok()?).ok();
-    let (first, step) = (number("first")?, run["step"].as_u64().filter(|&step| step > 0)?);
+    let first = number("first")?;
+    let step = run["step"].as_u64().filter(|&step| step > 0)?;
     let last = step.checked_mul(count as u64 - 1)?.checked_add(first)?;
     (last == number("last")?).then_some(Batch::Run { first, step, count })
 }

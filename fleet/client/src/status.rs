@@ -16,7 +16,7 @@ pub struct Status {
     pub batches: u64,
     /// Ids that the buffer dropped because of their age.
     pub expired: u64,
-    /// Ids that the fallback made.
+    /// Ids that the fallback generated.
     pub from_fallback: u64,
     /// Why the latest attempt to fetch a batch failed on all servers; `None` after a success.
     pub error: Option<Error>,

@@ -39,6 +39,7 @@ pub(crate) struct Supply {
     transport: Arc<Transport>,
     settings: Settings,
     fallback: Option<Arc<Fallback>>,
+    /// The shared buffer and the threads that fill it. A forked child gets its own.
     refill: PerProcess<Arc<Refill>>,
 }
 
@@ -48,7 +49,7 @@ enum Empty {
     Failed(Error),
     /// A batch has been ordered from the servers, but has not arrived. The caller should wait for
     /// it, and try the local fallback generator at `retry_at`. If the fallback was tried already
-    /// and made no ids, `stall` says why.
+    /// and generated no ids, `stall` says why.
     Pending { retry_at: Duration, stall: Option<Stall> },
 }
 
@@ -65,7 +66,8 @@ impl Supply {
         source: Source,
         fallback: Option<Arc<Fallback>>,
     ) -> Self {
-        let (stamp, refill) = (Arc::new(Stamp::new()), PerProcess::new());
+        let stamp = Arc::new(Stamp::new());
+        let refill = PerProcess::new();
         Self { stamp, source, transport, settings, fallback, refill }
     }
 
@@ -73,18 +75,23 @@ impl Supply {
     /// into its lane (the thread's private supply).
     #[cold]
     pub(crate) fn try_id(&self) -> Option<u128> {
-        let (refill, now) = (self.refill(), SystemClock.monotonic());
-        let from_lane = self.stamp.refill(now, |out| {
+        let refill = self.refill();
+        let now = SystemClock.monotonic();
+
+        let from_lane = self.stamp.fill_lane(now, |out| {
             let mut state = refill.lock();
             let (count, expiry) = self.attempt(&mut state, out, 1, now).ok()?;
             if count > 1 {
                 refill.revoke_lanes_by(&mut state, expiry).ok()?;
             }
+
             let stamp = self.stamp.issue();
             // A restore may have reset the stamp since these ids left the buffer.
             fence(Ordering::SeqCst);
             (state.era == idgen_fork::era()).then_some((count, stamp))
         });
+
+        // If the lane could not be filled, take a single id from the shared buffer.
         from_lane.or_else(|| {
             let mut out = [0];
             self.attempt(&mut refill.lock(), &mut out, 1, now).ok().map(|_| out[0])
@@ -94,7 +101,9 @@ impl Supply {
     /// Takes a number without waiting. Unlike ids, numbers are not set aside for each thread,
     /// because any that a thread left unused would become gaps in the sequence.
     pub(crate) fn try_number(&self) -> Option<u128> {
-        let (mut state, mut out) = (self.refill().lock(), [0]);
+        let mut state = self.refill().lock();
+        let mut out = [0];
+
         // `attempt` needs the current time, to drop expired ids and to order a batch. Numbers never
         // expire. So skip `attempt`, and save a clock read, if a batch is already ordered or the
         // buffer is still full enough.
@@ -118,7 +127,8 @@ impl Supply {
     }
 
     pub(crate) fn many<T>(&self, count: usize, typed: impl Fn(u128) -> T) -> Result<Vec<T>, Error> {
-        let (mut values, mut chunk) = (self.begin_batch(count, &typed)?, vec![0; count.min(CHUNK)]);
+        let mut values = self.begin_batch(count, &typed)?;
+        let mut chunk = vec![0; count.min(CHUNK)];
         while let missing @ 1.. = count - values.len() {
             let taken = self.wait(&mut chunk[..missing.min(CHUNK)], missing)?;
             values.extend(chunk[..taken].iter().copied().map(&typed));
@@ -131,7 +141,8 @@ impl Supply {
         count: usize,
         typed: impl Fn(u128) -> T,
     ) -> Result<Vec<T>, Error> {
-        let (mut values, mut chunk) = (self.begin_batch(count, &typed)?, vec![0; count.min(CHUNK)]);
+        let mut values = self.begin_batch(count, &typed)?;
+        let mut chunk = vec![0; count.min(CHUNK)];
         while let missing @ 1.. = count - values.len() {
             let taken = self.wait_async(&mut chunk[..missing.min(CHUNK)], missing).await?;
             values.extend(chunk[..taken].iter().copied().map(&typed));
@@ -213,8 +224,10 @@ impl Supply {
         deadline: &mut Option<Duration>,
     ) -> Result<ControlFlow<usize, (EventListener, Duration)>, Error> {
         let refill = self.refill();
-        let (mut state, now) = (refill.lock(), SystemClock.monotonic());
+        let mut state = refill.lock();
+        let now = SystemClock.monotonic();
         let deadline = *deadline.get_or_insert(now.saturating_add(self.settings.max_wait));
+
         match self.attempt(&mut state, out, wanted, now) {
             Ok((count, _)) => Ok(ControlFlow::Break(count)),
             Err(Empty::Failed(error)) => Err(error),
@@ -241,12 +254,15 @@ impl Supply {
         state.buffer.drop_expired(now);
         let missing = wanted.saturating_sub(state.buffer.len());
         let taken = state.buffer.take(out);
-        let due = state.buffer.needs_batch(now);
-        let ordered = if due { self.refill().order(state, missing, now) } else { Ok(()) };
+
+        // Failing to order a batch matters only if the buffer had no values either.
+        let needs_batch = state.buffer.needs_batch(now);
+        let ordered = if needs_batch { self.refill().order(state, missing, now) } else { Ok(()) };
         if let Some(taken) = taken {
             return Ok(taken);
         }
         ordered?;
+
         // If the servers refuse us with a permanent error, report it. Using the fallback would hide
         // a problem that the operator has to correct.
         let refusal = state.outage.as_ref().filter(|outage| !outage.error.is_temporary());
@@ -273,6 +289,7 @@ impl Supply {
         if state.outage.is_none() && now < late_at {
             return Err(Empty::Pending { retry_at: late_at, stall: None });
         }
+
         fallback.check()?;
         let stalled = |stall| Empty::Pending { retry_at: now + FALLBACK_POLL, stall: Some(stall) };
         let count = fallback.try_fill(out).map_err(stalled)?;

@@ -78,6 +78,7 @@ impl Transport {
         if addresses.is_empty() {
             return Err(Error::Setting("the client needs the address of a server".into()));
         }
+
         // Give each phase of a request its own timeout. An overall timeout would also cover DNS
         // lookups, and ureq can time out a lookup only by starting a thread for it.
         let config = Config::builder()
@@ -91,6 +92,7 @@ impl Transport {
             .user_agent(concat!("idgen-client/", env!("CARGO_PKG_VERSION")));
         #[cfg(feature = "tls")]
         let config = config.tls_config(tls_config(credentials.roots_pem.as_deref())?);
+
         Ok(Self {
             addresses: addresses.iter().map(|text| base_url(text)).collect::<Result<_, _>>()?,
             authorization: credentials.token.as_deref().map(bearer).transpose()?,
@@ -116,6 +118,7 @@ impl Transport {
         let address = &self.addresses[server];
         self.contact(server).breaker.begin_request(SystemClock.monotonic() + self.timeout);
         let answer = self.exchange(method, &format!("{address}{path}"), id_bytes + TEXT_BYTES);
+
         let mut contact = self.contact(server);
         match answer {
             Ok(answer) => {
@@ -142,9 +145,10 @@ impl Transport {
         if let Some(authorization) = &self.authorization {
             request = request.header(AUTHORIZATION, authorization);
         }
+
         let agent = &self.connections().agent;
         let answer = match method {
-            // An empty text gives `Content-Length: 0`, which some proxies require of a POST.
+            // An empty string gives `Content-Length: 0`, which some proxies require of a POST.
             Method::POST => agent.run(request.body("")?),
             _ => agent.run(request.body(())?),
         };
@@ -162,6 +166,7 @@ impl Transport {
         let request = Request::builder().method(method).uri(url);
         let request = request.header(AUTHORIZATION, authorization);
         let request = request.header(CONTENT_TYPE, "application/json").body(json)?;
+
         let agent = &self.connections().agent;
         let request = agent.configure_request(request).timeout_global(Some(self.timeout)).build();
         read_whole(agent.run(request)?, LENDER_BYTES)
@@ -186,6 +191,7 @@ fn successful_body(address: &str, answer: Response<Vec<u8>>) -> Result<Vec<u8>, 
     if status == 200 {
         return Ok(answer.into_body());
     }
+
     let json: Value = serde_json::from_slice(answer.body()).unwrap_or_default();
     let field = |name| json["error"][name].as_str().map(printable);
     let message =
@@ -216,6 +222,7 @@ fn base_url(address: &str) -> Result<String, Error> {
         let problem = "an address cannot contain @, ? or #; pass a token to Builder::token";
         return Err(Error::Setting(problem.into()));
     }
+
     let address = address.trim().trim_end_matches('/');
     let uri = address.parse::<Uri>().ok().filter(has_host_and_valid_port);
     let problem = match uri.as_ref().and_then(Uri::scheme_str) {
@@ -239,7 +246,9 @@ pub(crate) fn bearer(token: &str) -> Result<HeaderValue, Error> {
     // A variable that was filled from a file has the file's byte-order mark.
     let token = token.trim_start_matches('\u{feff}').trim();
     let is_usable = !token.is_empty() && token.is_ascii();
-    let value = HeaderValue::try_from(format!("Bearer {token}")).ok().filter(|_| is_usable);
+    let value =
+        if is_usable { HeaderValue::try_from(format!("Bearer {token}")).ok() } else { None };
+
     let problem = "the token is empty, or contains a control character or a non-ASCII character";
     let mut value = value.ok_or_else(|| Error::Setting(problem.into()))?;
     value.set_sensitive(true);
@@ -267,6 +276,7 @@ fn tls_config(roots_pem: Option<&[u8]>) -> Result<ureq::tls::TlsConfig, Error> {
         }
         roots = RootCerts::new_with_certs(&certificates);
     }
+
     #[expect(deprecated, reason = "the stores use ring too; a second library doubles the build")]
     let ring = || rustls::crypto::ring::default_provider().into();
     let ciphers = CryptoProvider::get_default().cloned().unwrap_or_else(ring);
@@ -294,7 +304,8 @@ mod tests {
 
     #[test]
     fn errors_do_not_show_secrets() {
-        let errors = ["http://a:secret@host", "host;token=secret"].map(|it| base_url(it).err());
+        let errors =
+            ["http://a:secret@host", "host;token=secret"].map(|address| base_url(address).err());
         let mut errors = errors.into_iter().chain([bearer("secret\r\nX: y").err()]);
         assert!(errors.all(|error| !error.unwrap().to_string().contains("secret")));
     }

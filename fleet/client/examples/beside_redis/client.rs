@@ -24,8 +24,11 @@ pub(crate) fn report(
     sample: &mut Sample,
 ) -> Result<()> {
     let builder = Client::builder([format!("http://{server}")]);
-    let (default, large) = (builder.clone().build()?, builder.batch_sizes(BATCH..=BATCH).build()?);
-    let (many, mut times) = (sample.room / 2, Vec::new());
+    let default = builder.clone().build()?;
+    let large = builder.batch_sizes(BATCH..=BATCH).build()?;
+
+    let many = sample.room / 2;
+    let mut times = Vec::new();
     for _ in 0..rounds {
         let ids = [&large, &default].map(|client| client.ids_in::<Snowflake>(namespace));
         let numbers = [&large, &default].map(|client| client.sequence("throughput"));
@@ -38,6 +41,7 @@ pub(crate) fn report(
             nanos(sample, many, || numbers[1].take())?,
         ]);
     }
+
     let time = |index: usize| median(times.iter().map(|round| round[index]));
     println!("\n| Rust client, one thread | from the buffer, ns | {many} calls with waits, ns |");
     println!("|---|--:|--:|");
@@ -48,7 +52,7 @@ pub(crate) fn report(
 
 /// Returns the time of a call that is served from the buffer, in nanoseconds.
 ///
-/// While the calls use up one batch, the server is making the next. On a machine with few cores,
+/// While the calls use up one batch, the server generates the next. On a machine with few cores,
 /// that slows some of the calls down. To leave those out, this function times the calls in `SLICES`
 /// groups and takes the median.
 fn buffered_nanos(

@@ -59,6 +59,7 @@ impl Job {
             Format::Json | Format::Binary => http_reply(bytes)?,
         };
         let Some((body, length)) = reply else { return Ok(None) };
+
         match self.format {
             Format::Json => ids.push(serde_json::from_slice::<OneId<'_>>(body)?.ids[0].parse()?),
             Format::Binary if body.len() == self.ids_per_reply * 8 => {
@@ -99,6 +100,7 @@ fn http_reply(bytes: &[u8]) -> Result<Option<(&[u8], usize)>> {
     let mut headers = [httparse::EMPTY_HEADER; 16];
     let mut head = httparse::Response::new(&mut headers);
     let httparse::Status::Complete(start) = head.parse(bytes)? else { return Ok(None) };
+
     let length = head.headers.iter().find(|line| line.name.eq_ignore_ascii_case("content-length"));
     let (Some(200), Some(length)) = (head.code, length) else {
         return Err(String::from_utf8_lossy(bytes).into());

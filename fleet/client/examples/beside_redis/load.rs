@@ -23,10 +23,12 @@ pub(crate) fn ids_per_second(
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
     let connecting = (0..connections).map(|_| TcpStream::connect(job.address));
     let mut streams = runtime.block_on(try_join_all(connecting))?;
+
     let room = sample.room;
     sample.rate(|ids| {
         let round = Round { job, ids: ids.into(), room, end: SystemClock.monotonic() + length };
-        let running: FuturesUnordered<_> = streams.iter_mut().map(|to| round.run(to)).collect();
+        let running: FuturesUnordered<_> =
+            streams.iter_mut().map(|stream| round.run(stream)).collect();
         runtime.block_on(running.try_collect())
     })
 }
@@ -42,9 +44,12 @@ impl Round<'_> {
     async fn run(&self, stream: &mut TcpStream) -> Result<()> {
         stream.set_nodelay(true)?;
         let mut bytes = Vec::with_capacity(128 * 1_024);
+
         loop {
             stream.write_all(self.job.request.as_bytes()).await?;
-            let (mut awaited, mut start) = (self.job.replies, 0);
+
+            let mut awaited = self.job.replies;
+            let mut start = 0;
             while awaited > 0 {
                 if stream.read_buf(&mut bytes).await? == 0 {
                     return Err(format!("{} closed a connection", self.job.address).into());
@@ -53,9 +58,11 @@ impl Round<'_> {
                 while awaited > 0
                     && let Some(length) = self.job.read_reply(&bytes[start..], &mut ids)?
                 {
-                    (awaited, start) = (awaited - 1, start + length);
+                    awaited -= 1;
+                    start += length;
                 }
             }
+
             bytes.clear();
             if self.ids.borrow().len() >= self.room || SystemClock.monotonic() >= self.end {
                 return Ok(());

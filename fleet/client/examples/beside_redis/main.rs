@@ -63,6 +63,7 @@ struct Row {
 fn main() -> Result<()> {
     let arguments = Arguments::parse();
     let mut sample = Sample::with_room(usize::from(arguments.millis) * 32_000);
+
     println!("| job | connections | idgen, M ids/s | Redis, M ids/s | ratio | lowest, highest |");
     println!("|---|--:|--:|--:|--:|--:|");
     for row in rows(&arguments).iter().filter(|row| row.name.contains(&arguments.only)) {
@@ -71,7 +72,9 @@ fn main() -> Result<()> {
     if "Rust client".contains(&arguments.only) {
         client::report(arguments.http, BLOCK, arguments.rounds, &mut sample)?;
     }
-    let (rounds, checked) = (arguments.rounds, sample.checked());
+
+    let rounds = arguments.rounds;
+    let checked = sample.checked();
     println!("\nMedians of {rounds} rounds. No round had a duplicate; {checked} ids were checked.");
     Ok(())
 }
@@ -109,11 +112,14 @@ fn compare(row: &Row, arguments: &Arguments, sample: &mut Sample) -> Result<()> 
         let mut rate = |job| load::ids_per_second(job, *connections, length, sample);
         Ok([rate(&row.ours)?, rate(&row.redis)?])
     };
+
     both(length / 4)?;
     let rates = (0..arguments.rounds).map(|_| both(length)).collect::<Result<Vec<_>>>()?;
+
     let [ours, redis] = [0, 1].map(|side| median(rates.iter().map(|pair| pair[side])) / 1e6);
     let ratios = || rates.iter().map(|[ours, redis]| ours / redis);
-    let (lowest, highest) = (ratios().fold(f64::MAX, f64::min), ratios().fold(0.0, f64::max));
+    let lowest = ratios().fold(f64::MAX, f64::min);
+    let highest = ratios().fold(0.0, f64::max);
     println!(
         "| {name} | {connections} | {ours:.3} | {redis:.3} | {:.2} | {lowest:.2}, {highest:.2} |",
         median(ratios()),

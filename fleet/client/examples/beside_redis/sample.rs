@@ -27,6 +27,7 @@ impl Sample {
         let began = SystemClock.monotonic();
         round(&mut self.ids)?;
         let elapsed = SystemClock.monotonic() - began;
+
         self.ids.sort(); // the stable sort is fast on batches that are already sorted
         if let Some(pair) = self.ids.windows(2).find(|pair| pair[0] == pair[1]) {
             return Err(format!("{} was issued twice", pair[0]).into());

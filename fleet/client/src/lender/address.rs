@@ -23,10 +23,15 @@ impl Address {
         if hosts.contains(['@', '#']) {
             return Err(invalid("cannot contain @ or #; put the token in IDGEN_TOKEN"));
         }
+
         let mut address = Self::default();
         let mut scheme = None;
         for host in hosts.split(',').map(str::trim) {
-            let (own, host) = host.split_once("://").map_or((None, host), |it| (Some(it.0), it.1));
+            // A host without a scheme inherits that of the host before it.
+            let (own, host) = match host.split_once("://") {
+                Some((own, host)) => (Some(own), host),
+                None => (None, host),
+            };
             scheme = own.map(str::to_ascii_lowercase).or(scheme);
             match scheme.as_deref() {
                 Some(scheme @ ("http" | "https")) if !host.is_empty() => {
@@ -35,10 +40,13 @@ impl Address {
                 _ => return Err(invalid("must have the form https://ids-1:7474,ids-2:7474")),
             }
         }
+
         for option in options.split('&').filter(|option| !option.is_empty()) {
             address.set(option)?;
         }
-        if address.authority_file.is_some() && address.replicas.iter().any(|it| is_plain(it)) {
+        if address.authority_file.is_some()
+            && address.replicas.iter().any(|replica| is_plain(replica))
+        {
             return Err(invalid("has ssl-ca=, but http:// is not encrypted; use https://"));
         }
         Ok(address)

@@ -13,7 +13,7 @@ use crate::error::printable;
 #[derive(Clone, Debug)]
 pub(super) struct Answer {
     pub(super) ticket: String,
-    /// That of the request. Earlier lenders leave it out.
+    /// The request's nonce. Older lenders omit it.
     pub(super) nonce: Option<String>,
     pub(super) shape: Shape,
     /// The store's time.
@@ -41,7 +41,7 @@ pub(super) struct Shape {
     fields: String,
     epoch: UnixTime,
     tick_nanos: u64,
-    /// Those of the tick, the node id and the sequence.
+    /// The bit masks of the tick, the node id and the sequence.
     masks: [u128; 3],
     constant: u128,
 }
@@ -55,10 +55,12 @@ impl Answer {
         if !windows.is_sorted_by(|earlier, later| earlier.until <= later.from) {
             return None;
         }
+
         let nonce = match json.get("nonce") {
             Some(nonce) => Some(nonce.as_str()?.into()),
             None => None,
         };
+
         let millis = |key| u32::try_from(json[key].as_u64()?).ok().map(u64::from);
         Some(Self {
             ticket: json["ticket"].as_str().filter(|ticket| !ticket.is_empty())?.into(),
@@ -83,19 +85,26 @@ impl Shape {
             fields: layout.to_string(),
             epoch: timebase.epoch(),
             tick_nanos: timebase.tick_nanos(),
-            masks: [mask(|it| it.tick), mask(|it| it.node), mask(|it| it.sequence)],
+            masks: [
+                mask(|parts| parts.tick),
+                mask(|parts| parts.node),
+                mask(|parts| parts.sequence),
+            ],
             constant: layout.pack(Parts::default()).unwrap_or_default(),
         }
     }
 
     /// Whether both give the same ids. The names of fields do not count.
     pub(super) fn has_same_ids(&self, other: &Self) -> bool {
-        let numbers = |it: &Self| (it.bits, it.epoch, it.tick_nanos, it.masks, it.constant);
-        // Masks do not show in which order the fields of one part stand.
-        let places = |it: &Self| {
-            let layout = it.fields.parse::<Layout>().ok()?;
+        let numbers =
+            |shape: &Self| (shape.bits, shape.epoch, shape.tick_nanos, shape.masks, shape.constant);
+
+        // A part can consist of several fields, and its mask does not show their order.
+        let places = |shape: &Self| {
+            let layout = shape.fields.parse::<Layout>().ok()?;
             Some((0..layout.width()).map(|bit| layout.unpack(1 << bit)).collect::<Vec<_>>())
         };
+
         numbers(self) == numbers(other)
             && places(self).zip(places(other)).is_none_or(|(ours, theirs)| ours == theirs)
     }
@@ -110,13 +119,15 @@ impl Shape {
             masks: [hex("tick_mask")?, hex("node_mask")?, hex("sequence_mask")?],
             constant: hex("constant")?,
         };
+        // No bit may belong to two masks, or to a mask and the constant.
         let join = |used: u128, &mask: &u128| (used & mask == 0).then_some(used | mask);
         shape.masks.iter().try_fold(shape.constant, join).map(|_| shape.clone())
     }
 
     fn read_window(&self, json: &Value) -> Option<LentWindow> {
-        let (node, from, until) =
-            (number(&json["node"])?, number(&json["from"])?, number(&json["until"])?);
+        let node = number(&json["node"])?;
+        let from = number(&json["from"])?;
+        let until = number(&json["until"])?;
         let fits = |value: u64, mask: u128| u64::BITS - value.leading_zeros() <= mask.count_ones();
         let [tick_mask, node_mask, _] = self.masks;
         (from < until && fits(until - 1, tick_mask) && fits(node, node_mask))

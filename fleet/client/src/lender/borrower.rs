@@ -1,7 +1,7 @@
 //! A borrower's side of the protocol in `docs/reference/lending.md`, without sockets, threads or
 //! clocks. It decides which request is due, and which windows are valid.
 //!
-//! It keeps the rules 1, 2, 5 and 6. The generator keeps rule 4, and has its own clock.
+//! It implements that page's rules 1, 2, 5 and 6. The generator implements rule 4 with its own clock.
 
 use core::time::Duration;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -38,9 +38,9 @@ pub(super) struct Request {
     pub(super) ticket: Option<String>,
 }
 
-/// Why the last round brought no answer.
+/// Why the last round of requests, one to each replica, brought no answer.
 #[derive(Clone, Debug)]
-pub(super) enum Trouble {
+pub(super) enum RoundFailure {
     /// No replica could be reached.
     Unreachable(Vec<Miss>),
     /// A retry may help.
@@ -64,7 +64,7 @@ pub(super) struct Borrower {
     era: u64,
     session: Session,
     is_in_flight: bool,
-    trouble: Option<Trouble>,
+    failure: Option<RoundFailure>,
 }
 
 /// What a restored or forked copy must drop.
@@ -92,7 +92,9 @@ impl Session {
         if self.ticket.is_some() {
             return LONGEST_PAUSE; // a longer pause could cost the window
         }
-        // Starts that were refused together must not come back together. The nonce is random.
+
+        // Add jitter, so that borrowers that were refused together do not retry together. The
+        // nonce is the source of randomness.
         let hasher = BuildHasherDefault::<DefaultHasher>::new();
         let random = hasher.hash_one((&self.nonce, self.failed_rounds)).to_le_bytes()[0];
         let least = asked.min(LONGEST_RETRY_AFTER);
@@ -111,7 +113,7 @@ impl Borrower {
             era: now.era,
             session: Session::default(),
             is_in_flight: false,
-            trouble: None,
+            failure: None,
         }
     }
 
@@ -126,6 +128,7 @@ impl Borrower {
         if self.is_stopped || self.is_in_flight || now.monotonic < self.session.due {
             return None;
         }
+
         self.is_in_flight = true;
         let nonce = self.session.nonce.get_or_insert_with(fresh_nonce).clone();
         Some(Request { replica: self.replica, nonce, ticket: self.session.ticket.clone() })
@@ -138,6 +141,7 @@ impl Borrower {
         if session.nonce.is_none() {
             return; // a restore has dropped the request
         }
+
         match outcome {
             Ok(Answer { nonce: Some(nonce), .. }) if Some(&nonce) != session.nonce.as_ref() => {
                 self.fail(Miss::new("a replica", Some(200), OTHER_NONCE), now.monotonic);
@@ -170,18 +174,18 @@ impl Borrower {
     /// Whether a replica of the last round had more requests than it could serve.
     pub(super) fn is_lender_busy(&self) -> bool {
         let is_busy = |miss: &Miss| miss.code == "busy";
-        matches!(&self.trouble, Some(Trouble::Unavailable(misses)) if misses.iter().any(is_busy))
+        matches!(&self.failure, Some(RoundFailure::Unavailable(misses)) if misses.iter().any(is_busy))
     }
 
     /// The store's window, if a replica of the last round has said that a start can take that long.
     pub(super) fn awaited_window(&self) -> Option<Duration> {
-        let Some(Trouble::Unavailable(misses)) = &self.trouble else { return None };
+        let Some(RoundFailure::Unavailable(misses)) = &self.failure else { return None };
         let millis = misses.iter().filter_map(|miss| miss.window_ms).max()?;
         Some(Duration::from_millis(millis.into()))
     }
 
-    pub(super) const fn trouble(&self) -> Option<&Trouble> {
-        self.trouble.as_ref()
+    pub(super) const fn failure(&self) -> Option<&RoundFailure> {
+        self.failure.as_ref()
     }
 
     /// Whether an answer, or the failure of all replicas, has ended the last round of requests.
@@ -196,7 +200,7 @@ impl Borrower {
 
     /// Brings the next request forward, for a clock that is ahead of the store's by `lead`. Such a
     /// clock reaches the end of a window early. Requests come at most ten times as often.
-    pub(super) fn hurry(&mut self, lead: Duration) {
+    pub(super) fn expedite(&mut self, lead: Duration) {
         if let Session { answer: Some((answer, arrival)), nonce: None, due, .. } = &mut self.session
         {
             let again = answer.again.saturating_sub(lead).max(answer.again / 10).max(LEAST_AGAIN);
@@ -221,11 +225,11 @@ impl Borrower {
     fn accept(&mut self, answer: Answer, arrival: Duration) {
         self.session = Session { ticket: Some(answer.ticket.clone()), ..Session::default() };
         if self.shape.get_or_insert_with(|| answer.shape.clone()).has_same_ids(&answer.shape) {
-            self.trouble = None;
+            self.failure = None;
             self.session.due = arrival + answer.again.max(LEAST_AGAIN);
             self.session.answer = Some((answer, arrival));
         } else {
-            self.trouble = Some(Trouble::OtherLayout(answer.shape));
+            self.failure = Some(RoundFailure::OtherLayout(answer.shape));
             self.is_stopped = true;
         }
     }
@@ -237,19 +241,21 @@ impl Borrower {
         if session.misses.len() < self.replicas {
             return;
         }
+
         session.due = now + session.pause_after_round();
         session.failed_rounds = session.failed_rounds.saturating_add(1);
+
         let misses = core::mem::take(&mut session.misses);
         let is_replaced = |miss: &Miss| miss.code == "replaced";
         let is_unreachable = |miss: &Miss| miss.status.is_none() && !miss.is_timeout;
-        self.trouble = Some(match self.trouble.take() {
+        self.failure = Some(match self.failure.take() {
             _ if misses.iter().any(is_replaced) => {
-                Trouble::Replaced(misses.into_iter().filter(is_replaced).collect())
+                RoundFailure::Replaced(misses.into_iter().filter(is_replaced).collect())
             }
-            Some(replaced @ Trouble::Replaced(_)) => replaced,
-            _ if misses.iter().all(Miss::is_refusal) => Trouble::Refused(misses),
-            _ if misses.iter().all(is_unreachable) => Trouble::Unreachable(misses),
-            _ => Trouble::Unavailable(misses),
+            Some(replaced @ RoundFailure::Replaced(_)) => replaced,
+            _ if misses.iter().all(Miss::is_refusal) => RoundFailure::Refused(misses),
+            _ if misses.iter().all(is_unreachable) => RoundFailure::Unreachable(misses),
+            _ => RoundFailure::Unavailable(misses),
         });
     }
 }

@@ -1,6 +1,6 @@
-//! A borrower's connections, and the authorities that they trust.
+//! A borrower's connections, and the certificate authorities that they trust.
 //!
-//! After a failed request, the file of `ssl-ca=` is read again, because an operator may have changed it.
+//! After a failed request, the `ssl-ca=` file is read again, because an operator may have changed it.
 
 use core::time::Duration;
 use std::path::{Path, PathBuf};
@@ -25,19 +25,20 @@ pub(super) struct Connections {
 
 struct Pool {
     transport: Transport,
-    /// What the file of authorities contained when the transport was made.
+    /// What the CA file contained when the transport was created.
     authorities: Option<Vec<u8>>,
 }
 
 impl Connections {
     pub(super) fn new(address: &Address) -> Result<Self, Error> {
         if cfg!(not(feature = "tls"))
-            && address.replicas.iter().any(|it| it.starts_with("https://"))
+            && address.replicas.iter().any(|replica| replica.starts_with("https://"))
         {
             let need =
                 "https:// needs idgen's `store-tls` feature, or idgen-client's `tls` feature";
             return Err(Error::Setting(need.into()));
         }
+
         let authority_file = address.authority_file.clone();
         let authorities = authority_file.as_deref().map(read).transpose()?;
         let first = Arc::new(Pool::new(&address.replicas, authorities)?);
@@ -71,9 +72,10 @@ impl Connections {
     /// behind a balancer its idle connections may lead to the same silent replica.
     fn replace(&self, old: &Pool, is_timeout: bool) -> Option<Arc<Pool>> {
         let reread = self.authority_file.as_deref().and_then(|file| read(file).ok());
-        let changed = reread.filter(|it| old.authorities.as_ref() != Some(it));
+        let changed = reread.filter(|pem| old.authorities.as_ref() != Some(pem));
+
         // A file that is half written leaves the old authorities in force.
-        let new = match changed.and_then(|it| Pool::new(self.addresses(), Some(it)).ok()) {
+        let new = match changed.and_then(|pem| Pool::new(self.addresses(), Some(pem)).ok()) {
             Some(new) => new,
             None if is_timeout => Pool::new(self.addresses(), old.authorities.clone()).ok()?,
             None => return None,

@@ -22,8 +22,8 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// A shorter wait for the next window is no failure, because a call outlasts it.
 const SHORT_GAP: Duration = Duration::from_millis(500);
 
-/// The loans that have no hold at the moment. The next start in their realm goes on with them: it
-/// repeats their unanswered request, keeps their pause, or uses their next node id without a request.
+/// The loans that currently have no hold. The next start in the same realm continues with such a
+/// loan: it repeats the unanswered request, keeps the pause, or uses the next node id without asking.
 #[derive(Default)]
 pub(super) struct Spare(PerProcess<Mutex<Vec<Loan>>>);
 
@@ -57,7 +57,7 @@ pub(super) struct LentHold {
     longest_window: Duration,
     /// The era in which the node id was borrowed.
     era: u64,
-    /// Whether the loan goes on with another node id.
+    /// Whether the loan continues with another node id.
     is_reassigned: bool,
 }
 
@@ -93,20 +93,27 @@ impl LentHold {
 
     /// The ticks that the generator can take now, out of those that have been gathered.
     fn hand_out(&mut self, ask: Ask, now: u64) -> Result<Option<Window>, StoreError> {
-        let (next, end) = (self.loan().next_window(now), self.begins());
+        let next = self.loan().next_window(now);
+        let end = self.begins();
         if self.era != restore::era() {
             return Err(self.reassigned());
         }
         self.check_is_listed()?;
+
         let Some(LentWindow { node, from, until }) = next else { return Ok(None) };
         let is_own = node == self.block.first();
-        if from > now && self.last.is_some() && !(is_own && from == end) {
+
+        // A future window that does not continue the current one would make the generator drop the
+        // ticks that it still has.
+        let continues_last = is_own && from == end;
+        if from > now && self.last.is_some() && !continues_last {
             return Ok(None);
         }
         if !is_own {
             self.loan().skip_to(from);
             return Err(self.reassigned());
         }
+
         let start = from.max(ask.from);
         let window = Window::new(start, until.min(start.saturating_add(ask.length))).ok();
         if let Some(window) = window {
@@ -122,7 +129,8 @@ impl LentHold {
     /// An answer replaces the windows. If it lacks ticks that the generator has got, the lease must
     /// stop that generator, and begin again with the answer's windows.
     fn check_is_listed(&mut self) -> Result<(), StoreError> {
-        let (node, since) = (self.block.first(), self.since);
+        let node = self.block.first();
+        let since = self.since;
         let Some(last) = self.last else { return Ok(()) };
         let loan = self.loan();
         // A loan that has stopped has no answer, and its own error says more.
@@ -140,12 +148,15 @@ impl LentHold {
 
     /// Explains why the generator has no window at its tick `now`, although the lender answers.
     fn starved(&mut self, now: u64) -> Option<StoreError> {
-        let (what, is_starting) = (self.block.to_string(), self.last.is_none());
+        let what = self.block.to_string();
+        let is_starting = self.last.is_none();
         let loan = self.loan();
-        let (base, store) = (loan.timebase, loan.store_tick().unwrap_or(now));
+        let base = loan.timebase;
+        let store = loan.store_tick().unwrap_or(now);
         let seconds = |ticks| duration(ticks, base).as_secs_f64();
         let is_far = |ticks| ticks > base.ticks_in(SHORT_GAP).max(1);
         let lead = now.saturating_sub(store);
+
         let why = match loan.next_window(now) {
             Some(next) if !is_starting && !is_far(next.from.saturating_sub(now)) => return None,
             Some(next) => {
@@ -194,14 +205,16 @@ impl Hold for LentHold {
         if let Some(window) = self.hand_out(ask, now)? {
             return Ok(window);
         }
+
         let is_starting = self.last.is_none();
         let loan = self.loan();
         let lead = loan.store_tick().map_or(0, |store| now.saturating_sub(store));
-        loan.borrower.hurry(duration(lead, loan.timebase));
+        loan.borrower.expedite(duration(lead, loan.timebase));
         loan.ask(if is_starting { Duration::MAX } else { PATIENCE });
         if let Some(window) = self.hand_out(ask, now)? {
             return Ok(window);
         }
+
         self.loan().check()?;
         match self.last {
             Some(last) if now < last.end() => Ok(last),
@@ -240,9 +253,10 @@ impl Drop for LentHold {
     fn drop(&mut self) {
         // A lease that fails before its first window tries again at once. With a new loan each time,
         // it would use up the node ids. A spare loan is released when the `Lender` is dropped.
-        let goes_on = self.is_reassigned || self.last.is_none();
-        if let Some(loan) = self.loan.take().filter(|_| goes_on) {
-            self.spare.put(loan);
+        let is_reusable = self.is_reassigned || self.last.is_none();
+        match self.loan.take() {
+            Some(loan) if is_reusable => self.spare.put(loan),
+            _ => {}
         }
     }
 }

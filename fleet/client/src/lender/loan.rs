@@ -12,7 +12,7 @@ use serde_json::json;
 use ureq::http::Method;
 
 use super::answer::{Answer, LentWindow, Shape};
-use super::borrower::{Borrower, Moment, Request, Trouble};
+use super::borrower::{Borrower, Moment, Request, RoundFailure};
 use super::replicas::{Miss, Replicas};
 use crate::source::ESCAPED;
 
@@ -34,7 +34,8 @@ pub(super) struct Loan {
 impl Loan {
     pub(super) fn new(replicas: Arc<Replicas>, realm: Realm, timebase: Timebase) -> Self {
         let shape = Shape::of(&realm.scheme().layout, timebase);
-        let (count, now) = (replicas.addresses().len(), moment(replicas.clock()));
+        let count = replicas.addresses().len();
+        let now = moment(replicas.clock());
         let borrower = Borrower::new(count, replicas.preferred(), Some(shape), now);
         Self { realm, timebase, borrower, clock_offset: None, replicas, spent: BTreeMap::new() }
     }
@@ -53,6 +54,7 @@ impl Loan {
             if let Some(ticket) = ticket {
                 body["ticket"] = ticket.into();
             }
+
             let route = (&Method::POST, &*self.path(""));
             let clock = self.replicas.clock();
             let sent = clock.monotonic();
@@ -60,11 +62,13 @@ impl Loan {
             if let Ok(answer) = &outcome {
                 self.clock_offset = Some(ClockOffset::measure(answer.now, sent, clock));
             }
+
             self.borrower.receive(self.moment(), outcome);
-            if let Some(Trouble::OtherLayout(_)) = self.borrower.trouble() {
+            if let Some(RoundFailure::OtherLayout(_)) = self.borrower.failure() {
                 // The lender never lowers a mark, so a generator may use up what it has got.
                 self.release();
             }
+
             let spent = self.replicas.clock().monotonic() - began;
             if self.borrower.is_between_rounds() || spent >= patience {
                 return;
@@ -84,8 +88,9 @@ impl Loan {
     /// passed.
     pub(super) fn lists(&mut self, node: u64, from: u64, until: u64) -> bool {
         let from = from.max(self.store_tick().unwrap_or(0));
-        let own = self.borrower.windows(self.moment()).iter().filter(|it| it.node == node);
-        let extend = |end, it: &LentWindow| if it.from <= end { it.until.max(end) } else { end };
+        let own = self.borrower.windows(self.moment()).iter().filter(|window| window.node == node);
+        let extend =
+            |end, window: &LentWindow| if window.from <= end { window.until.max(end) } else { end };
         own.fold(from, extend) >= until
     }
 
@@ -107,32 +112,35 @@ impl Loan {
         self.borrower.store_time(self.moment()).map(|time| self.timebase.nearest_tick(time))
     }
 
-    /// The error for the borrower's trouble, if it has any.
+    /// Returns an error if the borrower's last round of requests has failed.
     pub(super) fn check(&self) -> Result<(), StoreError> {
         let declined = |misses, in_short| StoreError::Declined {
             place: self.replicas.place.clone(),
             why: reasons(misses),
             in_short,
         };
-        Err(match self.borrower.trouble() {
+
+        Err(match self.borrower.failure() {
             None => return Ok(()),
-            Some(Trouble::Unreachable(misses) | Trouble::Unavailable(misses)) => {
+            Some(RoundFailure::Unreachable(misses) | RoundFailure::Unavailable(misses)) => {
                 self.unavailable(reasons(misses))
             }
-            Some(Trouble::Refused(misses)) if misses.iter().all(is_wrong_request) => {
+            Some(RoundFailure::Refused(misses)) if misses.iter().all(is_wrong_request) => {
                 let place = &self.replicas.place;
                 let why = format!("{place} lends no node id: {}", reasons(misses));
                 StoreError::Unsupported { why }
             }
-            Some(Trouble::Refused(misses)) => declined(misses, REFUSED),
-            Some(Trouble::Replaced(misses)) => declined(misses, REPLACED),
-            Some(Trouble::OtherLayout(theirs)) if self.spent.is_empty() => StoreError::Foreign {
-                namespace: self.realm.namespace(),
-                theirs: theirs.to_string(),
-                ours: self.realm.describe(),
-                path: self.replicas.place.as_str().into(),
-            },
-            Some(Trouble::OtherLayout(theirs)) => StoreError::Declined {
+            Some(RoundFailure::Refused(misses)) => declined(misses, REFUSED),
+            Some(RoundFailure::Replaced(misses)) => declined(misses, REPLACED),
+            Some(RoundFailure::OtherLayout(theirs)) if self.spent.is_empty() => {
+                StoreError::Foreign {
+                    namespace: self.realm.namespace(),
+                    theirs: theirs.to_string(),
+                    ours: self.realm.describe(),
+                    path: self.replicas.place.as_str().into(),
+                }
+            }
+            Some(RoundFailure::OtherLayout(theirs)) => StoreError::Declined {
                 place: self.replicas.place.clone(),
                 why: format!("{} now has {theirs}; {REPLACED}", self.realm.namespace()),
                 in_short: REPLACED,
@@ -149,8 +157,8 @@ impl Loan {
     /// Stops the borrower, and releases its ticket. Returns whether the lender has confirmed that.
     pub(super) fn release(&mut self) -> bool {
         self.borrower.close(self.moment()).is_some_and(|ticket| {
-            let (route, body) =
-                ((&Method::POST, &*self.path("/release")), json!({ "ticket": ticket }));
+            let route = (&Method::POST, &*self.path("/release"));
+            let body = json!({ "ticket": ticket });
             let is_final = |miss: &Miss| miss.code == "ticket_refused";
             self.replicas.round(route, Some(&body), |_| Some(()), is_final).is_ok()
         })
@@ -186,7 +194,7 @@ fn is_wrong_request(miss: &Miss) -> bool {
 /// The messages of a round. Equal ones are given once.
 fn reasons(misses: &[Miss]) -> String {
     match misses {
-        [first, rest @ ..] if rest.iter().all(|it| it.message == first.message) => {
+        [first, rest @ ..] if rest.iter().all(|miss| miss.message == first.message) => {
             first.message.clone()
         }
         _ => misses.iter().map(Miss::to_string).collect::<Vec<_>>().join("; "),
@@ -196,6 +204,7 @@ fn reasons(misses: &[Miss]) -> String {
 fn holder() -> String {
     let process = format!(":{}", std::process::id());
     let host = idgen_lease::remote::host_name();
-    let host = host.chars().map(|it| if it.is_ascii_graphic() { it } else { '_' });
+    let host =
+        host.chars().map(|character| if character.is_ascii_graphic() { character } else { '_' });
     host.take(MAX_HOLDER - process.len()).chain(process.chars()).collect()
 }

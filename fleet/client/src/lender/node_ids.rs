@@ -9,12 +9,12 @@ use idgen_lease::{Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
 
 use super::Lender;
 use super::answer::LentWindow;
-use super::borrower::Trouble;
+use super::borrower::RoundFailure;
 use super::hold::LentHold;
 use super::loan::Loan;
 
-/// A new store, or one that may have lost writes, grants nothing for a window and 2 s. This much
-/// longer than a window, a start waits.
+/// A new store, or one that may have lost writes, grants nothing for a window and 2 s. A start
+/// therefore waits for a window plus this margin.
 const START_MARGIN: Duration = Duration::from_secs(5);
 
 /// How long a start waits for a lender that is busy with other starts.
@@ -42,11 +42,12 @@ impl Store for Lender {
                 return refuse("node ids only for schemes with a timestamp; use the real store");
             }
         };
+
         let new = || Loan::new(Arc::clone(&self.replicas), *realm, timebase);
         let mut loan = self.spare.take(realm).unwrap_or_else(new);
         let started = self.first_window(&mut loan, events).and_then(|(window, era)| {
             let block =
-                realm.block(window.node, 0).map_err(|it| loan.unavailable(it.to_string()))?;
+                realm.block(window.node, 0).map_err(|error| loan.unavailable(error.to_string()))?;
             Ok((block, window.from, era))
         });
         let (block, first, era) = match started {
@@ -56,10 +57,12 @@ impl Store for Lender {
                 return Err(error);
             }
         };
+
         if let Some(window) = loan.borrower.longest_window() {
             let millis = u64::try_from(window.as_millis()).unwrap_or(u64::MAX);
             self.window_millis.store(millis, Ordering::Relaxed);
         }
+
         let hold = LentHold::new(loan, Arc::clone(&self.spare), block, first, era);
         events(Event::Acquired { block, term: hold.term() });
         Ok(Box::new(hold))
@@ -87,35 +90,42 @@ impl Lender {
     ) -> Result<(LentWindow, u64), StoreError> {
         let clock = self.replicas.clock();
         let began = clock.monotonic();
-        // The trouble of a spare loan is old, so it gets a round of its own.
+
+        // A spare loan may carry an old failure, so always send one round before giving up.
         let mut has_asked = false;
         let mut least_patience = Duration::ZERO;
         let mut knows_wait = false;
+
         loop {
-            let (era, now) = (restore::era(), loan.store_tick().unwrap_or(0));
+            let era = restore::era();
+            let now = loan.store_tick().unwrap_or(0);
             if let Some(window) = loan.next_window(now) {
                 return Ok((window, era));
             }
+
             let longest = loan.borrower.longest_window().unwrap_or_else(|| self.longest_window());
             if loan.borrower.is_lender_busy() {
                 least_patience = least_patience.max(BUSY_START);
             }
             // The store's own wait may have begun after ours, at the end of an outage.
-            if let Some(window) = loan.borrower.awaited_window().filter(|_| !knows_wait) {
+            if !knows_wait && let Some(window) = loan.borrower.awaited_window() {
                 least_patience =
                     least_patience.max(clock.monotonic() - began + window + START_MARGIN);
                 knows_wait = true;
             }
             let patience = least_patience.max(longest + START_MARGIN);
             let left = (began + patience).saturating_sub(clock.monotonic());
-            let may_pass = matches!(loan.borrower.trouble(), None | Some(Trouble::Unavailable(_)));
-            if has_asked && (!may_pass || left.is_zero()) {
+
+            let is_temporary =
+                matches!(loan.borrower.failure(), None | Some(RoundFailure::Unavailable(_)));
+            if has_asked && (!is_temporary || left.is_zero()) {
                 loan.check()?;
                 return Err(loan.unavailable("it has no window for this process yet".into()));
             }
             if has_asked && let Err(error) = loan.check() {
                 events(Event::Failed { error: Arc::new(error) });
             }
+
             let until = clock.monotonic() + loan.borrower.pause(loan.moment()).min(left);
             while let Some(pause) = until.checked_sub(clock.monotonic()) {
                 clock.wait(pause);

@@ -85,7 +85,8 @@ impl Replicas {
         if let Some(simulation) = &self.simulation {
             return format!("{:016x}", simulation.random());
         }
-        let (random, time) = (getrandom::u64().unwrap_or(0), SystemClock.wall().as_nanos());
+        let random = getrandom::u64().unwrap_or(0);
+        let time = SystemClock.wall().as_nanos();
         format!("{random:016x}-{:x}-{:x}", time.unsigned_abs(), std::process::id())
     }
 
@@ -104,8 +105,10 @@ impl Replicas {
         read: impl Fn(&Value) -> Option<T>,
         is_final: impl Fn(&Miss) -> bool,
     ) -> Result<T, Vec<Miss>> {
-        let (first, count) = (self.preferred(), self.addresses().len());
+        let first = self.preferred();
+        let count = self.addresses().len();
         let mut misses = Vec::new();
+
         for index in (first..first + count).map(|index| index % count) {
             match self.ask(index, (method, path), body, &read) {
                 Ok(answer) => return Ok(answer),
@@ -154,6 +157,7 @@ impl Replicas {
                 None => Err(Miss { is_timeout: true, ..Miss::new(replica, None, "no answer") }),
             };
         }
+
         let url = format!("{replica}{path}");
         let send = |token: &_| self.connections.send((method, &url), token, body);
         let token = self.token.header();
@@ -162,6 +166,7 @@ impl Replicas {
             _ => Ok(answer),
         });
         let answer = answer.map_err(|error| Miss::of_failure(replica, &error))?;
+
         let json = serde_json::from_slice(answer.body()).unwrap_or_default();
         match answer.status().as_u16() {
             200 => Ok(json),
@@ -190,7 +195,8 @@ impl Miss {
 
     pub(super) fn of_answer(replica: &str, status: u16, body: &Value) -> Self {
         let field = |name| body["error"][name].as_str().map(printable);
-        let window_ms = body["error"]["window_ms"].as_u64().and_then(|it| u32::try_from(it).ok());
+        let window_ms =
+            body["error"]["window_ms"].as_u64().and_then(|millis| u32::try_from(millis).ok());
         Self {
             replica: replica.into(),
             status: Some(status),

@@ -50,7 +50,8 @@ impl SequenceStore for Lender {
 
 impl Server for Lender {
     fn describe(&self, name: &str) -> Result<Description, Error> {
-        let read = |answer: &Value| read_description(answer).filter(|it| it.name == name);
+        let read =
+            |answer: &Value| read_description(answer).filter(|sequence| sequence.name == name);
         self.ask(&Method::GET, &path(name, ""), None, read).map_err(|misses| error(name, &misses))
     }
 
@@ -59,13 +60,15 @@ impl Server for Lender {
         loop {
             let after = all.last().map_or("", |last| &last.name);
             let path = format!("/v1/sequences?after={}", utf8_percent_encode(after, ESCAPED));
+
             let read = |answer: &Value| {
                 let page = answer["sequences"].as_array()?.iter().map(read_description);
-                let (page, has_more) =
-                    (page.collect::<Option<Vec<_>>>()?, answer["more"].as_bool()?);
+                let page = page.collect::<Option<Vec<_>>>()?;
+                let has_more = answer["more"].as_bool()?;
                 let advances = page.last().is_some_and(|last| last.name.as_str() > after);
                 (advances || !has_more).then_some((page, has_more))
             };
+
             let answer = self.ask(&Method::GET, &path, None, read);
             let (page, has_more) = answer.map_err(|misses| failure(&misses))?;
             all.extend(page);
@@ -86,6 +89,7 @@ impl Server for Lender {
                 }
                 Err(misses) => misses,
             };
+
             match misses.last().map(|miss| miss.code.as_str()) {
                 Some("too_many_ids") if count > least => self.ranges.note_refusal(count),
                 Some("exhausted") if count > least => {}
@@ -112,9 +116,10 @@ impl Server for Lender {
         };
         if let Some(next) = next {
             body["next"] = next.to_string().into();
-            // The server asks before a great leap. No other store does.
+            // The server requires a confirmation for a very large jump. No other store does.
             body["confirm_leap"] = true.into();
         }
+
         let answer = self.ask(&Method::PUT, &path(name, ""), Some(&body), read_description);
         answer.map_err(|misses| error(name, &misses))
     }
@@ -225,7 +230,8 @@ fn failure(misses: &[Miss]) -> Error {
 
 fn read_run(answer: &Value, count: u64) -> Option<Run> {
     let number = |key| u64::try_from(answer[key].as_str()?.parse::<i64>().ok()?).ok();
-    let (first, step) = (number("first")?, Stride::new(1, answer["step"].as_u64()?).ok()?.step());
+    let first = number("first")?;
+    let step = Stride::new(1, answer["step"].as_u64()?).ok()?.step();
     let last = step.checked_mul(count - 1)?.checked_add(first)?;
     (last == number("last")?).then_some(Run { first, count, step })
 }
@@ -239,6 +245,7 @@ fn read_description(answer: &Value) -> Option<Description> {
         None if answer["state"] == "unavailable" => Error::unavailable(why),
         None => Error::Refused { why },
     });
+
     // A later server may have a new kind. That must not hide the other sequences of a list.
     let (kind, limit, error) = match answer["kind"].as_str()?.parse::<Kind>() {
         Ok(kind) => (kind, number("limit")?, error),
@@ -248,6 +255,7 @@ fn read_description(answer: &Value) -> Option<Description> {
             Some(Error::Refused { why: format!("{unknown}; update this program") }),
         ),
     };
+
     let free_at = answer["free_at"].as_str().and_then(|time| time.parse::<jiff::Timestamp>().ok());
     Some(Description {
         name,

@@ -40,7 +40,7 @@ impl Token {
         }
     }
 
-    /// The value of the header `Authorization`. A forked child reads the file again, because its
+    /// The value of the `Authorization` header. A forked child reads the file again, because its
     /// parent may have started long ago.
     pub(super) fn header(&self) -> HeaderValue {
         let in_file = || self.in_file_now().unwrap_or_else(|| self.first.clone());

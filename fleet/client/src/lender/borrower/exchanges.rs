@@ -45,31 +45,32 @@ impl<'a> Stage<'a> {
         }
     }
 
-    fn play(&mut self, step: &str, it: &Value) {
+    fn play(&mut self, step: &str, argument: &Value) {
         match step {
-            "request" => self.expect_request(it),
+            "request" => self.expect_request(argument),
             "no_request" => assert!(self.borrower.request(self.now, String::new).is_none()),
-            "answer" => self.answer(it.clone()),
+            "answer" => self.answer(argument.clone()),
             "refuse" => {
-                self.last_message = it["message"].as_str().unwrap().into();
-                self.reply(it, &json!({ "error": it }));
+                self.last_message = argument["message"].as_str().unwrap().into();
+                self.reply(argument, &json!({ "error": argument }));
             }
             "reply" => {
-                let body = serde_json::from_str(it["text"].as_str().unwrap()).unwrap_or_default();
-                self.reply(it, &body);
+                let body =
+                    serde_json::from_str(argument["text"].as_str().unwrap()).unwrap_or_default();
+                self.reply(argument, &body);
             }
             "silence" => self.borrower.receive(self.now, Err(Miss::new("a", None, "timeout"))),
-            "advance" => self.advance(&it["monotonic_ms"], &it["wall_ms"]),
+            "advance" => self.advance(&argument["monotonic_ms"], &argument["wall_ms"]),
             "restore" => self.now.era += 1,
-            "id" => assert_eq!(json!(self.next_id().map(|id| id.to_string())), it["value"]),
+            "id" => assert_eq!(json!(self.next_id().map(|id| id.to_string())), argument["value"]),
             "no_id" => {
                 assert_eq!(self.next_id(), None);
-                assert_eq!(self.why_no_id(), it);
+                assert_eq!(self.why_no_id(), argument);
             }
             "close" => self.closed = Some(self.borrower.close(self.now)),
             "release" => {
                 let ticket = self.closed.clone().unwrap_or_else(|| self.borrower.close(self.now));
-                assert_eq!(json!(ticket), *it);
+                assert_eq!(json!(ticket), *argument);
             }
             _ => panic!("unknown step"),
         }
@@ -112,6 +113,7 @@ impl<'a> Stage<'a> {
     fn advance(&mut self, monotonic: &Value, wall: &Value) {
         self.now.monotonic += Duration::from_millis(monotonic.as_u64().unwrap());
         self.wall_millis += wall.as_i64().unwrap();
+
         let passed = i64::try_from(self.now.monotonic.as_millis()).unwrap() - 1_000;
         let offset = self.wall_millis - passed;
         if offset - self.least_offset > JUMP_MILLIS {
@@ -122,28 +124,31 @@ impl<'a> Stage<'a> {
     }
 
     fn next_id(&mut self) -> Option<u128> {
-        let layout = Some(&self.layout).filter(|it| !it.is_null())?;
-        let nanos = |it: &Value| it.as_str().unwrap().parse::<i128>().unwrap();
+        let layout = Some(&self.layout).filter(|layout| !layout.is_null())?;
+        let nanos = |number: &Value| number.as_str().unwrap().parse::<i128>().unwrap();
         let mask = |key: &str| u128::from_str_radix(layout[key].as_str().unwrap(), 16).unwrap();
+
         let wall = nanos(&self.file["wall_unix_nanos"]) + i128::from(self.wall_millis) * 1_000_000;
         let tick_nanos = i128::from(layout["tick_nanos"].as_u64().unwrap());
         let now = u64::try_from((wall - nanos(&layout["epoch_unix_nanos"])) / tick_nanos).unwrap();
         let sequence = self.position.filter(|last| last.0 == now).map_or(0, |last| last.1 + 1);
+
         let mut windows = self.borrower.windows(self.now).iter();
         let window = windows.find(|window| (window.from..window.until).contains(&now))?;
         if sequence >> mask("sequence_mask").count_ones() != 0 {
             return None;
         }
+
         self.position = Some((now, sequence));
         let parts = [(now, "tick_mask"), (window.node, "node_mask"), (sequence, "sequence_mask")];
         Some(parts.iter().fold(mask("constant"), |id, part| id | deposit(part.0, mask(part.1))))
     }
 
     fn why_no_id(&self) -> &'static str {
-        match self.borrower.trouble() {
-            Some(Trouble::OtherLayout(_)) => "layout",
+        match self.borrower.failure() {
+            Some(RoundFailure::OtherLayout(_)) => "layout",
             _ if self.closed.is_some() => "closed",
-            Some(Trouble::Refused(misses) | Trouble::Replaced(misses)) => {
+            Some(RoundFailure::Refused(misses) | RoundFailure::Replaced(misses)) => {
                 assert_eq!(misses.last().unwrap().message, self.last_message);
                 "refused"
             }
@@ -165,14 +170,18 @@ fn file() -> Value {
 fn reference_exchanges() {
     let file = file();
     // The other scripts need rule 3.
-    let scripts = file["scripts"].as_array().unwrap().iter().filter(|it| it["store_time"] != true);
+    let scripts =
+        file["scripts"].as_array().unwrap().iter().filter(|script| script["store_time"] != true);
     assert!(scripts.clone().count() > 40);
     for script in scripts {
         let replicas = script["replicas"].as_u64().unwrap_or(1);
         let mut stage = Stage::new(&file, replicas.try_into().unwrap());
         for step in script["steps"].as_array().unwrap() {
             println!("{}: {step}", script["name"]); // the last line shows where a failure is
-            step.as_object().unwrap().iter().for_each(|(step, it)| stage.play(step, it));
+            step.as_object()
+                .unwrap()
+                .iter()
+                .for_each(|(step, argument)| stage.play(step, argument));
         }
     }
 }

@@ -45,7 +45,8 @@ fn acquire(lender: &Lender) -> Box<dyn Hold> {
 /// Asks as a lease does at the tick `now`.
 fn grant(hold: &mut dyn Hold, now: u64) -> Result<(u64, u64), StoreError> {
     let from = hold.begins().max(now);
-    hold.grant(Ask { from, length: now + REACH - from }).map(|it| (it.start(), it.end()))
+    hold.grant(Ask { from, length: now + REACH - from })
+        .map(|window| (window.start(), window.end()))
 }
 
 /// Ends the test without a release, because no replica listens.

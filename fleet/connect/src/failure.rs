@@ -1,11 +1,11 @@
-//! Adds to a failed connection what the driver's error leaves out.
+//! Adds the missing context to a driver's connection errors.
 
 use std::io::{Error, ErrorKind};
 
 use crate::address::Address;
 
-/// Makes the error of a failed connection fit to show: it has no password, and names the way out if
-/// idgen has rejected a certificate. An error of the network keeps its kind.
+/// Prepares a connection error for display: removes the password, and suggests a fix if idgen has
+/// rejected a certificate. A network error keeps its kind.
 #[must_use]
 pub fn explained(address: &Address, error: sqlx::Error) -> sqlx::Error {
     let advice =
@@ -15,6 +15,7 @@ pub fn explained(address: &Address, error: sqlx::Error) -> sqlx::Error {
         error => error.to_string(),
     };
     let shown = format!("{}{advice}", address.without_password(text.as_str().into()));
+
     match error {
         error if shown == text => error,
         sqlx::Error::Io(cause) => Error::new(cause.kind(), shown).into(),

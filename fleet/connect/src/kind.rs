@@ -8,7 +8,7 @@ pub enum Kind {
     Postgres,
     /// MariaDB or MySQL.
     MySql,
-    /// A file of SQLite.
+    /// A SQLite file.
     Sqlite,
     /// Redis or Valkey.
     Redis,
@@ -16,7 +16,7 @@ pub enum Kind {
     Etcd,
     /// ZooKeeper.
     ZooKeeper,
-    /// The API server of Kubernetes.
+    /// The Kubernetes API server.
     Kubernetes,
 }
 

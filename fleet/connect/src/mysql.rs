@@ -12,7 +12,8 @@ use crate::{Fault, failure, pem};
 /// # Errors
 /// If the address is invalid, or names a file for TLS that cannot be read.
 pub fn options(address: &Address) -> Result<MySqlConnectOptions, Fault> {
-    let (target, protection) = (&address.target, &address.protection);
+    let target = &address.target;
+    let protection = &address.protection;
     let server = target.servers.first().ok_or("write :// after mysql")?;
     let mut options =
         MySqlConnectOptions::new().port(server.port).ssl_mode(match protection.level {
@@ -20,11 +21,12 @@ pub fn options(address: &Address) -> Result<MySqlConnectOptions, Fault> {
             Level::Preferred => MySqlSslMode::Preferred,
             Level::Encrypted => MySqlSslMode::Required,
             Level::VerifiedAuthority if !cfg!(feature = "tls") => MySqlSslMode::VerifyCa,
-            // With `VerifyCa`, sqlx would check the name too, and would let rustls choose a provider
-            // of ciphers. That panics in some apps: see `crate::tls`.
+            // With `VerifyCa`, sqlx would check the name too, and would let rustls choose a crypto
+            // provider. That panics in some apps: see `crate::tls`.
             Level::VerifiedAuthority | Level::VerifiedName => MySqlSslMode::VerifyIdentity,
         });
-    // sqlx would report a missing file as a fault of the network.
+
+    // sqlx would report a missing file as a network error.
     let is_required = protection.level >= Level::Encrypted;
     let read = |what, text: &Option<String>| match text {
         Some(text) if is_required => for_driver(what, text).map(Some),
@@ -34,6 +36,7 @@ pub fn options(address: &Address) -> Result<MySqlConnectOptions, Fault> {
     let authority = read("ssl-ca", &protection.authority)?;
     let certificate = read("ssl-cert", &protection.certificate)?;
     let key = read("ssl-key", &protection.key)?;
+
     type Setter = fn(MySqlConnectOptions, &str) -> MySqlConnectOptions;
     let values: [(Option<&String>, Setter); 8] = [
         (server.host.as_ref(), MySqlConnectOptions::host),
@@ -41,17 +44,17 @@ pub fn options(address: &Address) -> Result<MySqlConnectOptions, Fault> {
         (target.user.as_ref(), MySqlConnectOptions::username),
         (target.passwords.first(), MySqlConnectOptions::password),
         (target.database.as_ref(), MySqlConnectOptions::database),
-        (authority.as_ref(), |options, it| match pem::is_inline(it) {
-            true => options.ssl_ca_from_pem(it.into()),
-            false => options.ssl_ca(it),
+        (authority.as_ref(), |options, source| match pem::is_inline(source) {
+            true => options.ssl_ca_from_pem(source.into()),
+            false => options.ssl_ca(source),
         }),
-        (certificate.as_ref(), |options, it| match pem::is_inline(it) {
-            true => options.ssl_client_cert_from_pem(it),
-            false => options.ssl_client_cert(it),
+        (certificate.as_ref(), |options, source| match pem::is_inline(source) {
+            true => options.ssl_client_cert_from_pem(source),
+            false => options.ssl_client_cert(source),
         }),
-        (key.as_ref(), |options, it| match pem::is_inline(it) {
-            true => options.ssl_client_key_from_pem(it),
-            false => options.ssl_client_key(it),
+        (key.as_ref(), |options, source| match pem::is_inline(source) {
+            true => options.ssl_client_key_from_pem(source),
+            false => options.ssl_client_key(source),
         }),
     ];
     for (value, set) in values {
@@ -59,6 +62,7 @@ pub fn options(address: &Address) -> Result<MySqlConnectOptions, Fault> {
             options = set(options, value);
         }
     }
+
     for setting in address.settings.with(Effect::Driver) {
         let value = &setting.url_value;
         options = match &*setting.name {
@@ -68,6 +72,7 @@ pub fn options(address: &Address) -> Result<MySqlConnectOptions, Fault> {
             _ => options.timezone(value.clone()),
         };
     }
+
     // Logins by IAM, LDAP or PAM send the password itself. Only a verified server may get it.
     Ok(options.enable_cleartext_plugin(protection.level >= Level::VerifiedAuthority))
 }

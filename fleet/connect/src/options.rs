@@ -79,6 +79,7 @@ impl Options {
         let mut options = Self::default();
         let mut foreign = Foreign::default();
         let mut percent = None;
+
         for option in query.split('&').filter(|option| !option.is_empty()) {
             let (name, value) = name_and_value(option);
             let is_joined = |ours: &&str| {
@@ -87,6 +88,7 @@ impl Options {
             if let Some(ours) = OURS.into_iter().find(is_joined) {
                 return Err(format!("write & before the option {ours}"));
             }
+
             match name {
                 "idgen" => options.prefix = Some(value.into()),
                 "durable" => {
@@ -114,7 +116,9 @@ impl Options {
                         value.parse().or(Err("write reserve=PERCENT, such as reserve=25"))?;
                     set_once(&mut percent, share, "reserve")?;
                 }
-                "place" if value.len() == 8 && value.bytes().all(|it| it.is_ascii_hexdigit()) => {
+                "place"
+                    if value.len() == 8 && value.bytes().all(|byte| byte.is_ascii_hexdigit()) =>
+                {
                     options.terms.place = u32::from_str_radix(value, 16).ok();
                 }
                 "window" => set_once(&mut options.terms.window, duration(option)?, "window")?,
@@ -127,6 +131,7 @@ impl Options {
                 },
             }
         }
+
         if let Some(percent) = percent {
             let reserve = options
                 .terms
@@ -137,14 +142,17 @@ impl Options {
         Ok((options, foreign))
     }
 
-    /// Files an option of the table. Returns its setting, unless idgen ignores it.
+    /// Classifies an option that the table knows. Returns its setting, unless idgen ignores it.
     fn sort(&mut self, scheme: &str, row: &'static Row, option: &str) -> Option<Setting> {
         let (name, value) = name_and_value(option);
         let is_exact = row.has_name(name);
         let usual = row.names().next().unwrap_or(name);
+
         match row.effect {
             Effect::Harmless => return None,
-            Effect::Role(values) if values.split(' ').any(|it| it == value) => return None,
+            Effect::Role(values) if values.split(' ').any(|allowed| allowed == value) => {
+                return None;
+            }
             Effect::Role(_) | Effect::Unread | Effect::Login | Effect::AppData => {
                 self.ignored.push(name.into());
                 return None;
@@ -210,15 +218,17 @@ impl Options {
 /// Reads the value of an option such as `outage=90s`, `outage=10m` or `outage=1h`.
 fn duration(option: &str) -> Result<Duration, String> {
     let (name, value) = name_and_value(option);
-    // `1,000s` would be one second.
-    let duration = idgen_core::duration::parse(value).ok().filter(|_| !value.contains(','));
-    duration
-        .filter(|it| it.subsec_nanos() == 0 && (1..=168 * 3_600).contains(&it.as_secs()))
-        .ok_or_else(|| {
-            format!(
-                "{name} must be a duration in whole seconds, from 1s to 168h; for example {name}=10m"
-            )
-        })
+    // Reject commas, because `1,000s` would be parsed as one second.
+    let duration = if value.contains(',') { None } else { idgen_core::duration::parse(value).ok() };
+    let is_allowed = |duration: &Duration| {
+        duration.subsec_nanos() == 0 && (1..=168 * 3_600).contains(&duration.as_secs())
+    };
+
+    duration.filter(is_allowed).ok_or_else(|| {
+        format!(
+            "{name} must be a duration in whole seconds, from 1s to 168h; for example {name}=10m"
+        )
+    })
 }
 
 fn set_once<T: PartialEq>(place: &mut Option<T>, value: T, what: &str) -> Result<(), String> {

@@ -20,6 +20,7 @@ impl<'a> Parts<'a> {
         let Some(rest) = rest.strip_prefix("//") else {
             return Parts { login: None, hosts: "", path: rest };
         };
+
         let (login, rest) = match rest.rsplit_once('@') {
             Some((login, rest)) => (Some(login.split_once(':').unwrap_or((login, ""))), rest),
             None => (None, rest),
@@ -47,8 +48,8 @@ pub(crate) fn host_and_port(text: &str) -> (&str, &str) {
     }
 }
 
-/// Returns `None` for an empty text. The error shows no value, because without its `@HOST`, a login
-/// looks like a host and a port.
+/// Returns `None` for an empty string. The error shows no value, because without its `@HOST`, a
+/// login looks like a host and a port.
 pub(crate) fn port(text: &str) -> Result<Option<u16>, String> {
     let invalid = "the address has a port that is not a number; write USER:PASSWORD@HOST:PORT";
     let text = Some(text.trim()).filter(|text| !text.is_empty());

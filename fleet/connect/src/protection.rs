@@ -1,4 +1,4 @@
-//! What the options for TLS demand. Each client library has its own names for them.
+//! Works out what the TLS options require. Each client library has its own names for them.
 //!
 //! Invariant: a setting that asks for protection is honoured or refused. The one exception is a
 //! detail of TLS, such as an authority, if the mode itself accepts plain text. libpq does the same.
@@ -76,6 +76,7 @@ impl Request<'_> {
             key: path(Effect::Key),
             ..Protection::default()
         };
+
         self.choose_level(&mut protection)?;
         if self.kind() == Some(Kind::Postgres) {
             self.choose_certificate(&mut protection);
@@ -84,7 +85,7 @@ impl Request<'_> {
             self.choose_authority(&mut protection)?;
             self.choose_revocations(&mut protection)?;
         }
-        for setting in self.settings.in_force().filter(|it| !it.value.is_empty()) {
+        for setting in self.settings.in_force().filter(|setting| !setting.value.is_empty()) {
             self.honour_detail(setting, &mut protection)?;
         }
         Ok(protection)
@@ -103,7 +104,9 @@ impl Request<'_> {
             STEMS.iter().any(|stem| word.contains(stem)) || ["ca", "cafile"].contains(&&*word);
         let negations = ["insecur", "skip", "trust", "allow", "accept", "disab", "ignor", "no"];
         // `useTLS=false` leaves protection optional, and `insecure=false` does not.
-        let is_optional = is_off(value) && !negations.iter().any(|it| word.contains(it));
+        let is_optional =
+            is_off(value) && !negations.iter().any(|negation| word.contains(negation));
+
         if is_about_protection && !is_optional && level < Level::VerifiedAuthority {
             return Err(self.no_effect(&format!("the option '{}'", shown_name(name, passwords))));
         }
@@ -120,6 +123,7 @@ impl Request<'_> {
                 of_variable.max(self.mode(Origin::Service)?.unwrap_or(Level::Off))
             }
         };
+
         let has_mode = own.is_some() || self.settings.get(Effect::Mode).is_some();
         for setting in self.settings.in_force() {
             // libpq reads this variable only in place of a mode.
@@ -130,6 +134,7 @@ impl Request<'_> {
             if demand < Level::Encrypted {
                 continue;
             }
+
             if own == Some(Level::Off) {
                 let subject = setting.subject();
                 return Err(match self.is_sql() {
@@ -137,6 +142,7 @@ impl Request<'_> {
                     false => self.no_effect(&subject),
                 });
             }
+
             protection.level = protection.level.max(demand);
             if setting.origin == Origin::Address && Some(demand) > own {
                 protection.raised_to = protection.raised_to.max(Some(demand));
@@ -155,9 +161,11 @@ impl Request<'_> {
                 true => Level::VerifiedName,
             }));
         }
+
         let mut modes = self.settings.with(Effect::Mode);
-        let mode = modes.rfind(|it| it.origin == origin && !is_foreign_mode(it));
-        mode.map(|it| Level::of_mode(&it.url_value).ok_or_else(|| self.unknown(it))).transpose()
+        let mode = modes.rfind(|setting| setting.origin == origin && !is_foreign_mode(setting));
+        mode.map(|setting| Level::of_mode(&setting.url_value).ok_or_else(|| self.unknown(setting)))
+            .transpose()
     }
 
     /// The level that a setting demands. Where libraries differ, the strictest reading counts.
@@ -168,6 +176,7 @@ impl Request<'_> {
             None if own >= Some(Level::VerifiedAuthority) => Ok(Level::Off),
             None => Err(self.unknown(setting)),
         };
+
         Ok(match (setting.row.effect, &*value) {
             (Effect::Verification, _) if is_lenient(setting) => Level::Off,
             (Effect::Authority, "system") if self.kind() == Some(Kind::Postgres) => {
@@ -198,17 +207,19 @@ impl Request<'_> {
         })
     }
 
-    /// As in libpq, a missing certificate is no fault, unless the address itself names it. Container
-    /// images often set the variable for a file that may be mounted.
+    /// As in libpq, a missing certificate is not an error unless the address itself names it.
+    /// Container images often set the variable for a file that may be mounted.
     fn choose_certificate(&self, protection: &mut Protection) {
-        let is_wanted = |it: &&Setting| {
-            let path = it.path();
-            it.origin == Origin::Address || pem::is_inline(&path) || Path::new(&path).exists()
+        let is_wanted = |setting: &&Setting| {
+            let path = setting.path();
+            setting.origin == Origin::Address || pem::is_inline(&path) || Path::new(&path).exists()
         };
         let Some(setting) = self.settings.get(Effect::Certificate).filter(is_wanted) else {
-            (protection.certificate, protection.key) = (None, None);
+            protection.certificate = None;
+            protection.key = None;
             return;
         };
+
         let default = || Some(self.default_file("postgresql.key")?.to_str()?.to_owned());
         protection.key = protection.key.take().or_else(default);
         if protection.key.is_none() && protection.level > Level::Off {
@@ -220,8 +231,10 @@ impl Request<'_> {
     /// As in libpq and MySQL's client, a mode that requires TLS verifies an authority that is given.
     fn choose_authority(&self, protection: &mut Protection) -> Result<(), String> {
         let setting = self.settings.get(Effect::Authority);
-        let own = setting.filter(|it| it.origin == Origin::Address);
-        if let Some(own) = own.filter(|_| protection.level < Level::Encrypted) {
+        let own = setting.filter(|setting| setting.origin == Origin::Address);
+        if let Some(own) = own
+            && protection.level < Level::Encrypted
+        {
             let mode = Level::VerifiedName.option(self.kind());
             let remedy = format!("add {mode}, or remove it");
             if self.is_store {
@@ -234,9 +247,13 @@ impl Request<'_> {
             }
             protection.level = Level::Encrypted;
         }
+
         let default = || Some(self.default_file("root.crt")?.to_str()?.to_owned());
         let authority = setting.map(Setting::path).or_else(default);
-        let Some(authority) = authority.filter(|it| it != "system") else { return Ok(()) };
+        let Some(authority) = authority.filter(|authority| authority != "system") else {
+            return Ok(());
+        };
+
         // libpq ignores a missing file, unless the mode verifies.
         if protection.level == Level::Encrypted && (own.is_some() || Path::new(&authority).exists())
         {
@@ -270,8 +287,11 @@ impl Request<'_> {
         let subject = setting.subject();
         let is_required = protection.level >= Level::Encrypted;
         let value = letters(&setting.url_value);
+
         match setting.row.effect {
-            Effect::Unsupported(harmless) if !harmless.split(' ').any(|it| it == value) => {
+            Effect::Unsupported(harmless)
+                if !harmless.split(' ').any(|allowed| allowed == value) =>
+            {
                 return Err(self.no_effect(&subject));
             }
             Effect::OtherAuthority if self.lacks_authority(&value, protection.level) => {

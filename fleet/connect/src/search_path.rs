@@ -1,4 +1,4 @@
-//! The schemas of PostgreSQL that an address names.
+//! The PostgreSQL schemas that an address names.
 //!
 //! sqlx would send them as a startup option, which PgBouncer refuses. So callers take the search
 //! path out of the address, and either qualify their names or set it after they have connected.
@@ -34,6 +34,7 @@ fn split_arguments(arguments: &str) -> (Option<String>, String) {
     if arguments.contains('\\') {
         return (None, arguments.into());
     }
+
     let mut path = None;
     let mut others = Vec::new();
     let mut words = arguments.split_ascii_whitespace();
@@ -42,6 +43,7 @@ fn split_arguments(arguments: &str) -> (Option<String>, String) {
             "-c" => format!("-c{}", words.next().unwrap_or_default()),
             _ => word.to_owned(),
         };
+
         let starts = ["-csearch_path=", "--search_path=", "--search-path="];
         match starts.into_iter().find_map(|start| argument.strip_prefix(start)) {
             Some(value) => path = Some(value.to_owned()),

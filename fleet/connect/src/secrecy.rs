@@ -1,4 +1,4 @@
-//! Keeps the password of an address out of messages, even if it stands in the wrong place.
+//! Keeps the password of an address out of messages, even if it is in the wrong place.
 
 use idgen_lease::password::{passwords, without_password};
 
@@ -29,9 +29,10 @@ pub(crate) fn shown_option(option: &str) -> Option<String> {
 /// The name of an unknown option, unless it may be a password or a part of one.
 pub(crate) fn shown_name<'a>(name: &'a str, passwords: &[&str]) -> &'a str {
     let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c));
-    let has_value = !is_plain && NAMES.iter().any(|it| letters(&decoded(name)).contains(it));
+    let has_value = !is_plain && NAMES.iter().any(|known| letters(&decoded(name)).contains(known));
     // After an unescaped `&`, the rest of a password looks like the name of an option.
-    let is_rest = passwords.iter().any(|it| it.split('&').skip(1).any(|part| part == name));
+    let is_rest =
+        passwords.iter().any(|password| password.split('&').skip(1).any(|part| part == name));
     if has_value || is_rest { "…" } else { name }
 }
 
@@ -39,7 +40,9 @@ pub(crate) fn shown_name<'a>(name: &'a str, passwords: &[&str]) -> &'a str {
 /// would garble the text, and spell the password out.
 pub(crate) fn without(text: &str, password: &str) -> String {
     const SHORT: usize = 5;
-    let (mut hidden, mut kept_from) = (String::new(), 0);
+    let mut hidden = String::new();
+    let mut kept_from = 0;
+
     for (at, _) in text.match_indices(password) {
         let end = at + password.len();
         let is_in_word = text[..at].ends_with(char::is_alphanumeric)

@@ -18,6 +18,7 @@ const SELECTORS: [&str; 7] = ["schema", "db", "database", "dbname", "host", "por
 pub(crate) fn followed(url: &str) -> Result<String, String> {
     let Some((place, query)) = url.split_once('?') else { return Ok(url.into()) };
     let kind = Kind::of_scheme(place.split(':').next().unwrap_or_default());
+
     let mut place = place.to_owned();
     let mut options = Vec::new();
     for option in query.split('&') {
@@ -45,6 +46,7 @@ pub(crate) fn followed(url: &str) -> Result<String, String> {
             _ => options.push(option.to_owned()),
         }
     }
+
     Ok(with_options(&place, options.iter().map(String::as_str)))
 }
 
@@ -76,10 +78,11 @@ pub(crate) fn check_ignored(names: &[String]) -> Result<(), String> {
     }
 }
 
-/// Puts the number of a database into the path of an address of Redis.
+/// Puts the number of a database into the path of a Redis address.
 fn with_database(place: &str, database: &str) -> Result<String, String> {
     let number: u32 = database.parse().or(Err("the option db must be a number, such as db=3"))?;
     let place = place.trim_end_matches('/');
+
     // Behind Sentinels, the name of the primary comes first.
     let is_named = place.split("://").next().is_some_and(|scheme| scheme.ends_with("sentinel"));
     match place.split('/').nth(3 + usize::from(is_named)) {

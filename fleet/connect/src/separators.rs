@@ -14,7 +14,9 @@ pub(crate) fn check(kind: Option<Kind>, url: &str) -> Result<(), String> {
     if matches!(kind, Some(Kind::Sqlite) | None) {
         return Ok(());
     }
+
     let Parts { login, hosts, path } = Parts::of(url);
+    // `sent` has the values that reach the server, which could quote them in an error.
     let mut sent = vec![login.unwrap_or_default().0, decoded(hosts), decoded(path)];
     let mut written = vec![decoded(hosts), decoded(path)];
     for option in url.split_once('?').unwrap_or_default().1.split('&') {
@@ -27,6 +29,7 @@ pub(crate) fn check(kind: Option<Kind>, url: &str) -> Result<(), String> {
             sent.push(decoded(value));
         }
     }
+
     if sent.iter().any(|text| has_joined_password(text)) {
         return Err(
             "the password is joined to another part of the address; separate options with & in a \

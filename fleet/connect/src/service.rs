@@ -1,4 +1,4 @@
-//! libpq's file of services, in which a name stands for a set of options.
+//! libpq's service file, in which a name stands for a set of options.
 
 use std::path::{Path, PathBuf};
 
@@ -20,12 +20,14 @@ pub(crate) fn options(service: &str, environment: &Environment) -> Option<Vec<(S
         None => SYSTEM_FOLDERS.map(String::from).into(),
     };
     let system = folders.iter().map(|folder| Path::new(folder).join("pg_service.conf"));
+
     let mut files = own.into_iter().chain(system).filter_map(|path| saved::read(path).ok());
     files.find_map(|file| section(&String::from_utf8_lossy(&file), service))
 }
 
 fn section(file: &str, service: &str) -> Option<Vec<(String, String)>> {
-    let mut lines = file.lines().map(str::trim).filter(|it| !it.is_empty() && !it.starts_with('#'));
+    let mut lines =
+        file.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
     let heading = format!("[{service}]");
     lines.find(|line| line.starts_with(&heading))?;
     let options = lines.take_while(|line| !line.starts_with('[')).map(name_and_value);

@@ -34,7 +34,8 @@ pub(crate) struct Setting {
 impl Setting {
     pub(crate) fn of_option(row: &'static Row, option: &str) -> Self {
         let (name, written) = name_and_value(option);
-        let (value, url_value) = (decoded(written), decoded_as_url(written));
+        let value = decoded(written);
+        let url_value = decoded_as_url(written);
         Self { row, origin: Origin::Address, name: name.into(), value, url_value }
     }
 
@@ -76,6 +77,7 @@ impl Settings {
             Some(Setting::literal(row, Origin::Variable, row.variable, value))
         });
         let mut settings = Self { all: variables.chain(own).collect(), missing_service: None };
+
         let Some(service) = settings.get(Effect::Service).cloned() else { return settings };
         match service::options(&service.value, environment) {
             None => settings.missing_service = Some(service),
@@ -86,6 +88,7 @@ impl Settings {
                 }))
             }
         }
+
         settings.all.sort_by_key(|setting| setting.origin);
         settings
     }

@@ -32,11 +32,14 @@ pub(crate) fn url(address: &str) -> Result<String, String> {
     if has_keywords(address) {
         return Ok(of_keywords(&with_service(keywords(address)?)));
     }
+
     let Some((scheme, rest)) = scheme_and_rest(address) else { return Ok(address.into()) };
     let kind = Kind::of_scheme(scheme);
-    let Some(rest) = rest.strip_prefix("//").filter(|_| kind != Some(Kind::Sqlite)) else {
-        return Ok(format!("{scheme}:{rest}"));
+    let rest = match rest.strip_prefix("//") {
+        Some(rest) if kind != Some(Kind::Sqlite) => rest,
+        _ => return Ok(format!("{scheme}:{rest}")),
     };
+
     let has_split_password = idgen_lease::password::has_host_after_options(rest);
     let rest = with_escaped_options(rest);
     let (login, _) = rest.rsplit_once('@').unwrap_or_default();
@@ -47,6 +50,7 @@ pub(crate) fn url(address: &str) -> Result<String, String> {
             and %23, and elsewhere write @ as %40"
             .into());
     }
+
     let rest = match kind {
         Some(Kind::MySql) => of_mysql(&rest),
         Some(Kind::Redis) if rest.contains("#insecure") => {
@@ -107,6 +111,7 @@ fn with_escaped_options(rest: &str) -> String {
 fn of_mysql(rest: &str) -> String {
     let Some((place, query)) = rest.split_once('?') else { return rest.into() };
     let (login, host) = place.rsplit_once('@').unwrap_or(("", place));
+
     let mut user = login.to_owned();
     let mut password = String::new();
     let mut options = Vec::new();
@@ -123,6 +128,7 @@ fn of_mysql(rest: &str) -> String {
             _ => options.push(option.to_owned()),
         }
     }
+
     let at = if user.is_empty() && password.is_empty() && host == place { "" } else { "@" };
     with_options(&format!("{user}{password}{at}{host}"), options.iter().map(String::as_str))
 }
@@ -141,19 +147,23 @@ fn with_service(mut pairs: Vec<(&str, String)>) -> Vec<(&str, String)> {
     if pairs.first().is_some_and(|(first, _)| FIRST_KEYWORDS.contains(first)) {
         return pairs;
     }
+
     let environment = Environment::current();
     let named = pairs.iter().rfind(|(name, _)| *name == "service").map(|(_, value)| value.clone());
     let named = named.or_else(|| variable(&environment, "PGSERVICE"));
     let options = named.and_then(|name| service::options(&name, &environment)).unwrap_or_default();
-    let missing =
-        |pairs: &[(&str, String)], keyword| !pairs.iter().any(|(name, _)| *name == keyword);
+
     for keyword in ["host", "hostaddr", "port", "dbname", "user", "options"] {
-        let value =
+        if pairs.iter().any(|(name, _)| *name == keyword) {
+            continue;
+        }
+
+        let mut value =
             options.iter().find(|(name, _)| name == keyword).map(|(_, value)| value.clone());
         // With a login and no host, a URL would lead to localhost.
-        let value =
-            value.or_else(|| variable(&environment, "PGHOST").filter(|_| keyword == "host"));
-        let value = value.filter(|_| missing(&pairs, keyword));
+        if value.is_none() && keyword == "host" {
+            value = variable(&environment, "PGHOST");
+        }
         pairs.extend(value.map(|value| (keyword, value)));
     }
     pairs
@@ -170,6 +180,7 @@ fn keywords(address: &str) -> Result<Vec<(&str, String)>, String> {
             .map(|(keyword, after)| (keyword.trim_end(), after.trim_start()))
             .filter(|(keyword, _)| keyword.chars().all(is_letter))
             .ok_or("write KEYWORD=VALUE, and put a value with spaces in single quotes")?;
+
         let is_quoted = after.starts_with('\'');
         let mut chars = after[usize::from(is_quoted)..].chars();
         let mut value = String::new();
@@ -183,6 +194,7 @@ fn keywords(address: &str) -> Result<Vec<(&str, String)>, String> {
                 Some(c) => value.push(c),
             }
         }
+
         pairs.push((keyword, value));
         rest = chars.as_str().trim_start();
     }
@@ -190,12 +202,14 @@ fn keywords(address: &str) -> Result<Vec<(&str, String)>, String> {
 }
 
 fn of_keywords(pairs: &[(&str, String)]) -> String {
-    let value = |name| pairs.iter().rfind(|(it, _)| *it == name).map_or("", |(_, value)| value);
+    let value =
+        |name| pairs.iter().rfind(|(keyword, _)| *keyword == name).map_or("", |(_, value)| value);
     let login = match (encoded_name(value("user")), encoded_name(value("password"))) {
         (user, password) if !password.is_empty() => format!("{user}:{password}@"),
         (user, _) if !user.is_empty() => format!("{user}@"),
         _ => String::new(),
     };
+
     let mut used = vec!["user", "password", "dbname"];
     let mut hosts = Vec::new();
     // The folder of a socket stays an option.
@@ -208,6 +222,7 @@ fn of_keywords(pairs: &[(&str, String)]) -> String {
             hosts.push(format!("{host}{colon}{}", encoded_name(port)));
         }
     }
+
     let place = format!("postgres://{login}{}/{}", hosts.join(","), encoded_name(value("dbname")));
     let options = pairs.iter().filter(|(name, value)| !used.contains(name) && !value.is_empty());
     let options: Vec<_> =
@@ -246,7 +261,7 @@ mod tests {
         let read = |form: &str| {
             let address = crate::Address::of_app(&format!("jdbc:{form}?user=app&password=secret"))?;
             let crate::targets::Target { servers, database, user, passwords, .. } = address.target;
-            let hosts: Vec<_> = servers.iter().filter_map(|it| it.route()).collect();
+            let hosts: Vec<_> = servers.iter().filter_map(|server| server.route()).collect();
             Ok::<_, String>((user, passwords, hosts.join(","), database))
         };
         let login = |host: &str| {

@@ -1,4 +1,4 @@
-//! The texts that tell the place of one fleet's records from that of another.
+//! The labels that identify where a fleet's records are stored.
 
 use idgen_lease::shell::with_options;
 
@@ -30,8 +30,10 @@ impl Address {
         let (Some((schemes, port)), Some((_, rest))) = (synonyms, label.split_once("://")) else {
             return vec![label];
         };
+
         let (hosts, rest) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
         let (path, query) = rest.split_at(rest.find('?').unwrap_or(rest.len()));
+
         let default = format!(":{port}");
         let each_host = |spell: &dyn Fn(&str) -> String| {
             hosts.split(',').map(spell).collect::<Vec<_>>().join(",")
@@ -41,9 +43,11 @@ impl Address {
             each_host(&|host| host.strip_suffix(&default).unwrap_or(host).into()),
             each_host(&|host| if host.is_empty() { host.into() } else { with_port(host, *port) }),
         ];
+
         let first_database = ["", "/", "/0"];
         let is_first = self.kind() == Some(Kind::Redis) && first_database.contains(&path);
         let paths = if is_first { &first_database[..] } else { &[path] };
+
         let mut labels = vec![label.clone()];
         for scheme in schemes {
             for hosts in &all_hosts {

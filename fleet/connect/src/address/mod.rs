@@ -78,8 +78,9 @@ impl Address {
         let mut address = Self::of_url(&selection::followed(&url)?, false)?;
         address.warnings.extend(spelling::srv_warning(text));
         selection::check_ignored(&address.options.ignored)?;
+
         let service = address.settings.missing_service.as_ref();
-        if service.is_some_and(|it| it.origin == Origin::Address)
+        if service.is_some_and(|service| service.origin == Origin::Address)
             && address.parts().hosts.is_empty()
         {
             return Err(
@@ -96,10 +97,12 @@ impl Address {
         let scheme = path.split(':').next().unwrap_or_default();
         let kind = Kind::of_scheme(scheme);
         separators::check(kind, text)?;
+
         let mut passwords = passwords(text);
         let (mut options, foreign) = Options::read(scheme, query, &passwords)?;
         let environment = Environment::current();
         let settings = Settings::gather(kind, foreign.settings, &environment);
+
         let request = Request { scheme, settings: &settings, environment: &environment, is_store };
         let protection = request.protection()?;
         for option in foreign.unknown {
@@ -108,10 +111,12 @@ impl Address {
         if let Some(level) = protection.raised_to {
             options.raise_mode(kind, level);
         }
+
         let with_password =
             options.password_file.as_deref().map(|file| with_password(path, file)).transpose()?;
         let path = with_password.as_deref().unwrap_or(path);
         passwords.extend(with_password.iter().flat_map(|path| self::passwords(path)));
+
         let with_user = without_password(path);
         let bare = match (with_user.split_once("://"), with_user.rsplit_once('@')) {
             (Some((scheme, _)), Some((_, host))) if scheme != "sqlite" => {
@@ -119,13 +124,18 @@ impl Address {
             }
             _ => with_user.clone(),
         };
-        let shown: Vec<_> = options.theirs.iter().filter_map(|it| shown_option(it)).collect();
+        let shown: Vec<_> =
+            options.theirs.iter().filter_map(|option| shown_option(option)).collect();
+
         let mut address = Self {
             text: text.into(),
             url: with_options(path, options.theirs.iter().map(String::as_str)),
             shown: with_options(&with_user, shown.iter().map(String::as_str)),
             bare,
-            passwords: passwords.iter().flat_map(|&it| [it.into(), decoded(it)]).collect(),
+            passwords: passwords
+                .iter()
+                .flat_map(|&password| [password.into(), decoded(password)])
+                .collect(),
             prefix: String::new(),
             options,
             environment,
@@ -142,7 +152,8 @@ impl Address {
     fn find_target(&mut self) -> Result<(), String> {
         match self.kind() {
             Some(kind @ (Kind::Postgres | Kind::MySql)) if self.url.contains("://") => {
-                let (settings, environment) = (&self.settings, &self.environment);
+                let settings = &self.settings;
+                let environment = &self.environment;
                 let reader = Reader { kind, url: &self.url, settings, environment };
                 let (target, warning) = reader.target(self.is_store)?;
                 self.target = target;
@@ -159,6 +170,7 @@ impl Address {
             }
             _ => {}
         }
+
         if let Some(service) = &self.settings.missing_service {
             let what = format!(
                 "{} has no effect, because no service file defines that service",
@@ -194,13 +206,12 @@ impl Address {
     /// uses the program's own connection pool has no real address.
     #[must_use]
     pub fn named(shown: &str) -> Self {
-        let (url, shown, bare) = (String::new(), shown.into(), shown.into());
         Self {
             text: String::new(),
             environment: Environment::default(),
-            url,
-            shown,
-            bare,
+            url: String::new(),
+            shown: shown.into(),
+            bare: shown.into(),
             passwords: Vec::new(),
             prefix: PREFIX.into(),
             options: Options::default(),
@@ -229,18 +240,19 @@ impl Address {
     /// while it is replaced, the password stays.
     #[must_use]
     pub fn reread(&self) -> Self {
-        let read = |_| {
-            self.environment
-                .apply(|| Self::of_url(&self.text, self.is_store)?.prefixed(&self.prefix))
-                .ok()
-        };
-        self.options.password_file.as_ref().and_then(read).unwrap_or_else(|| self.clone())
+        if self.options.password_file.is_none() {
+            return self.clone();
+        }
+
+        let read = || Self::of_url(&self.text, self.is_store)?.prefixed(&self.prefix);
+        self.environment.apply(read).unwrap_or_else(|_| self.clone())
     }
 
     /// The password and the present contents of the certificates' files, to compare them later.
     #[must_use]
     pub fn secrets(&self) -> Vec<Vec<u8>> {
-        let paths = ["ssl-ca", "ssl-cert", "ssl-key"].into_iter().filter_map(|it| self.option(it));
+        let paths =
+            ["ssl-ca", "ssl-cert", "ssl-key"].into_iter().filter_map(|name| self.option(name));
         let files = paths.map(|path| std::fs::read(path).unwrap_or_default());
         files.chain([self.url.clone().into()]).collect()
     }
@@ -361,7 +373,8 @@ impl Address {
     #[must_use]
     pub fn without_password(&self, fault: Fault) -> Fault {
         let text = fault.to_string();
-        let hidden = self.passwords.iter().fold(text.clone(), |text, it| without(&text, it));
+        let hidden =
+            self.passwords.iter().fold(text.clone(), |text, password| without(&text, password));
         if hidden == text { fault } else { hidden.into() }
     }
 }
@@ -382,6 +395,7 @@ fn with_password(address: &str, file: &str) -> Result<String, String> {
     if password.is_empty() {
         return Err(format!("password-file is {file}, which is empty"));
     }
+
     let (scheme, rest) =
         address.split_once("://").ok_or("this kind of address does not take a password")?;
     let (user, host) = rest.rsplit_once('@').unwrap_or(("", rest));
@@ -433,7 +447,8 @@ mod tests {
             "redis://app:secret/0",
         ] {
             for read in [Address::read, Address::of_app] {
-                let shown = read(text).map(|it| (it.place(), it.label(), it.warnings()));
+                let shown = read(text)
+                    .map(|address| (address.place(), address.label(), address.warnings()));
                 assert!(!format!("{shown:?}").contains("secret"), "{text}: {shown:?}");
             }
         }

@@ -1,4 +1,4 @@
-//! Reads libpq's files for TLS.
+//! Reads libpq's TLS files.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -19,7 +19,7 @@ pub(super) fn config(protection: &Protection) -> Result<ClientConfig, Fault> {
         false => rustls::DEFAULT_VERSIONS,
     };
     let read =
-        |what, text: &Option<String>| text.as_ref().map(|it| pem::read(what, it)).transpose();
+        |what, text: &Option<String>| text.as_ref().map(|text| pem::read(what, text)).transpose();
     let own = read("sslcert", &protection.certificate)?.zip(read("sslkey", &protection.key)?);
     tls::config(Arc::new(verifier(protection)?), own.as_ref(), versions)
 }
@@ -28,6 +28,7 @@ fn verifier(protection: &Protection) -> Result<Verifier, Fault> {
     if protection.level < Level::VerifiedAuthority {
         return Ok(Verifier::accepting_any());
     }
+
     let authorities = match &protection.authority {
         Some(text) => {
             let file = if pem::is_inline(text) { "sslrootcert" } else { text };
@@ -39,6 +40,7 @@ fn verifier(protection: &Protection) -> Result<Verifier, Fault> {
     for path in &protection.revocations {
         lists.extend(revocations(path)?);
     }
+
     // The system's authorities sign a certificate for any owner of a domain.
     let checks_name = protection.level == Level::VerifiedName || protection.authority.is_none();
     Verifier::new(authorities, lists, checks_name)
@@ -47,7 +49,7 @@ fn verifier(protection: &Protection) -> Result<Verifier, Fault> {
 /// The lists in a file, or in those files of a folder that `openssl rehash` has named, as `1a2b.r0`.
 fn revocations(path: &Path) -> Result<Vec<CertificateRevocationListDer<'static>>, Fault> {
     let is_list = |file: &PathBuf| {
-        let number = file.extension().and_then(|it| it.to_str()?.strip_prefix('r'));
+        let number = file.extension().and_then(|suffix| suffix.to_str()?.strip_prefix('r'));
         number.is_some_and(|number| number.parse::<u32>().is_ok())
     };
     let mut files = match std::fs::read_dir(path) {
@@ -56,6 +58,7 @@ fn revocations(path: &Path) -> Result<Vec<CertificateRevocationListDer<'static>>
     };
     // Of two lists that rank alike, the first counts. A later file has a higher number.
     files.sort_by(|a, b| b.cmp(a));
+
     let mut lists = Vec::new();
     for file in files {
         let text = pem::read("the list of revoked certificates", &file.to_string_lossy())?;
@@ -63,6 +66,7 @@ fn revocations(path: &Path) -> Result<Vec<CertificateRevocationListDer<'static>>
             lists.push(list?);
         }
     }
+
     if lists.is_empty() {
         let remedy = "name a PEM file, or a folder that `openssl rehash` has prepared";
         return Err(

@@ -35,6 +35,7 @@ impl Host {
         if let Some(route) = server.route() {
             options = options.host(&route);
         }
+
         let mut protection = address.protection.clone();
         if options.get_host().starts_with('/') {
             if let Some(subject) = protection.needs_tcp {
@@ -48,6 +49,7 @@ impl Host {
         if let Some(authority) = &protection.authority {
             pem::read("sslrootcert", authority)?;
         }
+
         let options = options.ssl_mode(match protection.level {
             Level::Off => PgSslMode::Disable,
             Level::Preferred if is_allow(address) => PgSslMode::Allow,
@@ -57,8 +59,10 @@ impl Host {
             Level::VerifiedAuthority if !cfg!(feature = "tls") => PgSslMode::VerifyCa,
             Level::VerifiedAuthority | Level::VerifiedName => PgSslMode::VerifyFull,
         });
+
         let name = server.host.as_deref().filter(|host| !host.starts_with('/'));
-        let passfiles = address.settings.with(Effect::Passfile).rev().map(|it| it.path().into());
+        let passfiles =
+            address.settings.with(Effect::Passfile).rev().map(|setting| setting.path().into());
         let default = user_file(&address.environment, ".pgpass", "pgpass.conf");
         Ok(Self {
             name: name.unwrap_or(options.get_host()).into(),
@@ -87,6 +91,7 @@ impl Host {
         if let Some(name) = application_name {
             options = options.application_name(name);
         }
+
         let mut passwords = self.passwords().into_iter();
         loop {
             let options = options.clone().password(&passwords.next().unwrap_or_default());
@@ -113,7 +118,9 @@ impl Host {
         if !self.passwords.is_empty() {
             return self.passwords.clone();
         }
-        let (route, user) = (self.options.get_host(), self.options.get_username());
+
+        let route = self.options.get_host();
+        let user = self.options.get_username();
         let local = if route.starts_with('/') { "localhost" } else { route };
         let login = Login {
             hosts: &[self.name.clone(), local.into()],
@@ -153,6 +160,7 @@ impl Host {
         {
             return relayed().await;
         }
+
         match self.open_directly(options.clone()).await {
             // sqlx refuses a certificate of X.509 version 1, even if it need not verify it.
             Err(error)
@@ -179,8 +187,9 @@ impl Host {
     async fn open_directly(&self, mut options: PgConnectOptions) -> sqlx::Result<PgConnection> {
         let Protection { authority, certificate, key, .. } = &self.protection;
         // This replaces the file that sqlx takes from PGSSLROOTCERT, which may be `system`.
-        let roots = authority.as_ref().map(|it| pem::read("sslrootcert", it)).transpose();
+        let roots = authority.as_ref().map(|source| pem::read("sslrootcert", source)).transpose();
         options = options.ssl_root_cert_from_pem(roots.map_err(Error::Tls)?.unwrap_or_default());
+
         if let Some(certificate) = certificate {
             options = match pem::is_inline(certificate) {
                 true => options.ssl_client_cert_from_pem(certificate),
@@ -193,6 +202,7 @@ impl Host {
                 false => options.ssl_client_key(key),
             };
         }
+
         sqlx::Connection::connect_with(&options).await
     }
 }
@@ -201,16 +211,19 @@ impl Host {
 fn options(address: &Address) -> Result<PgConnectOptions, Fault> {
     // Only a URL can give sqlx arguments that are not pairs. Without a password, sqlx would look
     // for one in the user's files.
-    let arguments = arguments(address).map(|it| format!("&options={}", encoded_name(&it)));
+    let arguments =
+        arguments(address).map(|argument| format!("&options={}", encoded_name(&argument)));
     let options: PgConnectOptions =
         format!("postgres://?password={}", arguments.collect::<String>()).parse()?;
     // PgBouncer refuses a connection that sets the precision of floats.
     let mut options = options.extra_float_digits(None);
+
     if let Some(user) = &address.target.user {
         options = options.username(user);
     }
     let database = address.target.database.as_deref().unwrap_or(options.get_username()).to_owned();
     options = options.database(&database);
+
     for Setting { row, url_value, .. } in address.settings.with(Effect::Driver) {
         options = match row.has_name("application_name") {
             true => options.application_name(url_value),
@@ -223,7 +236,7 @@ fn options(address: &Address) -> Result<PgConnectOptions, Fault> {
 /// The server's arguments. sqlx itself puts the process's PGOPTIONS before them.
 fn arguments(address: &Address) -> impl Iterator<Item = String> {
     let of_package = variable(&address.environment, "PGOPTIONS")
-        .filter(|it| std::env::var("PGOPTIONS").as_ref() != Ok(it));
+        .filter(|value| std::env::var("PGOPTIONS").as_ref() != Ok(value));
     let own = address.target.arguments.iter().filter_map(|option| {
         let (name, value) = name_and_value(option);
         let value = decoded_as_url(value);
@@ -237,5 +250,8 @@ fn arguments(address: &Address) -> impl Iterator<Item = String> {
 
 /// Whether the mode is `allow`, with which a connection begins without TLS.
 fn is_allow(address: &Address) -> bool {
-    address.settings.get(Effect::Mode).is_some_and(|it| it.url_value.eq_ignore_ascii_case("allow"))
+    address
+        .settings
+        .get(Effect::Mode)
+        .is_some_and(|mode| mode.url_value.eq_ignore_ascii_case("allow"))
 }

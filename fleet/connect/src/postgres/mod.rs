@@ -30,7 +30,7 @@ pub struct Connector {
 }
 
 impl Connector {
-    /// Sends nothing yet.
+    /// Creates a connector, without connecting yet.
     ///
     /// # Errors
     /// If the address is invalid, or names an authority that cannot be read.
@@ -76,6 +76,7 @@ impl Connector {
         if let [host] = &self.hosts[..] {
             return host.connect(name).await;
         }
+
         let mut failure = sqlx::Error::Protocol("each host is read-only".into());
         for _ in &self.hosts {
             // Move on first, because the caller may give up on a host that hangs.

@@ -1,4 +1,4 @@
-//! libpq's file of passwords, whose lines are `host:port:database:user:password`.
+//! libpq's password file, whose lines are `host:port:database:user:password`.
 
 use std::path::{Path, PathBuf};
 
@@ -16,7 +16,8 @@ pub(super) struct Login<'a> {
 /// The password of each file that has one. If it has a backslash, the first reading keeps that, as
 /// released programs did, and the second is libpq's.
 pub(super) fn passwords(files: &[PathBuf], login: &Login<'_>) -> Vec<String> {
-    let texts = files.iter().filter(|it| is_private(it)).filter_map(|it| saved::read(it).ok());
+    let texts =
+        files.iter().filter(|file| is_private(file)).filter_map(|file| saved::read(file).ok());
     let found = texts.filter_map(|text| {
         String::from_utf8_lossy(&text).lines().find_map(|line| password(line, login))
     });
@@ -28,12 +29,16 @@ fn password(line: &str, login: &Login<'_>) -> Option<[String; 2]> {
     let (port, rest) = field(rest?);
     let (database, rest) = field(rest?);
     let (user, rest) = field(rest?);
+
     let fits = |field: &str, value: &str| field == "*" || field == value;
     let is_match = login.hosts.iter().any(|name| fits(&host, name))
         && fits(&port, &login.port.to_string())
         && fits(&database, login.database)
         && fits(&user, login.user);
-    rest.filter(|_| is_match).map(|rest| [rest.into(), field(rest).0])
+    if !is_match {
+        return None;
+    }
+    rest.map(|rest| [rest.into(), field(rest).0])
 }
 
 /// The first field without its escapes, and the text after its colon.

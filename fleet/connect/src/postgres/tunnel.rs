@@ -39,17 +39,19 @@ pub(super) async fn connect(
         drop(server);
         return PgConnection::connect_with(&options.clone().ssl_mode(PgSslMode::Disable)).await;
     }
+
     let connector = TlsConnector::from(Arc::new(files::config(protection).map_err(Error::Tls)?));
-    let name = ServerName::try_from(name.to_owned()).map_err(|it| Error::Tls(it.into()))?;
+    let name = ServerName::try_from(name.to_owned()).map_err(|error| Error::Tls(error.into()))?;
     let mut server = connector.connect(name, server).await?;
 
     // Another user of this machine could connect first, and would have our client certificate.
     // So sqlx shows a secret in its first message.
-    let secret = format!("{:016x}", getrandom::u64().map_err(|it| Error::Tls(it.into()))?);
+    let secret = format!("{:016x}", getrandom::u64().map_err(|error| Error::Tls(error.into()))?);
     let name = format!("{secret}{}", options.get_application_name().unwrap_or_default());
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let local = options.clone().host("127.0.0.1").port(listener.local_addr()?.port());
     let local = local.ssl_mode(PgSslMode::Disable).application_name(&name);
+
     let relay = async {
         let (mut client, _) = listener.accept().await?;
         client.set_nodelay(true)?;
@@ -65,7 +67,7 @@ pub(super) async fn connect(
 async fn startup_without(secret: &str, client: &mut TcpStream) -> sqlx::Result<Vec<u8>> {
     let mut body = vec![0; client.read_u32().await?.clamp(4, LONGEST_STARTUP) as usize - 4];
     client.read_exact(&mut body).await?;
-    let at = body.windows(secret.len()).position(|it| it == secret.as_bytes());
+    let at = body.windows(secret.len()).position(|window| window == secret.as_bytes());
     let at = at.ok_or_else(|| Error::Tls("another program has connected to the relay".into()))?;
     body.drain(at..at + secret.len());
     Ok([&u32::try_from(body.len() + 4).unwrap_or(0).to_be_bytes()[..], &body].concat())

@@ -11,7 +11,7 @@ const fn row(names: &'static str, variable: &'static str, effect: Effect) -> Row
     Row { names, variable, effect }
 }
 
-/// The settings of an app's pool of connections.
+/// The settings of an app's connection pool.
 const POOL: Row = row(
     "pool pool_size pool_timeout connection_limit max_connections socket_timeout timeout pgbouncer",
     "",

@@ -21,42 +21,49 @@ pub(super) fn target(reader: &Reader<'_>, escapes: Escapes) -> Result<Target, St
     let place = if escapes == Escapes::Url { trimmed_as_url(place) } else { place.into() };
     let Parts { login, hosts, path } = Parts::of(&place);
     let path = if escapes == Escapes::Url { path.trim_start_matches('/') } else { path };
+
     // With a login, a missing host has always meant TCP.
     let default_host = login.is_some().then(|| "localhost".to_owned());
     let (user, password) = login.unwrap_or_default();
     let (hosts, ports): (Vec<_>, Vec<_>) = hosts.split(',').map(host_and_port).unzip();
 
     let value = |effect, in_url: String| {
-        let read = |it: &Setting| match escapes {
-            Escapes::Libpq => it.value.clone(),
-            Escapes::Url => it.url_value.clone(),
+        let read = |setting: &Setting| match escapes {
+            Escapes::Libpq => setting.value.clone(),
+            Escapes::Url => setting.url_value.clone(),
         };
         let is_in_url = in_url.contains(|c| c != ',');
         let setting = reader.settings.with(effect).next_back();
-        let setting = setting.filter(|it| it.origin == Origin::Address || !is_in_url);
+        let setting = setting.filter(|setting| setting.origin == Origin::Address || !is_in_url);
         Some(setting.map_or(in_url, read)).filter(|value| !value.is_empty())
     };
     let list = |effect, in_url| -> Vec<String> {
         value(effect, in_url).iter().flat_map(|list| list.split(',')).map(Into::into).collect()
     };
+
     let hosts = list(Effect::Host, decoded(&hosts.join(",")));
     let addresses = list(Effect::HostAddress, String::new());
     let ports = list(Effect::Port, decoded(&ports.join(",")));
     let count = hosts.len().max(addresses.len()).max(1);
     if ![0, 1, count].contains(&ports.len())
-        || [&hosts, &addresses].iter().any(|it| ![0, count].contains(&it.len()))
+        || [&hosts, &addresses].iter().any(|list| ![0, count].contains(&list.len()))
     {
         return Err("the lists of hosts and ports differ in length; give each host its port".into());
     }
+
     let server = |index: usize| {
-        let entry = |list: &[String]| list.get(index).filter(|it| !it.is_empty()).cloned();
+        let entry = |list: &[String]| list.get(index).filter(|entry| !entry.is_empty()).cloned();
         let address = entry(&addresses).map(|address| address.parse()).transpose();
         let address = address.or(Err("hostaddr must be an IP address"))?;
         // A single port applies to every host.
         let port = port(ports.get(index).or(ports.first()).map_or("", String::as_str))?;
-        let host = entry(&hosts).or_else(|| default_host.clone().filter(|_| address.is_none()));
+        let host = match entry(&hosts) {
+            None if address.is_none() => default_host.clone(),
+            host => host,
+        };
         Ok(Server { host, address, port: port.unwrap_or(reader.default_port()) })
     };
+
     Ok(Target {
         servers: (0..count).map(server).collect::<Result<_, String>>()?,
         socket: value(Effect::Socket, String::new()),
@@ -71,8 +78,9 @@ pub(super) fn target(reader: &Reader<'_>, escapes: Escapes) -> Result<Target, St
 fn arguments(reader: &Reader<'_>) -> Vec<String> {
     let (_, query) = reader.url.split_once('?').unwrap_or_default();
     let own = arguments_in(reader, query);
-    let service = reader.settings.get(Effect::Arguments).filter(|it| it.origin == Origin::Service);
-    service.map_or(own, |it| vec![format!("options={}", encoded_value(&it.value))])
+    let service =
+        reader.settings.get(Effect::Arguments).filter(|setting| setting.origin == Origin::Service);
+    service.map_or(own, |setting| vec![format!("options={}", encoded_value(&setting.value))])
 }
 
 /// The options of a query that hold arguments for the server.

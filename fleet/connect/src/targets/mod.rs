@@ -74,6 +74,7 @@ impl Reader<'_> {
             (Some(released), _) => released.clone(),
             (None, target) => target?,
         };
+
         let Ok(theirs) = libpq::target(self, Escapes::Libpq) else { return Ok((target, None)) };
         if let Some(part) = target.difference(&theirs) {
             let fact = format!(
@@ -83,12 +84,17 @@ impl Reader<'_> {
             let advice = "name that one in the address, and write # as %23 and + as %2B";
             return Ok((target, Some(Warning::new(fact, advice))));
         }
+
         // Only now is it certain that libpq's password is meant for this server and this user.
         target.passwords.extend(theirs.passwords);
         target.passwords.dedup();
+
         let names_service =
-            self.settings.with(Effect::Service).any(|it| it.origin == Origin::Address);
-        let moved = released.filter(|_| !names_service).and_then(|it| target.difference(&it));
+            self.settings.with(Effect::Service).any(|setting| setting.origin == Origin::Address);
+        let moved = match released {
+            Some(released) if !names_service => target.difference(&released),
+            _ => None,
+        };
         let warning = moved.map(|part| {
             let fact = format!(
                 "earlier releases of idgen read another {part} from this address and its variables, \
@@ -108,10 +114,14 @@ impl Target {
     /// Names the first part in which two targets differ.
     fn difference(&self, other: &Self) -> Option<&'static str> {
         let routes = |target: &Self| {
-            let route = |it: &Server| (it.route().unwrap_or_else(|| "localhost".into()), it.port);
-            let servers = target.servers.iter().filter(|_| target.socket.is_none());
-            (servers.map(route).collect::<Vec<_>>(), target.socket.clone())
+            let route = |server: &Server| {
+                (server.route().unwrap_or_else(|| "localhost".into()), server.port)
+            };
+            // A socket replaces the servers.
+            let servers = if target.socket.is_none() { &target.servers[..] } else { &[] };
+            (servers.iter().map(route).collect::<Vec<_>>(), target.socket.clone())
         };
+
         let parts = [
             ("server", routes(self) != routes(other)),
             ("user", self.user != other.user),

@@ -20,6 +20,7 @@ pub(super) fn target(reader: &Reader<'_>) -> Option<Target> {
     if reader.kind == Kind::MySql && hosts.contains([',', '(']) {
         return None;
     }
+
     let mut target = Target::default();
     let mut servers = Vec::new();
     for host in hosts.split(',') {
@@ -37,20 +38,24 @@ pub(super) fn target(reader: &Reader<'_>) -> Option<Target> {
         });
         target = without_server(reader, &url);
     }
+
     let has_options = !Parts::of(place).path.contains('#') && !hosts.contains('#');
-    let read = query.split('#').next().filter(|_| has_options).unwrap_or_default();
+    let read = if has_options { query.split('#').next().unwrap_or_default() } else { "" };
     Some(Target { servers, arguments: libpq::arguments_in(reader, read), ..target })
 }
 
 fn without_server(reader: &Reader<'_>, url: &Url) -> Target {
-    let option = |name| url.query_pairs().filter(|it| it.0 == name).last().map(|it| it.1.into());
+    let option =
+        |name| url.query_pairs().filter(|pair| pair.0 == name).last().map(|pair| pair.1.into());
     let value = |name, in_url: &str, variable_name| {
-        let in_url = Some(decoded(in_url)).filter(|it| !it.is_empty());
-        let of_variable = || {
-            variable(reader.environment, variable_name).filter(|_| reader.kind == Kind::Postgres)
+        let in_url = Some(decoded(in_url)).filter(|text| !text.is_empty());
+        let of_variable = || match reader.kind {
+            Kind::Postgres => variable(reader.environment, variable_name),
+            _ => None,
         };
-        option(name).or(in_url).or_else(of_variable).filter(|it: &String| !it.is_empty())
+        option(name).or(in_url).or_else(of_variable).filter(|text: &String| !text.is_empty())
     };
+
     let password = value("password", url.password().unwrap_or_default(), "PGPASSWORD");
     Target {
         socket: option("socket"),
@@ -65,7 +70,9 @@ fn without_server(reader: &Reader<'_>, url: &Url) -> Target {
 fn postgres_server(reader: &Reader<'_>, url: &Url, has_stand_in: bool) -> Option<Server> {
     let of_variable = variable(reader.environment, "PGHOST");
     // A package's own PGHOST replaced the stand-in, and that of the process did not.
-    let of_package = of_variable.clone().filter(|it| std::env::var("PGHOST").as_ref() != Ok(it));
+    let of_package =
+        of_variable.clone().filter(|host| std::env::var("PGHOST").as_ref() != Ok(host));
+
     let mut server = Server::default();
     match (host_of(url), of_package) {
         (Some(host), None) => server.host = Some(host),
@@ -78,8 +85,10 @@ fn postgres_server(reader: &Reader<'_>, url: &Url, has_stand_in: bool) -> Option
             }
         }
     }
-    let default_port = variable(reader.environment, "PGPORT").and_then(|it| it.parse().ok());
+
+    let default_port = variable(reader.environment, "PGPORT").and_then(|port| port.parse().ok());
     server.port = url.port().or(default_port).unwrap_or(reader.default_port());
+
     let mut socket = host_of(url).filter(|host| host.starts_with('/'));
     for (name, value) in url.query_pairs() {
         match &*name {
@@ -88,7 +97,7 @@ fn postgres_server(reader: &Reader<'_>, url: &Url, has_stand_in: bool) -> Option
             "hostaddr" => {
                 server.address = Some(value.parse().ok()?);
                 // The stand-in is not a name that the certificate must have.
-                if has_stand_in && !url.query_pairs().any(|it| it.0 == "host") {
+                if has_stand_in && !url.query_pairs().any(|pair| pair.0 == "host") {
                     server.host = variable(reader.environment, "PGHOST");
                 }
             }
@@ -97,8 +106,10 @@ fn postgres_server(reader: &Reader<'_>, url: &Url, has_stand_in: bool) -> Option
         }
     }
     if socket.is_some() {
-        (server.host, server.address) = (socket, None);
+        server.host = socket;
+        server.address = None;
     }
+
     let is_one_host = server.route().is_none_or(|host| !host.is_empty() && !host.contains(','));
     is_one_host.then_some(server)
 }

@@ -17,7 +17,7 @@ pub(super) struct Certificate(TbsCertificate);
 
 impl Certificate {
     pub(super) fn parse(der: &[u8]) -> Option<Self> {
-        x509_cert::Certificate::from_der(der).ok().map(|it| Self(it.tbs_certificate))
+        x509_cert::Certificate::from_der(der).ok().map(|parsed| Self(parsed.tbs_certificate))
     }
 
     pub(super) fn has_version_1(&self) -> bool {
@@ -63,12 +63,13 @@ impl Certificate {
         algorithms: &WebPkiSupportedAlgorithms,
         now: UnixTime,
     ) -> Result<(), CertificateError> {
-        let issuers = || trusted.iter().filter(|it| self.is_issued_by(it));
+        let issuers = || trusted.iter().filter(|issuer| self.is_issued_by(issuer));
         let mut lists = lists.iter().filter_map(|der| CertificateList::from_der(der).ok());
         let list = lists.find(|list| issuers().any(|issuer| issuer.has_signed(list, algorithms)));
         let list = list.ok_or(CertificateError::UnknownRevocationStatus)?.tbs_cert_list;
+
         let mut revoked = list.revoked_certificates.iter().flatten();
-        if revoked.any(|it| it.serial_number == self.0.serial_number) {
+        if revoked.any(|entry| entry.serial_number == self.0.serial_number) {
             return Err(CertificateError::Revoked);
         }
         match list.next_update.is_some_and(|end| now.as_secs() >= seconds(end)) {
@@ -79,14 +80,14 @@ impl Certificate {
 
     /// Whether the certificate has no subjectAltName, and its first common name fits the host.
     pub(super) fn has_only_common_name(&self, host: &ServerName<'_>) -> bool {
-        let mut attributes = self.0.subject.0.iter().flat_map(|it| it.0.iter());
-        let name = attributes.find(|it| it.oid == rfc4519::COMMON_NAME);
-        let name = name.and_then(|it| str::from_utf8(it.value.value()).ok());
+        let mut attributes = self.0.subject.0.iter().flat_map(|names| names.0.iter());
+        let name = attributes.find(|attribute| attribute.oid == rfc4519::COMMON_NAME);
+        let name = name.and_then(|attribute| str::from_utf8(attribute.value.value()).ok());
         !self.has(SubjectAltName::OID) && name.is_some_and(|name| fits(name, host))
     }
 
     fn has(&self, extension: ObjectIdentifier) -> bool {
-        self.0.extensions.iter().flatten().any(|it| it.extn_id == extension)
+        self.0.extensions.iter().flatten().any(|present| present.extn_id == extension)
     }
 
     pub(super) fn has_signed(
@@ -98,7 +99,10 @@ impl Certificate {
         let key = self.0.subject_public_key_info.subject_public_key.raw_bytes();
         let signature = list.signature.raw_bytes();
         list.tbs_cert_list.issuer == self.0.subject
-            && algorithms.all.iter().any(|it| it.verify_signature(key, &text, signature).is_ok())
+            && algorithms
+                .all
+                .iter()
+                .any(|algorithm| algorithm.verify_signature(key, &text, signature).is_ok())
     }
 }
 

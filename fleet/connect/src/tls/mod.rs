@@ -1,8 +1,8 @@
 //! Configures TLS for the client libraries that accept a stream or a configuration from us.
 //!
-//! Invariant: idgen never installs a provider of ciphers for the process, and never lets rustls choose
-//! one. The first would make the app's own call fail. The second panics if the app has enabled
-//! another provider in rustls' features.
+//! Invariant: idgen never installs a process-wide crypto provider, and never lets rustls choose one.
+//! Installing one would make the app's own call to do so fail. Letting rustls choose panics if the app
+//! has enabled another provider in rustls' features.
 
 mod certificate;
 mod revocation;
@@ -20,7 +20,7 @@ use rustls::{ClientConfig, InconsistentKeys, SupportedProtocolVersion};
 pub use self::verifier::{Authorities, Verifier};
 use crate::Fault;
 
-/// The provider of ciphers that the app has installed, or else ring.
+/// Returns the crypto provider that the app has installed, or else ring.
 #[must_use]
 pub fn provider() -> Arc<CryptoProvider> {
     #[expect(deprecated, reason = "sqlx uses this provider too; a second would double the build")]
@@ -49,12 +49,14 @@ fn identity(chain: &[u8], key: &[u8]) -> Result<CertifiedKey, Fault> {
     let chain = CertificateDer::pem_slice_iter(chain).collect::<Result<Vec<_>, _>>().ok();
     let chain = chain.filter(|chain| !chain.is_empty());
     let chain = chain.ok_or("the client certificate is not in PEM format")?;
+
     // pgJDBC wants its keys in DER, and libpq reads those too.
     let key = PrivateKeyDer::from_pem_slice(key).ok().or_else(|| key.to_vec().try_into().ok());
     let key = key.and_then(|key| provider().key_provider.load_private_key(key).ok()).ok_or(
         "the client certificate's key is encrypted, or is not an RSA, P-256, P-384 or Ed25519 \
          key; `openssl pkey` decrypts a key",
     )?;
+
     let identity = CertifiedKey::new(chain, key);
     // rustls cannot read a certificate of version 1, but the server may.
     match identity.keys_match() {

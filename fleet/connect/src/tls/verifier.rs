@@ -1,7 +1,8 @@
 //! Judges the certificate of a server as libpq does.
 //!
-//! rustls refuses a server whose certificate is an authority itself, as a plain `openssl req -x509`
-//! makes it. It does so before it looks for trust, so a stranger's certificate gets the same error.
+//! rustls rejects a server whose certificate is itself a CA certificate, which is what a plain
+//! `openssl req -x509` creates. It does so before it checks trust, so an attacker's certificate gets
+//! the same error as the user's own.
 //!
 //! Invariant: such a certificate is accepted only if its bytes are in the user's own file.
 
@@ -111,9 +112,10 @@ impl Verifier {
             revoked = revocation::revoked_authorities(&revocations, listed, &algorithms, now);
         }
         if !revoked.is_empty() {
-            let others = authorities.listed.iter().filter(|it| !revoked.contains(it)).cloned();
+            let others = authorities.listed.iter().filter(|der| !revoked.contains(der)).cloned();
             authorities.roots = roots(others.collect()).ok_or("each authority is revoked")?;
         }
+
         let roots = Arc::new(authorities.roots.clone());
         let chain = WebPkiServerVerifier::builder_with_provider(roots, provider());
         let chain = chain.with_crls(revocations.clone()).enforce_revocation_expiration();
@@ -121,6 +123,7 @@ impl Verifier {
             let rule = "it must have version 2, which OpenSSL writes if crlnumber is set";
             format!("a list of revoked certificates cannot be used: {error}; {rule}")
         })?;
+
         let trust = Some(Trust { chain, authorities, revocations, revoked, checks_name });
         Ok(Self { trust, ..Self::accepting_any() })
     }
@@ -143,12 +146,13 @@ impl Trust {
                 self.authorities.shown()
             )));
         }
+
         own.check_use(now)?;
         if self.revoked.contains(der) {
             return Err(CertificateError::Revoked.into());
         }
         if !self.revocations.is_empty() {
-            let trusted: Vec<_> = listed.iter().filter_map(|it| Certificate::parse(it)).collect();
+            let trusted: Vec<_> = listed.iter().filter_map(|der| Certificate::parse(der)).collect();
             own.check_revocation(&self.revocations, &trusted, algorithms, now)?;
         }
         Ok(())
@@ -158,10 +162,10 @@ impl Trust {
     /// constraints of an authority.
     fn trusts_common_names(&self, others: &[CertificateDer<'_>]) -> bool {
         let is_free = |der: &CertificateDer<'_>| {
-            Certificate::parse(der).is_some_and(|it| !it.constrains_names())
+            Certificate::parse(der).is_some_and(|certificate| !certificate.constrains_names())
         };
         self.authorities.file.is_some()
-            && self.authorities.roots.roots.iter().all(|it| it.name_constraints.is_none())
+            && self.authorities.roots.roots.iter().all(|root| root.name_constraints.is_none())
             && others.iter().all(is_free)
     }
 }
@@ -180,6 +184,7 @@ impl ServerCertVerifier for Verifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let Some(trust) = &self.trust else { return Ok(ServerCertVerified::assertion()) };
+
         // With the revoked authorities in the chain, the error names the revocation.
         let offered = [others, &trust.revoked].concat();
         let parsed = Certificate::parse(der);
@@ -196,7 +201,9 @@ impl ServerCertVerifier for Verifier {
                 .and_then(|()| verify_server_name(&ParsedCertificate::try_from(der)?, name)),
             _ => trust.chain.verify_server_cert(der, &offered, name, ocsp, now).map(drop),
         };
-        let has_common_name = parsed.is_some_and(|it| it.has_only_common_name(name))
+
+        let has_common_name = parsed
+            .is_some_and(|certificate| certificate.has_only_common_name(name))
             && trust.trusts_common_names(others);
         match verdict {
             // Both ways check the name last.
@@ -273,8 +280,10 @@ MC4CAQAwBQYDK2VwBCIEIH/hH5Qh5HNz9QtX4cGSK4aqOFTk3jK1jQJuyowFzfbT
         let server =
             ServerConfig::builder_with_provider(provider()).with_protocol_versions(&[version])?;
         let server = server.with_no_client_auth().with_cert_resolver(Arc::new(shown));
+
         let verifier = Arc::new(Verifier::new(authorities, Vec::new(), true).unwrap());
         let client = crate::tls::config(verifier, None, &[version]).unwrap();
+
         let mut sender =
             Connection::from(ClientConnection::new(client.into(), "db".try_into().unwrap())?);
         let mut receiver = Connection::from(ServerConnection::new(server.into())?);

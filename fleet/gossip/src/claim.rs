@@ -34,7 +34,7 @@ pub(crate) struct Claim {
     pub(crate) state: State,
     /// The member and the serial number of the older claim, if this claim gave way to one.
     pub(crate) yielded_to: Option<(u64, u64)>,
-    /// Ids a second in the namespace, if the member measures them.
+    /// Ids per second in the namespace, if the member measures them.
     pub(crate) rate: Option<u64>,
 }
 
@@ -99,9 +99,8 @@ impl Claim {
 /// The name of a namespace before its votes, if the name shows it. A vote on the window or the range
 /// changes the namespace, but not the ids.
 pub(crate) fn first_name(namespace: &str) -> &str {
-    Some(Configuration::stem(namespace))
-        .filter(|it| it.len() < Configuration::LONGEST_STEM)
-        .unwrap_or(namespace)
+    let stem = Configuration::stem(namespace);
+    if stem.len() < Configuration::LONGEST_STEM { stem } else { namespace }
 }
 
 /// Whether two inclusive ranges have a number in common.
@@ -131,6 +130,7 @@ fn fingerprint(scheme: &Scheme) -> u64 {
         hash.update(base.epoch().as_nanos().to_be_bytes());
         hash.update(base.tick_nanos().to_be_bytes());
     }
+
     hash.finalize().iter().take(8).fold(0, |sum, &byte| sum << 8 | u64::from(byte))
 }
 
@@ -150,7 +150,8 @@ mod tests {
             for (epoch, tick) in [(0, 1), (1, 1), (0, 10)] {
                 let base =
                     Timebase::new(UnixTime::from_seconds(epoch), Duration::from_millis(tick));
-                let (layout, timebase) = (layout.parse().unwrap(), Some(base));
+                let layout = layout.parse().unwrap();
+                let timebase = Some(base);
                 schemes.push(Scheme { layout, timebase, ..Scheme::of::<Snowflake>() });
             }
         }

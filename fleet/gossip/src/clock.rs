@@ -57,7 +57,8 @@ impl Sample {
     /// Keeps the older sample if it is more accurate, unless the new one contradicts it.
     pub(crate) fn or_better(self, older: Option<Self>) -> Self {
         let is_better = |older: &Self| {
-            let (old, new) = (older.aged(self.taken), self.lead);
+            let old = older.aged(self.taken);
+            let new = self.lead;
             old.uncertainty < new.uncertainty
                 && (old.value - new.value).abs() <= old.uncertainty + new.uncertainty
         };
@@ -82,19 +83,21 @@ impl Offset {
     /// lower bounds and that of the upper bounds, so a few slow answers do not widen it.
     pub(crate) fn median(others: &[Self]) -> Self {
         let of = |sign: i128| {
-            let bounds = others.iter().map(|it| it.value + sign * it.uncertainty);
+            let bounds = others.iter().map(|offset| offset.value + sign * offset.uncertainty);
             let mut bounds: Vec<_> = bounds.chain([0]).collect();
             bounds.sort_unstable();
             (bounds[(bounds.len() - 1) / 2] + bounds[bounds.len() / 2]) / 2
         };
-        let (low, value, high) = (of(-1), of(0), of(1));
+        let low = of(-1);
+        let value = of(0);
+        let high = of(1);
         Self { value, uncertainty: (value - low).max(high - value) }
     }
 
     /// The distance from `median` and its uncertainty, in seconds.
     pub(crate) fn seconds_from(self, median: Self) -> (f64, f64) {
-        let (value, uncertainty) =
-            (self.value - median.value, self.uncertainty + median.uncertainty);
+        let value = self.value - median.value;
+        let uncertainty = self.uncertainty + median.uncertainty;
         (value as f64 / 1e6, uncertainty as f64 / 1e6)
     }
 }
@@ -132,7 +135,8 @@ mod tests {
         ) {
             let measure = |&(ahead, there, back)| visit(0, ahead, there, back).offset(at(600_000));
             let measured = Offset::median(&members.iter().map(measure).collect::<Vec<_>>());
-            let mut all: Vec<_> = members.iter().map(|it| i128::from(it.0)).chain([0]).collect();
+            let offsets = members.iter().map(|&(ahead, _, _)| i128::from(ahead));
+            let mut all: Vec<_> = offsets.chain([0]).collect();
             all.sort_unstable();
             let truth = (all[(all.len() - 1) / 2] + all[all.len() / 2]) / 2;
             prop_assert!((measured.value - truth).abs() <= measured.uncertainty);

@@ -1,4 +1,4 @@
-//! A doubled node id, and the ids that may have repeated because of it.
+//! A duplicate node id, and the ids that may have repeated because of it.
 
 use core::fmt;
 use core::ops::{Range, RangeInclusive};
@@ -59,7 +59,8 @@ impl Conflict {
     /// more than 64 bits are quoted, in their scheme's text form.
     #[must_use]
     pub fn sql(&self) -> Option<String> {
-        let (scheme, ids) = (self.realm.scheme(), self.span.as_ref()?.ids.as_ref()?);
+        let scheme = self.realm.scheme();
+        let ids = self.span.as_ref()?.ids.as_ref()?;
         let literal = |&id: &u128| match scheme.layout.width() {
             ..=64 => id.to_string(),
             _ => format!("'{}'", scheme.format(id)),
@@ -70,17 +71,20 @@ impl Conflict {
 
 impl fmt::Display for Conflict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (namespace, other) = (self.realm.namespace(), self.other);
+        let namespace = self.realm.namespace();
+        let other = self.other;
         match (self.nodes.start(), self.nodes.end()) {
             (first, last) if first == last => write!(f, "{namespace}: node id {first} is doubled"),
             (first, last) => write!(f, "{namespace}: node ids {first} to {last} are doubled"),
         }?;
+
         let outcome = match (self.has_yielded, self.is_over) {
             (true, _) => "this process started later, and has stopped using it",
             (false, true) => "one of the two has stopped using it",
             (false, false) => "both may still use it",
         };
         write!(f, " with the member {other}; {outcome}; ")?;
+
         let Some(span) = &self.span else { return f.write_str("no id has repeated") };
         match &span.times {
             Some(times) => write!(f, "ids from {} to {}", times.start, times.end),
@@ -93,10 +97,11 @@ impl fmt::Display for Conflict {
 
 impl Span {
     fn of(scheme: &Scheme, ticks: Range<u64>) -> Self {
-        let (layout, greatest) = (&scheme.layout, scheme.layout.unpack(u128::MAX));
+        let layout = &scheme.layout;
+        let greatest = scheme.layout.unpack(u128::MAX);
         let least = layout.pack(Parts { tick: ticks.start, ..Parts::default() });
         let last = layout.pack(Parts { tick: greatest.tick.min(ticks.end - 1), ..greatest });
-        let ids = least.ok().zip(last.ok()).filter(|_| layout.is_time_ordered());
+        let ids = if layout.is_time_ordered() { least.ok().zip(last.ok()) } else { None };
         let times = scheme.timebase.map(|base| base.time_of(ticks.start)..base.time_of(ticks.end));
         Self { ticks, times, ids: ids.map(|(least, last)| least..=last) }
     }
@@ -107,8 +112,9 @@ impl Span {
 /// Only a claim that has ended limits the span. The last known window of the other claim does not:
 /// that member may have got another since, for ticks that a fast clock has used already.
 fn shared_ticks(ours: &Claim, theirs: &Claim) -> Option<Range<u64>> {
-    let ended = [ours, theirs].into_iter().filter(|it| it.has_ended()).map(|it| it.ticks.end);
+    let ended =
+        [ours, theirs].into_iter().filter(|claim| claim.has_ended()).map(|claim| claim.ticks.end);
     let end = ended.min().unwrap_or(ours.ticks.end.max(theirs.ticks.end));
     let ticks = ours.ticks.start.max(theirs.ticks.start)..end;
-    [&ours.ticks, &theirs.ticks, &ticks].iter().all(|it| !it.is_empty()).then_some(ticks)
+    [&ours.ticks, &theirs.ticks, &ticks].iter().all(|range| !range.is_empty()).then_some(ticks)
 }

@@ -71,8 +71,10 @@ impl Envelopes {
     pub(crate) fn seal(&mut self, body: &[u8]) -> Vec<u8> {
         debug_assert!(body.len() <= MAX_BODY);
         self.counter += 1;
-        let (sender, counter) = (self.sender.to_be_bytes(), self.counter.to_be_bytes());
+        let sender = self.sender.to_be_bytes();
+        let counter = self.counter.to_be_bytes();
         let mut datagram = [&[FORMAT][..], &sender, &counter, body].concat();
+
         let signature = self.keys[0].clone().chain_update(&datagram).finalize();
         datagram.extend_from_slice(&signature.into_bytes());
         datagram
@@ -87,6 +89,7 @@ impl Envelopes {
         if datagram.len() > MAX_DATAGRAM {
             return Err(Dropped::Oversized);
         }
+
         let (signed, signature) =
             datagram.split_last_chunk::<SIGNATURE>().ok_or(Dropped::Unauthenticated)?;
         // `verify_slice` compares in constant time.
@@ -94,6 +97,7 @@ impl Envelopes {
         if !self.keys.iter().any(|key| fits(key).is_ok()) {
             return Err(Dropped::Unauthenticated);
         }
+
         let (sender, counter, body) = split(signed).ok_or(Dropped::Malformed)?;
         let seen = self.seen.entry(sender).or_insert(Seen { highest: 0, recent: 1, at: now });
         if !seen.admit(counter) {
@@ -118,6 +122,7 @@ impl Seen {
             self.highest = counter;
             return true;
         }
+
         let bit = 1_u128.checked_shl(distance).unwrap_or(0) & !self.recent;
         self.recent |= bit;
         bit != 0
@@ -142,7 +147,10 @@ mod tests {
     const NOW: Duration = Duration::ZERO;
 
     fn with(secrets: &[&str]) -> Envelopes {
-        Envelopes::new(7, &secrets.iter().map(|it| it.as_bytes().to_vec()).collect::<Vec<_>>())
+        Envelopes::new(
+            7,
+            &secrets.iter().map(|secret| secret.as_bytes().to_vec()).collect::<Vec<_>>(),
+        )
     }
 
     #[test]
@@ -167,7 +175,8 @@ mod tests {
             body in vec(any::<u8>(), 0..100), place: usize, change in 1..=255_u8,
         ) {
             let mut datagram = with(&["secret"]).seal(&body);
-            let (place, mut receiver) = (place % datagram.len(), with(&["secret"]));
+            let place = place % datagram.len();
+            let mut receiver = with(&["secret"]);
             prop_assert_eq!(receiver.open(&datagram[..place], NOW), Err(Dropped::Unauthenticated));
             datagram[place] ^= change;
             prop_assert_eq!(receiver.open(&datagram, NOW), Err(Dropped::Unauthenticated));
@@ -175,7 +184,8 @@ mod tests {
 
         #[test]
         fn prop_no_counter_is_admitted_twice(counters in vec(1..400_u64, 0..300)) {
-            let (mut seen, mut admitted) = (Seen { highest: 0, recent: 1, at: NOW }, HashSet::new());
+            let mut seen = Seen { highest: 0, recent: 1, at: NOW };
+            let mut admitted = HashSet::new();
             for counter in counters {
                 let expected = counter + 128 > seen.highest && admitted.insert(counter);
                 prop_assert_eq!(seen.admit(counter), expected);

@@ -39,11 +39,15 @@ impl Settings {
     pub fn join(self) -> io::Result<Gossip> {
         let running = Running::start(self.completed()?)?;
         if let Some(metrics) = &running.settings.metrics {
-            let (weak, born) = (Arc::downgrade(&running), generation());
+            let weak = Arc::downgrade(&running);
+            let born = generation();
             metrics.watch_gossip(move || {
-                Some(weak.upgrade().filter(|_| born == generation())?.status().totals)
+                let running = weak.upgrade()?;
+                // In a forked child, this member belongs to the parent.
+                (born == generation()).then(|| running.status().totals)
             });
         }
+
         let mut for_children = running.settings.clone().seeds([running.address]);
         for_children.listen.set_port(0);
         for_children.advertise = Some(SocketAddr::new(running.address.ip(), 0));
@@ -54,7 +58,8 @@ impl Settings {
 }
 
 impl Gossip {
-    /// Puts a store under the fleet's watch. Give the result to a [`Lease`](idgen_lease::Lease).
+    /// Wraps a store so that the fleet monitors it. Pass the result to a
+    /// [`Lease`](idgen_lease::Lease).
     ///
     /// - The member announces each node id and window that the lease gets.
     /// - A lease that accepts any node id gets one that no member announces. For that, the first
@@ -85,8 +90,8 @@ impl Gossip {
         (self.0.for_children.log)(line);
     }
 
-    /// Says farewell to the fleet now. Close the generators first: after this call, no member learns
-    /// of their node ids.
+    /// Leaves the fleet now. Close the generators first: after this call, no member learns of
+    /// their node ids.
     pub fn leave(&self) {
         if let Ok(running) = self.0.here() {
             running.with(|protocol, now| protocol.leave(now));

@@ -17,7 +17,7 @@ use crate::clock::Now;
 use crate::conflict::Conflict;
 use crate::message::Identity;
 
-/// A member goes on announcing this many claims that have ended. Another member may have had the
+/// A member keeps announcing this many claims that have ended. Another member may have had the
 /// same node id on the other side of a partition.
 const MAX_ENDED: usize = 8;
 
@@ -97,10 +97,13 @@ impl Ledger {
                 self.claims.remove(&serial);
             }
         }
+
         self.last_serial += 1;
         let serial = self.last_serial;
         let claim = Claim { is_reserve, ..Claim::new(serial, &realm, block, now.wall_micros()) };
-        let (taken, confirmed) = (now.monotonic_micros(), Duration::ZERO);
+        let taken = now.monotonic_micros();
+        let confirmed = Duration::ZERO;
+
         self.claims.insert(
             serial,
             Own {
@@ -153,13 +156,16 @@ impl Ledger {
 
     /// The older member to which we have lost one of these node ids, if it may still use it.
     pub(crate) fn barred_by(&self, wanted: &Claim, now: Now) -> Option<SocketAddr> {
-        self.claims.values().filter(|own| own.claim.shares_nodes(wanted)).find_map(|it| it.bar(now))
+        self.claims
+            .values()
+            .filter(|own| own.claim.shares_nodes(wanted))
+            .find_map(|own| own.bar(now))
     }
 
     pub(crate) fn set_rates(&mut self, rates: &BTreeMap<String, u64>) {
         for Own { claim, .. } in self.claims.values_mut() {
             let is_used = !claim.has_ended() && !claim.is_reserve;
-            claim.rate = rates.get(&claim.namespace).copied().filter(|_| is_used);
+            claim.rate = if is_used { rates.get(&claim.namespace).copied() } else { None };
         }
     }
 
@@ -181,13 +187,16 @@ impl Ledger {
         asked: Option<u64>,
         now: Now,
     ) -> bool {
-        let (mut must_ask, mut doubled) = (false, Vec::new());
+        let mut must_ask = false;
+        let mut duplicates = Vec::new();
         for own in self.claims.values_mut().filter(|own| own.claim.shares_nodes(theirs)) {
             let ours = own.announced(now);
             let is_rival = own.heir_from(now).is_some_and(|begins| theirs.ticks.end > begins);
             let both_hold = (ours.is_held() || is_rival && !ours.has_ended()) && theirs.is_held();
             let is_proven = both_hold && asked.is_some_and(|asked| asked > own.taken);
             must_ask |= both_hold && !is_proven;
+
+            // Of two members that both hold the node id, the newer one gives way.
             if is_proven && seniority(&ours, self.member) > seniority(theirs, member.id) {
                 own.claim.state = State::Ended;
                 own.claim.yielded_to = Some((member.id, theirs.serial));
@@ -197,16 +206,18 @@ impl Ledger {
             if ours.yielded_to == Some((member.id, theirs.serial)) && theirs.has_ended() {
                 own.barred_by = Some((member.address, Some(theirs.ticks.end)));
             }
+
             if is_proven
                 || ours.shares_ticks(theirs)
                 || theirs.yielded_to == Some((self.member, ours.serial))
                 || self.conflicts.contains_key(&(ours.serial, member.id, theirs.serial))
             {
                 let conflict = Conflict::between(own.realm, &own.claim, theirs, member.address);
-                doubled.push((ours.serial, conflict));
+                duplicates.push((ours.serial, conflict));
             }
         }
-        for (serial, conflict) in doubled {
+
+        for (serial, conflict) in duplicates {
             self.record((serial, member.id, theirs.serial), theirs.clone(), conflict);
             self.update_conflicts(serial);
         }
@@ -237,6 +248,7 @@ impl Ledger {
             let is_collision = conflict.span.is_some() && before.is_none_or(|before| !before.0);
             self.news.push(News { conflict: conflict.clone(), is_collision });
         }
+
         if before.is_none() {
             self.found += 1;
             if self.conflicts.len() == MAX_CONFLICTS {

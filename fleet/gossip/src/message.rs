@@ -33,7 +33,7 @@ pub(crate) struct Report {
     pub(crate) member: Identity,
     /// A later report of the member has a higher version.
     pub(crate) version: u64,
-    /// Ids a second of all its generators, if the member measures them.
+    /// Ids per second from all its generators, if the member measures them.
     pub(crate) rate: Option<u64>,
     pub(crate) claims: Vec<Claim>,
 }

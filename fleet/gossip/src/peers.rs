@@ -23,9 +23,11 @@ pub(crate) struct Peer {
     pub(crate) is_up: bool,
     /// Whether it has said farewell, or another member has answered at its address.
     pub(crate) is_gone: bool,
-    /// The monotonic times of its last own report, of our last question, and of any news of it.
-    pub(crate) heard: Option<Duration>,
+    /// When its last own report arrived, in monotonic time.
+    pub(crate) reported: Option<Duration>,
+    /// When we last sent it a question.
     pub(crate) asked: Option<Duration>,
+    /// When we last had any news of it.
     pub(crate) updated: Duration,
     pub(crate) rate: Option<u64>,
     pub(crate) clock: Option<Sample>,
@@ -49,6 +51,7 @@ impl Peers {
             let oldest = down.min_by_key(|peer| peer.updated)?.identity.id;
             self.all.remove(&oldest);
         }
+
         let peer = self.all.entry(identity.id).or_insert_with(|| Peer::new(identity));
         if identity.generation > peer.identity.generation {
             peer.identity = identity;
@@ -59,7 +62,7 @@ impl Peers {
 
     /// Marks the earlier members at this member's address as gone.
     pub(crate) fn succeed(&mut self, member: Identity) {
-        for peer in self.all.values_mut().filter(|it| it.identity.address == member.address) {
+        for peer in self.all.values_mut().filter(|peer| peer.identity.address == member.address) {
             peer.is_gone |= peer.identity.id != member.id;
         }
     }
@@ -82,7 +85,8 @@ impl Peers {
 
     /// The members that say that they hold one of this claim's node ids.
     pub(crate) fn holders(&self, wanted: &Claim) -> Vec<u64> {
-        let claims = self.open_claims().filter(|(_, it)| it.is_held() && it.shares_nodes(wanted));
+        let claims =
+            self.open_claims().filter(|(_, claim)| claim.is_held() && claim.shares_nodes(wanted));
         claims.map(|(peer, _)| peer.identity.id).collect()
     }
 
@@ -112,6 +116,7 @@ impl Peers {
                 }
             }
         }
+
         self.all.insert(member, receiver);
         reports
     }
@@ -128,7 +133,7 @@ impl Peer {
             identity,
             is_up: false,
             is_gone: false,
-            heard: None,
+            reported: None,
             asked: None,
             updated: Duration::ZERO,
             rate: None,
@@ -146,7 +151,9 @@ impl Peer {
         if self.claims.get(&claim.serial).is_some_and(|known| known.version > version) {
             return false;
         }
-        let relayed = self.claims.remove(&claim.serial).map(|it| it.relayed).unwrap_or_default();
+
+        let relayed =
+            self.claims.remove(&claim.serial).map(|known| known.relayed).unwrap_or_default();
         if self.claims.len() == MAX_CLAIMS {
             let ended = self.claims().find(|claim| claim.has_ended());
             let oldest = ended.or(self.claims().next()).map_or(0, |claim| claim.serial);

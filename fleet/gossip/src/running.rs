@@ -41,25 +41,30 @@ impl Running {
         let socket = UdpSocket::bind(listen).map_err(|error| {
             io::Error::new(error.kind(), format!("cannot listen for gossip on {listen}: {error}"))
         })?;
-        let (local, found) = (socket.local_addr()?, seeds::resolve(&settings.seeds, listen));
+
+        let local = socket.local_addr()?;
+        let found = seeds::resolve(&settings.seeds, listen);
         if let Some(seed) = found.iter().find(|&&seed| is_loopback(local) && !is_loopback(seed)) {
             return Err(invalid(format!(
                 "gossip listens on {local}, so it cannot reach {seed}; listen on an address that \
                  the other members can reach"
             )));
         }
+
         let address = match settings.advertise {
             // A forked child listens on a port of its own.
             Some(address) if address.port() == 0 => SocketAddr::new(address.ip(), local.port()),
             Some(address) => address,
             None => seeds::own_address(local, &found)?,
         };
+
         let mut seed = [0; 32];
         getrandom::fill(&mut seed).map_err(|error| io::Error::other(error.to_string()))?;
         let mut protocol = Protocol::new(address, &settings.secrets, seed, Now::read());
         protocol.seeds = found.into_iter().filter(|&seed| seed != address).collect();
         let has_names = settings.seeds.iter().any(|seed| seed.parse::<SocketAddr>().is_err());
         protocol.has_joined = protocol.seeds.is_empty() && !has_names;
+
         let running = Arc::new(Self { settings, address, socket, protocol: Mutex::new(protocol) });
         if has_names {
             let weak = Arc::downgrade(&running);
@@ -75,15 +80,20 @@ impl Running {
     pub(crate) fn with<T>(&self, action: impl FnOnce(&mut Protocol, Now) -> T) -> T {
         let mut protocol = self.protocol.lock().unwrap_or_else(PoisonError::into_inner);
         let result = action(&mut protocol, Now::read());
+
         // Sending under the lock keeps the counters in order. UDP does not wait for the receiver.
         for (address, datagram) in protocol.outbox.drain(..) {
             // A datagram that cannot be sent is as good as lost, and the protocol repeats itself.
             let _ = self.socket.send_to(&datagram, address);
         }
+
         let news = core::mem::take(&mut protocol.ledger.news);
         drop(protocol);
+
         for news in news {
-            if let Some(metrics) = self.settings.metrics.as_ref().filter(|_| news.is_collision) {
+            if news.is_collision
+                && let Some(metrics) = &self.settings.metrics
+            {
                 metrics.meter_of(&news.conflict.realm).doubled();
             }
             self.log(&news.conflict.to_string());
@@ -102,16 +112,19 @@ impl Running {
     fn run(&self) {
         // One more byte, so that a datagram that is too long does not look like one that fits.
         let mut buffer = [0; MAX_DATAGRAM + 1];
-        let (mut next_rates, mut has_warned) = (Duration::ZERO, false);
+        let mut next_rates = Duration::ZERO;
+        let mut has_warned = false;
         loop {
             if SystemClock.monotonic() >= next_rates {
                 next_rates = SystemClock.monotonic() + RATE_PERIOD;
                 self.read_rates();
             }
+
             let wait = self.with(|protocol, now| {
                 (!protocol.has_left).then(|| protocol.advance(now).saturating_sub(now.monotonic))
             });
             let Some(wait) = wait else { return };
+
             let _ = self.socket.set_read_timeout(Some(wait.clamp(WAITS.0, WAITS.1)));
             let (length, source) = match self.socket.recv_from(&mut buffer) {
                 Ok(received) => received,
@@ -121,6 +134,7 @@ impl Running {
                     continue;
                 }
             };
+
             let received = self.with(|protocol, now| match protocol.has_left {
                 true => Ok(()),
                 false => protocol.receive(&buffer[..length], now),
@@ -160,6 +174,7 @@ fn look_up(running: &Weak<Running>) {
         let Some(running) = running.upgrade() else { return };
         let mut found = seeds::resolve(&running.settings.seeds, running.settings.listen);
         found.retain(|&seed| seed != running.address);
+
         let is_alone = running.with(|protocol, _| {
             if !found.is_empty() {
                 protocol.seeds = found;

@@ -25,7 +25,7 @@ pub(crate) fn check(seed: &str) -> io::Result<()> {
 /// wait for a name server.
 pub(crate) fn resolve(seeds: &[String], listen: SocketAddr) -> Vec<SocketAddr> {
     let found = seeds.iter().flat_map(|seed| seed.to_socket_addrs().unwrap_or_default());
-    let mut found: Vec<_> = found.filter(|it| it.is_ipv4() == listen.is_ipv4()).collect();
+    let mut found: Vec<_> = found.filter(|address| address.is_ipv4() == listen.is_ipv4()).collect();
     found.sort_unstable();
     found.dedup();
     found
@@ -36,10 +36,11 @@ pub(crate) fn own_address(local: SocketAddr, seeds: &[SocketAddr]) -> io::Result
     if !local.ip().is_unspecified() {
         return Ok(local);
     }
+
     // Connecting a UDP socket sends nothing. It only makes the system choose a route.
     let source_for = |seed: &SocketAddr| {
         let socket = UdpSocket::bind((local.ip(), 0)).ok()?;
-        socket.connect(seed).and_then(|()| socket.local_addr()).ok().map(|it| it.ip())
+        socket.connect(seed).and_then(|()| socket.local_addr()).ok().map(|source| source.ip())
     };
     let source = seeds.iter().filter_map(source_for).min_by_key(IpAddr::is_loopback);
     source.map(|ip| SocketAddr::new(ip, local.port())).ok_or_else(|| {

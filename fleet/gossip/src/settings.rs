@@ -36,8 +36,14 @@ impl Settings {
     pub fn new(listen: SocketAddr) -> Self {
         // Unlike `eprintln!`, this does not panic if standard error is closed.
         let log = |line: &str| drop(io::stderr().write_all(format!("idgen: {line}\n").as_bytes()));
-        let (seeds, secrets) = Default::default();
-        Self { listen, advertise: None, seeds, secrets, metrics: None, log: Arc::new(log) }
+        Self {
+            listen,
+            advertise: None,
+            seeds: Vec::new(),
+            secrets: Vec::new(),
+            metrics: None,
+            log: Arc::new(log),
+        }
     }
 
     /// Adds addresses to join, as `HOST:PORT`. One member that answers is enough, and the list may
@@ -71,8 +77,8 @@ impl Settings {
     /// If the file cannot be read, or has more than 4,096 bytes.
     pub fn secret_file(self, path: impl AsRef<Path>) -> io::Result<Self> {
         let mut secret = Vec::new();
-        if std::fs::File::open(path)?.take(MAX_FILE + 1).read_to_end(&mut secret)? as u64 > MAX_FILE
-        {
+        let length = std::fs::File::open(path)?.take(MAX_FILE + 1).read_to_end(&mut secret)?;
+        if length as u64 > MAX_FILE {
             return Err(invalid(format!("the secret file is larger than {MAX_FILE} bytes")));
         }
         Ok(self.secret(secret))
@@ -94,24 +100,31 @@ impl Settings {
 
     /// Takes the secret from the environment if none is set, and checks the settings.
     pub(crate) fn completed(mut self) -> io::Result<Self> {
-        if let Some(secret) = std::env::var_os(SECRET_VARIABLE).filter(|_| self.secrets.is_empty())
+        if self.secrets.is_empty()
+            && let Some(secret) = std::env::var_os(SECRET_VARIABLE)
         {
             self = self.secret(secret.as_encoded_bytes());
         }
         self.seeds.iter().try_for_each(|seed| seeds::check(seed))?;
+
         let remedy = "generate one with `openssl rand -hex 32`, and give it to all members";
         if self.secrets.iter().any(|secret| secret.len() < MIN_SECRET) {
             let message = format!("the gossip secret is shorter than {MIN_SECRET} bytes; {remedy}");
             return Err(invalid(message));
         }
+
         let mut own = [self.listen].into_iter().chain(self.advertise);
-        if let Some(public) = own.find(|&it| !is_loopback(it)).filter(|_| self.secrets.is_empty()) {
+        if self.secrets.is_empty()
+            && let Some(public) = own.find(|&address| !is_loopback(address))
+        {
             return Err(invalid(format!(
                 "other machines can reach {public}, so gossip needs a secret; {remedy} in \
                  {SECRET_VARIABLE} or in a file"
             )));
         }
-        match self.advertise.filter(|it| it.ip().is_unspecified() || it.port() == 0) {
+
+        match self.advertise.filter(|address| address.ip().is_unspecified() || address.port() == 0)
+        {
             Some(address) => Err(invalid(format!(
                 "no member can reach {address}; advertise this machine's address, with a port"
             ))),
@@ -120,7 +133,7 @@ impl Settings {
     }
 }
 
-/// Leaves out the secret.
+/// Omits the secret.
 impl fmt::Debug for Settings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut shown = f.debug_struct("Settings");

@@ -37,7 +37,7 @@ pub struct Member {
     pub is_up: bool,
     /// The age of its last report. `None` if none has arrived yet.
     pub report_age: Option<Duration>,
-    /// Ids a second of all its generators, if it has [metrics](crate::Settings::metrics).
+    /// Ids per second from all its generators, if it has [metrics](crate::Settings::metrics).
     pub rate: Option<u64>,
     /// How far its clock is ahead of the median of the fleet's clocks, and the greatest error of
     /// that figure, both in seconds. `None` if it is down, or has not answered yet.
@@ -60,16 +60,20 @@ pub struct Holding {
     pub is_reserve: bool,
     /// The ticks from the start of its first window to the end of its last.
     pub ticks: Range<u64>,
-    /// Ids a second in the namespace, if the member measures them.
+    /// Ids per second in the namespace, if the member measures them.
     pub rate: Option<u64>,
 }
 
 impl Status {
     pub(crate) fn of(protocol: &Protocol, now: Now) -> Self {
-        let offset = |peer: &Peer| Some(peer.clock.filter(|_| peer.is_up)?.offset(now));
+        let offset = |peer: &Peer| match peer.clock {
+            Some(sample) if peer.is_up => Some(sample.offset(now)),
+            _ => None,
+        };
         let median = Offset::median(&protocol.peers.up().filter_map(offset).collect::<Vec<_>>());
-        let (own_clock, own) =
-            (Offset::default().seconds_from(median), protocol.ledger.announced(now));
+        let own_clock = Offset::default().seconds_from(median);
+        let own = protocol.ledger.announced(now);
+
         let mut members = vec![Member {
             address: protocol.identity().address,
             is_up: true,
@@ -78,16 +82,17 @@ impl Status {
             clock: Some(own_clock),
             holdings: holdings(own.iter()),
         }];
-        let is_listed = |peer: &&Peer| !peer.is_gone && (peer.is_up || peer.heard.is_some());
+        let is_listed = |peer: &&Peer| !peer.is_gone && (peer.is_up || peer.reported.is_some());
         members.extend(protocol.peers.all.values().filter(is_listed).map(|peer| Member {
             address: peer.identity.address,
             is_up: peer.is_up,
-            report_age: peer.heard.map(|heard| now.monotonic.saturating_sub(heard)),
+            report_age: peer.reported.map(|reported| now.monotonic.saturating_sub(reported)),
             rate: peer.rate,
             clock: offset(peer).map(|offset| offset.seconds_from(median)),
             holdings: holdings(peer.claims()),
         }));
         members[1..].sort_by_key(|member| member.address);
+
         let mut totals = GossipSnapshot::default();
         totals.members_up = members.iter().filter(|member| member.is_up).count();
         totals.members_down = members.len() - totals.members_up;
@@ -95,7 +100,9 @@ impl Status {
         totals.conflicts = protocol.ledger.found;
         totals.mixed_namespaces = mixed_namespaces(protocol, &own);
         totals.dropped = Dropped::NAMES.into_iter().zip(protocol.dropped).collect();
-        (totals.sent_bytes, totals.received_bytes) = (protocol.sent_bytes, protocol.received_bytes);
+        totals.sent_bytes = protocol.sent_bytes;
+        totals.received_bytes = protocol.received_bytes;
+
         Self { members, conflicts: protocol.ledger.conflicts(), totals }
     }
 }

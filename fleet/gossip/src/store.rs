@@ -86,11 +86,12 @@ impl Witnessed {
     /// The realm that a claim names. If a vote has cut the namespace's name, that is the whole name.
     fn owner(&self, realm: &Realm) -> Realm {
         let realm = self.reserve_of.unwrap_or(*realm);
-        let (name, scheme) = (realm.namespace(), realm.scheme().name);
+        let name = realm.namespace();
+        let scheme = realm.scheme().name;
         // A successor layout has the name of its namespace, also in a process that knows no vote.
         let first = match self.store.changes() {
             _ if Configuration::stem(scheme.as_str()) != scheme.as_str() => scheme,
-            changes => changes.map_or(name, |it| it.known().first_namespace(name)),
+            changes => changes.map_or(name, |changes| changes.known().first_namespace(name)),
         };
         if first_name(name.as_str()) == first_name(first.as_str()) {
             realm
@@ -109,18 +110,22 @@ impl Witnessed {
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, StoreError> {
         let first = self.store.acquire(realm, Wanted::Any { bits }, events)?;
-        let (start, draft) = (first.block(), self.draft(realm, first.block()));
+        let start = first.block();
+        let draft = self.draft(realm, first.block());
         let (mut taken, is_barred) = running.with(|protocol, now| {
-            let claims = protocol.peers.open_claims().filter(|(_, it)| it.shares_space(&draft));
+            let claims =
+                protocol.peers.open_claims().filter(|(_, claim)| claim.shares_space(&draft));
             let taken: Vec<_> = claims.map(|(_, claim)| claim.nodes).collect();
             (taken, protocol.ledger.barred_by(&draft, now).is_some())
         });
         if !is_barred && !taken.iter().any(|&nodes| overlap(nodes, draft.nodes)) {
             return Ok(first);
         }
+
         drop(first);
         let held = self.store.nodes(realm)?.into_iter().filter_map(|node| node.holder);
         taken.extend(held.map(|block| (block.first(), block.last())));
+
         // The store may grant only a range, so begin within it. But members with copies of one folder
         // all find the same next block, so the next search begins anywhere.
         let from =
@@ -130,6 +135,7 @@ impl Witnessed {
             !taken.iter().any(|&nodes| overlap(nodes, draft.nodes))
                 && running.with(|protocol, now| protocol.ledger.barred_by(&draft, now).is_none())
         };
+
         let usual = Order::new(realm, bits, from).filter(|&block| !comes_last(realm, block));
         let greatest = Order::new(realm, bits, realm.last_node().saturating_sub(1))
             .take(2)
@@ -141,6 +147,7 @@ impl Witnessed {
                 acquired => return acquired,
             }
         }
+
         self.store.acquire(realm, Wanted::Any { bits }, events)
     }
 
@@ -161,6 +168,7 @@ impl Witnessed {
             if running.with(|protocol, _| protocol.peers.up().next().is_some()) {
                 SystemClock.wait(QUESTIONS.1);
             }
+
             let is_contested = hold.ticket.yielded_to().is_some()
                 || running.with(|protocol, _| !protocol.peers.holders(&draft).is_empty());
             if !is_contested || choices == CHOICES {
@@ -176,9 +184,11 @@ impl Witnessed {
         realm: &Realm,
         hold: Box<dyn Hold>,
     ) -> Result<WitnessedHold, StoreError> {
-        let (block, owner) = (hold.block(), self.owner(realm));
+        let block = hold.block();
+        let owner = self.owner(realm);
         let first_window = self.store.longest_start() + SLACK;
         self.check_not_barred(running, realm, block)?;
+
         let serial = running.with(|protocol, now| {
             let serial = protocol.ledger.begin(owner, block, self.reserve_of.is_some(), now);
             protocol.ledger.confirm(serial, now.monotonic + first_window);
@@ -190,14 +200,17 @@ impl Witnessed {
             protocol.advance(now);
             serial
         });
-        let (born, _membership) = (generation(), Arc::clone(&self.membership));
+
+        let born = generation();
+        let _membership = Arc::clone(&self.membership);
         let ticket = Ticket { running: Arc::clone(running), serial, born, _membership };
         Ok(WitnessedHold { ticket, hold })
     }
 
     /// Asks the members that announce the block too. Fails if an older one answers that it holds it.
     fn ask_rivals(&self, realm: &Realm, hold: &WitnessedHold) -> Result<(), StoreError> {
-        let (running, draft) = (&hold.ticket.running, self.draft(realm, hold.block()));
+        let running = &hold.ticket.running;
+        let draft = self.draft(realm, hold.block());
         for _ in 0..QUESTIONS.0 {
             let has_rivals = running.with(|protocol, now| {
                 let rivals = protocol.peers.holders(&draft);
@@ -224,7 +237,8 @@ impl Witnessed {
         else {
             return Ok(());
         };
-        let (what, place) = (block.to_string(), format!("the member {member} announces it"));
+        let what = block.to_string();
+        let place = format!("the member {member} announces it");
         Err(StoreError::Held { what, namespace: realm.namespace(), process: None, place })
     }
 }
@@ -244,6 +258,7 @@ impl Store for Witnessed {
         while !running.with(|protocol, _| protocol.has_joined || protocol.has_left) {
             SystemClock.wait(POLL);
         }
+
         // Report only the block that the lease keeps.
         let acquired = RefCell::new(None);
         let others = |event| match event {
@@ -258,6 +273,7 @@ impl Store for Witnessed {
                 self.claim(running, realm, self.store.acquire(realm, wanted, &others)?)?
             }
         };
+
         self.ask_rivals(realm, &hold)?;
         acquired.take().into_iter().for_each(events);
         Ok(Box::new(hold))
@@ -281,7 +297,8 @@ impl Store for Witnessed {
 
     fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {
         let mut reserve = self.store.reserve(realm)?;
-        let (store, membership) = (reserve.store, Arc::clone(&self.membership));
+        let store = reserve.store;
+        let membership = Arc::clone(&self.membership);
         reserve.store = Arc::new(Self { store, membership, reserve_of: Some(*realm) });
         Some(reserve)
     }
@@ -299,7 +316,8 @@ impl WitnessedHold {
         call: impl FnOnce(&mut dyn Hold) -> Result<T, StoreError>,
         window: impl FnOnce(&T) -> Option<Window>,
     ) -> Result<T, StoreError> {
-        let (block, serial) = (self.hold.block(), self.ticket.serial);
+        let block = self.hold.block();
+        let serial = self.ticket.serial;
         let lost = |member| StoreError::Lost {
             what: block.to_string(),
             why: format!("the older member {member} holds it too"),
@@ -307,10 +325,13 @@ impl WitnessedHold {
         if let Some(member) = self.ticket.yielded_to() {
             return Err(lost(member));
         }
-        let (began, result) = (SystemClock.monotonic(), call(&mut *self.hold));
+
+        let began = SystemClock.monotonic();
+        let result = call(&mut *self.hold);
         // A store keeps the block for three periods of rest.
         let until = began + self.hold.rest_period().unwrap_or_default() * 3 / 2 + SLACK;
         let granted = result.as_ref().ok().and_then(window);
+
         let yielded_to = self.ticket.running.with(|protocol, _| {
             protocol.ledger.confirm(serial, if result.is_ok() { until } else { Duration::ZERO });
             granted.into_iter().for_each(|window| protocol.ledger.extend(serial, window));

@@ -100,14 +100,14 @@ fn leases_that_start_together_on_copies_of_one_folder_end_with_different_node_id
 fn the_younger_takes_another_node_id_and_both_report_the_span() {
     let (older, younger) = (Machine::new(&[]), Machine::new(&[]));
     let (kept, moved) = (older.lease(None).unwrap(), younger.lease(None).unwrap());
-    let doubtful = u128::from(next_id(&moved));
+    let suspect = u128::from(next_id(&moved));
     let _link = Machine::new(&[&older, &younger]);
     eventually(|| next_id(&moved).node() != 0);
     assert_eq!(next_id(&kept).node(), 0);
     for machine in [&older, &younger] {
         eventually(|| machine.gossip.status().conflicts.iter().any(|it| it.is_over));
         let conflict = machine.gossip.status().conflicts.remove(0);
-        assert!(conflict.span.clone().unwrap().ids.unwrap().contains(&doubtful));
+        assert!(conflict.span.clone().unwrap().ids.unwrap().contains(&suspect));
         eventually(|| machine.log.lock().unwrap().contains(&conflict.sql().unwrap()));
         assert!(machine.has_metric(r#"idgen_collisions_detected_total{generator="snowflake"} 1"#));
         assert!(machine.has_metric("idgen_gossip_conflicts_total 1"));
@@ -147,13 +147,13 @@ fn a_forked_child_is_a_member_with_a_node_id_of_its_own() {
 #[test]
 fn datagrams_without_the_secret_are_dropped_and_counted() {
     let member = Machine::new(&[]);
-    let stranger = Machine::with(loopback().secret("another secret, as long"), &[&member]);
+    let outsider = Machine::with(loopback().secret("another secret, as long"), &[&member]);
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     socket.send_to(&[0; 2_000], member.gossip.address().unwrap()).unwrap();
     eventually(|| member.has_metric(r#"idgen_gossip_dropped_total{reason="oversized"} 1"#));
     eventually(|| member.gossip.status().totals.dropped[0].1 >= 2);
     assert_eq!(member.gossip.status().members.len(), 1);
-    assert_eq!(stranger.gossip.status().totals.received_bytes, 0);
+    assert_eq!(outsider.gossip.status().totals.received_bytes, 0);
     assert_eq!(member.log.lock().unwrap().matches("not signed with our secret").count(), 1);
 }
 

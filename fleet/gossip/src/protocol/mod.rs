@@ -49,7 +49,7 @@ pub(crate) struct Protocol {
     pub(crate) peers: Peers,
     /// The addresses to join, without our own.
     pub(crate) seeds: Vec<SocketAddr>,
-    /// Ids a second of all our generators.
+    /// Ids per second from all our generators.
     pub(crate) rate: Option<u64>,
     /// The datagrams that the caller has to send.
     pub(crate) outbox: Vec<(SocketAddr, Vec<u8>)>,
@@ -137,8 +137,10 @@ impl Protocol {
         if self.has_left {
             return Duration::MAX;
         }
+
         let next_timer = self.swim.run_timers(now.monotonic).unwrap_or(Duration::MAX);
         self.follow_swim(now);
+
         if core::mem::take(&mut self.ledger.has_changed) {
             self.urgent.extend(self.peers.up().map(|peer| peer.identity.id));
         }
@@ -151,9 +153,12 @@ impl Protocol {
         if now.monotonic >= self.times.next_burst && !self.urgent.is_empty() {
             self.times.next_burst = now.monotonic + BURST.1;
             for _ in 0..BURST.0 {
-                self.urgent.pop_first().into_iter().for_each(|member| self.visit(member, now));
+                if let Some(member) = self.urgent.pop_first() {
+                    self.visit(member, now);
+                }
             }
         }
+
         self.has_joined = self.has_joined || self.is_join_complete(now.monotonic);
         let is_busy = !self.urgent.is_empty() || !self.has_joined;
         let soon = if is_busy { now.monotonic + BURST.1 } else { Duration::MAX };
@@ -162,7 +167,9 @@ impl Protocol {
 
     /// Visits a member now.
     pub(crate) fn visit(&mut self, member: u64, now: Now) {
-        let Some(peer) = self.peers.all.get_mut(&member).filter(|it| !it.is_gone) else { return };
+        let Some(peer) = self.peers.all.get_mut(&member).filter(|peer| !peer.is_gone) else {
+            return;
+        };
         peer.asked = Some(now.monotonic);
         let address = peer.identity.address;
         self.report(address, Purpose::Question { sent: now.monotonic_micros() }, now);
@@ -173,6 +180,7 @@ impl Protocol {
         if core::mem::replace(&mut self.has_left, true) {
             return;
         }
+
         for address in self.peers.up().map(|peer| peer.identity.address).collect::<Vec<_>>() {
             self.report(address, Purpose::Farewell, now);
         }
@@ -189,21 +197,26 @@ impl Protocol {
             _ => None,
         };
         let Some(peer) = self.peers.entry(member, now.monotonic) else { return };
+
         let mut must_ask = false;
         for claim in &report.claims {
             if peer.learn(claim, version) {
-                must_ask |= self.ledger.review(member, claim, answer.map(|it| it.0), now);
+                must_ask |= self.ledger.review(member, claim, answer.map(|(sent, _)| sent), now);
             }
         }
         must_ask &= peer.asked.is_none_or(|asked| now.monotonic >= asked + ASK_AGAIN);
+
         if purpose != Purpose::Relayed {
-            (peer.heard, peer.rate) = (Some(now.monotonic), report.rate);
+            peer.reported = Some(now.monotonic);
+            peer.rate = report.rate;
         }
         peer.is_gone |= purpose == Purpose::Farewell;
-        let (was_up, is_first_answer) = (peer.is_up, answer.is_some() && peer.clock.is_none());
+        let was_up = peer.is_up;
+        let is_first_answer = answer.is_some() && peer.clock.is_none();
         if let Some((sent, wall)) = answer {
             peer.clock = Some(Sample::new(sent, wall, now).or_better(peer.clock));
         }
+
         if let Purpose::Question { sent } = purpose {
             let answer = Purpose::Answer { asker: member.id, sent, wall: now.wall_micros() };
             self.report(member.address, answer, now);
@@ -214,6 +227,7 @@ impl Protocol {
         if is_first_answer {
             self.peers.succeed(member);
         }
+
         if !matches!(purpose, Purpose::Relayed | Purpose::Farewell) {
             if !was_up {
                 self.swim.meet(member);
@@ -231,8 +245,11 @@ impl Protocol {
         while let Some((member, packet)) = self.swim.next_packet() {
             self.send(member.address, &Message::Swim(packet).encode());
         }
+
         while let Some((member, is_up)) = self.swim.next_change() {
-            self.peers.entry(member, now.monotonic).into_iter().for_each(|it| it.is_up = is_up);
+            if let Some(peer) = self.peers.entry(member, now.monotonic) {
+                peer.is_up = is_up;
+            }
             if member.address == self.identity().address {
                 self.peers.succeed(self.identity());
             } else if is_up {
@@ -247,6 +264,7 @@ impl Protocol {
             let long_ago = now.monotonic.saturating_sub(MEMORY);
             self.peers.forget(long_ago);
             self.envelopes.forget(long_ago);
+
             // Members that are down get visits too. That is how a partition heals.
             let members = self.peers.all.values().filter(|peer| !peer.is_gone);
             self.round = members.map(|peer| peer.identity.id).collect();
@@ -254,14 +272,18 @@ impl Protocol {
             let count = u32::try_from(self.round.len()).unwrap_or(u32::MAX).max(1);
             self.pause = (ROUND / count).clamp(PAUSES.0, PAUSES.1);
         }
+
         self.times.next_visit = now.monotonic + self.pause;
-        self.round.pop().into_iter().for_each(|member| self.visit(member, now));
+        if let Some(member) = self.round.pop() {
+            self.visit(member, now);
+        }
     }
 
     fn ask_seeds(&mut self, now: Now) {
         let is_alone = self.peers.up().next().is_none();
         self.times.next_seeding =
             now.monotonic + if is_alone { SEED_PERIODS.0 } else { SEED_PERIODS.1 };
+
         // A name can stand for all members, so one burst is the limit.
         self.seeds.shuffle(&mut self.random);
         let missing = self.seeds.iter().copied().filter(|&seed| !self.peers.is_up_at(seed));
@@ -276,12 +298,14 @@ impl Protocol {
             return waited >= JOIN_LIMITS.0;
         }
         let is_quiet = now >= self.times.last_arrival + QUIET;
-        waited >= JOIN_LIMITS.1 || (is_quiet && self.peers.up().all(|peer| peer.heard.is_some()))
+        waited >= JOIN_LIMITS.1 || (is_quiet && self.peers.up().all(|peer| peer.reported.is_some()))
     }
 
     fn report(&mut self, to: SocketAddr, purpose: Purpose, now: Now) {
         self.version += 1;
-        let (member, version, claims) = (self.identity(), self.version, self.ledger.announced(now));
+        let member = self.identity();
+        let version = self.version;
+        let claims = self.ledger.announced(now);
         for body in (Report { purpose, member, version, rate: self.rate, claims }).bodies() {
             self.send(to, &body);
         }

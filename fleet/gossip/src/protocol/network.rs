@@ -69,7 +69,8 @@ impl Network {
 
     /// Takes a node id as a busy lease does, and returns the claim's serial number.
     pub(super) fn take(&mut self, host: usize, realm: Realm, node: u64) -> u64 {
-        let (now, host) = (self.now(host), &mut self.hosts[host]);
+        let now = self.now(host);
+        let host = &mut self.hosts[host];
         let serial = host.protocol.ledger.begin(realm, realm.block(node, 0).unwrap(), false, now);
         host.protocol.ledger.confirm(serial, Duration::MAX);
         host.renewed.push(serial);
@@ -86,14 +87,19 @@ impl Network {
         for host in &mut self.hosts {
             sent.extend(host.protocol.outbox.drain(..).map(|datagram| (host.side, datagram)));
         }
+
         for (side, (to, datagram)) in sent {
-            let (to, now) = (usize::from(to.port()), self.now(to.port().into()));
+            let to = usize::from(to.port());
+            let now = self.now(to);
             if self.hosts[to].side == side && !self.hosts[to].protocol.has_left {
                 self.hosts[to].protocol.receive(&datagram, now).unwrap();
             }
         }
+
         for host in 0..self.hosts.len() {
-            let (now, tick, host) = (self.now(host), self.tick(host), &mut self.hosts[host]);
+            let now = self.now(host);
+            let tick = self.tick(host);
+            let host = &mut self.hosts[host];
             for &serial in &host.renewed {
                 host.protocol.ledger.extend(serial, Window::new(tick, tick + 2_000).unwrap());
             }

@@ -18,7 +18,8 @@ fn only_conflict(network: &Network, host: usize) -> Conflict {
 }
 
 fn is_barred(network: &Network, host: usize) -> bool {
-    let (ledger, now) = (&network.hosts[host].protocol.ledger, network.now(host));
+    let ledger = &network.hosts[host].protocol.ledger;
+    let now = network.now(host);
     ledger.barred_by(&ledger.announced(now)[0], now).is_some()
 }
 
@@ -44,16 +45,19 @@ fn after_a_partition_the_younger_yields_and_both_report_one_span() {
     let mut network = partitioned();
     let healed = network.tick(3);
     heal(&mut network);
-    let (older, younger) = (only_conflict(&network, 1), only_conflict(&network, 3));
+
+    let older = only_conflict(&network, 1);
+    let younger = only_conflict(&network, 3);
     assert!(!older.has_yielded && younger.has_yielded && older.is_over && younger.is_over);
     assert_eq!(older.span, younger.span);
     let ticks = older.span.unwrap().ticks;
     assert!(ticks.start == healed - 30_000 + 20 && ticks.end > healed + 2_000, "{ticks:?}");
+
     network.run(5);
     assert!((0..4).all(|host| network.status(host).totals.members_up == 4));
     for host in [1, 3] {
         let news = &network.hosts[host].protocol.ledger.news;
-        assert_eq!(news.iter().filter(|it| it.is_collision).count(), 1);
+        assert_eq!(news.iter().filter(|item| item.is_collision).count(), 1);
     }
 }
 
@@ -97,9 +101,11 @@ fn a_node_id_that_was_given_back_during_the_partition_is_still_reported() {
 fn the_younger_stays_stopped_until_the_older_has_ended_its_claim() {
     let mut network = partitioned();
     heal(&mut network);
+
     network.hosts[1].side = 1;
     network.run(30);
     assert!(is_barred(&network, 3), "silence is no proof");
+
     heal(&mut network);
     network.hosts[1].protocol.ledger.end(1, u64::MAX);
     network.run(1);
@@ -117,7 +123,8 @@ fn a_newcomer_without_a_window_yields_even_if_its_clock_is_behind() {
     network.take(1, REALM, 7);
     network.hosts[1].renewed.clear();
     network.run(1);
-    let (older, younger) = (only_conflict(&network, 0), only_conflict(&network, 1));
+    let older = only_conflict(&network, 0);
+    let younger = only_conflict(&network, 1);
     assert_eq!((older.has_yielded, younger.has_yielded), (false, true));
     assert_eq!((older.span, younger.span), (None, None));
 }
@@ -140,17 +147,21 @@ fn a_replayed_answer_stops_no_later_claim() {
     let mut network = Network::of(2);
     network.take(0, REALM, 7);
     network.run(1);
-    let (now, older) = (network.now(1), network.hosts[0].protocol.identity().id);
+
+    let now = network.now(1);
+    let older = network.hosts[0].protocol.identity().id;
     network.hosts[1].protocol.visit(older, now);
     let (_, question) = network.hosts[1].protocol.outbox.pop().unwrap();
     network.hosts[0].protocol.outbox.clear();
     network.hosts[0].protocol.receive(&question, now).unwrap();
     let (_, answer) = network.hosts[0].protocol.outbox.remove(0);
+
     network.hosts[0].side = 1;
     network.take(1, REALM, 7);
     assert_eq!(network.hosts[1].protocol.receive(&answer, now), Ok(()));
     assert_eq!(network.hosts[1].protocol.receive(&answer, now), Err(Dropped::Replayed));
     assert!(network.status(1).conflicts.is_empty());
+
     // A restarted process has not seen the counter, but the answer is for its predecessor.
     network.start(1);
     network.take(1, REALM, 7);
@@ -211,7 +222,8 @@ fn a_long_report_arrives_in_datagrams_that_fit() {
     (0..60).for_each(|node| _ = network.take(0, REALM, node));
     network.run(1);
     assert_eq!(network.status(1).members[1].holdings.len(), 60);
-    let (now, protocol) = (network.now(0), &mut network.hosts[0].protocol);
+    let now = network.now(0);
+    let protocol = &mut network.hosts[0].protocol;
     protocol.leave(now);
     assert!(protocol.outbox.len() > 3);
     assert!(protocol.outbox.iter().all(|(_, datagram)| datagram.len() <= MAX_DATAGRAM));
@@ -227,21 +239,25 @@ fn traffic_stops_growing_at_a_hundred_members() {
         text.split(' ').next().unwrap().parse::<u64>().unwrap()
     };
     let sent =
-        |network: &Network| network.hosts.iter().map(|it| it.protocol.sent_bytes).sum::<u64>();
+        |network: &Network| network.hosts.iter().map(|host| host.protocol.sent_bytes).sum::<u64>();
+
     let [_, hundred, twice] = [30, 100, 200].map(|size| {
         let mut network = Network::default();
         for host in 0..size {
             network.start(host);
             network.take(host, REALM, host as u64);
         }
-        while network.hosts.iter().any(|it| it.protocol.peers.up().count() < size - 1) {
+        while network.hosts.iter().any(|host| host.protocol.peers.up().count() < size - 1) {
             network.run(1);
         }
         network.run(20);
-        let (before, began) = (sent(&network), nanos_run());
+
+        let before = sent(&network);
+        let began = nanos_run();
         network.run(10);
         let each = |total: u64| total / 10 / size as u64;
-        let (bytes, micros) = (each(sent(&network) - before), each(nanos_run() - began) / 1_000);
+        let bytes = each(sent(&network) - before);
+        let micros = each(nanos_run() - began) / 1_000;
         println!("each of {size} simulated members, a second: {bytes} bytes sent, {micros} µs");
         bytes
     });
@@ -259,10 +275,13 @@ proptest! {
             network.start(host);
             network.take(host, REALM, 7);
         }
-        let (mut opener, mut signer) = (Envelopes::new(1, &[]), Envelopes::new(2, &[]));
+        let mut opener = Envelopes::new(1, &[]);
+        let mut signer = Envelopes::new(2, &[]);
         let mut delivered = 0;
         for turn in 0..8 {
-            let (from, to, now) = (turn % 2, 1 - turn % 2, network.now(0));
+            let from = turn % 2;
+            let to = 1 - turn % 2;
+            let now = network.now(0);
             let window = idgen_core::Window::new(1, 1 << 40).unwrap();
             network.hosts[from].protocol.ledger.extend(1, window);
             network.hosts[from].protocol.advance(now);

@@ -139,13 +139,17 @@ pub(crate) enum LogFormat {
 }
 
 impl Arguments {
-    /// The values of `--generator`. Commas separate values only if each is a scheme or a file. So a
-    /// file's name may have one, and an error quotes a wrong value whole, with any password hidden.
+    /// Returns the values of `--generator`.
+    ///
+    /// A value is split at commas only if each part is a scheme or a file. A file name may therefore
+    /// contain a comma, and an error quotes an invalid value whole, so that a password can be hidden.
     pub(crate) fn generators(&self) -> Vec<&str> {
         let is_scheme = |part: &str| idgen_guess::own_name(part).and_then(built_in_named).is_some();
         let is_known = |part: &str| is_scheme(part) || Path::new(part).exists();
+
         let values = self.generators.iter().flat_map(|value| {
-            value.splitn(if value.split(',').all(is_known) { usize::MAX } else { 1 }, ',')
+            let max_parts = if value.split(',').all(is_known) { usize::MAX } else { 1 };
+            value.splitn(max_parts, ',')
         });
         values.collect()
     }
@@ -202,7 +206,9 @@ impl TypedValueParser for NodeParser {
 fn address(text: &str) -> Result<SocketAddr, &'static str> {
     match text.strip_prefix("localhost:").unwrap_or(text).parse::<u16>() {
         Ok(port) => Ok((Ipv4Addr::LOCALHOST, port).into()),
-        Err(_) => text.parse().or(Err("give a port or an address: 7474, 0.0.0.0:7474, [::]:7474")),
+        Err(_) => text
+            .parse()
+            .or(Err("expected a port or an address, such as 7474, 0.0.0.0:7474 or [::]:7474")),
     }
 }
 
@@ -210,7 +216,9 @@ fn host(text: &str) -> Result<String, &'static str> {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.:[]".contains(&byte);
     match !text.is_empty() && text.bytes().all(is_allowed) {
         true => Ok(text.into()),
-        false => Err("give a host's name, perhaps with a port: ids.example.com, ids:8080"),
+        false => {
+            Err("expected a host name with an optional port, such as ids.example.com or ids:8080")
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! The table `[limits]`.
+//! The `[limits]` table of the configuration file.
 
 use std::num::NonZeroU64;
 use std::time::Duration;
@@ -73,6 +73,7 @@ impl Limits {
         if let Some((key, _)) = zeros.iter().find(|(_, is_zero)| *is_zero) {
             return Err(format!("limits.{key} must be greater than 0"));
         }
+
         let needed = (self.max_batch.saturating_mul(MAX_ID_BYTES as u64) >> 20) + 1;
         if needed > self.answer_memory_mib as u64 {
             let batch = self.max_batch;
@@ -83,8 +84,9 @@ impl Limits {
 }
 
 fn duration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
-    let text = String::deserialize(deserializer)
-        .map_err(|_| de::Error::custom("write a duration in quotes and with a unit: \"10s\""))?;
+    let text = String::deserialize(deserializer).map_err(|_| {
+        de::Error::custom("expected a quoted duration with a unit, such as \"10s\"")
+    })?;
     match idgen::config::parse_duration(&text).map_err(de::Error::custom)? {
         duration if duration <= LONGEST => Ok(duration),
         _ => Err(de::Error::custom(format!("{text} is longer than 24 hours"))),

@@ -43,14 +43,14 @@ const STORE_UNREADABLE: Alert = Alert::new(
 const RECORD_DAMAGED: Alert = Alert::new(
     "IdgenRecordDamaged",
     Severity::Warning,
-    "The record of a node id is damaged",
+    "A node id's record is damaged",
     "Check the disk and the clock, then free the node id with idgen node release.",
 );
 const HOLDER_SILENT: Alert = Alert::new(
     "IdgenHolderSilent",
     Severity::Warning,
     "The holder of a node id has stopped reporting",
-    "Check whether the process runs and can reach the store. Its node id becomes free by itself.",
+    "Check whether the process is running and can reach the store. Its node id becomes free by itself.",
 );
 const NODE_IDS_LOW: Alert = Alert::new(
     "IdgenNodeIdsLow",
@@ -113,18 +113,20 @@ pub(super) fn firing(
         let alert = if report.state == health::State::Starting { STARTING } else { NOT_READY };
         alerts.push(Alert { detail: report.problems.first().cloned(), ..alert });
     }
+
     for rule in snapshot.alerts() {
         let detail = detail(rule.name, snapshot, advice);
         // The rule's own advice lists the possible causes, because Prometheus does not know which.
         let advice = match (rule.name, &detail) {
             ("IdgenReserveLow", Some(_)) => {
-                "Without the store, ids stop when the reserve runs out."
+                "Without the store, id generation stops when the reserve runs out."
             }
             _ => rule.advice,
         };
         let alert = Alert::new(rule.name, rule.severity, rule.summary, advice);
         alerts.push(Alert { subjects: rule.subjects, detail, ..alert });
     }
+
     if let Some(warning) = service.config().certificate_warning() {
         alerts.push(Alert { detail: Some(warning), ..CERTIFICATE_EXPIRING });
     }
@@ -149,7 +151,8 @@ pub(super) fn firing(
 /// error message. If several generators or sequences are affected, the detail is about the first
 /// one.
 fn detail(rule: &str, snapshot: &Snapshot, advice: &Advice) -> Option<String> {
-    let (mut generators, mut sequences) = (snapshot.generators.iter(), snapshot.sequences.iter());
+    let mut generators = snapshot.generators.iter();
+    let mut sequences = snapshot.sequences.iter();
     match rule {
         "IdgenCollisionDetected" => {
             generators.find_map(|each| Some(each.scheme.format(each.last_collision?).to_string()))

@@ -106,8 +106,9 @@ impl Column {
     /// Tells the user about a doubtful header or separator.
     pub(crate) fn note(&self) -> Option<String> {
         if self.may_cut_times && self.header.is_none() {
-            let note = "the three digits after each time were taken for the next column; if they are \
-                milliseconds, replace the comma before them with a dot, and cut off the text after them";
+            let note = "the three digits after each time were read as the next column; if they \
+                are milliseconds, replace the comma before them with a dot, and remove the text \
+                after them";
             return Some(note.into());
         }
         let (number, line) = self.header.as_ref().filter(|_| self.is_header_doubtful)?;

@@ -103,7 +103,7 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
         return Ok(Structure::Dump(Box::new(Dump::new(column, content))));
     }
     if options.key.is_none() && begins_markup(&first) {
-        let advice = "export the ids as CSV, or name an attribute with --key";
+        let advice = "export the ids as CSV, or select an attribute with --key";
         return Err(Error::NotText { kind: "XML or HTML", advice });
     }
     // The first column of a log is its time too, even if that has a comma in it.

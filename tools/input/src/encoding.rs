@@ -93,7 +93,7 @@ pub(crate) fn check_is_text(line: &[u8]) -> Result<(), Error> {
             ("a bzip2 file", "pipe it through bzip2 -dc")
         }
         [4, 0x22, 0x4D, 0x18, ..] => ("an LZ4 file", "pipe it through lz4 -dc"),
-        [0x1F, 0x9D, ..] => ("a file of compress (.Z)", "pipe it through gzip -dc"),
+        [0x1F, 0x9D, ..] => ("a compressed .Z file", "pipe it through gzip -dc"),
         [b'7', b'z', 0xBC, 0xAF, ..] => ("a 7-Zip archive", UNPACK),
         [b'R', b'a', b'r', b'!', 0x1A, ..] => ("a RAR archive", UNPACK),
         [b'P', b'G', b'D', b'M', b'P', 1, ..] => {

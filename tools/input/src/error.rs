@@ -3,6 +3,8 @@
 use std::io;
 
 use crate::escape::excerpt;
+use crate::words::is_same_name;
+use crate::wrapper::bare;
 
 /// Greatest length of an id in bytes, without the quotes and blanks around it.
 pub const MAX_ID_BYTES: usize = 256;
@@ -37,7 +39,7 @@ pub enum Error {
         has_header: bool,
     },
     /// The options do not select exactly one of the input's keys.
-    #[error("key '{}' is missing or ambiguous{}", excerpt(wanted), keys(found))]
+    #[error("{}", no_key(wanted, found))]
     Key {
         /// The key that the options name, or `id`.
         wanted: String,
@@ -63,7 +65,7 @@ pub enum Error {
         problem: String,
     },
     /// [`Options::with_rows`](crate::Options::with_rows) is set, but the input is no table.
-    #[error("it is JSON, a log or an SQL dump, and only a table can get a new column")]
+    #[error("it is JSON, a log or an SQL dump, but only a table can get a new column")]
     NoTable,
     /// The input has a line for each column, as from `psql -x`, and its values are names.
     #[error("it has a line for each column, so the end of a name is unclear; save it as CSV")]
@@ -107,7 +109,7 @@ pub enum Fault {
         expected: usize,
     },
     /// A quoted cell has no proper end. The reader goes on in the next line.
-    #[error("a quote in this row is not closed, so that CSV hides the rows up to line {0}")]
+    #[error("a quote in this row is not closed, which hides the rows up to line {0}")]
     OpenQuote(u64),
     /// The record is not valid JSON, for this reason.
     #[error("not valid JSON: {0}")]
@@ -130,16 +132,31 @@ pub enum Fault {
 }
 
 fn no_column(wanted: Option<&str>, found: &[String], has_header: bool) -> String {
+    let is_ambiguous = |wanted: &str| {
+        let matches = |cell: &&String| *cell == wanted || is_same_name(bare(cell).text, wanted);
+        has_header && found.iter().filter(matches).count() > 1
+    };
+
     let cause = match wanted {
-        Some(wanted) => format!("column '{}' is missing or ambiguous", excerpt(wanted)),
+        Some(wanted) if is_ambiguous(wanted) => {
+            format!("several columns are named '{}'", excerpt(wanted))
+        }
+        Some(wanted) => format!("column '{}' was not found", excerpt(wanted)),
         None => "it is a table".into(),
     };
     let what = if has_header { "columns" } else { "no header; first row" };
     format!("{cause} ({what}: {})", listed(found))
 }
 
-fn keys(found: &[String]) -> String {
-    if found.is_empty() { String::new() } else { format!(" (keys: {})", listed(found)) }
+fn no_key(wanted: &str, found: &[String]) -> String {
+    // If the key exists and was still rejected, it competes with the ids of a nested list.
+    let exists = found.iter().any(|path| is_same_name(path, wanted));
+    let last_segments = found.iter().filter_map(|path| path.rsplit('.').next());
+    let matches = last_segments.filter(|segment| is_same_name(segment, wanted)).count();
+
+    let problem = if exists || matches > 1 { "is ambiguous" } else { "was not found" };
+    let keys = if found.is_empty() { String::new() } else { format!(" (keys: {})", listed(found)) };
+    format!("key '{}' {problem}{keys}", excerpt(wanted))
 }
 
 pub(crate) fn listed(names: &[String]) -> String {

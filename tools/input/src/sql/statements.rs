@@ -180,8 +180,10 @@ impl Dump {
             && !self.has_other_delimiter
             && !self.lexer.text.is_ascii();
         if (is_foreign || token == Token::Symbol(0)) && !mem::replace(&mut self.is_garbled, true) {
-            let fault =
-                Fault::Sql("it goes on in another encoding, as if UTF-8 and UTF-16 were joined");
+            let fault = Fault::Sql(
+                "it continues in another encoding, as if a UTF-8 and a UTF-16 file were \
+                     concatenated",
+            );
             sink.record(Record::invalid(self.line, b"", fault));
         }
     }

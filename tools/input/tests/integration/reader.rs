@@ -112,11 +112,7 @@ fn doubtful_input_is_refused_with_its_cause() {
     for (options, text, expected) in [
         (&any, "id,name\n@,a\n", "it is a table (columns: id, name)"),
         (&any, "@,%\n%,@\n", "(no header; first row: @, %)"),
-        (
-            &any,
-            r#"{"no":@,"user":{"id":%}}"#,
-            "key 'id' is missing or ambiguous (keys: no, user.id)",
-        ),
+        (&any, r#"{"no":@,"user":{"id":%}}"#, "key 'id' was not found (keys: no, user.id)"),
         (&any, "[[@,5]]", "@ / 1: has several values"),
         (&any, "id: @\nuser_id: %\n", "@ / 2: has several values"),
         (&any, "[{\"id\":@},\n{},\n{\"id\":null}]", "2: an object without the key 'id' / 3: the"),
@@ -128,12 +124,13 @@ fn doubtful_input_is_refused_with_its_cause() {
         (&any, &"[".repeat(200), "limit of 128 levels"),
         (&column, "   id  n\n0  @  1\n", "but this row has 3"),
         (&column, "n\tid\n\"a\t@\nb\"\t%\n", "hides the rows up to line 3"),
-        (&any, r#"{"id":7,"items":[{"id":@}]}"#, "(keys: id, items.id)"),
+        (&any, r#"{"id":7,"items":[{"id":@}]}"#, "key 'id' is ambiguous (keys: id, items.id)"),
         (&Options::ids().key("id"), "user id: 5, id: @", "has several values"),
-        (&column, "id,id\n@,%\n", "column 'id' is missing or ambiguous"),
+        (&column, "id,id\n@,%\n", "several columns are named 'id'"),
+        (&column, "no,name\n@,a\n", "column 'id' was not found"),
         (&column, "price,id\n1,50,@\n2,\n", "but this row has 3 / 3: the value is empty"),
         (&column, "id,note\n@,\"a\n@,b\n%,\"c\n", "hides the rows up to line 4"),
-        (&Options::ids().key("no"), "@\n", "key 'no' is missing or ambiguous"),
+        (&Options::ids().key("no"), "@\n", "key 'no' was not found"),
     ] {
         let found = ids(text, options);
         assert!(found.contains(expected), "{text}: {found}");
@@ -349,7 +346,7 @@ fn doubtful_sql_dumps_are_reported() {
         ("INSERT INTO t (id) VALUES (@),\n(%),\n", "@ / % / 2: cannot read this SQL: it is cut"),
         ("COPY t (id) FROM stdin;\n@\n17", "@ / 3: cannot read this SQL: it is cut"),
         ("-- PostgreSQL database dump\nCOPY t (id) FROM stdin;\n@\n", "it is cut"),
-        ("INSERT INTO t (id) VALUES (@);\nI\0N\0S\0", "@ / 2: cannot read this SQL: it goes on"),
+        ("INSERT INTO t (id) VALUES (@);\nI\0N\0S\0", "@ / 2: cannot read this SQL: it continues"),
         ("INSERT INTO t (id) VALUES (@);\n\u{4e49}\u{4553}", "in another encoding"),
         ("INSERT INTO t (id, a) VALUES (@), (NULL, 1);", "this row has 1 / 1: the value is empty"),
     ] {

@@ -16,8 +16,8 @@ pub enum Error {
     },
     /// Sorted ids cannot be written to disk or read back.
     #[error(
-        "cannot sort in the temporary folder {folder}: {source}; allow more memory, or name a \
-         folder with room"
+        "cannot sort in the temporary folder {folder}: {source}; allow more memory, or choose a \
+         folder with more free space"
     )]
     Temporary {
         /// The folder.
@@ -26,7 +26,7 @@ pub enum Error {
         source: io::Error,
     },
     /// There are too many files to number them with 32 bits.
-    #[error("more than {max} files; check them in parts")]
+    #[error("cannot check more than {max} files at once; check them in batches")]
     Files {
         /// The greatest number of files.
         max: u32,

@@ -159,7 +159,11 @@ pub(crate) fn diagnose<W: Record>(
     // Rounding gives equal ids to rows that differ otherwise.
     let equal = suspects.iter().filter(|it| found.of(it.word).has_equal_rows == Some(true));
     if 2 * rounded > duplicates && 2 * equal.count() <= suspects.len() {
-        return vec![diagnosis(Cause::Rounding, rounded, "the ids end as rounded ones do".into())];
+        return vec![diagnosis(
+            Cause::Rounding,
+            rounded,
+            "the last digits of the ids are typical of rounded numbers".into(),
+        )];
     }
     let most_times = suspects.iter().map(|it| it.times).max().unwrap_or(0);
     let case = Case { scheme, found, duplicates, distinct, most_times };
@@ -248,22 +252,24 @@ impl<W: Record> Case<'_, W> {
         let nodes = self.nodes(group);
         match sign {
             Sign::EqualRows => {
-                "the rows with these ids are equal in all columns. If the other columns say \
-                little, as a status does, two generators with one node id look the same"
+                "the rows with these ids are equal in all columns. If the other columns have few \
+                distinct values, two generators with one node id look the same"
                     .into()
             }
             Sign::CopiedRun if group.iter().all(|(_, it)| it.run == 1 && it.is_copied) => {
-                "a later id of a tick repeats, but a second generator would repeat its first ids too".into()
+                "a later id of a tick repeats, but a second generator would repeat the tick's \
+                 first ids too"
+                    .into()
             }
             Sign::CopiedRun => {
                 let run = grouped(group.iter().map(|(_, it)| it.run).max().unwrap_or(0));
                 format!(
-                    "ids repeat in unbroken stretches of up to {run}, as no generator repeats them"
+                    "ids repeat in unbroken stretches of up to {run}, which a generator would not produce"
                 )
             }
             Sign::OneStretch => {
                 "the input repeats one unbroken stretch of ids, and no other. A second \
-                generator that made only this one batch looks the same"
+                generator that produced only this batch looks the same"
                     .into()
             }
             Sign::RandomBits => {
@@ -272,9 +278,9 @@ impl<W: Record> Case<'_, W> {
                     .into()
             }
             Sign::OtherRows => {
-                "the rows differ, and two generators would not have made just these ids twice. A \
-                join, a row that changed between two exports, and a random generator that a fork or \
-                a snapshot has copied look the same"
+                "the rows differ, and two generators would not have repeated only these ids. A \
+                join, a row that changed between two exports, and a random generator that a fork \
+                or a snapshot has copied look the same"
                     .into()
             }
             Sign::LostTimeBits => {
@@ -309,7 +315,10 @@ impl<W: Record> Case<'_, W> {
                     0 => ". If the input is sorted, it would hide a clock that was set back",
                     _ => "",
                 };
-                format!("the copies share tick, {nodes}{counts}{}{unsure}. {SAME_ROW_TWICE}", self.period(group))
+                format!(
+                    "the copies share tick, {nodes}{counts}{}{unsure}. {SAME_ROW_TWICE}",
+                    self.period(group)
+                )
             }
         }
     }

@@ -116,12 +116,12 @@ fn reason(judged: &Judged, load: &Load) -> String {
                 ..=53 => "is exact as a JavaScript number".into(),
                 65.. => "does not rely on random bits".into(),
                 _ if price_of_width(load) < 100.0 => "takes half the bytes of a UUID".into(),
-                _ => format!("costs {width} a year less to store than a UUID"),
+                _ => format!("costs {width} less per year to store than a UUID"),
             };
             let nodes = if candidate.has_shard() { "shard" } else { "generator" };
             let (nodes, each) = (counted(node.available, nodes), rate(burst.sustained_rate, "id"));
             let shards = candidate.shards_as_data().map(|shards| {
-                format!(" Each generator makes ids for any of {}.", counted(shards, "shard"))
+                format!(" Each generator can generate ids for any of {}.", counted(shards, "shard"))
             });
             let shards = shards.unwrap_or_default();
             format!("It has room for {nodes} with {each} each, {until}, and {gain}.{shards}")
@@ -137,8 +137,8 @@ fn reason(judged: &Judged, load: &Load) -> String {
                 .into()
         }
         (Basis::Random(_), _) if candidate.is_sorted() && candidate.is_wide() => format!(
-            "It needs no node ids and sorts by time, for {width} a year more in storage than ids \
-             of 64 bits."
+            "It needs no node ids and sorts by time, but costs {width} more per year to store \
+             than 64-bit ids."
         ),
         (Basis::Random(random), _) if candidate.timebase().is_some() => {
             format!("It uses {random} random bits to keep the ids of a tick distinct, {until}.")
@@ -181,17 +181,17 @@ fn advantage(best: &Judged, other: &Judged, load: &Load) -> String {
     };
     match theirs.basis {
         Basis::Sequence => "you keep all rows in one database and want strict order".into(),
-        Basis::Ranges => "you want short numbers from a ticket server, without a time".into(),
+        Basis::Ranges => "you want short numbers from a ticket server, without a timestamp".into(),
         Basis::NodeIds if ours.is_wide() && !theirs.is_wide() => match price_of_width(load) {
             ..1.0 => "you need integer keys".into(),
             price => {
-                format!("you need integer keys, which save {} a year in storage", dollars(price))
+                format!("you need integer keys, which save {} per year in storage", dollars(price))
             }
         },
         Basis::NodeIds if best.collisions.is_some() => "you accept no chance of a collision".into(),
         Basis::NodeIds if ours.scheme.is_none() => "you want ids without a network request".into(),
         Basis::NodeIds if theirs.is_wide() => {
-            "you cannot foresee the size of the fleet, the peak rate or the lifetime".into()
+            "you cannot predict the size of the fleet, the peak rate or the lifetime".into()
         }
         Basis::NodeIds if theirs.has_shard() && ours.shards_as_data().is_some() => {
             "each shard has only one writer".into()
@@ -203,14 +203,16 @@ fn advantage(best: &Judged, other: &Judged, load: &Load) -> String {
             format!("you need ids until {}", other.capacity.last_day.as_deref().unwrap_or("later"))
         }
         Basis::NodeIds if theirs.bits < ours.bits => {
-            format!("you need ids of {} bits", theirs.bits)
+            format!("you need {}-bit ids", theirs.bits)
         }
-        Basis::NodeIds if theirs.in_catalog => "you want a layout that other tools know".into(),
+        Basis::NodeIds if theirs.in_catalog => {
+            "you want a layout that other tools recognise".into()
+        }
         Basis::NodeIds => "you want the spare bits spread over all fields".into(),
-        _ if best.collisions.is_none() => "you want no node ids or counters to look after".into(),
+        _ if best.collisions.is_none() => "you want no node ids or counters to manage".into(),
         Basis::RandomNode(_) => "you need causal order".into(),
         _ if theirs.is_sorted() => "you want standard UUIDs that sort by time".into(),
-        _ => "you must hide when an id was made".into(),
+        _ => "you must hide when an id was generated".into(),
     }
 }
 
@@ -230,23 +232,28 @@ fn instead(wish: Wish, judged: &Judged, load: &Load) -> String {
     }
     match wish {
         Wish::JavaScript => format!("Ids have {bits} bits, not 53: send them as strings."),
-        Wish::Sorted => "Sort by a column with the time instead.".into(),
-        Wish::Architecture if load.architecture == Some(Architecture::TicketServer) && !candidate.can_be_served(load) => {
-            "A server observes no id and holds no shard's node id, so your processes make these ids.".into()
+        Wish::Sorted => "Sort by a timestamp column instead.".into(),
+        Wish::Architecture
+            if load.architecture == Some(Architecture::TicketServer)
+                && !candidate.can_be_served(load) =>
+        {
+            "A server observes no ids and holds no shard's node id, so your processes must \
+             generate these ids."
+                .into()
         }
         Wish::Architecture => format!(
-            "It cannot make such ids, or not at this peak, so the plan uses another: {}.",
+            "That architecture cannot generate these ids at this peak rate, so the plan uses another: {}.",
             architecture_for(candidate, load)
         ),
         Wish::Sequential => "Ids are large and far apart.".into(),
         Wish::Bits => {
             let counter = capacity.counter.filter(|_| candidate.scheme.is_none());
             let needed = counter.map_or(bits, |room| room.bits_needed);
-            format!("These ids take {needed} bits, and {} are allowed.", load.column_bits())
+            format!("These ids need {needed} bits, but only {} are allowed.", load.column_bits())
         }
         Wish::Sharded => match candidate.shards_as_data() {
             Some(shards) => format!("There is room for {}.", counted(shards, "shard")),
-            None => "Keep the shard in a column of its own.".into(),
+            None => "Store the shard in a separate column.".into(),
         },
         Wish::Risk => format!(
             "The chance of a collision is up to {}: keep a unique index, and retry.",
@@ -258,17 +265,22 @@ fn instead(wish: Wish, judged: &Judged, load: &Load) -> String {
         Wish::FromNames => "Keep a table of names and their ids.".into(),
         Wish::Years => format!("Ids end on {}.", capacity.last_day.as_deref().unwrap_or_default()),
         Wish::Peak if capacity.burst.is_some_and(|it| it.at_once < load.burst as f64) => format!(
-            "A generator absorbs {} at once, and a burst has {}.",
+            "A generator can issue {} at once, but a burst has {}.",
             counted(capacity.burst.map_or(0.0, |it| it.at_once), "id"),
             amount(load.burst as f64)
         ),
         Wish::Peak => {
-            let in_process = capacity.burst.map(|burst| (burst.sustained_rate, fleet.needed_rate(load)));
+            let in_process =
+                capacity.burst.map(|burst| (burst.sustained_rate, fleet.needed_rate(load)));
             let (most, needed) = in_process.unwrap_or((load.server_rate, load.peak));
-            format!("A generator makes {}, and needs {}.", rate(most, "id"), rate(needed, "id"))
+            format!(
+                "A generator can issue {}, but the peak requires {}.",
+                rate(most, "id"),
+                rate(needed, "id")
+            )
         }
         Wish::Machines => format!(
-            "There is room for {}, and the fleet needs {}.",
+            "There is room for {}, but the fleet needs {}.",
             counted(candidate.max_generators().unwrap_or(1.0), "generator"),
             amount(fleet.node_ids)
         ),

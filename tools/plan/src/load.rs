@@ -185,7 +185,7 @@ impl Load {
             ("risk", self.risk, 0.0, 1.0),
             ("imbalance", self.imbalance, 1.0, 1e10),
             ("surge in % (write it as 25%)", 100.0 * self.surge, 0.0, 1e3),
-            ("restarts a second", self.restarts.unwrap_or(0.0), 0.0, 1e9),
+            ("restarts per second", self.restarts.unwrap_or(0.0), 0.0, 1e9),
             ("window in seconds", self.window_seconds, 0.1, 86_400.0),
             ("batch", self.batch as f64, 1.0, MAX_BATCH as f64),
             ("server rate", self.server_rate, 1.0, 1e9),
@@ -206,8 +206,8 @@ impl Load {
         if self.peak < self.rate {
             let [peak, rate] = [self.peak, self.rate].map(amount);
             return Err(LoadError(format!(
-                "the peak of {peak}/s is below the average of {rate}/s; give both for \
-                 all machines together"
+                "the peak of {peak}/s is below the average of {rate}/s; specify both as totals \
+                 across all machines"
             )));
         }
         Ok(())

@@ -146,7 +146,7 @@ fn store_setup(database: Database, has_reserve: bool, scheme: &str) -> String {
         String::from("# Once. Then set IDGEN_STORE to the address that it prints.\n");
     let mut flags = String::new();
     if database == Database::Postgres {
-        comments += "# Leave out --schema if the store is not PostgreSQL.\n";
+        comments += "# Omit --schema if the store is not PostgreSQL.\n";
         flags += " --schema idgen";
     }
     if !has_reserve {

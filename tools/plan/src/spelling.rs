@@ -22,9 +22,9 @@ pub(crate) fn counted(number: f64, noun: &str) -> String {
 /// A rate per second, or per day if it is below one a second.
 pub(crate) fn rate(per_second: f64, noun: &str) -> String {
     if per_second < 1.0 {
-        format!("{} a day", counted(per_second * 86_400.0, noun))
+        format!("{} per day", counted(per_second * 86_400.0, noun))
     } else {
-        format!("{} a second", counted(per_second, noun))
+        format!("{} per second", counted(per_second, noun))
     }
 }
 

@@ -18,12 +18,12 @@ pub(crate) fn of_peak(candidate: &Candidate, load: &Load) -> Option<String> {
         && busiest > COUNTERS_PER_SECOND
     {
         let [most, needed] = [COUNTERS_PER_SECOND, busiest].map(|it| rate(it, "id"));
-        return Some(format!("The store grants a generator {most}, and it needs {needed}."));
+        return Some(format!("The store allows a generator {most}, but it needs {needed}."));
     }
     let ranges = load.peak / load.batch as f64;
     let asks_store = candidate.basis == Basis::Ranges
         && architecture_for(candidate, load) == Architecture::Embedded;
-    (asks_store && ranges > load.server_rate).then(|| too_many(ranges, "a greater --batch"))
+    (asks_store && ranges > load.server_rate).then(|| too_many(ranges, "a larger --batch"))
 }
 
 /// Says why the store cannot renew the leases of all generators, if it cannot.

@@ -102,8 +102,9 @@ impl Change {
         match self.old.capacity().last {
             Some(last) if self.after_end.is_none() && self.old.has_ended(later(end, -1)) => {
                 Err(LoadError(format!(
-                    "the last tick of {name} is on {}, before its generators stop; say what they do \
-                     after it: --after-end stop (no more ids), overflow (into the sign bit) or wrap",
+                    "the last tick of {name} is on {}, before its generators stop; specify what \
+                     they do after that: --after-end stop (no more ids), overflow (into the sign \
+                     bit) or wrap",
                     day(last)
                 )))
             }
@@ -119,7 +120,7 @@ impl Change {
         let scheme = scheme.map_or(self.old, |old| old.scheme);
         if let Some(first) = self.first_id.filter(|&first| first > id) {
             return Err(LoadError(format!(
-                "the last id {id} is less than the first id {first}; give the greatest id as the last"
+                "the last id {id} is less than the first id {first}; the last id must be the greatest"
             )));
         }
         scheme.time(id.into()).filter(|_| scheme.layout.check(id.into()).is_ok()).ok_or_else(|| {
@@ -196,9 +197,9 @@ impl Change {
         }
         LoadError(match self.first_id {
             _ if load.wants(Wish::Sorted) => {
-                format!("{above}; leave out --sorted to use the room below the first id")
+                format!("{above}; omit --sorted to use the room below the first id")
             }
-            None => format!("{above}; give --first-id to use the room below the first id"),
+            None => format!("{above}; pass --first-id to use the room below the first id"),
             Some(id) => format!(
                 "{above}, and none below the first id {id}; ask for fewer node ids or a lower \
                  rate, or change to wider ids with idgen migrate"

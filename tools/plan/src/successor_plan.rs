@@ -126,8 +126,8 @@ fn data_warnings(change: &Change, new: &Scheme, load: &Load) -> Vec<String> {
         let name = old.name();
         match new.layout.data_fields().find(|field| field.name() == name) {
             None => Some(format!(
-                "the new layout lacks the data field '{name}', so each call that gives it will \
-                 fail; give the layout the field {old}, and take its bits from the other fields"
+                "the new layout lacks the data field '{name}', so every call that sets it will \
+                 fail; add the field {old} to the layout, and take its bits from the other fields"
             )),
             Some(field) if field.bits() < old.bits() => Some(format!(
                 "the new data field '{name}' ends at {}, so each call with a greater value will \
@@ -143,7 +143,7 @@ fn data_warnings(change: &Change, new: &Scheme, load: &Load) -> Vec<String> {
         && change.layout.is_none()
     {
         warnings.push(format!(
-            "the data field 'shard' keeps its width, and so holds only {}; for more, give the \
+            "the data field 'shard' keeps its width, and so holds only {}; for more, pass a \
              layout with --new-layout",
             counted(field.max() as f64 + 1.0, "shard")
         ));

@@ -54,18 +54,18 @@ impl Wish {
     pub(crate) fn noun(self) -> &'static str {
         match self {
             Self::JavaScript => "JavaScript numbers",
-            Self::Sorted => "order by time",
+            Self::Sorted => "time order",
             Self::Architecture => "the chosen architecture",
             Self::Sequential => "counting from 1",
-            Self::Bits => "the narrow column",
+            Self::Bits => "the requested id width",
             Self::Sharded => "the shard in the id",
             Self::Risk => "a low chance of collisions",
             Self::NoCoordination => "independent machines",
             Self::Causal => "causal order",
             Self::Private => "privacy",
             Self::Unguessable => "unguessable ids",
-            Self::FromNames => "ids from names",
-            Self::Years => "ids for all the years",
+            Self::FromNames => "name-based ids",
+            Self::Years => "the full lifetime",
             Self::Peak => "the full peak rate",
             Self::Machines => "a node id for every generator",
         }

@@ -5,6 +5,7 @@ use crate::capacity::Capacity;
 use crate::load::{Architecture, DEFAULT_WINDOW_SECONDS, Load};
 use crate::planner::Plan;
 use crate::spelling::{amount, counted, dollars, rate};
+use crate::wish::Wish;
 
 /// Above this many ids a second in one process, the processor may be too slow even if the layout
 /// has room.
@@ -14,13 +15,14 @@ pub(super) fn answer(plan: &Plan) -> Section {
     let answer = &plan.answer;
     let verdict = match (plan.checked, answer.gives_way.is_empty()) {
         (false, true) => "Use",
-        (false, false) => "No scheme meets every wish. Nearest:",
+        (false, false) => "No scheme meets all requirements. Nearest:",
         (true, true) => "This load fits",
         (true, false) => "This load does not fit",
     };
     let mut facts = Vec::new();
     for lost in &answer.gives_way {
-        facts.push(fact("gives way", format!("{}. {}", lost.wish.noun(), lost.instead)));
+        let requirement = requirement(lost.wish, &plan.load);
+        facts.push(fact("not met", format!("{requirement}. {}", lost.instead)));
     }
     if let Some(other) = &plan.runner_up {
         let label = if plan.checked { "alternative" } else { "runner-up" };
@@ -32,12 +34,31 @@ pub(super) fn answer(plan: &Plan) -> Section {
         fact("load", load(&plan.load)),
         fact("made", place(plan).into()),
         fact("column", answer.column.clone()),
-        fact("cost", format!("{cost} a year, of which storage is {storage}")),
+        fact("cost", format!("{cost} per year, of which storage is {storage}")),
     ]);
     facts.extend(speed(plan).map(|text| fact("speed", text)));
     let reason = (!is_rejected(plan)).then(|| Block::Paragraph(answer.reason.clone()));
     let blocks = reason.into_iter().chain([Block::Facts(facts)]).collect();
     Section::new(&format!("{verdict} {}", answer.title), blocks)
+}
+
+/// Names a requirement by the flag that asks for it. A requirement that every load has, even without
+/// a flag, is described in words.
+fn requirement(wish: Wish, load: &Load) -> String {
+    match (wish, load.bits, load.shards) {
+        (Wish::Bits, Some(bits), _) => format!("--bits {bits}"),
+        (Wish::Sharded, _, Some(shards)) => format!("--shards {shards}"),
+        (Wish::JavaScript, ..) => "--javascript".into(),
+        (Wish::Sorted, ..) => "--sorted".into(),
+        (Wish::Architecture, ..) => "--architecture".into(),
+        (Wish::Sequential, ..) => "--sequential".into(),
+        (Wish::NoCoordination, ..) => "--no-coordination".into(),
+        (Wish::Causal, ..) => "--causal".into(),
+        (Wish::Private, ..) => "--private".into(),
+        (Wish::Unguessable, ..) => "--unguessable".into(),
+        (Wish::FromNames, ..) => "--from-names".into(),
+        _ => wish.noun().into(),
+    }
 }
 
 pub(super) fn setup(plan: &Plan) -> Option<Section> {
@@ -55,7 +76,7 @@ pub(super) fn setup(plan: &Plan) -> Option<Section> {
     if setup.needs_store {
         blocks.push(Block::Paragraph(
             "The store is a server that all generators can reach, such as postgres://app@db/shop. \
-             Using it requires the full build of the command, or a feature such as store-postgres."
+             Using it requires the full build of the CLI, or a feature such as store-postgres."
                 .into(),
         ));
     }
@@ -134,7 +155,7 @@ fn tightness(plan: &Plan) -> Option<String> {
     let fields = [("time", time), ("counter", counter), ("node", node), ("sequence", sequence)];
     let full = fields.iter().filter(|it| it.1.is_some_and(|room| room.bits_needed == room.bits));
     let names: Vec<_> = full.map(|it| it.0).collect();
-    (!names.is_empty()).then(|| format!("no spare bit in: {}", names.join(", ")))
+    (!names.is_empty()).then(|| format!("no spare bits in: {}", names.join(", ")))
 }
 
 fn load(load: &Load) -> String {
@@ -153,7 +174,7 @@ fn speed(plan: &Plan) -> Option<String> {
     let Some(measured) = plan.measured_rate else {
         return (needed > DEMANDING_RATE && plan.answer.scheme.is_some()).then(|| {
             format!(
-                "one generator must make {}; try --measure, or more --processes",
+                "one generator must issue {}; try --measure, or more --processes",
                 rate(needed, "id")
             )
         });
@@ -161,6 +182,6 @@ fn speed(plan: &Plan) -> Option<String> {
     let verdict = if measured >= needed { "enough" } else { "too slow" };
     let (measured, needed) = (rate(measured, "id"), amount(needed));
     Some(format!(
-        "{verdict}: one thread made {measured} here; the busiest generator needs {needed}"
+        "{verdict}: one thread generated {measured} on this machine; the busiest generator needs {needed}"
     ))
 }

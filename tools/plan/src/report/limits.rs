@@ -11,12 +11,12 @@ use crate::spelling::{amount, chance, counted, rate, span, year};
 pub(super) fn capacity(plan: &Plan) -> Section {
     let capacity = &plan.capacity;
     let node_unit = if plan.answer.settings.block_bits > 0 { "blocks" } else { "node ids" };
-    let mut rows = vec![row(&["field", "bits needed", "the load takes", "room"])];
+    let mut rows = vec![row(&["field", "bits needed", "the load uses", "room"])];
     for (name, room, unit) in [
         ("time", capacity.time, "years from the epoch"),
         ("counter", capacity.counter, "numbers"),
         ("node", capacity.node, node_unit),
-        ("sequence", capacity.sequence, "ids a tick"),
+        ("sequence", capacity.sequence, "ids per tick"),
     ] {
         let Some(room) = room else { continue };
         rows.push(vec![
@@ -38,8 +38,10 @@ pub(super) fn capacity(plan: &Plan) -> Section {
     } else {
         format!("{usual} at this rate, {at_peak} at the peak")
     };
-    let mut facts =
-        vec![fact("ids", format!("{yearly} a year, {total} in all")), fact("last day", last_day)];
+    let mut facts = vec![
+        fact("ids", format!("{yearly} per year, {total} in total")),
+        fact("last day", last_day),
+    ];
     if let Some((room, scheme)) = capacity.time.zip(plan.answer.scheme)
         && room.bits < scheme.layout.tick_bits()
         && let Some(last) = scheme.capacity().last
@@ -75,8 +77,8 @@ pub(super) fn collisions(plan: &Plan) -> Section {
             "None: the ids do not rely on random bits. Random ids at this rate would have:".into()
         }
         Some(own) => format!(
-            "With {} the chance of two equal ids is at most {}, even if all ids are made during \
-             peaks. With any number of generators, at the average rate:",
+            "With {} the chance of a collision is at most {}, even if all ids are generated at \
+             the peak rate. With any number of generators, at the average rate:",
             counted(plan.fleet.generators, "generator"),
             chance(own.lifetime_in_peaks)
         ),
@@ -96,7 +98,7 @@ pub(super) fn fleet(plan: &Plan) -> Option<Section> {
          ({restarts} × {wait})"
     );
     let writes = format!(
-        "{} a second = {running} / {} (half a window) + 2 for each start",
+        "{} per second = {running} / {} (half a window) + 2 for each start",
         counted(fleet.store_writes_per_second, "write"),
         span(plan.load.window_seconds / 2.0)
     );
@@ -104,7 +106,8 @@ pub(super) fn fleet(plan: &Plan) -> Option<Section> {
     let waiting = 2.0 * fleet.generators - room.available;
     if waiting > 0.0 && room.fits() && !plan.has_generator_for_each_shard() {
         let waiting = amount(waiting);
-        let text = format!("if all are killed at once, {waiting} find no node id for up to {wait}");
+        let text =
+            format!("if all are killed at once, {waiting} must wait up to {wait} for a node id");
         facts.push(fact("outage", text));
     }
     if plan.capacity.time.is_some() && !plan.has_generator_for_each_shard() {
@@ -120,15 +123,15 @@ fn reserve(plan: &Plan, available: f64) -> String {
     let needed = fleet.generators + fleet.surge + round_up(fleet.restarts_per_second * 3_600.0);
     let (need, have) = (amount(needed), amount(half));
     if !fleet.has_room_for_reserve(available) {
-        format!("outage=1h does not fit: it would leave only {have} usual node ids")
+        format!("outage=1h does not fit: it would leave only {have} regular node ids")
     } else if needed > half {
         format!(
-            "outage=1h would cover only some processes: it needs {need} node ids, and has {have}"
+            "outage=1h would cover only some processes: it needs {need} node ids, but has only {have}"
         )
     } else {
         format!(
-            "with the setup's outage=1h, ids go on for an hour without the store; that \
-             needs {need} of the {have} node ids that it sets aside"
+            "with the setup's outage=1h, id generation continues for an hour without the store; \
+             that needs {need} of the {have} node ids that it sets aside"
         )
     }
 }
@@ -141,7 +144,7 @@ fn bursts(plan: &Plan) -> Vec<(String, String)> {
     };
     let busiest = plan.fleet.busiest_rate;
     let mut peak = format!("the busiest generator needs {}", rate(busiest, "id"));
-    let mut at_once = format!("a generator absorbs {} at once", counted(burst.at_once, "id"));
+    let mut at_once = format!("a generator can issue {} at once", counted(burst.at_once, "id"));
     if busiest < plan.load.peak {
         peak += &format!(" ({} × an even share)", amount(plan.load.imbalance));
         at_once += &format!(", or the whole fleet's peak {}", lasting(burst.whole_peak_seconds));
@@ -162,7 +165,7 @@ fn uuid_counter(plan: &Plan) -> Option<(String, String)> {
     plan.answer.scheme.filter(|scheme| scheme.name.as_str() == "uuid-v7")?;
     let needed = (plan.fleet.busiest_rate / 1_000.0).ceil();
     let mut text = format!(
-        "holds at least {} ids a millisecond; the busiest generator needs {}",
+        "holds at least {} ids per millisecond; the busiest generator needs {}",
         amount(IDS_PER_TICK),
         amount(needed)
     );

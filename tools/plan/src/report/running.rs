@@ -23,9 +23,9 @@ pub(super) fn architectures(plan: &Plan) -> Section {
         line("reveals", &|it| it.reveals.clone()),
     ];
     let mut note = format!(
-        "Assumed: a server answers {} a second, and a batch has {}. The yearly cost counts \
-         requests and machines, at the prices below. A database makes an id as a column's \
-         default, which needs neither.",
+        "This assumes that a server handles {} per second, and a batch has {}. The yearly cost \
+         counts requests and machines, at the prices below. A database generates each id as a \
+         column default, which needs neither.",
         counted(plan.load.server_rate, "request"),
         counted(plan.load.batch as f64, "id"),
     );

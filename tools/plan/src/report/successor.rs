@@ -13,8 +13,8 @@ pub(super) fn answer(plan: &SuccessorPlan) -> Section {
     let mut facts = Vec::new();
     if plan.years < plan.wanted_years {
         let wanted = counted(plan.wanted_years, "year");
-        let remedy = "Fewer node ids or a lower rate make it last longer.";
-        facts.push(fact("gives way", format!("it does not last {wanted}. {remedy}")));
+        let remedy = "It would last longer with fewer node ids or a lower rate.";
+        facts.push(fact("not met", format!("it does not last {wanted}. {remedy}")));
     }
     let order = if plan.keeps_order {
         "kept: every new id is greater than every old id"
@@ -46,7 +46,8 @@ pub(super) fn answer(plan: &SuccessorPlan) -> Section {
         facts.push(fact("warning", text));
     }
     if old.scheme.capacity().fits_javascript && !capacity.fits_javascript {
-        let text = "the new ids are not exact as JavaScript numbers; --javascript keeps that";
+        let text =
+            "the new ids are not exact as JavaScript numbers; pass --javascript if they must be";
         facts.push(fact("warning", text.into()));
     }
     facts.extend(plan.data_warnings.iter().map(|text| fact("warning", text.clone())));
@@ -75,12 +76,14 @@ pub(super) fn conditions(plan: &SuccessorPlan) -> Section {
         ),
         fact(
             "new",
-            format!("all use this one file, with which they refuse to begin before {change}"),
+            format!(
+                "all new generators use this file, which keeps them from starting before {change}"
+            ),
         ),
     ];
     if !plan.keeps_order {
         let first = &plan.predecessor.first_id;
-        let text = format!("no id before {first} was ever issued, also in deleted rows");
+        let text = format!("no id before {first} was ever issued, including in deleted rows");
         facts.push(fact("first id", text));
     }
     let heading = match plan.repeat_chance {
@@ -96,20 +99,26 @@ pub(super) fn risk(plan: &SuccessorPlan) -> Option<Section> {
     // Each tick adds one pair, and the odds are even when the pairs' chances add up to ln 2.
     let even_odds = std::f64::consts::LN_2 / pair * plan.successor.tick_nanos as f64 / 1e9;
     let facts = vec![
-        fact("why", "the new layout has no node id, so only random bits keep its ids apart".into()),
+        fact(
+            "why",
+            "the new layout has no node id, so only random bits keep its ids unique".into(),
+        ),
         fact(
             "chance",
-            format!("{} for each two ids that two generators make in one tick", chance(pair)),
+            format!(
+                "{} for each pair of ids from different generators in the same tick",
+                chance(pair)
+            ),
         ),
         fact(
             "likely",
             format!(
-                "after {}, if two generators each make one id in every tick. With ten ids in every \
-                 tick, it is a hundred times as soon",
+                "after {}, if two generators each issue one id per tick. At ten ids per tick, it \
+                 happens a hundred times sooner",
                 span(even_odds)
             ),
         ),
-        fact("remedy", "give the layout a node id, so that a lease keeps the ids apart".into()),
+        fact("remedy", "add a node id to the layout, so that a lease guarantees uniqueness".into()),
     ];
     Some(Section::new("New ids can repeat", vec![Block::Facts(facts)]))
 }

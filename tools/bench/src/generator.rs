@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "few: id 7 was made twice; duplicates in total: 7")]
+    #[should_panic(expected = "few: id 7 was generated twice; duplicates in total: 7")]
     fn a_generator_that_repeats_an_id_is_not_measured() {
         Contender::generating(&Stuck(Id::from_word(7).unwrap()));
     }

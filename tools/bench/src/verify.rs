@@ -38,13 +38,16 @@ impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Twice { word, copies } => {
-                write!(f, "id {word:x} was made twice; duplicates in total: {copies}")
+                write!(f, "id {word:x} was generated twice; duplicates in total: {copies}")
             }
             Self::OutOfOrder { at } => {
                 write!(f, "the id at index {at} is not greater than the one before it")
             }
             Self::NotOfNow { millis, now } => {
-                write!(f, "an id has the time {millis} ms since 1970, but now is {now}")
+                write!(
+                    f,
+                    "an id has the timestamp {millis} ms since 1970, but the current time is {now}"
+                )
             }
         }
     }

@@ -93,7 +93,7 @@ pub fn read<'f>(format: &'f Format, text: Text<'_>, now: UnixTime) -> Option<Rea
     if !best.is_native() && !is_padded(&best) && found.iter().any(is_padded) {
         let form = best.spelling.name();
         best.note =
-            Some(format!("read as {form}; if it is decimal with leading zeros, give the form"));
+            Some(format!("read as {form}; if it is decimal with leading zeros, specify the form"));
     }
     best.note_far_future(now);
     Some(best)
@@ -197,7 +197,7 @@ impl<'f> Reading<'f> {
                 match self.spelling {
                     Spelling::Swapped(swap, _) => write!(why, "; {}", swap.explanation())?,
                     Spelling::Base64 => *why += "; written as in URLs",
-                    Spelling::WithUser => *why += "; followed by the id of a user",
+                    Spelling::WithUser => *why += "; followed by a user id",
                     Spelling::Form(form) if form != *text => {
                         why.extend(["; usually written in ", text.name(), ", not ", form.name()]);
                     }
@@ -218,8 +218,8 @@ impl<'f> Reading<'f> {
     /// Notes a time that no clock gives, unless the reading has a note already.
     pub(crate) fn note_far_future(&mut self, now: UnixTime) {
         if self.note.is_none() && self.time.is_some_and(|time| is_far_ahead(time, now)) {
-            let note = "the time is in the future, so no correct clock gave it; its bits may be \
-                random, or count from another epoch";
+            let note = "the time is in the future, so it is not from a correct clock; the bits \
+                may be random, or count from another epoch";
             self.note = Some(note.into());
         }
     }

@@ -127,9 +127,9 @@ impl Swap {
     pub const fn explanation(self) -> &'static str {
         match self {
             Self::Microsoft => {
-                "given with the first three groups reversed, as SQL Server and .NET store them"
+                "the first three groups are byte-swapped, as SQL Server and .NET store them"
             }
-            Self::Mysql => "given as MySQL's UUID_TO_BIN(…, 1) stores it, the third group first",
+            Self::Mysql => "the third group comes first, as MySQL's UUID_TO_BIN(…, 1) stores it",
         }
     }
 }
@@ -187,12 +187,12 @@ pub(crate) fn any(word: u128, is_hex: bool) -> Decoded {
     let by_hand = alike.map_or(f64::INFINITY, |alike| 4.0 + 0.3 * alike + 6.3 * (32.0 - alike));
     let decoded = Decoded::costing(either(&[by_hand, 128.0])).text("kind", uuid_kind(word));
     match (word, version(word), variant(word)) {
-        (0, ..) => decoded.note("the nil UUID: all bits are 0; it stands for no value"),
-        (u128::MAX, ..) => decoded.note("the max UUID: all bits are 1; it marks an end"),
+        (0, ..) => decoded.note("the nil UUID: all bits are 0; it represents a missing value"),
+        (u128::MAX, ..) => decoded.note("the max UUID: all bits are 1; it is used as a sentinel"),
         (_, Some(2), _) => dce_security(word, decoded),
         (_, Some(1..=8), _) => decoded.unusual_if(true),
         (_, None, 0b110) => decoded.note("a GUID of Microsoft's variant, as in early COM"),
-        _ => decoded.note("no version of RFC 9562; it may also be a hash or 128 random bits"),
+        _ => decoded.note("not an RFC 9562 version; it may also be a hash or 128 random bits"),
     }
 }
 

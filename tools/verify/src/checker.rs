@@ -97,6 +97,7 @@ impl Checker {
         if !file.metadata().map_err(failed)?.is_file() {
             return self.check_reader(&name, file, format);
         }
+
         self.read(&mut file, &name, format)?;
         self.sources.push(Source { name, format, reread: Reread::Open(path.to_owned()) });
         Ok(())
@@ -115,6 +116,7 @@ impl Checker {
     ) -> Result<(), Error> {
         let mut copying = Copying::new(reader, &self.options.folder)?;
         self.read(&mut copying, name, format)?;
+
         let folder = || self.options.folder.display().to_string();
         let copy =
             copying.into_copy().map_err(|source| Error::Temporary { folder: folder(), source })?;
@@ -156,9 +158,11 @@ impl Checker {
     ) -> Result<(), Error> {
         Self { scheme: self.scheme, options: self.options, work: self.work, .. } =
             Self::new(scheme, options);
+
         for (i, mut source) in std::mem::take(&mut self.sources).into_iter().enumerate() {
             source.format = formats.get(i).copied().unwrap_or(source.format);
-            let (name, format) = (source.name.clone(), source.format);
+            let name = source.name.clone();
+            let format = source.format;
             self.read(&mut *source.reopen()?, &name, format)?;
             self.sources.push(source);
         }

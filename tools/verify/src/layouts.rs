@@ -39,10 +39,12 @@ impl Layouts {
     pub(crate) fn new(both: &Succession, options: &Options) -> Result<Self, LayoutError> {
         let scheme = both.any_word();
         let undressing = Undressing::new(&scheme.layout)?;
+
         let memory_bytes = options.memory_bytes / both.parts().count();
         // The total and the caller each copy the lists of all layouts.
         let list_bytes = options.list_bytes / (3 * both.parts().count());
         let shared = Options { memory_bytes, list_bytes, notation: None, ..options.clone() };
+
         let part = |(scheme, ids): (Scheme, _)| {
             Undressing::new(&scheme.layout).map(|undressing| Part { ids, undressing })
         };
@@ -75,6 +77,7 @@ impl Work for Layouts {
         let mut silent: Vec<_> = self.checks.iter().map(|_| |_: Progress| {}).collect();
         let checks = self.checks.iter_mut().zip(&mut silent);
         let readings = checks.map(|(check, silent)| check.reading(silent, name, file)).collect();
+
         let parts = &self.parts;
         let mut split = Split { parts, readings, watch, name, last: 0, inversions: 0 };
         let summary = read::each(reader, format, &self.expected, None, &mut split)?;
@@ -96,14 +99,22 @@ impl Work for Layouts {
     fn finish(self: Box<Self>, sources: &mut [Source], watch: Watch<'_>) -> Result<Report, Error> {
         let reports = self.checks.into_iter().map(|check| Box::new(check).finish(sources, watch));
         let layouts = reports.collect::<Result<Vec<_>, _>>()?;
+
         let mut total = Report { nodes: Vec::new(), profile: None, ..layouts[0].clone() };
         layouts[1..].iter().for_each(|report| add(&mut total, report));
         total.duplicates.first.truncate(self.listed);
+
         let index = |place: &Place| sources.iter().position(|source| source.name == place.file);
-        total.order.first.sort_by_key(|it| (index(&it.place), it.place.record));
+        total
+            .order
+            .first
+            .sort_by_key(|inversion| (index(&inversion.place), inversion.place.record));
         total.order.first.truncate(self.listed);
         total.order.of_files = self.inversions.iter().sum();
-        total.files.iter_mut().zip(self.inversions).for_each(|(file, all)| file.inversions = all);
+        for (file, inversions) in total.files.iter_mut().zip(self.inversions) {
+            file.inversions = inversions;
+        }
+
         Ok(Report { layouts, ..total })
     }
 }
@@ -135,7 +146,9 @@ impl Visitor<u64> for Split<'_> {
             } else {
                 self.bad(record, Refused::Outside(first));
             }
-            (record, ids) = (record + len as u64, &ids[len..]);
+
+            record += len as u64;
+            ids = &ids[len..];
         }
         Ok(())
     }
@@ -166,6 +179,7 @@ fn add(total: &mut Report, next: &Report) {
     total.duplicates.first.extend_from_slice(&next.duplicates.first);
     total.bad.records += next.bad.records;
     total.bad.first.extend_from_slice(&next.bad.first);
+
     total.order.of_nodes += next.order.of_nodes;
     total.order.first.extend_from_slice(&next.order.first);
     total.other_node_ids += next.other_node_ids;
@@ -173,6 +187,7 @@ fn add(total: &mut Report, next: &Report) {
     total.spilled += next.spilled;
     total.rounded = total.rounded.take().or_else(|| next.rounded.clone());
     total.span = [total.span.take(), next.span.clone()].into_iter().flatten().reduce(joined);
+
     for (file, next) in total.files.iter_mut().zip(&next.files) {
         file.ids += next.ids;
         file.bad += next.bad;
@@ -180,7 +195,7 @@ fn add(total: &mut Report, next: &Report) {
     }
 }
 
-/// The time of both spans. Ticks and gaps are those within each layout.
+/// Returns a span that covers both spans. The time between the two layouts is not counted as a gap.
 fn joined(one: Span, other: Span) -> Span {
     Span {
         from: one.from.min(other.from),

@@ -4,7 +4,7 @@ use idgen_core::text::Form;
 use idgen_core::{Scheme, Word, typed};
 use idgen_input::{Options, Reader, Value, decimal, prefixed};
 
-/// Decodes a text that is exactly an id in this form, or a typed id with this prefix.
+/// Decodes a string that is exactly an id in this form, or a typed id with this prefix.
 #[inline]
 pub(crate) fn plain_word<W: Word>(text: &str, form: Form, prefix: &str) -> Option<W> {
     if !prefix.is_empty() {
@@ -12,6 +12,7 @@ pub(crate) fn plain_word<W: Word>(text: &str, form: Form, prefix: &str) -> Optio
         let digits = text.strip_prefix(prefix).filter(|digits| !digits.bytes().any(is_alias))?;
         return Form::Base32.decode(digits).ok();
     }
+
     // Rejecting a long text here is faster than trying to decode it.
     if text.len() > form.max_width::<W>() {
         return None;
@@ -22,15 +23,19 @@ pub(crate) fn plain_word<W: Word>(text: &str, form: Form, prefix: &str) -> Optio
 /// Splits a typed id into its prefix, including the `_`, and its digits. `None` if the text is not
 /// a typed id.
 pub(crate) fn typed_parts(text: &str) -> Option<(&str, &str)> {
-    let end =
-        text.rfind('_').filter(|_| !text.starts_with(|first: char| first.is_ascii_digit()))?;
+    if text.starts_with(|first: char| first.is_ascii_digit()) {
+        return None;
+    }
+    let end = text.rfind('_')?;
     Some(text.split_at(end + 1))
 }
 
 /// Parses a value into the id's integer, or returns why it is not an id of the scheme.
 pub(crate) fn word(value: &Value, scheme: &Scheme, form: Form) -> Result<u128, String> {
-    let (text, width) = (&*value.text, usize::from(scheme.layout.width()));
+    let text = &*value.text;
+    let width = usize::from(scheme.layout.width());
     let form = value.form.unwrap_or(form);
+
     let parsed = if let Some((_, id, form)) = prefixed(text) {
         scheme.parse_as(id, form)
     } else if typed_parts(text).is_some() {
@@ -109,6 +114,7 @@ pub fn id_of_line(line: &str) -> Option<(String, Option<Form>)> {
 #[must_use]
 pub fn guess_form(scheme: &Scheme, lines: &[&str]) -> Option<Form> {
     let values: Vec<_> = lines.iter().filter_map(|line| value_in(line)).collect();
+
     let mut best = ((0, 0), None);
     for form in [scheme.text].into_iter().chain(Form::ALL) {
         let fitting = values.iter().filter(|value| word(value, scheme, form).is_ok()).count();
@@ -116,9 +122,9 @@ pub fn guess_form(scheme: &Scheme, lines: &[&str]) -> Option<Form> {
         // example, `0000000000001234` fits both decimal and hex. Hex wins, because a strict decimal
         // has no leading zeros.
         let exact = values.iter().filter(|value| scheme.parse_as(&value.text, form).is_ok());
-        let merit = (fitting, exact.count());
-        if fitting > 0 && merit > best.0 {
-            best = (merit, Some(form));
+        let score = (fitting, exact.count());
+        if fitting > 0 && score > best.0 {
+            best = (score, Some(form));
         }
     }
     best.1

@@ -1,4 +1,4 @@
-//! Keeps the report's lists of examples within the memory.
+//! Keeps the report's lists of examples within the memory limit.
 
 use crate::locate::MAX_PLACES;
 use crate::options::Options;
@@ -8,7 +8,7 @@ use crate::source::Source;
 const ENTRY_BYTES: usize = 400;
 const PLACE_BYTES: usize = 120;
 
-/// The same for a text from the input, in all its copies.
+/// An upper estimate of the bytes that a string quoted from the input needs, with all its copies.
 const TEXT_BYTES: usize = 1_500;
 
 /// The limits of the lists.
@@ -32,12 +32,13 @@ impl Lists {
         self.listed.min(self.bytes / (ENTRY_BYTES + PLACE_BYTES))
     }
 
-    /// The same for invalid records.
+    /// How many invalid records a list may collect.
     pub(crate) fn max_texts(&self) -> usize {
         self.listed.min(self.bytes / (2 * TEXT_BYTES))
     }
 
-    /// Shortens the lists to one length at which they fit. `duplicates` has each id with its count.
+    /// Truncates all lists to the greatest common length at which they fit in memory. `duplicates`
+    /// has each id with its count.
     pub(crate) fn shorten<W, S, B>(
         &self,
         duplicates: &mut Vec<(W, u64)>,
@@ -45,20 +46,24 @@ impl Lists {
         bad: &mut Vec<B>,
         sources: &[Source],
     ) {
-        let place = PLACE_BYTES + 3 * sources.iter().map(|it| it.name.len()).max().unwrap_or(0);
+        let longest_name = sources.iter().map(|source| source.name.len()).max().unwrap_or(0);
+        let place = PLACE_BYTES + 3 * longest_name;
         let entry = ENTRY_BYTES + if self.has_texts { TEXT_BYTES } else { 0 };
-        let places = |times| usize::try_from(times).map_or(MAX_PLACES, |it| it.min(MAX_PLACES));
+        let places =
+            |times| usize::try_from(times).map_or(MAX_PLACES, |times| times.min(MAX_PLACES));
         let bytes_at = |at: usize| {
             duplicates.get(at).map_or(0, |&(_, times)| entry + places(times) * place)
                 + steps.get(at).map_or(0, |_| ENTRY_BYTES + place)
                 + bad.get(at).map_or(0, |_| TEXT_BYTES + place)
         };
+
         let longest = duplicates.len().max(steps.len()).max(bad.len());
         let totals = (0..longest).scan(0, |total, at| {
             *total += bytes_at(at);
             Some(*total)
         });
         let length = totals.take_while(|&total| total <= self.bytes / 4 * 3).count();
+
         duplicates.truncate(length);
         steps.truncate(length);
         bad.truncate(length);

@@ -10,56 +10,82 @@ use crate::order::Record;
 use crate::read::{self, Expected, Quote, Refused, Visitor};
 use crate::source::Source;
 
-/// Greatest number of places in the report for one id.
+/// The maximum number of places that the report lists for one id.
 pub(crate) const MAX_PLACES: usize = 16;
 
-/// What the input tells about the wanted ids, and about their nodes.
+/// The result of the second pass: where each wanted id occurs, and the history of its node.
 #[derive(Debug)]
 pub(crate) struct Found<W> {
-    /// In ascending order.
+    /// The wanted ids, in ascending order.
     words: Vec<W>,
+    /// The occurrences of each id, at the same index as in `words`.
     copies: Vec<Copies>,
+    /// The history of each node that has a wanted id.
     pub(crate) nodes: BTreeMap<u64, History>,
 }
 
-/// The records of one id.
+/// The occurrences of one id in the input.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Copies {
-    /// The number of each record's file, and the record's number in it.
+    /// The file number and record number of the first [`MAX_PLACES`] occurrences.
     pub(crate) places: Vec<(u32, u64)>,
+    /// The id as the input spells it. Empty for binary input.
     pub(crate) text: String,
-    /// Whether a copy comes after a later tick of the same node, in the same file.
+    /// Whether the id repeats after its node has reached a later tick in the same file, as it would
+    /// if the clock had been set back.
     pub(crate) is_late: bool,
-    /// The hash of the first row with the id, and whether all further rows are equal to it.
-    row: Option<u64>,
+    /// The hash of the first table row with the id.
+    first_row: Option<u64>,
+    /// Whether all rows with the id are equal. `None` unless at least two rows were compared.
     pub(crate) has_equal_rows: Option<bool>,
 }
 
-/// The ids of one node, in the order of the input.
+/// A summary of one node's ids in input order, which shows whether its clock was set back.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct History {
     pub(crate) ids: u64,
-    /// The least and the greatest tick and sequence number.
-    pub(crate) ticks: [u64; 2],
-    pub(crate) sequences: [u64; 2],
-    /// How often the tick goes back within a file, and by how many ticks in all.
-    pub(crate) steps: u64,
+    pub(crate) ticks: Bounds,
+    pub(crate) sequences: Bounds,
+    /// How often an id has an earlier tick than the node's previous id in the same file.
+    pub(crate) steps_back: u64,
+    /// The total length of those steps, in ticks.
     pub(crate) ticks_back: u64,
-    /// The longest of those steps, with the number of its record.
-    pub(crate) longest: (u64, u64),
-    /// The present file, with the node's last and greatest tick in it.
+    pub(crate) longest_step: StepBack,
+    /// The file in which the node last occurred. The next two fields refer to this file.
     file: u32,
-    last: u64,
-    greatest: u64,
+    last_tick: u64,
+    max_tick: u64,
+}
+
+/// The minimum and maximum of a series of numbers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Bounds {
+    pub(crate) min: u64,
+    pub(crate) max: u64,
+}
+
+/// A place where a node's time goes backwards.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct StepBack {
+    pub(crate) ticks: u64,
+    pub(crate) record: u64,
+}
+
+impl Bounds {
+    fn extend(&mut self, value: u64) {
+        self.min = self.min.min(value);
+        self.max = self.max.max(value);
+    }
 }
 
 impl<W: Record> Found<W> {
-    /// The records of a wanted id.
+    /// Returns the occurrences of `word`, which must be one of the wanted ids.
     pub(crate) fn of(&self, word: W) -> &Copies {
         &self.copies[self.words.partition_point(|&other| other < word)]
     }
 }
 
+/// Reads all `sources` again, and finds the occurrences of `words`.
 pub(crate) fn locate<W: Record>(
     mut words: Vec<W>,
     sources: &mut [Source],
@@ -69,15 +95,18 @@ pub(crate) fn locate<W: Record>(
     words.sort_unstable();
     words.dedup();
     let undressing = expected.undressing;
-    // `collect` would first build a vector with an entry for each word.
+
+    // Use `extend`, because `collect` would first build a vector with an entry for each id.
     let mut nodes = BTreeMap::new();
     nodes.extend(words.iter().map(|&word| (undressing.node(word), History::default())));
     let mut found = Found { copies: vec![Copies::default(); words.len()], words, nodes };
     if found.words.is_empty() {
         return Ok(found);
     }
+
     for (source, file) in sources.iter_mut().zip(1..) {
-        let (name, format) = (source.name.clone(), source.format);
+        let name = source.name.clone();
+        let format = source.format;
         let mut finder = Finder { found: &mut found, undressing, file, watch: &mut *watch };
         let read = read::each(&mut *source.reopen()?, format, expected, None, &mut finder);
         read.map_err(|error| Error::of_reader(name, error))?;
@@ -86,27 +115,37 @@ pub(crate) fn locate<W: Record>(
 }
 
 impl History {
-    /// Adds an id. Returns whether the node had a later tick in this file.
+    /// Records the node's next id. Returns whether this file has already shown a later tick of
+    /// the node.
     fn see(&mut self, file: u32, record: u64, tick: u64, sequence: u64) -> bool {
         if self.ids == 0 {
-            (self.ticks, self.sequences) = ([tick; 2], [sequence; 2]);
+            self.ticks = Bounds { min: tick, max: tick };
+            self.sequences = Bounds { min: sequence, max: sequence };
         }
         self.ids += 1;
-        self.ticks = [self.ticks[0].min(tick), self.ticks[1].max(tick)];
-        self.sequences = [self.sequences[0].min(sequence), self.sequences[1].max(sequence)];
+        self.ticks.extend(tick);
+        self.sequences.extend(sequence);
+
         if self.file != file {
-            (self.file, self.greatest) = (file, tick);
-        } else if tick < self.last {
-            self.steps += 1;
-            self.ticks_back = self.ticks_back.saturating_add(self.last - tick);
-            self.longest = self.longest.max((self.last - tick, record));
+            // Files can be passed in any order, so an earlier tick in a new file is not a step back.
+            self.file = file;
+            self.max_tick = tick;
+        } else if tick < self.last_tick {
+            let ticks = self.last_tick - tick;
+            self.steps_back += 1;
+            self.ticks_back = self.ticks_back.saturating_add(ticks);
+            if (ticks, record) > (self.longest_step.ticks, self.longest_step.record) {
+                self.longest_step = StepBack { ticks, record };
+            }
         }
-        (self.last, self.greatest) = (tick, self.greatest.max(tick));
-        tick < self.greatest
+
+        self.last_tick = tick;
+        self.max_tick = self.max_tick.max(tick);
+        tick < self.max_tick
     }
 }
 
-/// Searches one file.
+/// Searches one file for the wanted ids.
 struct Finder<'a, W> {
     found: &'a mut Found<W>,
     undressing: Undressing<W>,
@@ -122,9 +161,11 @@ impl<W: Record> Visitor<W> for Finder<'_, W> {
         for (&word, record) in ids.iter().zip(first..) {
             let Some(node) = nodes.get_mut(&undressing.node(word)) else { continue };
             let is_late = node.see(*file, record, undressing.tick(word), undressing.sequence(word));
-            let Ok(at) = words.binary_search(&word) else { continue };
-            let copies = &mut copies[at];
-            copies.is_late |= is_late && !copies.places.is_empty();
+
+            let Ok(index) = words.binary_search(&word) else { continue };
+            let copies = &mut copies[index];
+            let is_repeat = !copies.places.is_empty();
+            copies.is_late |= is_late && is_repeat;
             if copies.places.len() < MAX_PLACES {
                 copies.places.push((*file, record));
             }
@@ -148,11 +189,14 @@ impl<W: Record> Visitor<W> for Finder<'_, W> {
     }
 
     fn quote(&mut self, Quote { id, text, row }: Quote<W>) {
-        let Ok(at) = self.found.words.binary_search(&id) else { return };
-        let copies = &mut self.found.copies[at];
-        if let Some((first, row)) = copies.row.zip(row) {
-            copies.has_equal_rows = Some(first == row && copies.has_equal_rows != Some(false));
+        let Ok(index) = self.found.words.binary_search(&id) else { return };
+        let copies = &mut self.found.copies[index];
+
+        if let Some((first_row, row)) = copies.first_row.zip(row) {
+            let were_equal = copies.has_equal_rows.unwrap_or(true);
+            copies.has_equal_rows = Some(were_equal && first_row == row);
         }
-        (copies.text, copies.row) = (text, copies.row.or(row));
+        copies.text = text;
+        copies.first_row = copies.first_row.or(row);
     }
 }

@@ -55,6 +55,7 @@ impl<W: Record> Run<W> {
             self.words = Vec::new();
             return Ok(());
         };
+
         let left = usize::try_from(spill.words).unwrap_or(usize::MAX);
         self.words.truncate(left);
         let failed = |source| Error::Temporary { folder: folder.clone(), source };
@@ -112,12 +113,14 @@ impl<W: Record> Merge<W> {
                 Some(&(bound, _)) => self.order.up_to(run.left(), bound),
                 None => run.left().len(),
             };
+
             if words < MIN_STEP.min(run.left().len()) {
                 self.take_from_all(&mut shares)?;
                 see(shares.words())?;
                 self = Self::new(self.order, self.runs);
                 continue;
             }
+
             see(&run.left()[..words])?;
             run.advance(words)?;
             match run.left().first() {
@@ -140,6 +143,7 @@ impl<W: Record> Merge<W> {
         // ends.
         let ends = self.runs.iter().filter_map(|run| run.share().last());
         let Some(bound) = ends.map(|&word| self.order.key(word)).min() else { return Ok(()) };
+
         for &(_, index) in &self.heap {
             let run = &mut self.runs[index];
             let words = self.order.up_to(run.share(), bound);

@@ -117,6 +117,7 @@ impl NodeIndex {
     fn add(&mut self, node: u64) -> Option<usize> {
         let index = Some(self.len as usize).filter(|&index| index < MAX_NODES)?;
         self.len += 1;
+
         match usize::try_from(node).ok().and_then(|node| self.dense.get_mut(node)) {
             Some(slot) => *slot = self.len,
             None => {
@@ -158,7 +159,8 @@ impl<W: Word> Nodes<W> {
 
     /// The node ids, by descending number of ids.
     pub(crate) fn busiest(&self) -> Vec<u64> {
-        let mut nodes: Vec<_> = self.known.iter().map(|it| (Reverse(it.ids), it.node)).collect();
+        let mut nodes: Vec<_> =
+            self.known.iter().map(|stats| (Reverse(stats.ids), stats.node)).collect();
         nodes.sort_unstable();
         nodes.into_iter().map(|(_, node)| node).collect()
     }

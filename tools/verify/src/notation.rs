@@ -13,7 +13,7 @@ pub trait Notation: fmt::Debug + Send + Sync + std::panic::RefUnwindSafe {
     /// What to call the ids in a report.
     fn name(&self) -> &str;
 
-    /// Returns an id as a word of the scheme; `None` if the text is no id.
+    /// Returns an id as a word of the scheme; `None` if the string is not an id.
     fn word(&self, text: &str) -> Option<u128>;
 
     /// Returns the text of a word, or `None` if words are hashes of their ids. The report then
@@ -21,7 +21,7 @@ pub trait Notation: fmt::Debug + Send + Sync + std::panic::RefUnwindSafe {
     fn text(&self, word: u128) -> Option<String>;
 }
 
-/// Takes every text for an id, and compares hashes of 128 bits.
+/// Treats every string as an id, and compares 128-bit hashes.
 #[derive(Clone, Copy, Debug)]
 pub struct AnyText;
 

@@ -8,9 +8,10 @@ use idgen_input::memory::Room;
 
 use crate::notation::Notation;
 
-/// The bytes that a check needs besides [`Options::memory_bytes`], and the least for sorting that
-/// [`Options::fit_memory`] chooses.
+/// The memory that a check needs in addition to [`Options::memory_bytes`].
 const BUFFER_BYTES: usize = 10 << 20;
+
+/// The smallest limit that [`Options::fit_memory`] derives from the available memory.
 const MIN_FITTED_BYTES: usize = 1 << 20;
 
 /// Settings of a check.
@@ -38,7 +39,7 @@ pub struct Options {
     pub uses_threads: bool,
     /// How ids are written in text files, if not in a text form. By default there is none.
     pub notation: Option<Arc<dyn Notation>>,
-    /// Whether equal invalid texts count as duplicates too. That takes a further pass. Their
+    /// Whether equal invalid strings count as duplicates too. That takes another pass. Their
     /// [`word`](crate::Duplicate::word) is a hash.
     pub compares_invalid: bool,
 }
@@ -53,10 +54,12 @@ impl Options {
         let wanted = wanted.or(machine.map(half)).unwrap_or(self.memory_bytes);
         self.memory_bytes =
             [group, addresses].into_iter().flatten().map(half).fold(wanted, usize::min);
+
         // The lists are made after the sort, so they can use its memory.
         let room = [machine, group, addresses].into_iter().flatten().min();
         self.list_bytes = room.map_or(self.list_bytes, |room| 2 * half(room));
-        // The allocator reserves up to 128 MB of addresses for each thread, whatever it uses.
+
+        // The allocator reserves up to 128 MB of address space per thread, however little it uses.
         self.uses_threads &= addresses.is_none();
     }
 }
@@ -81,7 +84,7 @@ impl Default for Options {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Progress {
-    /// This many bytes of the present file have been read.
+    /// This many bytes of the current file have been read.
     Read(u64),
     /// This many ids have been merged.
     Merged {

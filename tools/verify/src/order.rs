@@ -36,7 +36,7 @@ pub(crate) struct Order<W> {
     pub(crate) sequence_ascends: bool,
 }
 
-/// The fields of a usual layout. Unlike an [`Undressing`], they fit the processor's registers.
+/// The fields of a usual layout. Unlike an [`Undressing`], they fit in CPU registers.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PlainFields<W> {
     pub(crate) tick: PlainField<W>,
@@ -63,24 +63,30 @@ impl<W: Record> Order<W> {
     pub(crate) fn for_layout(layout: &Layout) -> Result<Self, LayoutError> {
         let has_ticks = layout.tick_bits() > 0;
         let undressing = Undressing::new(layout)?;
+
         let bits = || (0..W::BITS).map(|at| W::place(1, at));
         let mask = |number: fn(&Undressing<W>, W) -> u64| {
             let own = bits().filter(|&bit| number(&undressing, bit) != 0);
             own.fold(W::default(), |mask, bit| mask | bit)
         };
         let weights = bits().map(|bit| undressing.sequence(bit)).filter(|&weight| weight != 0);
+
         let plain = |number: fn(&Undressing<W>, W) -> u64| {
             let mask = mask(number);
             let field = PlainField { mask, shift: Into::<u128>::into(mask).trailing_zeros() % 128 };
             bits().all(|bit| field.read(bit) == number(&undressing, bit)).then_some(field)
         };
         let plain_fields = || {
+            if !has_ticks {
+                return None;
+            }
             Some(PlainFields {
-                tick: plain(Undressing::tick).filter(|_| has_ticks)?,
+                tick: plain(Undressing::tick)?,
                 node: plain(Undressing::node)?,
                 sequence_mask: mask(Undressing::sequence),
             })
         };
+
         Ok(Self {
             undressing,
             node_mask: mask(Undressing::node),
@@ -104,7 +110,8 @@ impl<W: Record> Order<W> {
     /// slice must not be empty.
     #[inline]
     pub(crate) fn run_of_node(&self, words: &[W]) -> usize {
-        let (mask, node) = (self.node_mask, words[0] & self.node_mask);
+        let mask = self.node_mask;
+        let node = words[0] & mask;
         if !self.should_ascend {
             run(words, |_, next| next & mask == node)
         } else if self.by_word {
@@ -148,6 +155,7 @@ impl<W: Record> Order<W> {
         if words.last().is_none_or(fits) {
             return words.len();
         }
+
         // Exponential search: double the range until its end is past the bound, then bisect it.
         // This is fast whether the result is small or large.
         let mut end = 1;

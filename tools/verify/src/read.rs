@@ -17,7 +17,7 @@ use crate::notation::Notation;
 use crate::sample::Sampler;
 
 /// Number of bytes to read from a binary file at once. A chunk is small enough to stay in the
-/// processor's cache while it is processed.
+/// CPU cache while it is processed.
 const CHUNK: usize = 1 << 16;
 
 /// Number of bytes between two reports of progress.
@@ -28,9 +28,9 @@ const REPORT_BYTES: u64 = 1 << 20;
 pub(crate) enum Refused {
     /// The bytes of a record in a binary file.
     Word(Vec<u8>),
-    /// A text that is not an id of the scheme, and the reason.
+    /// A string that is not an id of the scheme, and the reason.
     Value(Value, String),
-    /// A record without a usable text.
+    /// A record without a usable value.
     Invalid(Invalid),
     /// A number that lies in the range of neither an old layout nor its successor.
     Outside(u64),
@@ -71,7 +71,7 @@ pub(crate) struct Quote<W> {
     pub(crate) row: Option<u64>,
 }
 
-/// What the reader tells about a whole file.
+/// What the reader reports about a whole file.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Summary {
     /// The unit of the file's record numbers, such as lines.
@@ -119,6 +119,7 @@ impl<W: Word> Batch<W> {
             visitor.ids(first, &self.ids[start..end])?;
         }
         self.refused.drain(..).for_each(|(number, refused)| visitor.bad(number, refused));
+
         self.ids.clear();
         self.runs.clear();
         self.next = 0;
@@ -188,7 +189,7 @@ impl<W: Word> Texts<'_, W> {
         id.map(|id| self.push(number, id, text)).is_some()
     }
 
-    /// Whether the text is plainly an id to skip.
+    /// Returns whether the string is a plain id that an earlier pass has already checked.
     fn is_skipped(&self, text: &str, form: Option<Form>) -> bool {
         let Some((scheme, None)) = &self.expected.except else { return false };
         is_plain(text) && scheme.parse_as(text, form.unwrap_or(self.form)).is_ok()
@@ -234,13 +235,15 @@ impl<W: Word> Sink for Texts<'_, W> {
             Ok(value) => value,
             Err(invalid) => return self.batch.refused.push((number, Refused::Invalid(invalid))),
         };
+
         let Expected { scheme, notation, except, .. } = self.expected;
-        if except
-            .iter()
-            .any(|(known, written)| self.word(&value, known, written.as_deref()).is_ok())
-        {
+        let is_already_checked = except
+            .as_ref()
+            .is_some_and(|(known, written)| self.word(&value, known, written.as_deref()).is_ok());
+        if is_already_checked {
             return;
         }
+
         match self.word(&value, scheme, notation.as_deref()) {
             Ok(word) => {
                 let typed = typed_parts(&value.text).filter(|_| prefixed(&value.text).is_none());
@@ -264,6 +267,7 @@ pub(crate) fn each<W: Word, S>(
 ) -> Result<Summary, S> {
     let undressing = expected.undressing;
     let is_id = |word: u128| W::from_u128(word).filter(|word| undressing.is_id(*word));
+
     match format {
         Format::Text(form) => return each_text(reader, form, expected, written, visitor),
         Format::U64(Endian::Little) => {
@@ -287,14 +291,18 @@ fn each_word<W: Word, S, const N: usize>(
     read: impl Fn([u8; N]) -> Option<W>,
     visitor: &mut dyn Visitor<W, Stop = S>,
 ) -> Result<(), S> {
-    let (mut buffer, mut ids) = (vec![0; CHUNK], vec![W::default(); CHUNK / N]);
-    let (mut number, mut total) = (0, 0_u64);
+    let mut buffer = vec![0; CHUNK];
+    let mut ids = vec![W::default(); CHUNK / N];
+    let mut number = 0;
+    let mut total = 0_u64;
+
     loop {
         let got = fill(reader, &mut buffer).map_err(|error| visitor.failed(error.into()))?;
         total += got as u64;
         if got < CHUNK || total.is_multiple_of(REPORT_BYTES) {
             visitor.read(total)?;
         }
+
         let (mut words, rest) = buffer[..got].as_chunks::<N>();
         while let Some(first) = words.first() {
             let slots = ids.iter_mut().zip(words);
@@ -306,6 +314,7 @@ fn each_word<W: Word, S, const N: usize>(
             number += valid.max(1) as u64;
             words = &words[valid.max(1)..];
         }
+
         if !rest.is_empty() {
             // The file ends in the middle of an id: its writer was interrupted.
             visitor.bad(number + 1, Refused::Word(rest.into()));
@@ -335,16 +344,20 @@ fn each_text<W: Word, S>(
         quotes: Vec::new(),
         row: Vec::new(),
     };
-    let (mut reported, mut has_more) = (0, true);
+
+    let mut reported = 0;
+    let mut has_more = true;
     while has_more {
         has_more = reader.read(&mut texts).map_err(|error| visitor.failed(error))?;
         if !has_more || reader.bytes_read() - reported >= REPORT_BYTES {
             reported = reader.bytes_read();
             visitor.read(reported)?;
         }
+
         texts.quotes.drain(..).for_each(|quote| visitor.quote(quote));
         texts.batch.hand_over(visitor)?;
     }
+
     Ok(Summary { unit: reader.unit(), skipped: texts.skipped, note: reader.note() })
 }
 

@@ -22,7 +22,7 @@ pub struct Report {
     pub duplicates: Duplicates,
     /// Records that are not ids.
     pub bad: Bad,
-    /// Lines that are no records, such as headers and empty rows.
+    /// Lines that are not records, such as headers and empty rows.
     #[serde(serialize_with = "skipped")]
     pub skipped: Skipped,
     /// Ids that are smaller than an earlier id.
@@ -51,7 +51,7 @@ pub struct Report {
     /// totals. Empty for a check of one scheme.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub layouts: Vec<Report>,
-    /// The probable causes of the duplicates, the one that explains most first.
+    /// The probable causes of the duplicates, starting with the one that explains the most.
     pub causes: Vec<Diagnosis>,
 }
 
@@ -215,7 +215,7 @@ pub struct FileReport {
     pub ids: u64,
     /// Number of records that are not ids.
     pub bad: u64,
-    /// Lines that are no records.
+    /// Lines that are not records.
     #[serde(serialize_with = "skipped")]
     pub skipped: Skipped,
     /// What the user should know about the way the file was read, such as a doubtful header.

@@ -30,10 +30,11 @@ pub(crate) struct Evidence {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Signs {
-    /// Number of ids that could be the result of this rounding, and the first such id.
+    /// Number of ids that could be the result of this rounding.
     fitting: u64,
     /// Number of those ids that are not just the first of their tick.
-    odd: u64,
+    unexplained: u64,
+    /// The first id that could be the result of this rounding.
     example: Option<u64>,
     /// `with_zeros` counts the ids that end in as many decimal zeros as this rounding leaves.
     /// `expected` is how many would do so by chance.
@@ -51,6 +52,7 @@ impl Evidence {
     pub(crate) fn see(&mut self, word: u128) {
         let Ok(word @ 1_000_000_000_000_000..) = u64::try_from(word) else { return };
         self.ids += 1;
+
         for (cause, signs) in CAUSES.into_iter().zip(&mut self.causes) {
             let kept_digits = if cause == Rounding::Spreadsheet { 15 } else { 17 };
             let zeros = (word.ilog10() + 1).saturating_sub(kept_digits);
@@ -66,9 +68,11 @@ impl Evidence {
                         || (has_zeros && (word as f64).to_string().parse() == Ok(word))
                 }
             };
+
             signs.fitting += u64::from(fits);
-            signs.odd += u64::from(fits && word.trailing_zeros() < self.natural_zeros);
+            signs.unexplained += u64::from(fits && word.trailing_zeros() < self.natural_zeros);
             signs.example = signs.example.or(fits.then_some(word));
+
             // Leave the first ids of a tick out of the statistics. Such an id may come from a round
             // time or a coarse clock, and can then end in decimal zeros although it is intact.
             //
@@ -112,16 +116,22 @@ pub(crate) fn rounded(mut words: Vec<u128>, duplicates: &Evidence) -> Option<Rou
     words.dedup();
     let mut sample = Evidence { ids: 0, causes: Default::default(), ..*duplicates };
     words.into_iter().for_each(|word| sample.see(word));
+
     let explain = |i: usize| {
-        let (all, repeated) = (sample.causes[i], duplicates.causes[i]);
+        let all = sample.causes[i];
+        let repeated = duplicates.causes[i];
         let is_certain = all.chance().min(repeated.chance()) < CERTAIN;
         let is_suspected = repeated.fitting > 0
-            && ((all.fitting == sample.ids && all.odd + repeated.odd > 0)
+            && ((all.fitting == sample.ids && all.unexplained + repeated.unexplained > 0)
                 || (repeated.fitting == duplicates.ids && repeated.chance() < 0.01));
-        let example = repeated.example.or(all.example).filter(|_| is_certain || is_suspected)?;
-        let (by, example) = (CAUSES[i], example.to_string());
-        Some(Rounded { by, is_certain, duplicates: repeated.fitting, example })
+        if !is_certain && !is_suspected {
+            return None;
+        }
+
+        let example = repeated.example.or(all.example)?.to_string();
+        Some(Rounded { by: CAUSES[i], is_certain, duplicates: repeated.fitting, example })
     };
+
     // Both causes can fit, because an id that a spreadsheet has cut to 15 digits also looks like a
     // printed double. In that case, report the spreadsheet.
     //

@@ -74,6 +74,7 @@ impl<'a, W: Record> Scan<'a, W> {
             if self.times > 1 {
                 self.repeat();
             }
+
             let len = match self.see_firsts_of_ticks(words) {
                 0 => self.see_run(words),
                 len => len,
@@ -98,11 +99,12 @@ impl<'a, W: Record> Scan<'a, W> {
             let node = usize::try_from(fields.node.read(word)).unwrap_or(usize::MAX);
             places.get(node).map_or(0, |&place| place as usize).wrapping_sub(1)
         };
+
         let mut len = 0;
         let mut index = index_of(words[0]);
         for pair in words.windows(2) {
             let Some(node) = known.get_mut(index) else { break };
-            // Look the next node up before writing to this one. Some processors delay each load until
+            // Look the next node up before writing to this one. Some CPUs delay each load until
             // they know the addresses of all earlier stores.
             index = index_of(pair[1]);
             let word = pair[0];
@@ -115,6 +117,7 @@ impl<'a, W: Record> Scan<'a, W> {
             ticks.see_further(tick);
             len += 1;
         }
+
         self.ticks = ticks;
         len
     }
@@ -131,8 +134,10 @@ impl<'a, W: Record> Scan<'a, W> {
         if !order.has_ticks {
             return len;
         }
+
         let tick = order.undressing.tick(words[0]);
         self.ticks.see(tick);
+
         let Some(node) = self.nodes.get(order.undressing.node(words[0])) else { return len };
         let continues_tick = node.ticks.see(tick);
         if order.has_dense_sequence {
@@ -152,8 +157,12 @@ impl<'a, W: Record> Scan<'a, W> {
         self.repeated += 1;
         self.further += self.times - 1;
         let Some(word) = self.last else { return };
-        let (times, rank, before) = (self.times, self.distinct, self.before);
-        (self.on_duplicate)(Repeated { word, times, rank, before });
+        (self.on_duplicate)(Repeated {
+            word,
+            times: self.times,
+            rank: self.distinct,
+            before: self.before,
+        });
         if self.first.len() < self.listed {
             self.first.push((word, self.times));
         }

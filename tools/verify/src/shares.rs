@@ -1,7 +1,7 @@
 //! Merges a few sorted lists that fit the cache, two at a time.
 //!
 //! Each step of a merge must wait for the previous comparison, to know which id to load. So a pair of
-//! lists is merged from both ends at once, and the processor overlaps the two chains of steps.
+//! lists is merged from both ends at once, and the CPU overlaps the two chains of steps.
 
 use std::hint::select_unpredictable;
 use std::mem;

@@ -31,8 +31,9 @@ pub(crate) struct Sorter<W> {
     order: Order<W>,
     folder: PathBuf,
     uses_threads: bool,
-    /// The number of ids in a piece. `room` is the number of pieces that fit in memory.
+    /// The number of ids in a piece.
     piece: usize,
+    /// The number of pieces that fit in memory.
     room: usize,
     memory: usize,
     current: Vec<W>,
@@ -51,10 +52,12 @@ impl<W: Record> Sorter<W> {
     pub(crate) fn new(order: Order<W>, options: &Options) -> Self {
         let memory = options.memory_bytes.max(MIN_MEMORY);
         let piece_bytes = (memory / 16).min(MAX_PIECE);
+
         // Sorting needs extra memory: half a piece on each thread.
         let threads = if options.uses_threads { rayon_core::current_num_threads() } else { 1 };
         let in_use = threads.min(4).div_ceil(2);
         let room = (memory / piece_bytes).saturating_sub(1 + in_use).max(2);
+
         Self {
             order,
             folder: options.folder.clone(),
@@ -96,6 +99,7 @@ impl<W: Record> Sorter<W> {
         if self.current.len() < MIN_FILE_PIECE || self.sorting + self.sorted.len() >= FAN_IN {
             return Ok(());
         }
+
         let words = self.current.len();
         self.current.shrink_to_fit();
         self.sort_piece()?;
@@ -113,7 +117,9 @@ impl<W: Record> Sorter<W> {
             return Ok(());
         }
         self.words += piece.len() as u64;
-        let (order, sender) = (self.order, self.finished.0.clone());
+
+        let order = self.order;
+        let sender = self.finished.0.clone();
         self.sorting += 1;
         let sort = move || {
             order.sort(&mut piece);
@@ -127,6 +133,7 @@ impl<W: Record> Sorter<W> {
         } else {
             sort();
         }
+
         while let Ok(piece) = self.finished.1.try_recv() {
             self.add_sorted(piece);
         }
@@ -170,6 +177,7 @@ impl<W: Record> Sorter<W> {
         if self.levels[level].len() < FAN_IN {
             return Ok(());
         }
+
         let spills = mem::take(&mut self.levels[level]);
         let merge = on_disk(self.order, spills, Vec::new(), self.memory, &self.folder)?;
         let spill = write(merge, &self.folder)?;
@@ -182,6 +190,7 @@ impl<W: Record> Sorter<W> {
         self.wait();
         let spills: Vec<_> = self.levels.drain(..).flatten().collect();
         let sorted = mem::take(&mut self.sorted);
+
         // The memory that the sorted pieces do not occupy is used for reading from disk.
         let held = sorted.iter().map(Vec::len).sum::<usize>() * size_of::<W>();
         let memory = self.memory.saturating_sub(held);
@@ -210,11 +219,13 @@ fn write<W: Record>(merge: Merge<W>, folder: &Path) -> Result<Spill, Error> {
     let failed = |source| Error::Temporary { folder: folder.display().to_string(), source };
     let file = tempfile::tempfile_in(folder).map_err(failed)?;
     let mut out = BufWriter::with_capacity(1 << 16, file);
+
     let mut words = 0;
     merge.each(|run| {
         words += run.len() as u64;
         out.write_all(bytemuck::cast_slice(run)).map_err(failed)
     })?;
+
     let mut file = out.into_inner().map_err(|error| failed(error.into_error()))?;
     file.seek(SeekFrom::Start(0)).map_err(failed)?;
     Ok(Spill { file, words })

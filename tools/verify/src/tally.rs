@@ -47,7 +47,7 @@ pub(crate) struct Counts {
     pub(crate) inversions_of_nodes: u64,
 }
 
-/// The delay that is normal between making an id and writing it to a file. So even with correct
+/// The delay that is normal between generating an id and writing it to a file. So even with correct
 /// clocks, ids of different nodes can be out of order by up to this time.
 const USUAL_DELAY: Duration = Duration::from_secs(1);
 
@@ -70,7 +70,7 @@ pub(crate) struct Tally<W> {
 
 impl<W: Record> Tally<W> {
     pub(crate) fn new(order: Order<W>, scheme: &Scheme, options: &Options) -> Self {
-        let (node_bits, listed) = (scheme.layout.node_bits(), options.listed);
+        let node_bits = scheme.layout.node_bits();
         // Convert the delay to ticks. If the scheme does not say how long a tick is, assume a
         // millisecond.
         let delay_ticks = scheme.timebase.map_or(1_000, |base| base.ticks_in(USUAL_DELAY));
@@ -84,7 +84,7 @@ impl<W: Record> Tally<W> {
             sample: Sampler::new(),
             others: Sampler::new(),
             versions: Versions::for_scheme(scheme),
-            clocks: has_clocks.then(|| Clocks::new(node_bits, delay_ticks, listed)),
+            clocks: has_clocks.then(|| Clocks::new(node_bits, delay_ticks, options.listed)),
             lists: Lists::new(options),
         }
     }
@@ -126,23 +126,27 @@ impl<'a, W: Record> Reading<'a, W> {
     #[inline]
     fn see(&mut self, record: u64, words: &[W]) -> usize {
         let Tally { order, nodes, .. } = &mut *self.tally;
-        let (word, id) = (words[0], order.undressing.node(words[0]));
+        let word = words[0];
+        let node_id = order.undressing.node(word);
         let len = order.run_of_node(words);
         let last = words[len - 1];
         self.counts.ids += len as u64;
+
         let key = order.key(word);
         let mut before = None;
-        match nodes.get(id) {
+        match nodes.get(node_id) {
             Some(node) => {
                 node.ids += len as u64;
                 if node.file == self.file && order.should_ascend && order.key(node.last) > key {
                     node.inversions += 1;
                     before = Some(node.last);
                 }
-                (node.last, node.file) = (last, self.file);
+                node.last = last;
+                node.file = self.file;
             }
             None => nodes.other_ids += len as u64,
         }
+
         let is_step = self.last.is_some_and(|last| order.key(last) > key);
         if (is_step && order.should_ascend) || before.is_some() {
             self.step(record, before, word, is_step);
@@ -164,6 +168,7 @@ impl<'a, W: Record> Reading<'a, W> {
                 clocks.step_of_file([undressing.node(last), node], point(last), point(word));
             }
         }
+
         let Some(before) = before else { return };
         self.counts.inversions_of_nodes += 1;
         if self.tally.steps.len() < self.tally.lists.max_words() {
@@ -181,6 +186,7 @@ impl<W: Record> Visitor<W> for Reading<'_, W> {
         while seen < ids.len() {
             seen += self.see(first + seen as u64, &ids[seen..]);
         }
+
         self.tally.sample.see(ids.len(), |i| (ids[i], self.file));
         if let Some(versions) = &mut self.tally.versions {
             for (&word, record) in ids.iter().zip(first..) {

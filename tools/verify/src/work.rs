@@ -59,8 +59,9 @@ pub(crate) struct Typed<W> {
 impl<W: Record> Typed<W> {
     pub(crate) fn new(scheme: Scheme, options: &Options) -> Result<Self, LayoutError> {
         let mut order = Order::for_layout(&scheme.layout)?;
-        // The order of hashes means nothing.
-        order.should_ascend &= options.notation.as_ref().is_none_or(|it| it.text(0).is_some());
+        // If the notation hashes its ids, their order is meaningless.
+        order.should_ascend &=
+            options.notation.as_ref().is_none_or(|notation| notation.text(0).is_some());
         let listed = options.listed;
         Ok(Self {
             expected: Expected {
@@ -90,8 +91,11 @@ impl<W: Record> Typed<W> {
 
     fn profiler(&self) -> Option<Profiler<W>> {
         let Self { expected: Expected { scheme, .. }, tally, .. } = self;
-        let timed = tally.versions.as_ref().map_or(Some(*scheme), Versions::sortable);
-        let timed = timed.filter(|_| self.wants_profile)?;
+        if !self.wants_profile {
+            return None;
+        }
+
+        let timed = tally.versions.as_ref().map_or(Some(*scheme), Versions::sortable)?;
         let sample: Vec<_> = tally.sample.kept.iter().map(|&(word, _)| word).collect();
         let busiest =
             if scheme.layout.node_bits() > 0 { tally.nodes.busiest() } else { Vec::new() };
@@ -124,7 +128,7 @@ impl<W: Record> Work for Typed<W> {
         Sample {
             ids: sample.kept.iter().map(text).collect(),
             all_ids: sample.seen,
-            written: self.written.as_ref().map(|it| it.kept.clone()).unwrap_or_default(),
+            written: self.written.as_ref().map(|sampler| sampler.kept.clone()).unwrap_or_default(),
             others: others.kept.clone(),
             all_others: others.seen,
         }
@@ -135,11 +139,15 @@ impl<W: Record> Work for Typed<W> {
         let Self { expected, mut tally, mut sorter, .. } = *self;
         let listed = tally.lists.max_words();
         let scheme = expected.scheme;
+
         sorter.sort_piece()?; // the last piece may cause a spill, which the report has to count
         let spilled = sorter.spilled;
         let merge = sorter.finish()?;
         let total = tally.files.iter().map(|file| file.ids).sum();
-        let (mut evidence, mut runs) = (Evidence::new(&scheme.layout), Runs::new(tally.order));
+
+        // Scan the sorted ids for duplicates and gaps.
+        let mut evidence = Evidence::new(&scheme.layout);
+        let mut runs = Runs::new(tally.order);
         let mut on_duplicate = |found: Repeated<W>| {
             runs.see(found);
             match &mut tally.versions {
@@ -147,6 +155,7 @@ impl<W: Record> Work for Typed<W> {
                 None => evidence.see(found.word.into()),
             }
         };
+
         let mut scan = Scan::new(tally.order, &mut tally.nodes, listed, &mut on_duplicate);
         let mut reported = 0;
         merge.each(|words| {
@@ -162,15 +171,19 @@ impl<W: Record> Work for Typed<W> {
         })?;
         scan.end();
         let Scan { distinct, repeated, further, mut first, ticks, .. } = scan;
+
+        // Read the input again, to locate the duplicates that the report lists or diagnoses.
         tally.lists.shorten(&mut first, &mut tally.steps, &mut tally.bad, sources);
         let suspects = runs.end();
-        let wanted = first.iter().map(|&(word, _)| word).chain(suspects.iter().map(|it| it.word));
+        let wanted =
+            first.iter().map(|&(word, _)| word).chain(suspects.iter().map(|suspect| suspect.word));
         let found = locate(wanted.collect(), sources, &expected, watch)?;
+
         let write = Writing { scheme: &scheme, notation: expected.notation.as_deref(), sources };
         let duplicate =
             |&(word, times): &(W, u64)| write.duplicate(word.into(), times, found.of(word));
         let rounded = write.rounded(&tally, &evidence);
-        let counts = [repeated, distinct, rounded.as_ref().map_or(0, |it| it.duplicates)];
+        let counts = [repeated, distinct, rounded.as_ref().map_or(0, |rounded| rounded.duplicates)];
         Ok(Report {
             scheme: scheme.name.to_string(),
             ids: total,

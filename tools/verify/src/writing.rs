@@ -63,7 +63,10 @@ impl Writing<'_> {
 
     /// The text of an id; `None` if the word is only its hash.
     fn text(&self, word: u128) -> Option<String> {
-        self.notation.map_or_else(|| Some(self.scheme.format(word).to_string()), |it| it.text(word))
+        self.notation.map_or_else(
+            || Some(self.scheme.format(word).to_string()),
+            |notation| notation.text(word),
+        )
     }
 
     pub(crate) fn duplicate(&self, word: u128, times: u64, copies: &Copies) -> Duplicate {
@@ -105,7 +108,9 @@ impl Writing<'_> {
     fn bad_record(&self, bad: &Refusal) -> BadRecord {
         let (found, fault, input_fault) = match bad.refused.clone() {
             Refused::Value(value, reason) => (excerpt(&value.text), reason, None),
-            Refused::Invalid(it) => (it.found, it.fault.to_string(), Some(it.fault)),
+            Refused::Invalid(invalid) => {
+                (invalid.found, invalid.fault.to_string(), Some(invalid.fault))
+            }
             Refused::Outside(word) => {
                 let form = self.form(bad.file).unwrap_or(self.scheme.text);
                 let fault = "outside the ids of both the old layout and its successor";
@@ -125,6 +130,7 @@ impl Writing<'_> {
         if matches!(format, Some(Format::U64_LE | Format::U128_LE)) {
             bytes.reverse();
         }
+
         let len = if matches!(format, Some(Format::U64(_))) { 8 } else { 16 };
         let word = bytes.iter().fold(0, |word, &byte| word * 256 + u128::from(byte));
         match self.scheme.layout.check(word) {
@@ -150,7 +156,9 @@ impl Writing<'_> {
     pub(crate) fn files<W: Record>(&self, tally: &Tally<W>) -> Vec<FileReport> {
         let file = |(source, counts): (&Source, &crate::tally::Counts)| FileReport {
             name: source.name.clone(),
-            format: self.notation.map_or_else(|| source.format.to_string(), |it| it.name().into()),
+            format: self
+                .notation
+                .map_or_else(|| source.format.to_string(), |notation| notation.name().into()),
             unit: counts.summary.unit,
             skipped: counts.summary.skipped,
             note: counts.summary.note.clone(),
@@ -166,6 +174,7 @@ impl Writing<'_> {
         if self.scheme.layout.node_bits() == 0 {
             return Vec::new();
         }
+
         let node = |node: &Node<W>| NodeReport {
             node: node.node,
             ids: node.ids,
@@ -174,6 +183,7 @@ impl Writing<'_> {
             left_out: tally.order.has_dense_sequence.then_some(node.left_out),
             sequence_zeros: tally.order.has_dense_sequence.then_some(node.zeros),
         };
+
         let mut nodes: Vec<_> = tally.nodes.known.iter().map(node).collect();
         nodes.sort_unstable_by_key(|node| node.node);
         nodes

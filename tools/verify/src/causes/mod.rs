@@ -1,7 +1,7 @@
-//! Tells the causes of duplicates apart.
+//! Diagnoses why ids are duplicated.
 //!
-//! Each id of a sample of the duplicates gets the first explanation that fits it: see
-//! [`Case::sign`]. The report has the causes that explain a good part of them.
+//! The duplicates are sampled, and each sampled id gets the first explanation that fits it: see
+//! [`Case::sign`]. The report lists the causes that explain a significant share of the sample.
 
 mod runs;
 
@@ -15,14 +15,14 @@ use serde::Serialize;
 
 pub(crate) use self::runs::Runs;
 use self::runs::Suspect;
-use crate::locate::{Found, History};
+use crate::locate::{Bounds, Found, History, StepBack};
 use crate::order::Record;
 
 /// With this many random bits, ids do not collide by chance.
 const MANY_RANDOM_BITS: u32 = 40;
 
-/// Without the rest of their rows, duplicates point to two generators only if they lie in about this
-/// many separate places.
+/// If the input has no other columns to compare, duplicates are blamed on two generators only if
+/// they occur in at least about this many separate runs.
 const FEWEST_COLLISIONS: u64 = 3;
 
 /// The harmless explanations that every verdict against a generator mentions.
@@ -60,7 +60,7 @@ pub struct Diagnosis {
     pub cause: Cause,
     /// The number of duplicates that it explains. Above 2,048 duplicates, this is an estimate.
     pub duplicates: u64,
-    /// What speaks for it, and what else would look the same.
+    /// The evidence for this cause, and the other causes that would look the same.
     pub evidence: String,
     /// What to do.
     pub remedy: &'static str,
@@ -111,7 +111,7 @@ impl Cause {
     }
 }
 
-/// What explains one duplicate.
+/// The kind of evidence that explains one duplicate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Sign {
     EqualRows,
@@ -120,7 +120,7 @@ enum Sign {
     RandomBits,
     OtherRows,
     StepBack,
-    StillSequence,
+    StuckSequence,
     SameTick,
     LostTimeBits,
     TooFew,
@@ -134,7 +134,7 @@ impl Sign {
             }
             Self::OtherRows => Cause::ReusedId,
             Self::StepBack => Cause::ClockSetBack,
-            Self::StillSequence => Cause::GeneratorPerCall,
+            Self::StuckSequence => Cause::GeneratorPerCall,
             Self::SameTick => Cause::SharedNode,
             Self::LostTimeBits => Cause::GoogleUuidV6,
             Self::TooFew => Cause::Unknown,
@@ -156,8 +156,10 @@ pub(crate) fn diagnose<W: Record>(
         evidence,
         remedy: cause.remedy(),
     };
-    // Rounding gives equal ids to rows that differ otherwise.
-    let equal = suspects.iter().filter(|it| found.of(it.word).has_equal_rows == Some(true));
+
+    // Rounding gives the same id to different rows, so it is not the cause if most rows are equal.
+    let equal =
+        suspects.iter().filter(|suspect| found.of(suspect.word).has_equal_rows == Some(true));
     if 2 * rounded > duplicates && 2 * equal.count() <= suspects.len() {
         return vec![diagnosis(
             Cause::Rounding,
@@ -165,21 +167,25 @@ pub(crate) fn diagnose<W: Record>(
             "the last digits of the ids are typical of rounded numbers".into(),
         )];
     }
-    let most_times = suspects.iter().map(|it| it.times).max().unwrap_or(0);
+
+    let most_times = suspects.iter().map(|suspect| suspect.times).max().unwrap_or(0);
     let case = Case { scheme, found, duplicates, distinct, most_times };
     let mut groups: BTreeMap<Cause, Vec<(Sign, &Suspect<W>)>> = BTreeMap::new();
-    for (sign, suspect) in suspects.iter().filter_map(|it| Some((case.sign(it)?, it))) {
+    for suspect in suspects {
+        let Some(sign) = case.sign(suspect) else { continue };
         groups.entry(sign.cause()).or_default().push((sign, suspect));
     }
-    // A few duplicates of one cause always look like another by chance.
+
+    // A few duplicates always resemble another cause by chance, so drop the small groups.
     let most = groups.values().map(Vec::len).max().unwrap_or(0);
     let groups = groups.into_iter().filter(|(_, group)| 5 * group.len() >= most);
+
     let describe = |(cause, group): (Cause, Vec<_>)| {
         let share = duplicates.saturating_mul(group.len() as u64) / suspects.len() as u64;
         diagnosis(cause, share, case.evidence(&group))
     };
     let mut causes: Vec<_> = groups.map(describe).collect();
-    causes.sort_by_key(|it| std::cmp::Reverse(it.duplicates));
+    causes.sort_by_key(|diagnosis| std::cmp::Reverse(diagnosis.duplicates));
     causes
 }
 
@@ -193,20 +199,25 @@ struct Case<'a, W> {
 }
 
 impl<W: Record> Case<'_, W> {
-    /// `None` if nothing in the input explains the duplicate.
+    /// Returns the first explanation that fits a duplicate, or `None` if the input suggests none.
     fn sign(&self, suspect: &Suspect<W>) -> Option<Sign> {
-        let (layout, copies) = (&self.scheme.layout, self.found.of(suspect.word));
+        let layout = &self.scheme.layout;
+        let copies = self.found.of(suspect.word);
         let node = self.history(suspect);
+
         let is_one_file = copies.places.iter().all(|place| place.0 == copies.places[0].0);
-        let is_all_again = suspect.run == self.distinct && (copies.is_late || !is_one_file);
+        let is_all_repeated = suspect.run == self.distinct && (copies.is_late || !is_one_file);
         // The sequence of MyBatis-Plus starts at 1 or 2.
-        let is_still = node.sequences[0] == node.sequences[1] || node.sequences == [1, 2];
+        let is_sequence_stuck =
+            node.sequences.min == node.sequences.max || node.sequences == Bounds { min: 1, max: 2 };
         // ObjectIds draw their node id and the start of their counter at random.
-        let is_drawn = layout.node_bits() >= MANY_RANDOM_BITS && node.sequences[0] >> 16 > 0;
-        let is_random = layout.payload_bits() >= MANY_RANDOM_BITS || is_drawn;
+        let has_random_node =
+            layout.node_bits() >= MANY_RANDOM_BITS && node.sequences.min >> 16 > 0;
+        let is_random = layout.payload_bits() >= MANY_RANDOM_BITS || has_random_node;
         let is_google = is_google_v6(self.scheme, suspect.word.into());
         // Ids that collide by chance do not repeat in long stretches, all equally often.
-        let is_block = (suspect.run >= 10 || is_all_again) && suspect.times == self.most_times;
+        let is_block = (suspect.run >= 10 || is_all_repeated) && suspect.times == self.most_times;
+
         Some(match copies.has_equal_rows {
             Some(true) => Sign::EqualRows,
             _ if is_google && is_block => Sign::CopiedRun,
@@ -214,12 +225,14 @@ impl<W: Record> Case<'_, W> {
             // Only for single ids: the rows of a repeated stretch may differ in a line number.
             Some(false) if suspect.is_copied && suspect.run == 1 => Sign::OtherRows,
             _ if suspect.is_copied => Sign::CopiedRun,
-            None if is_all_again => Sign::CopiedRun,
+            None if is_all_repeated => Sign::CopiedRun,
             Some(false) if is_random => Sign::OtherRows,
             _ if is_random => Sign::RandomBits,
             _ if layout.tick_bits() == 0 || layout.sequence_bits() == 0 => return None,
             _ if copies.is_late && has_clock_steps(node) => Sign::StepBack,
-            _ if is_still && is_one_file && self.suggests_many_generators() => Sign::StillSequence,
+            _ if is_sequence_stuck && is_one_file && self.suggests_many_generators() => {
+                Sign::StuckSequence
+            }
             None if is_one_file && self.is_one_stretch(suspect) => Sign::OneStretch,
             None if self.duplicates < FEWEST_COLLISIONS * suspect.run => Sign::TooFew,
             _ => Sign::SameTick,
@@ -247,22 +260,24 @@ impl<W: Record> Case<'_, W> {
     }
 
     fn evidence(&self, group: &[(Sign, &Suspect<W>)]) -> String {
-        let (sign, first) = group.iter().copied().min_by_key(|it| it.0).unwrap_or(group[0]);
-        let (node, parts) = (self.history(first), self.scheme.layout.unpack(first.word.into()));
+        let (sign, first) = group.iter().copied().min_by_key(|&(sign, _)| sign).unwrap_or(group[0]);
+        let node = self.history(first);
+        let parts = self.scheme.layout.unpack(first.word.into());
         let nodes = self.nodes(group);
+
         match sign {
             Sign::EqualRows => {
                 "the rows with these ids are equal in all columns. If the other columns have few \
                 distinct values, two generators with one node id look the same"
                     .into()
             }
-            Sign::CopiedRun if group.iter().all(|(_, it)| it.run == 1 && it.is_copied) => {
+            Sign::CopiedRun if group.iter().all(|(_, id)| id.run == 1 && id.is_copied) => {
                 "a later id of a tick repeats, but a second generator would repeat the tick's \
                  first ids too"
                     .into()
             }
             Sign::CopiedRun => {
-                let run = grouped(group.iter().map(|(_, it)| it.run).max().unwrap_or(0));
+                let run = grouped(group.iter().map(|(_, suspect)| suspect.run).max().unwrap_or(0));
                 format!(
                     "ids repeat in unbroken stretches of up to {run}, which a generator would not produce"
                 )
@@ -291,7 +306,7 @@ impl<W: Record> Case<'_, W> {
             }
             Sign::TooFew => "a copied line and an id that was made twice look the same here".into(),
             Sign::StepBack => {
-                let (ticks, record) = node.longest;
+                let StepBack { ticks, record } = node.longest_step;
                 let length = self.scheme.timebase.map_or(format!("{ticks} ticks"), |base| {
                     format!("{:?}", Duration::from_nanos(ticks.saturating_mul(base.tick_nanos())))
                 });
@@ -301,17 +316,17 @@ impl<W: Record> Case<'_, W> {
                     parts.node
                 )
             }
-            Sign::StillSequence => format!(
+            Sign::StuckSequence => format!(
                 "up to {} ids of {nodes} share a tick, but the sequence is never above {}. A cast \
                  to a floating-point number can also clear the sequence. {SAME_ROW_TWICE}",
-                self.most_times, node.sequences[1]
+                self.most_times, node.sequences.max
             ),
             Sign::SameTick => {
                 let counts = match node.sequences {
-                    [least, most] if least == most => format!(" and sequence {least}"),
+                    Bounds { min, max } if min == max => format!(" and sequence {min}"),
                     _ => " and sequence, though the sequence counts up in other ids".into(),
                 };
-                let unsure = match node.steps {
+                let unsure = match node.steps_back {
                     0 => ". If the input is sorted, it would hide a clock that was set back",
                     _ => "",
                 };
@@ -324,11 +339,15 @@ impl<W: Record> Case<'_, W> {
     }
 
     fn nodes(&self, group: &[(Sign, &Suspect<W>)]) -> String {
-        let node = |(_, it): &(Sign, &Suspect<W>)| self.scheme.layout.unpack(it.word.into()).node;
+        let node = |(_, suspect): &(Sign, &Suspect<W>)| {
+            self.scheme.layout.unpack(suspect.word.into()).node
+        };
         let nodes: BTreeSet<_> = group.iter().map(node).collect();
         let listed: Vec<_> = nodes.iter().take(5).map(u64::to_string).collect();
-        let (plural, more) = (if nodes.len() > 1 { "s" } else { "" }, nodes.len() > listed.len());
-        format!("node{plural} {}{}", listed.join(", "), if more { ", …" } else { "" })
+
+        let plural = if nodes.len() > 1 { "s" } else { "" };
+        let ellipsis = if nodes.len() > listed.len() { ", …" } else { "" };
+        format!("node{plural} {}{ellipsis}", listed.join(", "))
     }
 
     fn period(&self, group: &[(Sign, &Suspect<W>)]) -> String {
@@ -343,8 +362,10 @@ impl<W: Record> Case<'_, W> {
 /// Whether a node's steps back look like those of one clock: they are few, and repeat only a part
 /// of its time. The logs of two generators, mixed or one after the other, repeat nearly all of it.
 fn has_clock_steps(node: &History) -> bool {
-    let span = node.ticks[1] - node.ticks[0];
-    node.steps <= (node.ids / 100).max(3) && node.longest.0 > 1 && node.ticks_back < span - span / 8
+    let span = node.ticks.max - node.ticks.min;
+    let has_few_steps = node.steps_back <= (node.ids / 100).max(3);
+    let repeats_only_part = node.ticks_back < span - span / 8;
+    has_few_steps && node.longest_step.ticks > 1 && repeats_only_part
 }
 
 /// Whether an id is a UUIDv6 that begins with a whole 64-bit count of 100 ns, from 2023 to 2100. In

@@ -21,8 +21,9 @@ pub(crate) struct Suspect<W> {
     pub(crate) word: W,
     pub(crate) times: u64,
     rank: u64,
-    /// The length of its run, and whether no generator would repeat such a run.
+    /// The length of the run that contains this id.
     pub(crate) run: u64,
+    /// Whether the run must be a copy, because a second generator would not have repeated it.
     pub(crate) is_copied: bool,
 }
 
@@ -31,10 +32,10 @@ pub(crate) struct Runs<W> {
     order: Order<W>,
     sample: Sampler<Suspect<W>>,
     last: Option<Repeated<W>>,
-    /// The rank of the present run's first id.
+    /// The rank of the current run's first id.
     start: u64,
     coincidences: u64,
-    /// The number of the run's ids in its previous tick, and in its present tick.
+    /// The number of the run's ids in its previous tick, and in its current tick.
     counts: [u64; 2],
 }
 
@@ -55,6 +56,7 @@ impl<W: Record> Runs<W> {
         let undressing = self.order.undressing;
         let place = |word| (undressing.tick(word), undressing.node(word));
         let (tick, node) = place(word);
+
         match self.last.filter(|last| last.rank + 1 == rank) {
             Some(last) if last.times == times && place(last.word) == (tick, node) => {
                 self.counts[1] += 1;
@@ -69,15 +71,18 @@ impl<W: Record> Runs<W> {
             }
             neighbour => {
                 self.end_run();
+
                 // A second generator repeats the first ids of a tick, never only its later ones.
                 let begins_in_tick = neighbour.is_none()
                     && before.map(place) == Some((tick, node))
                     && self.order.has_dense_sequence
                     && undressing.sequence(word) >= FIRST_SEQUENCES;
                 self.coincidences = if begins_in_tick { COINCIDENCES } else { 0 };
-                (self.start, self.counts) = (rank, [0, 1]);
+                self.start = rank;
+                self.counts = [0, 1];
             }
         }
+
         self.last = Some(found);
         self.sample.see(1, |_| Suspect { word, times, rank, run: 1, is_copied: false });
     }
@@ -90,7 +95,8 @@ impl<W: Record> Runs<W> {
 
     fn end_run(&mut self) {
         let Some(last) = self.last else { return };
-        for suspect in self.sample.kept.iter_mut().rev().take_while(|it| it.rank >= self.start) {
+        let newest_first = self.sample.kept.iter_mut().rev();
+        for suspect in newest_first.take_while(|suspect| suspect.rank >= self.start) {
             suspect.run = last.rank - self.start + 1;
             suspect.is_copied = self.coincidences >= COINCIDENCES;
         }

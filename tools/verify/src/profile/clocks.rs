@@ -65,6 +65,7 @@ impl Clocks {
         if from.tick.saturating_sub(to.tick) <= self.tolerance_ticks {
             return;
         }
+
         for (side, node) in nodes.into_iter().enumerate() {
             let Some(at) = self.index.index_of(node) else { continue };
             if at == self.disagreements.len() {
@@ -81,14 +82,15 @@ impl Clocks {
         if self.jump_count > (ids / IDS_PER_JUMP).max(1) {
             return None;
         }
-        // An export that is sorted by customer starts again with each customer. So a node goes back
-        // over most of its span again and again, which a clock does not do.
+
+        // In an export that is sorted by customer, time restarts with each customer. A node then
+        // repeatedly goes back over most of its span, which a real clock does not do.
         let is_restart = |jump: &&Found| {
             let span = jump.node.map_or(0, &span);
             (span.div_ceil(2)..=span).contains(&jump.extent.size)
         };
         let mut nodes: Vec<_> =
-            self.jumps.found.iter().filter(is_restart).map(|it| it.node).collect();
+            self.jumps.found.iter().filter(is_restart).map(|jump| jump.node).collect();
         nodes.sort_unstable();
         if nodes.windows(2).any(|pair| pair[0] == pair[1]) {
             let restarts = nodes.len() as u64;
@@ -99,8 +101,10 @@ impl Clocks {
             let jumps = self.jumps.found.iter().filter(|jump| !is_restart(jump));
             return Some(Verdict { events: jumps.take(self.listed).copied().collect(), restarts });
         }
+
         self.jumps.found.truncate(self.listed);
         let all: u64 = self.disagreements.iter().map(|(_, [ahead, _])| ahead.size).sum();
+
         // In each disagreement, one node is ahead and the other is behind. Blame a node's clock
         // only if it is the one ahead in at least 90 % of all disagreements, or the one behind in
         // at least 90 %.

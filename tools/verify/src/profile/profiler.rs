@@ -40,7 +40,7 @@ struct Counts {
     /// A histogram of sequence numbers. Entry `n` counts the ids whose sequence number needs `n`
     /// bits: entry 3, for example, counts the numbers 4 to 7.
     sequences: [u64; 65],
-    /// The most ids that one node can make in one tick. `None` if the layout has no sequence, or
+    /// The most ids that one node can generate in one tick. `None` if the layout has no sequence, or
     /// has a payload such as random bits.
     capacity: Option<u64>,
     most_in_a_tick: u64,
@@ -76,21 +76,29 @@ impl<W: Word> Profiler<W> {
         busiest: &[u64],
         listed: usize,
     ) -> Option<Self> {
-        let layout = Some(&scheme.layout).filter(|layout| layout.tick_bits() > 0)?;
+        let layout = &scheme.layout;
+        if layout.tick_bits() == 0 {
+            return None;
+        }
+
         let tick_nanos = scheme.timebase.map_or(1, |base| base.tick_nanos());
         let undressing = Undressing::new(layout).ok()?;
         let ids = sample.iter().filter(|&&word| undressing.is_id(word));
         let ticks = ids.map(|&word| undressing.tick(word)).collect();
+
         let mut drawn = busiest[..busiest.len().min(DRAWN_NODES)].to_vec();
         drawn.sort_unstable();
         let columns = |node| NodeColumns { node, columns: vec![0; COLUMNS] };
-        let is_counting = layout.sequence_bits() > 0 && layout.payload_bits() == 0;
+
+        let has_dense_sequence = layout.sequence_bits() > 0 && layout.payload_bits() == 0;
+        let capacity =
+            if has_dense_sequence { 1_u64.checked_shl(layout.sequence_bits()) } else { None };
         let counts = Counts {
             scheme,
             listed,
             timeline: Timeline::around(ticks, tick_nanos)?,
             sequences: [0; 65],
-            capacity: 1_u64.checked_shl(layout.sequence_bits()).filter(|_| is_counting),
+            capacity,
             most_in_a_tick: 0,
             all: Extent::default(),
             ticks: 0,
@@ -106,17 +114,22 @@ impl<W: Word> Profiler<W> {
     /// together.
     pub(crate) fn see(&mut self, words: &[W]) {
         let Self { undressing, last, counts } = self;
-        let (mut run, mut run_node) = (Extent::default(), 0);
+        let mut run = Extent::default();
+        let mut run_node = 0;
+
         for &word in words {
             if last.replace(word) == Some(word) || !undressing.is_id(word) {
                 continue;
             }
             counts.sequences[(u64::BITS - undressing.sequence(word).leading_zeros()) as usize] += 1;
-            let (tick, node) = (undressing.tick(word), undressing.node(word));
+
+            let tick = undressing.tick(word);
+            let node = undressing.node(word);
             if run.size == 0 || (tick, node) != (run.to.tick, run_node) {
                 counts.add(run_node, &run);
                 let from = Point { tick, word: word.into() };
-                (run, run_node) = (Extent { size: 0, from, to: from }, node);
+                run = Extent { size: 0, from, to: from };
+                run_node = node;
             }
             run.size += 1;
             run.to.word = word.into();
@@ -136,6 +149,7 @@ impl Counts {
         if run.size == 0 {
             return;
         }
+
         // The timeline returns `None` for an outlier. Leave outliers out of all other counts, so
         // that the distance to an outlier is not reported as a gap.
         let Some(column) = self.timeline.add(run) else { return };
@@ -145,12 +159,14 @@ impl Counts {
             self.gaps.offer(EventKind::Gap, None, Extent::between(self.all.to, run.from));
         }
         self.all.add(run);
+
         let Some(at) = self.index.index_of(node) else { return };
         if at == self.nodes.len() {
             let drawn = self.drawn.iter().position(|drawn| drawn.node == node);
             self.nodes.push(Activity { node, drawn, ..Activity::default() });
         }
         let activity = &mut self.nodes[at];
+
         if activity.ids.size > 0 && run.from.tick != activity.ids.to.tick {
             let gap = Extent::between(activity.ids.to, run.from);
             if gap.size > activity.widest_gap.size {
@@ -159,6 +175,7 @@ impl Counts {
             activity.ticks += 1;
             activity.in_last_tick = 0;
         }
+
         activity.ids.add(run);
         activity.in_last_tick += run.size;
         self.most_in_a_tick = self.most_in_a_tick.max(activity.in_last_tick);
@@ -171,7 +188,8 @@ impl Counts {
     }
 
     fn finish(mut self, clocks: Option<Clocks>) -> Profile {
-        // A wide gap is the way back from a wrong time, and so does not count as span.
+        // If a node's clock was far off and then corrected, its ids have one very wide gap. That gap
+        // does not count towards the node's span.
         let span = |node| {
             let found = self.nodes.iter().find(|activity| activity.node == node);
             found.map_or(0, |Activity { ids, widest_gap, .. }| {
@@ -184,6 +202,7 @@ impl Counts {
         let shows_clocks = verdict.is_some() && restarts == 0;
         let found = verdict.into_iter().flat_map(|verdict| verdict.events).chain(self.events());
         let events = found.map(|found| self.event(&found)).collect();
+
         let columns = self.timeline.columns();
         self.drawn.iter_mut().for_each(|node| node.columns.truncate(columns.len()));
         let classes = self.capacity.map_or(0, |capacity| capacity.ilog2() as usize + 1);
@@ -207,10 +226,12 @@ impl Counts {
     fn events(&self) -> Vec<Found> {
         let mut kinds = [(); 5].map(|()| Greatest::new(self.listed));
         let [outliers, bursts, full, hot, gaps] = &mut kinds;
+
         for side in self.timeline.outliers.into_iter().filter(|side| side.size > 0) {
             outliers.offer(EventKind::Outliers { ids: side.size }, None, side);
         }
         self.timeline.bursts(bursts);
+
         let widest: Vec<_> = self.gaps.found.iter().map(|gap| gap.extent).collect();
         let common = unusual_gaps(&widest, &self.all, self.ticks);
         // In quiet hours, long pauses between ids are normal. So use the rate around a gap to
@@ -223,6 +244,7 @@ impl Counts {
         for gap in common.iter().filter(|gap| is_unexpected(gap, self.ticks)) {
             gaps.offer(EventKind::Gap, None, *gap);
         }
+
         let usual = median(self.nodes.iter().map(|node| node.ids.size));
         for &Activity { node, ids, ticks, full_ticks, widest_gap, .. } in &self.nodes {
             if full_ticks.size > 0 {
@@ -231,6 +253,7 @@ impl Counts {
             if stands_out(ids.size, HOT_FACTOR, usual) {
                 hot.offer(EventKind::HotNode { ids: ids.size, usual }, Some(node), ids);
             }
+
             // A pause of all nodes at once is handled above, and should not be reported again for
             // each node. So subtract those pauses from this node's widest gap, and judge what is
             // left.
@@ -242,6 +265,7 @@ impl Counts {
                 gaps.offer(EventKind::Gap, Some(node), widest_gap);
             }
         }
+
         kinds.into_iter().flat_map(|kind| kind.found).collect()
     }
 
@@ -251,7 +275,8 @@ impl Counts {
             tick: point.tick,
             time: self.scheme.time(point.word),
         });
-        let node = found.node.filter(|_| self.scheme.layout.node_bits() > 0);
+        let has_nodes = self.scheme.layout.node_bits() > 0;
+        let node = if has_nodes { found.node } else { None };
         Event { kind: found.kind, node, from, to }
     }
 }
@@ -261,9 +286,11 @@ impl Counts {
 /// `widest` lists the candidates, widest first. `all` spans all ids. `distances` is the number of
 /// intervals between successive ticks that have ids.
 fn unusual_gaps<'a>(widest: &'a [Extent], all: &Extent, mut distances: u64) -> &'a [Extent] {
-    let (mut rest, mut count) = (all.to.tick - all.from.tick, 0);
+    let mut rest = all.to.tick - all.from.tick;
+    let mut count = 0;
     for (i, gap) in widest.iter().enumerate() {
-        (rest, distances) = (rest - gap.size, distances.saturating_sub(1));
+        rest -= gap.size;
+        distances = distances.saturating_sub(1);
         let is_wide = u128::from(gap.size) * u128::from(distances) > GAP_FACTOR * u128::from(rest);
         if is_wide && distances >= MIN_TICKS * (i as u64 + 1) {
             count = i + 1;

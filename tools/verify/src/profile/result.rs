@@ -34,10 +34,10 @@ pub struct Profile {
     /// The most ids that one node has in one tick.
     pub most_in_a_tick: u64,
     /// Whether the input is suitable for detecting clock faults. It is suitable only if the files
-    /// list their ids roughly in the order in which they were made.
+    /// list their ids roughly in the order in which they were generated.
     pub shows_clocks: bool,
-    /// How often the time starts again, as in an export that is sorted by another column. These steps
-    /// back are no events.
+    /// How often the time restarts, as in an export that is sorted by another column. These steps
+    /// back are not reported as events.
     pub restarts: u64,
     /// The unusual events. For each kind, only the largest are listed, up to the limit in
     /// [`Options::listed`](crate::Options::listed).
@@ -106,7 +106,7 @@ pub enum EventKind {
         /// Number of the median node's ids.
         usual: u64,
     },
-    /// No ids were made for more than 30 times as long as the usual time between two ids.
+    /// No ids were generated for more than 30 times as long as the usual time between two ids.
     Gap,
 }
 

@@ -27,7 +27,7 @@ pub(super) struct Timeline {
     pub(super) busy_ticks: Vec<u64>,
     /// A cache of where the latest ids were counted:
     /// `(ticks of the slot, slot index, column index)`.
-    present: (Range<u64>, usize, usize),
+    current: (Range<u64>, usize, usize),
     /// The ids before the first column and after the last.
     pub(super) outliers: [Extent; 2],
 }
@@ -39,7 +39,9 @@ impl Timeline {
     pub(super) fn around(mut ticks: Vec<u64>, tick_nanos: u64) -> Option<Self> {
         ticks.sort_unstable();
         let bulk = &ticks[ticks.len() / 100..ticks.len() - ticks.len() / 100];
-        let (first, last) = (*bulk.first()?, *bulk.last()?);
+        let first = *bulk.first()?;
+        let last = *bulk.last()?;
+
         let column_ticks = round_length((last - first) / BULK_COLUMNS + 1, tick_nanos);
         let parts = (1..=60_u8).rfind(|&parts| column_ticks.is_multiple_of(parts.into()))?;
         Some(Self {
@@ -49,7 +51,7 @@ impl Timeline {
             slots_per_column: parts.into(),
             slots: vec![Extent::default(); COLUMNS * usize::from(parts)],
             busy_ticks: vec![0; COLUMNS],
-            present: (0..0, 0, 0),
+            current: (0..0, 0, 0),
             outliers: Default::default(),
         })
     }
@@ -58,12 +60,12 @@ impl Timeline {
     #[inline]
     pub(super) fn add(&mut self, ids: &Extent) -> Option<usize> {
         let tick = ids.from.tick;
-        if !self.present.0.contains(&tick) && self.enter(tick).is_none() {
+        if !self.current.0.contains(&tick) && self.enter(tick).is_none() {
             self.outliers[usize::from(tick >= self.first_tick)].add(ids);
             return None;
         }
-        self.slots[self.present.1].add(ids);
-        Some(self.present.2)
+        self.slots[self.current.1].add(ids);
+        Some(self.current.2)
     }
 
     fn enter(&mut self, tick: u64) -> Option<()> {
@@ -71,21 +73,22 @@ impl Timeline {
         // sample. Skip ticks that lie far before the estimate, because they are outliers. The
         // histogram starts at the first tick that is not skipped.
         let is_near = tick.abs_diff(self.first_tick) / self.column_ticks < BULK_COLUMNS / 2;
-        if self.present.0 == (0..0) && (is_near || tick > self.first_tick) {
+        if self.current.0 == (0..0) && (is_near || tick > self.first_tick) {
             self.first_tick = tick;
         }
+
         let since = tick.checked_sub(self.first_tick)?;
         let slot = usize::try_from(since / self.slot_ticks).ok()?;
         self.slots.get(slot)?;
         let end = (tick - since % self.slot_ticks).saturating_add(self.slot_ticks);
-        self.present = (tick..end, slot, slot / self.slots_per_column);
+        self.current = (tick..end, slot, slot / self.slots_per_column);
         Some(())
     }
 
     /// Number of ids in each column, up to the last column that has ids.
     pub(super) fn columns(&self) -> Vec<u64> {
         let sum = |slots: &[Extent]| slots.iter().map(|slot| slot.size).sum();
-        self.slots.chunks(self.slots_per_column).take(self.present.2 + 1).map(sum).collect()
+        self.slots.chunks(self.slots_per_column).take(self.current.2 + 1).map(sum).collect()
     }
 
     /// Estimates how many of the gap's ticks would normally have had ids. The estimate uses the
@@ -104,6 +107,7 @@ impl Timeline {
         let usual_column = median(columns.iter().copied());
         let usual_slot = median(self.slots.iter().map(|slot| slot.size));
         let is_high = |slot: &Extent| stands_out(slot.size, BURST_FACTOR, usual_slot);
+
         let mut ranges: Vec<Range<usize>> = Vec::new();
         let len = self.slots_per_column;
         for (i, (slots, &ids)) in self.slots.chunks(len).zip(&columns).enumerate() {
@@ -116,6 +120,7 @@ impl Timeline {
                 _ => ranges.push(range),
             }
         }
+
         for range in ranges {
             let mut burst = Extent::default();
             self.slots[range.clone()].iter().for_each(|slot| burst.add(slot));

@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-/// Stands for a bar inside a cell while a row is split. It is the ASCII unit separator.
+/// Replaces a bar inside a cell while a row is split. It is the ASCII unit separator.
 pub(crate) const INNER_BAR: u8 = 0x1F;
 
 /// How clients measure a character: in columns of a terminal, in characters, or in bytes.
@@ -32,6 +32,7 @@ impl Borders {
         if row.matches(is_bar).count() <= self.offsets[0].len() {
             return row.into();
         }
+
         let inner = char::from(INNER_BAR).to_string();
         for (width, offsets) in WIDTHS.into_iter().zip(&self.offsets) {
             let is_border = |(offset, _): &(usize, usize)| offsets.binary_search(offset).is_ok();
@@ -42,6 +43,7 @@ impl Borders {
                 return row.char_indices().map(mask).collect::<String>().into();
             }
         }
+
         row.replace("\\|", &inner).into()
     }
 

@@ -55,8 +55,7 @@ impl Separator {
         Quotes::Closed
     }
 
-    /// The cells of a line, without blanks around them. If a quote is not closed in the line, all
-    /// quotes are left out.
+    /// The cells of a line, without blanks around them. If a quote is not closed in the line, all quotes are removed.
     pub(crate) fn cells(&self, line: &str) -> Vec<String> {
         let mut cells = Vec::new();
         let push = &mut |cell: &[u8]| cells.push(lenient(cell).trim().to_owned());
@@ -75,6 +74,7 @@ impl Separator {
             push_cell(cell, &mut csv);
             found += 1;
         });
+
         let (mut text, separator) = match *self {
             Self::Byte(separator) if *self != Self::NONE => {
                 ([row, &[separator]].concat(), separator)
@@ -85,6 +85,8 @@ impl Separator {
             }
             _ => (csv, b','),
         };
+
+        // Pad a short row with empty cells, and drop the surplus empty cells of a long one.
         if quotes != Quotes::Open {
             text.resize(text.len() + count.saturating_sub(found), separator);
             while found > count && text.ends_with(&[separator; 2]) {
@@ -132,6 +134,7 @@ fn delimited(mut rest: &[u8], separator: u8, cell: &mut dyn FnMut(&[u8])) -> Quo
                 quotes = Quotes::Stray;
             }
         }
+
         let (text, after) = quoted.unwrap_or_else(|| {
             let (text, after) = rest.split_at(memchr(separator, rest).unwrap_or(rest.len()));
             (text.into(), after)
@@ -174,12 +177,14 @@ fn barred(row: &[u8], is_framed: bool, cell: &mut dyn FnMut(&[u8])) {
         row = row.strip_prefix(b"|").unwrap_or(row);
         row = row.strip_suffix(b"|").unwrap_or(row);
     }
+
     row.split(|&byte| byte == b'|').for_each(|text| cell(text.trim_ascii()));
 }
 
 fn aligned(row: &str, columns: &[Range<usize>], cell: &mut dyn FnMut(&[u8])) {
     let row: Vec<_> = row.chars().collect();
     let is_inside_word = |at: usize| at > 0 && at < row.len() && !row[at - 1..=at].contains(&' ');
+
     // Where the previous cell ended. The next cell must not start before this offset, or a word
     // could end up in both cells.
     let mut used = 0;

@@ -11,18 +11,19 @@ use crate::values::Values;
 #[derive(Debug)]
 pub(crate) struct Column {
     pub(crate) separator: Separator,
-    /// Index of the column, and number of all columns.
+    /// The index of the selected column.
     pub(crate) index: usize,
+    /// The number of columns in the table.
     pub(crate) count: usize,
     /// The number and the text of the header's line.
     pub(crate) header: Option<(u64, String)>,
-    /// Whether the header may as well be a row. A line that repeats it may then be a duplicate.
-    pub(crate) is_header_doubtful: bool,
+    /// Whether the header could also be a data row. A line that repeats it may then be a duplicate.
+    pub(crate) is_header_uncertain: bool,
     /// The number of the table's first line. The lines above it are titles, unless they look like
     /// rows.
     pub(crate) start: u64,
     pub(crate) values: Values,
-    /// Whether the comma after each time may as well begin its milliseconds.
+    /// Whether the comma after each time could be a decimal comma, followed by milliseconds.
     pub(crate) may_cut_times: bool,
 }
 
@@ -43,12 +44,13 @@ impl Column {
             Some(cell)
         });
         let values = Values::new(cells, content);
+
         Self {
             separator,
             index,
             count,
             header: None,
-            is_header_doubtful: false,
+            is_header_uncertain: false,
             start: 0,
             values,
             may_cut_times,
@@ -76,17 +78,19 @@ impl Column {
         let Separator::Byte(separator) = self.separator else { return false };
         let row = lenient(row);
         let is_tabbed = separator == b'\t';
+
         // A comma in a sentence has a space after it.
         let is_spaced = |line: &str| {
             line.split(char::from(separator)).skip(1).all(|cell| cell.starts_with(' '))
         };
         let may_be_prose = !is_tabbed && !row.lines().next().is_some_and(is_spaced);
+
         let is_row = |line: &&str| {
             let ragged = || cell_of(line, &self.separator, self.index, found);
             let Some(cell) = self.cell(line).or_else(ragged) else { return false };
             match content {
                 _ if content.is_value(content.bare(&cell)) => true,
-                // Any text is a name. But a cell seldom has just the tabs of a whole row.
+                // Any string is a valid name, but a cell rarely has exactly as many tabs as a row.
                 Content::Names => is_tabbed && self.count > 1 && row.matches('"').count() == 2,
                 // A line such as `Dear Ann,` also has an empty last cell.
                 _ if cell.is_empty() => is_tabbed || self.index + 1 < self.count,
@@ -103,7 +107,7 @@ impl Column {
         row.contains(&b'"') && self.cell(&lenient(row)).is_some_and(is_other)
     }
 
-    /// Tells the user about a doubtful header or separator.
+    /// Returns a note for the user if the header or the separator was an uncertain guess.
     pub(crate) fn note(&self) -> Option<String> {
         if self.may_cut_times && self.header.is_none() {
             let note = "the three digits after each time were read as the next column; if they \
@@ -111,7 +115,11 @@ impl Column {
                 after them";
             return Some(note.into());
         }
-        let (number, line) = self.header.as_ref().filter(|_| self.is_header_doubtful)?;
+
+        if !self.is_header_uncertain {
+            return None;
+        }
+        let (number, line) = self.header.as_ref()?;
         Some(format!("line {number} was taken for a header: '{}'", excerpt(line)))
     }
 }

@@ -14,14 +14,15 @@ use crate::memory::Room;
 
 type Source<'a> = Box<dyn Read + 'a>;
 
-/// The greatest window, in KiB. It is that of the Zstandard decoder, and twice that of `xz -9`.
+/// The largest decompression window, in KiB. It is the Zstandard decoder's limit, and twice what
+/// `xz -9` uses.
 const MAX_WINDOW_KIB: u32 = 128 << 10;
 
 /// The first bytes of each format. `None` stands for any byte.
 const MAGIC: [(Format, &[Option<u8>]); 5] = [
     (Format::Gzip, &[Some(0x1F), Some(0x8B)]),
     (Format::Zstandard, &[Some(0x28), Some(0xB5), Some(0x2F), Some(0xFD)]),
-    // A frame to skip, as pzstd writes first.
+    // A skippable frame, which pzstd writes first.
     (Format::Zstandard, &[Some(0x50), Some(0x2A), Some(0x4D), Some(0x18)]),
     (Format::Xz, &[Some(0xFD), Some(b'7'), Some(b'z'), Some(b'X'), Some(b'Z')]),
     (
@@ -47,7 +48,10 @@ pub(crate) fn decompressed(
     let mut start = Vec::new();
     let format = loop {
         let begins = |magic: &[Option<u8>]| {
-            magic.iter().zip(&start).all(|(wanted, byte)| wanted.is_none_or(|it| it == *byte))
+            magic
+                .iter()
+                .zip(&start)
+                .all(|(wanted, byte)| wanted.is_none_or(|wanted| wanted == *byte))
         };
         match MAGIC.iter().find(|(_, magic)| begins(magic)) {
             Some(&(format, magic)) if start.len() == magic.len() => break format,
@@ -58,10 +62,12 @@ pub(crate) fn decompressed(
             None => return Ok((Box::new(Cursor::new(start).chain(source)), None)),
         }
     };
+
     let count = Rc::new(Cell::new(0));
     let counted =
         Counted { source: Box::new(Cursor::new(start).chain(source)), count: count.clone() };
     let source = BufReader::with_capacity(1 << 16, counted);
+
     let window_kib = greatest_window_kib();
     let (name, decoder): (_, Source<'_>) = match format {
         Format::Gzip => ("gzip", Box::new(flate2::bufread::MultiGzDecoder::new(source))),
@@ -74,8 +80,9 @@ pub(crate) fn decompressed(
     Ok((Box::new(Named { name, decoder, window_kib }), Some(count)))
 }
 
-/// The decoders crash if they get no memory. The caller may take half of what is left, and a window
-/// that grows needs one and a half times its size in addresses.
+/// Returns the largest window that fits the process's memory limits, because the decoders crash if an
+/// allocation fails. The caller may use half of the remaining memory, and a growing window needs 1.5
+/// times its size in address space.
 fn greatest_window_kib() -> u32 {
     let Room { group, addresses, .. } = Room::below("/".as_ref());
     let bytes = [group.map(|room| room / 2), addresses.map(|room| room / 3)].into_iter().flatten();
@@ -131,6 +138,7 @@ impl Frames<'_> {
     fn begin(&mut self) -> io::Result<()> {
         let mut frame = FrameDecoder::new();
         frame.set_max_window_size(u64::from(self.window_kib) << 10);
+
         match frame.init(&mut self.source) {
             Ok(()) => self.frame = Some(frame),
             Err(FrameDecoderError::ReadFrameHeaderError(ReadFrameHeaderError::SkipFrame {

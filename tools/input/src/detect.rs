@@ -68,7 +68,8 @@ pub(crate) fn structure(text: &mut Text<'_>, options: &Options) -> Result<Struct
 }
 
 fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> {
-    let (content, selection) = (options.content, options.selection());
+    let content = options.content;
+    let selection = options.selection();
     let lines = |kind| {
         let has_rows = options.has_rows && matches!(kind, Kind::Ids | Kind::Names);
         let mut lines = Lines::new(kind, selection.unwrap_or(content.usual_name()), content);
@@ -77,6 +78,7 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
         Structure::Lines(lines)
     };
     let plain = || lines(if content == Content::Names { Kind::Names } else { Kind::Ids });
+
     if options.is_by_line && selection.is_none() {
         return Ok(plain());
     }
@@ -87,30 +89,35 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     if content == Content::Names && selection.is_none() {
         return Ok(plain());
     }
+
     let assignment = assignment_length(text.line_at(0)?.unwrap_or_default());
     text.held.drain(..assignment);
     let mut head = Head { text, lines: Vec::new(), offset: 0, number: 0, content };
     let Some(first) = head.first(1)?.first() else { return Ok(plain()) };
     let first = first.text.clone();
-    // With a key, lines of messages are a log.
-    let is_chatter = options.key.is_none()
-        && sql::is_chatter(&first)
+
+    // An SQL dump may begin with a client's messages. If a key is selected, such lines are a log.
+    let is_client_message = options.key.is_none()
+        && sql::is_client_message(&first)
         && (selection.is_some() || !contains_id(&first));
     let is_preamble = options.key.is_none() && sql::is_preamble(&first);
-    if (is_chatter || is_preamble || sql::may_begin(&first)) && head.is_dump()? {
-        head.erase_chatter();
+    if (is_client_message || is_preamble || sql::may_begin(&first)) && head.is_dump()? {
+        head.erase_client_messages();
         let column = selection.or((content == Content::Times).then(|| content.usual_name()));
         return Ok(Structure::Dump(Box::new(Dump::new(column, content))));
     }
+
     if options.key.is_none() && begins_markup(&first) {
         let advice = "export the ids as CSV, or select an attribute with --key";
         return Err(Error::NotText { kind: "XML or HTML", advice });
     }
-    // The first column of a log is its time too, even if that has a comma in it.
+
+    // In a log, column 1 means the whole timestamp, even if it contains a comma.
     let wants_start = options.key.is_none() && matches!(selection, None | Some("1"));
     if content == Content::Times && wants_start && begins_log(&first) {
         return Ok(lines(Kind::Stamped));
     }
+
     let value = content.bare(&first);
     let is_time = content == Content::Times && looks_like_time(value);
     if begins_json(&first) && !is_time {
@@ -119,11 +126,13 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     if selection.is_none() && (is_digits(value) || content.is_value(value)) {
         return Ok(plain());
     }
+
     let is_sentence =
         first.split_whitespace().count() > 2 * first.split([',', ';', '\t', '|']).count();
     if selection.is_none() && options.is_searching && is_sentence && only_id(&first).is_some() {
         return Ok(plain());
     }
+
     // `psql -x` and MySQL's `\G` print a line for each column.
     let is_expanded = first.starts_with("-[ RECORD ") || first.contains("* 1. row *");
     if content == Content::Names && selection.is_some() && is_record_title(&first) {
@@ -131,21 +140,29 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     }
     let expanded = is_expanded.then(|| selection.unwrap_or(content.usual_name()));
     let selection = selection.or(expanded);
-    let log =
-        options.key.clone().or(expanded.map(Into::into)).filter(|_| content != Content::Names);
-    let log = log.map(|key| lines(Kind::Log { key, is_found: false }));
+
+    // What remains is a table or a log of key-value pairs. Names are never read from a log.
+    let log_key = match content {
+        Content::Names => None,
+        _ => options.key.clone().or(expanded.map(Into::into)),
+    };
+    let log = log_key.map(|key| lines(Kind::Log { key, is_found: false }));
     let has_pair =
         |line: &str| selection.is_some_and(|key| !values_of(key, line, content).is_empty());
     let head = head.first(if log.is_some() && has_pair(&first) { 2 } else { TABLE_LINES })?;
+
     let Some(name) = selection else { return Ok(unselected(head, options)?.unwrap_or_else(plain)) };
     let column = match name.parse() {
         Ok(number) => numbered_column(head, number, content),
         Err(_) => named_column(head, name),
     };
     let has_pairs = head.iter().any(|line| line.rule.is_none() && has_pair(&line.text));
-    if let Some(log) = log.filter(|_| has_pairs || column.is_err()) {
+    if let Some(log) = log
+        && (has_pairs || column.is_err())
+    {
         return Ok(log);
     }
+
     let column = column?;
     if content == Content::Names
         && matches!(column.separator, Separator::Aligned(_) | Separator::Blanks)
@@ -161,8 +178,9 @@ fn table(column: Column, head: &[Line], options: &Options) -> Structure {
 
 /// The number and the text of each line that directly follows a rule.
 fn after_rules(head: &[Line]) -> Vec<(u64, &str)> {
-    let pairs =
-        head.windows(2).filter(|it| it[0].rule.is_some() && it[0].number + 2 == it[1].number);
+    let pairs = head
+        .windows(2)
+        .filter(|pair| pair[0].rule.is_some() && pair[0].number + 2 == pair[1].number);
     pairs.map(|pair| (pair[1].number, &*pair[1].text)).collect()
 }
 
@@ -173,7 +191,8 @@ fn unselected(head: &[Line], options: &Options) -> Result<Option<Structure>, Err
         && is_list(&only.text)
     {
         let mut json = Json::new("id", options.content);
-        (json.counts_items, json.is_list) = (true, true);
+        json.counts_items = true;
+        json.is_list = true;
         return Ok(Some(Structure::Document(json)));
     }
     if head.iter().any(|line| begins_object(&line.text) || line.text.len() > MAX_LINE_BYTES) {
@@ -190,11 +209,16 @@ fn is_list(line: &str) -> bool {
     words.len() > 1 && words.iter().all(is_alike)
 }
 
-/// The length of `window.YTD.tweets.part0 =`, with which an archive makes JavaScript of its JSON.
+/// Returns the length of a prefix such as `window.YTD.tweets.part0 =`, or 0 if there is none. Some
+/// archives wrap their JSON in such a JavaScript assignment.
 fn assignment_length(line: &[u8]) -> usize {
     let starts = ["window.", "var ", "let ", "const ", "export ", "module.exports"];
     let is_script = starts.iter().any(|start| unmarked(line).starts_with(start.as_bytes()));
-    let length = memchr::memchr(b'=', line).filter(|_| is_script).map(|at| at + 1);
+    if !is_script {
+        return 0;
+    }
+
+    let length = memchr::memchr(b'=', line).map(|at| at + 1);
     length.filter(|&at| matches!(line[at..].trim_ascii_start(), [b'[' | b'{', ..])).unwrap_or(0)
 }
 
@@ -229,8 +253,9 @@ fn is_braced(start: &str) -> bool {
 
 fn json(head: &mut Head<'_, '_>, first: &str, options: &Options) -> Result<Structure, Error> {
     let wanted = options.selection().unwrap_or(options.content.usual_name());
-    // The usual paths are those of ids.
+    // `USUAL_PATHS` applies only to ids, so times always use `wanted`.
     let selection = options.selection().or((options.content == Content::Times).then_some(wanted));
+
     let mut survey = Survey::from_lines([first], wanted);
     let mut is_by_line = begins_object(first) && survey.is_complete;
     if begins_object(first) && !survey.is_complete && !first.trim_end().ends_with(['[', ':']) {
@@ -240,6 +265,7 @@ fn json(head: &mut Head<'_, '_>, first: &str, options: &Options) -> Result<Struc
         };
         is_by_line = !first.contains('[') && head.first(2)?.get(1).is_some_and(is_object);
     }
+
     let has_list = |paths: &[String]| {
         paths.iter().any(|path| path.contains('.') && USUAL_PATHS.contains(&&**path))
     };
@@ -249,11 +275,13 @@ fn json(head: &mut Head<'_, '_>, first: &str, options: &Options) -> Result<Struc
         survey =
             Survey::from_lines(lines.skip(usize::from(is_by_line && !survey.is_complete)), wanted);
     }
+
     // A single object may be a page of results, such as `{"id": 1, "items": [{"id": 2}]}`. The
     // caller could mean the page's id or the items' ids, so return an error that lists the keys.
     if is_default && begins_object(first) && survey.values == 1 && has_list(&survey.paths) {
         return Err(Error::Key { wanted: wanted.into(), found: survey.paths });
     }
+
     // If the trial parse saw only part of the input, a key that it did not find may still come
     // later.
     let is_cut = first.len() > MAX_LINE_BYTES || (!is_by_line && !survey.is_complete);
@@ -262,6 +290,7 @@ fn json(head: &mut Head<'_, '_>, first: &str, options: &Options) -> Result<Struc
         None if survey.has_failed || (is_cut && options.selection().is_some()) => wanted,
         None => return Err(Error::Key { wanted: wanted.into(), found: survey.paths }),
     };
+
     let has_several = Survey::from_lines([first], path).values > 1;
     if is_by_line && !has_several {
         let kind = if options.selection().is_some() { Kind::Objects } else { Kind::Ids };
@@ -280,7 +309,8 @@ fn json(head: &mut Head<'_, '_>, first: &str, options: &Options) -> Result<Struc
 fn path_among<'a>(paths: &'a [String], selection: Option<&'a str>) -> Option<&'a str> {
     let only = |fits: &dyn Fn(&str) -> bool| {
         let mut found = paths.iter().map(String::as_str).filter(|path| fits(path));
-        found.next().filter(|_| found.next().is_none())
+        let first = found.next()?;
+        found.next().is_none().then_some(first)
     };
     let like = |name: &str| only(&|path| path == name).or(only(&|path| is_same_name(path, name)));
     match selection {
@@ -306,7 +336,9 @@ impl Survey {
     fn from_lines<'a>(lines: impl IntoIterator<Item = &'a str>, wanted: &str) -> Self {
         let mut json = Json::new(wanted, Content::Names);
         json.paths = Some(Vec::new());
-        let (mut records, mut values) = (VecDeque::new(), 0);
+
+        let mut records = VecDeque::new();
+        let mut values = 0;
         for line in lines {
             let end: &[u8] = if line.len() > MAX_LINE_BYTES { b"" } else { b"\n" };
             for piece in line.as_bytes().chunks(1 << 14).chain([end]) {
@@ -314,7 +346,9 @@ impl Survey {
                 values += records.drain(..).filter(|record| record.value.is_ok()).count();
             }
         }
-        let (is_complete, has_failed) = (json.is_complete(), json.has_failed);
+
+        let is_complete = json.is_complete();
+        let has_failed = json.has_failed;
         Self { paths: json.paths.unwrap_or_default(), values, is_complete, has_failed }
     }
 }
@@ -349,10 +383,11 @@ impl Head<'_, '_> {
     }
 
     /// Erases a client's messages above the first statement. A quote in them would hide rows.
-    fn erase_chatter(&mut self) {
+    fn erase_client_messages(&mut self) {
         let above = self.lines.last().map_or(0, |statement| statement.number);
         let lines = self.text.held.split_mut(|&byte| byte == b'\n').zip(1..above);
-        for (line, _) in lines.filter(|(line, _)| sql::is_chatter(&lenient(unmarked(line)))) {
+        for (line, _) in lines.filter(|(line, _)| sql::is_client_message(&lenient(unmarked(line))))
+        {
             line.fill(b' ');
         }
     }
@@ -364,6 +399,7 @@ impl Head<'_, '_> {
             let Some(bytes) = self.text.line_at(self.offset)? else { break };
             self.offset += bytes.len() + 1;
             self.number += 1;
+
             let mut text = lenient(unmarked(bytes)).into_owned();
             if bytes.len() > MAX_LINE_BYTES {
                 // This line was too long and has been truncated, perhaps in the middle of a
@@ -374,6 +410,7 @@ impl Head<'_, '_> {
                 // may have shortened the line, so pad it to its original length.
                 text += &" ".repeat(bytes.len().saturating_sub(text.len()));
             }
+
             if !is_decoration(&text) && !is_comment(&text) {
                 self.lines.push(Line {
                     number: self.number,

@@ -64,7 +64,7 @@ pub enum Error {
         /// What is missing or ambiguous.
         problem: String,
     },
-    /// [`Options::with_rows`](crate::Options::with_rows) is set, but the input is no table.
+    /// [`Options::with_rows`](crate::Options::with_rows) is set, but the input is not a table.
     #[error("it is JSON, a log or an SQL dump, but only a table can get a new column")]
     NoTable,
     /// The input has a line for each column, as from `psql -x`, and its values are names.
@@ -108,7 +108,7 @@ pub enum Fault {
         /// Number of columns.
         expected: usize,
     },
-    /// A quoted cell has no proper end. The reader goes on in the next line.
+    /// A quoted cell has no proper end. The reader continues with the next line.
     #[error("a quote in this row is not closed, which hides the rows up to line {0}")]
     OpenQuote(u64),
     /// The record is not valid JSON, for this reason.
@@ -126,7 +126,7 @@ pub enum Fault {
     /// The selected cell of an aligned table continues in the next line.
     #[error("the cell has a line break; export the table as CSV")]
     BrokenCell,
-    /// The value also stands in this line, which the reader has skipped as a header or a title.
+    /// The value also occurs in this line, which the reader has skipped as a header or a title.
     #[error("a duplicate of line {0}, unless that line is a header or a title")]
     LikeSkipped(u64),
 }

@@ -71,12 +71,12 @@ impl Line {
     /// number of cells, so the one that does so for the most rows wins. In a tie, the one that
     /// gives more cells wins.
     fn separator(&self, rows: &[Self]) -> Separator {
-        let merit = |separator: &Separator| {
+        let score = |separator: &Separator| {
             let count = separator.cells(&self.text).len();
             let alike = rows.iter().filter(|row| separator.cells(&row.text).len() == count);
             (count > 1, alike.count(), count)
         };
-        self.separators().into_iter().max_by_key(merit).unwrap_or(Separator::NONE)
+        self.separators().into_iter().max_by_key(score).unwrap_or(Separator::NONE)
     }
 
     /// The column at `index`, if this line is the header. `lines` are all first lines.
@@ -98,8 +98,10 @@ impl Line {
         if self.rule.is_some() {
             return Some(column);
         }
+
+        // Evidence for a header: a typical column name, or a cell that is unlike the values below it.
         let cells = separator.cells(&self.text);
-        let names_ids = cells.iter().any(|cell| self.is_column_name(cell));
+        let has_id_name = cells.iter().any(|cell| self.is_column_name(cell));
         let stands_out = |at: usize| {
             let values = self.as_header(separator.clone(), at, lines).values;
             !cells[at].is_empty() && (values.is_empty() || !values.resemble(&cells[at]))
@@ -109,15 +111,19 @@ impl Line {
             true => (0..cells.len().min(MAX_COMPARED_COLUMNS)).any(stands_out),
             false => stands_out(index),
         };
-        let (above, below) = lines.split_at(lines.partition_point(|it| it.number < self.number));
+
+        // Evidence against it: there are rows above this line, or its cell occurs again below.
+        let (above, below) =
+            lines.split_at(lines.partition_point(|line| line.number < self.number));
         let content = if self.content == Content::Names { Content::Ids } else { self.content };
         let is_among_rows = above.iter().any(|line| column.is_row(&line.text, content));
         let is_sure =
-            stands_out(index) && (column.values.exclude_words() || (names_ids && !is_among_rows));
+            stands_out(index) && (column.values.exclude_words() || (has_id_name && !is_among_rows));
         let is_repeated = !cells[index].is_empty()
             && below[1..].iter().any(|row| column.cell(&row.text).as_ref() == cells.get(index));
-        let is_likely = (is_unlike_rows || names_ids) && !is_among_rows && !is_repeated;
-        (is_sure || is_likely).then_some(Column { is_header_doubtful: !is_sure, ..column })
+
+        let is_likely = (is_unlike_rows || has_id_name) && !is_among_rows && !is_repeated;
+        (is_sure || is_likely).then_some(Column { is_header_uncertain: !is_sure, ..column })
     }
 }
 
@@ -140,14 +146,15 @@ pub(crate) fn only_column(lines: &[Line]) -> Result<Option<Column>, Error> {
     if 2 * wide > rows.len() {
         return Err(no_column(lines, None));
     }
+
     Ok(header.and_then(|header| match &*filled(header) {
         [(index, name)] if header.rule.is_some() || header.is_column_name(name) => {
             header.as_guessed_header(&separator, *index, lines)
         }
-        // A column of times can have any name, and a text without a digit is no time.
+        // A column of times can have any name, and a string without a digit is not a time.
         [(index, name)] if header.content == Content::Times && !name.contains(char::is_numeric) => {
             let column = header.as_guessed_header(&separator, *index, lines)?;
-            Some(Column { is_header_doubtful: true, ..column })
+            Some(Column { is_header_uncertain: true, ..column })
         }
         _ => None,
     }))
@@ -159,6 +166,7 @@ pub(crate) fn named_column(lines: &[Line], name: &str) -> Result<Column, Error> 
     let usual = lines.iter().enumerate().map(|(i, line)| (line, line.separator(&lines[i..])));
     let spaced = Outline::from_lines(lines).filter(|outline| outline.separator == Separator::NONE);
     let spaced = spaced.and_then(|outline| Some((outline.header?, Separator::Blanks)));
+
     for (line, separator) in usual.chain(spaced) {
         let cells = separator.cells(&line.text);
         let mut found: Vec<_> = (0..cells.len()).filter(|&i| cells[i] == name).collect();
@@ -191,6 +199,7 @@ pub(crate) fn numbered_column(
     }
     let cells = separator.cells(&header.or(usual_row(rows)).ok_or_else(missing)?.text);
     let index = number.checked_sub(1).filter(|&index| index < cells.len()).ok_or_else(missing)?;
+
     // Decide whether the first line is a header. It is one if it is underlined. In a column of ids,
     // it may also be a header if its cell has no digits. That test would not work for a column of
     // names, which often have no digits.
@@ -198,14 +207,16 @@ pub(crate) fn numbered_column(
         && (!cells[index].contains(char::is_numeric)
             || (cells.len() > 1 && is_numbered_title(&cells[index], rows)));
     let header = header.filter(|header| header.rule.is_some() || is_title);
-    Ok(header.and_then(|it| it.as_guessed_header(&separator, index, lines)).unwrap_or_else(|| {
-        let start = if content == Content::Names { 0 } else { start };
-        let rows = lines.iter().filter(|row| row.number >= start).map(|row| &*row.text);
-        Column { start, ..Column::new(separator, index, cells.len(), rows, content) }
-    }))
+    if let Some(column) = header.and_then(|line| line.as_guessed_header(&separator, index, lines)) {
+        return Ok(column);
+    }
+
+    let start = if content == Content::Names { 0 } else { start };
+    let rows = lines.iter().filter(|row| row.number >= start).map(|row| &*row.text);
+    Ok(Column { start, ..Column::new(separator, index, cells.len(), rows, content) })
 }
 
-/// Whether the cell is a title such as `id2`, and no value such as `id_1` above `id_2`.
+/// Whether the cell is a title such as `id2`, rather than a value such as `id_1` above `id_2`.
 fn is_numbered_title(cell: &str, rows: &[Line]) -> bool {
     let stem = cell.trim_end_matches(char::is_numeric);
     is_id_name(stem) && !rows.iter().any(|row| row.text.contains(stem))
@@ -220,7 +231,8 @@ fn is_wordy(cell: &str) -> bool {
 }
 
 fn no_column(lines: &[Line], wanted: Option<&str>) -> Error {
-    let (mut found, mut has_header) = (Vec::new(), false);
+    let mut found = Vec::new();
+    let mut has_header = false;
     if let Some(Outline { header, separator, rows, .. }) = Outline::from_lines(lines) {
         found.extend(header.or(rows.first()).iter().flat_map(|line| separator.cells(&line.text)));
         has_header = header.is_some();
@@ -244,48 +256,54 @@ impl<'a> Outline<'a> {
         let lines = &lines[titles..];
         let first_id = lines.iter().position(Line::has_value);
         let above = &lines[..first_id.unwrap_or(lines.len())];
+
         let cells = |line: &Line| line.separator(&[]).cells(&line.text);
-        let names_ids = |line: &Line| cells(line).iter().any(|cell| line.is_column_name(cell));
+        let has_id_name = |line: &Line| cells(line).iter().any(|cell| line.is_column_name(cell));
         let content = lines.first()?.content;
         let is_value = |cell: &String| content.is_value(cell) || decimal(cell) != Ok(None);
         // A null is the value of a row, unless the line is plainly a header.
         let has_null = |line: &Line| {
-            let is_header = line.rule.is_some() || names_ids(line);
+            let is_header = line.rule.is_some() || has_id_name(line);
             !is_header && cells(line).iter().any(|cell| may_be_null(bare(cell).text))
         };
         let has_no_values = |at: &usize| {
-            // Two stray quotes can make one cell of a whole row.
+            // Two stray quotes can turn a whole row into one cell, so look inside such a cell too.
             let Line { text, .. } = &lines[*at];
             let is_joined = cells(&lines[*at]).len() == 1 && text.starts_with('"');
-            let mut parts = text.split([',', ';', '\t']).filter(|_| is_joined).map(Into::into);
-            !cells(&lines[*at]).iter().any(is_value)
-                && !parts.any(|part| is_value(&part))
-                && !has_null(&lines[*at])
+            let hides_value =
+                is_joined && text.split([',', ';', '\t']).any(|part| is_value(&part.to_owned()));
+            !cells(&lines[*at]).iter().any(is_value) && !hides_value && !has_null(&lines[*at])
         };
-        // Some titles look like ids. An id's title beside them shows that they are none.
+
+        // Some column names look like ids. The first line is still a header if it also has a typical
+        // name for an id column.
         let names = cells(lines.first()?);
         let is_titled = first_id == Some(0)
             && names.iter().all(|cell| is_wordy(cell))
             && names.iter().any(|cell| {
                 is_id_name(cell) && lines[1..].iter().all(|row| !cells(row).contains(cell))
             });
-        // Rows whose ids are missing may stand between the header and the first id.
+
+        // Rows without ids may come between the header and the first id. Try the strongest signs of a
+        // header first: an underline, then a typical column name, then a line without empty cells.
         let is_full = |line: &Line| cells(line).iter().all(|cell| !cell.is_empty());
         let wordy = &above[..(0..above.len()).take_while(has_no_values).count()];
         let at = (above.iter().position(|line| line.rule.is_some()).filter(has_no_values))
-            .or_else(|| wordy.iter().rposition(|line| names_ids(line) && is_full(line)))
-            .or_else(|| above.iter().rposition(names_ids).filter(has_no_values))
+            .or_else(|| wordy.iter().rposition(|line| has_id_name(line) && is_full(line)))
+            .or_else(|| above.iter().rposition(has_id_name).filter(has_no_values))
             .or_else(|| first_id.and(above.iter().rposition(is_full)).filter(has_no_values))
             .or_else(|| wordy.iter().rposition(is_full).filter(|_| wordy.len() < above.len()))
             .or_else(|| first_id.unwrap_or(1).checked_sub(1).filter(has_no_values))
             .or(is_titled.then_some(0));
+
         let rows = &lines[at.map_or(0, |at| at + 1)..];
         let separator = at.map_or(usual_row(rows), |at| lines.get(at))?.separator(rows);
         Some(Self { header: at.map(|at| &lines[at]), separator, rows, start })
     }
 }
 
-/// The row that tells the width of a table without a header. Quotes may be stray, and hide cells.
+/// Returns the row that determines the width of a table without a header. This is the first row,
+/// unless a row without quotes is wider, because stray quotes can hide cells.
 fn usual_row(rows: &[Line]) -> Option<&Line> {
     let first = rows.first()?;
     let width = |row: &Line| row.separator(rows).cells(&row.text).len();
@@ -303,6 +321,7 @@ fn count_of_titles(lines: &[Line]) -> usize {
         Separator::Byte(byte) if row.text.as_bytes().contains(&byte) => char::from(byte),
         _ => return 0,
     };
+
     let is_title = |line: &&Line| {
         // Excel reads the separator from a line such as `sep=;`.
         let is_narrow = !line.text.contains(separator) || line.text.starts_with("sep=");

@@ -1,6 +1,6 @@
-//! Writes the HTML pages of reports. This module serves our own crates.
+//! Writes the HTML pages of reports. Only idgen's own crates use this module.
 
-/// Escapes a text for HTML or SVG, as the content of an element or of an attribute in double quotes.
+/// Escapes a string for HTML or SVG, as the content of an element or of an attribute in double quotes.
 #[must_use]
 pub fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
@@ -31,8 +31,10 @@ impl Page<'_> {
         use base64::prelude::{BASE64_STANDARD, Engine};
         use sha2::{Digest, Sha256};
 
-        let (title, main) = (escaped(self.title), self.main);
-        // Browsers hash the style sheet after they have converted the line ends of Windows.
+        let title = escaped(self.title);
+        let main = self.main;
+
+        // Browsers hash the style sheet after they have normalised Windows line endings.
         let style = self.style.replace("\r\n", "\n");
         let hash = BASE64_STANDARD.encode(Sha256::digest(&style));
         let attributes =

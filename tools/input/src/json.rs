@@ -29,14 +29,14 @@ pub(crate) struct Json {
     open: Vec<Container>,
     expected: Expected,
     path: Vec<u8>,
-    /// The values of the keys `scheme` and `form` in the present object.
+    /// The values of the keys `scheme` and `form` in the current object.
     scheme: Vec<u8>,
     form: Option<Form>,
     records: u64,
     /// Whether records are numbered 1, 2, 3 as they are read, instead of by their line in the
     /// input.
     pub(crate) counts_items: bool,
-    /// Whether braces enclose values without keys, as in an array of PostgreSQL.
+    /// Whether braces enclose values without keys, as in a PostgreSQL array.
     pub(crate) is_list: bool,
     /// Whether a syntax error occurred. If so, the rest is not read.
     pub(crate) has_failed: bool,
@@ -92,9 +92,11 @@ impl Json {
         if !self.has_failed && !self.open.is_empty() {
             self.fail("it ends before its closing bracket", sink);
         }
+
         self.open.clear();
         self.path.clear();
-        (self.expected, self.has_failed) = (Expected::Value, false);
+        self.expected = Expected::Value;
+        self.has_failed = false;
     }
 
     fn fail(&mut self, reason: &'static str, sink: &mut dyn Sink) {
@@ -146,8 +148,13 @@ impl Json {
             self.scheme.clear();
             self.form = None;
         }
-        let (path_len, records, lines) = (self.path.len(), self.records, self.tokens.lines);
-        self.open.push(Container { closer, path_len, records, lines });
+
+        self.open.push(Container {
+            closer,
+            path_len: self.path.len(),
+            records: self.records,
+            lines: self.tokens.lines,
+        });
         Ok(next)
     }
 
@@ -176,6 +183,7 @@ impl Json {
         if container.closer != b'}' || container.records < self.records {
             return;
         }
+
         let below = self.wanted.as_bytes().strip_prefix(self.path());
         if self.path.is_empty() || matches!(below, Some([] | [b'.', ..])) {
             let fault = Fault::NoKey(self.wanted.clone());
@@ -191,6 +199,7 @@ impl Json {
                 paths.push(path.into_owned());
             }
         }
+
         match (&*self.wanted, self.path()) {
             ("id", b"scheme") => self.scheme.clone_from(&self.tokens.text),
             ("id", b"form") => self.form = lenient(&self.tokens.text).parse().ok(),
@@ -199,6 +208,7 @@ impl Json {
         if !self.path.is_empty() && self.path() != self.wanted.as_bytes() {
             return;
         }
+
         // Nested arrays such as `[[1, "a"], [2, "b"]]` are read as a table, with one inner array
         // per row. Only the first cell of a row is read as an id. Each further cell is reported as
         // invalid.

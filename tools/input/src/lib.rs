@@ -40,7 +40,6 @@ mod column;
 #[cfg(feature = "compressed")]
 mod compressed;
 mod detect;
-mod doubt;
 mod encoding;
 mod error;
 mod escape;
@@ -68,6 +67,7 @@ mod text;
 mod time;
 mod tokens;
 mod values;
+mod warning;
 mod words;
 mod wrapper;
 

@@ -5,7 +5,6 @@ use std::collections::VecDeque;
 use idgen_core::text::Form;
 
 use crate::cells::Separator;
-use crate::doubt::{Doubt, Doubts};
 use crate::encoding::lenient;
 use crate::error::{Fault, MAX_LINE_BYTES};
 use crate::header::is_single;
@@ -15,6 +14,7 @@ use crate::options::Content;
 use crate::record::{Record, Sink, Value, deliver};
 use crate::skip::Skip;
 use crate::stamp;
+use crate::warning::{Warning, Warnings};
 use crate::words::{
     contains_id, is_comment, is_decoration, is_word_char, kind_of_decoration, only_id,
 };
@@ -30,11 +30,11 @@ pub(crate) struct Lines {
     kind: Kind,
     content: Content,
     json: Json,
-    /// The records of the present line.
+    /// The records of the current line.
     records: VecDeque<Record>,
     frame: Option<Frame>,
     parsed_lines: u64,
-    /// The first label that stood before an id, such as `order_id` in `order_id=42`. A later line
+    /// The first label that preceded an id, such as `order_id` in `order_id=42`. A later line
     /// with another label, such as `user_id=7`, is refused, because its id belongs to a different
     /// column.
     label: Option<String>,
@@ -42,7 +42,7 @@ pub(crate) struct Lines {
     pub(crate) is_searching: bool,
     /// See [`Options::with_rows`](crate::Options::with_rows).
     pub(crate) has_rows: bool,
-    pub(crate) doubts: Doubts,
+    pub(crate) warnings: Warnings,
 }
 
 /// The text that surrounded the id in an earlier line, such as `{"id":` and `}`. Later lines
@@ -74,18 +74,17 @@ pub(crate) enum Kind {
 impl Lines {
     /// Creates a reader of lines. `path` says where the values are in JSON objects.
     pub(crate) fn new(kind: Kind, path: &str, content: Content) -> Self {
-        let (json, records) = (Json::new(path, content), VecDeque::new());
         Self {
             kind,
             content,
-            json,
-            records,
+            json: Json::new(path, content),
+            records: VecDeque::new(),
             frame: None,
             parsed_lines: 0,
             label: None,
             is_searching: false,
             has_rows: false,
-            doubts: Doubts::default(),
+            warnings: Warnings::default(),
         }
     }
 
@@ -95,7 +94,7 @@ impl Lines {
         match &self.frame {
             None if matches!(self.kind, Kind::Names) => {
                 let is_name = line.as_bytes().first().is_some_and(u8::is_ascii_graphic);
-                let is_certain = Doubt::about(line.as_bytes(), true).is_none();
+                let is_certain = Warning::for_name(line.as_bytes(), true).is_none();
                 (is_name && is_certain && line.len() <= MAX_LINE_BYTES).then_some((line, None))
             }
             None => matches!(self.kind, Kind::Ids).then_some((line, None)),
@@ -124,10 +123,11 @@ impl Lines {
         if let Some(skip) = skip {
             return sink.skipped(number, skip);
         }
+
         match &mut self.kind {
             Kind::Names => {
-                if let Some(doubt) = Doubt::about(line, true) {
-                    self.doubts.add(number, doubt);
+                if let Some(warning) = Warning::for_name(line, true) {
+                    self.warnings.add(number, warning);
                 }
                 return deliver(number, line, self.content, sink);
             }
@@ -151,6 +151,7 @@ impl Lines {
             }
             Kind::Ids => self.id(number, line, &text),
         }
+
         if self.parsed_lines.is_multiple_of(LINES_PER_FRAME) {
             self.frame = self.frame_of(&text);
         }
@@ -158,7 +159,7 @@ impl Lines {
         self.records.drain(..).for_each(|record| sink.record(Record { number, ..record }));
     }
 
-    /// Why the line gives no record, if that is plain without parsing it.
+    /// Returns the reason to skip the line, if that is obvious without parsing it.
     fn skip(&self, line: &str) -> Option<Skip> {
         match self.kind {
             Kind::Log { .. } | Kind::Stamped => None,
@@ -181,13 +182,18 @@ impl Lines {
         let is_row = id.text.contains([' ', '\t', ',', ';', '|'])
             && contains_id(id.text)
             && !is_single(id.text);
-        if let Some(only) = (is_row && self.is_searching).then(|| only_id(text)).flatten() {
+
+        if is_row
+            && self.is_searching
+            && let Some(only) = only_id(text)
+        {
             return self.records.push_back(Record { number, value: Value::id(only) });
         }
         let is_log = !is_verbatim && log::has_further_pair(id.text);
         if is_other_column || is_row || is_log {
             return self.refuse(number, line, Fault::Several);
         }
+
         let value = match Value::of_bare(id) {
             Ok(value) if value.text.is_ascii() && !is_verbatim => Ok(value),
             _ => Value::read(line, self.content),

@@ -17,10 +17,10 @@ const SITES: [Site; 8] = [
     (&["spotify.com"], "spotify", &["track", "album", "artist", "playlist", "episode", "show"]),
 ];
 
-/// The length of the id in the link to a private post of Instagram, where a key follows it.
+/// The length of an Instagram shortcode. In a link to a private post, a key follows the shortcode.
 const SHORTCODE: usize = 11;
 
-/// Returns the id in a link, and the name of its format if the site tells it. A link to another
+/// Returns the id in a link, and the name of its format if the site is known. A link to another
 /// site must have exactly one part that looks like an id.
 pub(crate) fn id_in(link: &str) -> Option<(&str, Option<&'static str>)> {
     let after_scheme = link.strip_prefix("https://").or(link.strip_prefix("http://"));
@@ -30,15 +30,18 @@ pub(crate) fn id_in(link: &str) -> Option<(&str, Option<&'static str>)> {
     if link.contains(|part: char| part.is_whitespace() || ",;\"|".contains(part)) {
         return None; // a row or a list, which may have further ids
     }
+
     let is_host = |domain: &&str| {
         host.strip_suffix(domain).is_some_and(|before| before.is_empty() || before.ends_with('.'))
     };
     let Some(&(_, format, markers)) = SITES.iter().find(|site| site.0.iter().any(is_host)) else {
         let values = query.split('&').filter_map(|pair| Some(pair.split_once('=')?.1));
         let mut ids = path.split('/').skip(1).chain(values).filter(|part| looks_like_id(part));
-        let only = ids.next().filter(|_| ids.next().is_none() && after_scheme.is_some());
-        return Some((only?, None));
+        let id = ids.next()?;
+        let is_only_id = ids.next().is_none();
+        return (is_only_id && after_scheme.is_some()).then_some((id, None));
     };
+
     let is_number = |part: &&str| part.len() >= 17 && is_digits(part);
     let marked = path.split('/').skip_while(|part| !markers.contains(part)).nth(1);
     let id = match format {

@@ -22,20 +22,26 @@ pub(crate) fn read(
     json: &mut Json,
     sink: &mut dyn Sink,
 ) -> bool {
-    let (mut pairs, mut records) = (line, VecDeque::new());
-    if let Some(at) = line.find("{\"").filter(|_| line.trim_end().ends_with('}')) {
+    let mut pairs = line;
+    let mut records = VecDeque::new();
+    if let Some(at) = line.find("{\"")
+        && line.trim_end().ends_with('}')
+    {
         json.feed(&line.as_bytes()[at..], &mut records);
         let is_object = json.is_complete();
         json.end(&mut records);
-        let lacks_key = |record: &Record| matches!(&record.value, Err(it) if matches!(it.fault, Fault::NoKey(_)));
+        let lacks_key = |record: &Record| matches!(&record.value, Err(invalid) if matches!(invalid.fault, Fault::NoKey(_)));
         records.retain(|record| is_object && !lacks_key(record));
         pairs = if is_object { &line[..at] } else { line };
     }
+
     let mut values = values_of(key, pairs, content);
     values.dedup();
     match (&*values, records.is_empty()) {
         ([], true) => return false,
-        ([], false) => records.into_iter().for_each(|it| sink.record(Record { number, ..it })),
+        ([], false) => {
+            records.into_iter().for_each(|record| sink.record(Record { number, ..record }))
+        }
         ([value], true) => deliver(number, value.as_bytes(), content, sink),
         _ => sink.record(Record::invalid(number, line.as_bytes(), Fault::Several)),
     }
@@ -49,6 +55,7 @@ pub(crate) fn values_of<'a>(key: &str, line: &'a str, content: Content) -> Vec<&
         if line[..at].ends_with(|last| is_word_char(last) || last == '.') {
             return None;
         }
+
         let rest = line[at + key.len()..].trim_start_matches(QUOTES).trim_start();
         let rest = match rest.strip_prefix('=') {
             // In `id= next=1`, the id is empty.
@@ -57,7 +64,8 @@ pub(crate) fn values_of<'a>(key: &str, line: &'a str, content: Content) -> Vec<&
         };
         let is_quoted = rest.starts_with(QUOTES);
         let rest = rest.trim_start_matches(QUOTES).trim_start_matches('{');
-        // A time has blanks in it. If it were cut at one, the date alone would pass for midnight.
+
+        // A time has blanks in it. If it were cut at one, the date alone would be read as midnight.
         if content == Content::Times && is_quoted {
             return rest.split(QUOTES).next();
         }
@@ -66,6 +74,7 @@ pub(crate) fn values_of<'a>(key: &str, line: &'a str, content: Content) -> Vec<&
         {
             return Some(time);
         }
+
         // In a number such as 1,234,567 the commas do not end the value.
         let grouped = rest.split(|next: char| !is_word_char(next) && next != ',').next()?;
         if grouped.trim_end_matches(',').contains(',')
@@ -73,6 +82,7 @@ pub(crate) fn values_of<'a>(key: &str, line: &'a str, content: Content) -> Vec<&
         {
             return Some(grouped);
         }
+
         let ends = |next: char| next.is_whitespace() || ",;&=)]}\"'\\".contains(next);
         rest.split(ends).next().map(|value| value.trim_end_matches(['.', ':']))
     };
@@ -87,13 +97,15 @@ pub(crate) fn has_further_pair(text: &str) -> bool {
 
 /// The time with which the rest of a line begins.
 fn unquoted_time(rest: &str) -> Option<&str> {
-    // A closing bracket ends the value, unless it is that of a zone.
+    // A closing bracket ends the value, unless it closes a zone name, as in `[Europe/Paris]`.
     let has_zone = rest.find(['[', ']']).is_some_and(|at| rest[at..].starts_with('['));
     let ends = |next: char| ";&)}\"|".contains(next) || (next == ']' && !has_zone);
     let time = leading_time(rest.split(ends).next()?);
+
     // The last word may touch the next pair, as in `ts=2024-01-02 09:30,user=7`.
     let touching = rest.split_once(',').map_or("", |(part, _)| leading_time(part));
     let time = if touching.len() > time.len() { touching } else { time };
+
     // If a time of day follows that was not understood, let the caller refuse all of it.
     let next = rest[time.len()..].split_whitespace().next().unwrap_or_default();
     let is_date = !time.contains(':') && time.contains(['-', '/', ' ']);

@@ -1,5 +1,5 @@
-//! Finds out how much memory the process may still use. Only Linux reports that. This module
-//! serves our own crates.
+//! Finds out how much memory the process may still use. Only Linux reports that. Only idgen's own crates use
+//! this module.
 
 use std::fs;
 use std::path::Path;
@@ -15,8 +15,8 @@ pub struct Room {
     pub addresses: Option<usize>,
 }
 
-/// The files of a control group's limit and use, and the name of its cache in `memory.stat`, in
-/// version 2 and in version 1.
+/// For cgroup v2 and v1: the file with the limit, the file with the usage, and the key of the page
+/// cache in `memory.stat`.
 const GROUP_FILES: [[&str; 3]; 2] = [
     ["memory.max", "memory.current", "inactive_file"],
     ["memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file"],
@@ -26,22 +26,24 @@ impl Room {
     /// Reads `proc` and `sys` below this folder.
     pub fn below(root: &Path) -> Self {
         let read = |file: &str| fs::read_to_string(root.join(file)).unwrap_or_default();
-        let (limits, status) = (read("proc/self/limits"), read("proc/self/status"));
+        let limits = read("proc/self/limits");
+        let status = read("proc/self/status");
         let left = |(limit, used)| {
             let used = number(&status, used).unwrap_or(0).saturating_mul(1_024);
             Some(number(&limits, limit)?.saturating_sub(used))
         };
+
         let kinds = [("Max address space", "VmSize:"), ("Max data size", "VmData:")];
         let free = number(&read("proc/meminfo"), "MemAvailable:");
         Self {
             machine: free.map(|kilobytes| kilobytes.saturating_mul(1_024)),
-            group: read("proc/self/cgroup").lines().filter_map(|it| in_groups(root, it)).min(),
+            group: read("proc/self/cgroup").lines().filter_map(|line| in_groups(root, line)).min(),
             addresses: kinds.into_iter().filter_map(left).min(),
         }
     }
 }
 
-/// The room in the groups of one line of `/proc/self/cgroup`, such as `0::/a/b`.
+/// Returns the memory left in the groups on one line of `/proc/self/cgroup`, such as `0::/a/b`.
 ///
 /// A container may see only the end of that path, as the root of the mount. So the root counts too,
 /// and missing folders are skipped.
@@ -52,6 +54,7 @@ fn in_groups(root: &Path, line: &str) -> Option<usize> {
         "memory" => ("sys/fs/cgroup/memory", GROUP_FILES[1]),
         _ => return None,
     };
+
     let room = |group: &Path| {
         let read = |file| fs::read_to_string(root.join(mount).join(group).join(file)).ok();
         let value = |file, name| number(&read(file)?, name);

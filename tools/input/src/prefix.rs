@@ -6,7 +6,7 @@ use crate::error::MAX_ID_BYTES;
 use crate::number::is_digits;
 use crate::words::is_word_char;
 
-/// Splits a text into a prefix, the id behind it, and that id's form.
+/// Splits a string into a prefix, the id after it, and that id's form.
 ///
 /// The prefix begins with a letter, and `_` or `-` follows it. The id is a UUID, a ULID, or a number
 /// of 17 to 19 digits. The function returns `None` for a TypeID, which has
@@ -26,6 +26,7 @@ pub fn prefixed(text: &str) -> Option<(&str, &str, Form)> {
     if text.len() > MAX_ID_BYTES || !text.starts_with(|first: char| first.is_ascii_alphabetic()) {
         return None;
     }
+
     let is_valid = |form: Form, id: &str| form.decode::<u128>(id).is_ok();
     let uuid = text.len().checked_sub(UUID_BYTES).and_then(|at| text.split_at_checked(at));
     let (start, id, form) = match uuid.filter(|(_, id)| is_valid(Form::Uuid, id)) {
@@ -43,6 +44,7 @@ pub fn prefixed(text: &str) -> Option<(&str, &str, Form)> {
             (start, id, form)
         }
     };
+
     let prefix = start.strip_suffix(['_', '-'])?;
     prefix.chars().all(is_word_char).then_some((prefix, id, form))
 }

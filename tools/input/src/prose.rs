@@ -1,4 +1,4 @@
-//! Writes counts and paragraphs for people to read. This module serves our own crates.
+//! Writes counts and paragraphs for people to read. Only idgen's own crates use this module.
 
 use std::fmt::Display;
 

@@ -83,8 +83,8 @@ impl<'a> Reader<'a> {
         self.has_mark
     }
 
-    /// What the user should know about the way the input was read, such as a doubtful header. Ask
-    /// once the input has ended.
+    /// What the user should know about the way the input was read, such as an uncertain header. Call
+    /// this once the input has ended.
     #[must_use]
     pub fn note(&self) -> Option<String> {
         match &self.structure {
@@ -94,19 +94,20 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Notes about names whose exported text may differ from their value. Ask once the input has ended.
+    /// Notes about names whose exported text may differ from their value. Call this once
+    /// the input has ended.
     #[doc(hidden)]
     #[must_use]
     pub fn notes_about_names(&self) -> Vec<String> {
         match &self.structure {
-            Structure::Lines(lines) => lines.doubts.notes(),
-            Structure::Table(table) => table.doubts.notes(),
-            Structure::Dump(dump) => dump.doubts().notes(),
+            Structure::Lines(lines) => lines.warnings.notes(),
+            Structure::Table(table) => table.warnings.notes(),
+            Structure::Dump(dump) => dump.warnings().notes(),
             Structure::Document(_) => Vec::new(),
         }
     }
 
-    /// Whether the start of a further line has arrived.
+    /// Whether part of another line has already arrived.
     #[must_use]
     pub fn is_inside_line(&self) -> bool {
         !self.text.held.is_empty()
@@ -124,10 +125,12 @@ impl<'a> Reader<'a> {
         if self.is_done {
             return Ok(false);
         }
+
         if self.searched == self.text.held.len() {
             self.text.fill().inspect_err(|_| self.is_done = true)?;
         }
         self.is_done = self.text.has_ended;
+
         let mut held = mem::take(&mut self.text.held);
         if let Structure::Document(json) = &mut self.structure {
             json.feed(&held, sink);
@@ -145,6 +148,7 @@ impl<'a> Reader<'a> {
         }
         self.searched = held.len();
         self.text.held = held;
+
         if self.is_done {
             self.end(sink)?;
         }
@@ -154,7 +158,8 @@ impl<'a> Reader<'a> {
     /// Parses the complete lines in `held`, and passes their records to `sink`. Returns how many
     /// bytes of `held` were consumed.
     fn lines(&mut self, held: &[u8], sink: &mut impl Sink) -> usize {
-        let (searched, mut start) = (self.searched, 0);
+        let searched = self.searched;
+        let mut start = 0;
         let complete = memchr::memrchr(b'\n', &held[searched..]).map_or(0, |at| searched + at);
         // Validating UTF-8 for all lines at once is faster than line by line.
         let text = match &self.structure {
@@ -163,6 +168,7 @@ impl<'a> Reader<'a> {
             }
             _ => "", // no fast path
         };
+
         for end in memchr::memchr_iter(b'\n', &held[searched..]) {
             let end = searched + end;
             self.number += 1;
@@ -178,6 +184,7 @@ impl<'a> Reader<'a> {
             }
             start = end + 1;
         }
+
         if self.is_skipping || held.len() - start > MAX_LINE_BYTES {
             self.line(self.number + 1, &held[start..], sink);
             self.is_skipping = true;

@@ -66,7 +66,7 @@ pub trait Sink {
         false
     }
 
-    /// Receives bytes that stand for the whole row of the next value: equal rows give equal bytes.
+    /// Receives bytes that represent the whole row of the next value: equal rows give equal bytes.
     /// The reader calls this only for tables and SQL dumps with at least three columns.
     fn row(&mut self, _row: &[u8]) {}
 
@@ -82,7 +82,8 @@ pub trait Sink {
     fn row_start(&mut self, _text: &[u8]) {}
 }
 
-/// With fewer columns, the rows of two different things are often equal.
+/// Rows are compared only if they have this many columns. With fewer, the rows of two different
+/// entities are often equal.
 pub(crate) const MIN_ROW_COLUMNS: usize = 3;
 
 impl Sink for VecDeque<Record> {
@@ -108,7 +109,8 @@ impl Value {
             _ if text.contains(is_hidden) => Fault::Control,
             _ if is_scientific(text) => Fault::Rounded,
             _ => {
-                let (scheme, is_from_link) = (site.map(Into::into), site.is_some());
+                let scheme = site.map(Into::into);
+                let is_from_link = site.is_some();
                 return Ok(Self { text: text.into(), form, scheme, is_from_link });
             }
         })
@@ -124,6 +126,7 @@ impl Value {
             }
             _ => Self::id(text),
         };
+
         let fault = match (str::from_utf8(bytes), content) {
             _ if bytes.len() > MAX_LINE_BYTES => Fault::LongLine,
             _ if bytes.contains(&0) => Fault::ZeroBytes,

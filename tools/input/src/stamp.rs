@@ -14,7 +14,7 @@ const WORDS_BEFORE_LEVEL: usize = 12;
 
 const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 
-/// Whether the line surely is that of a log, and begins with its time.
+/// Returns whether the line is certainly a log entry that begins with a timestamp.
 pub(crate) fn begins_log(line: &str) -> bool {
     let Some((time, rest)) = split(line) else { return false };
     let message = rest.split(SEPARATORS).next().unwrap_or_default();
@@ -29,7 +29,7 @@ pub(crate) fn begins_log(line: &str) -> bool {
     time.contains(':') && message.contains(' ') && words.any(is_evidence)
 }
 
-/// The time of a line of such a log. The further lines of a message have none.
+/// Returns the timestamp of a log line. The continuation lines of a message have none.
 pub(crate) fn time_of(line: &str) -> Option<&str> {
     let (time, rest) = split(line)?;
     // The caller must see what was not understood: a time of day, or a rare zone.
@@ -41,7 +41,7 @@ pub(crate) fn time_of(line: &str) -> Option<&str> {
     Some(if has_zone { &line[..time.len() + 1 + next.len()] } else { time })
 }
 
-/// Whether the first comma of a row may as well begin the milliseconds of a time.
+/// Returns whether the row's first comma could be a decimal comma, as in `09:15:30,123`.
 pub(crate) fn may_have_fraction(row: &str) -> bool {
     row.split_once(',').is_some_and(|(time, rest)| {
         let digits = rest.bytes().take_while(u8::is_ascii_digit).count();
@@ -77,7 +77,7 @@ fn may_be_zone(word: &str) -> bool {
         && !matches!(word, "GET" | "PUT" | "POST" | "START");
     let is_name = |part: &str| {
         part.starts_with(char::is_uppercase)
-            && part.chars().all(|it| it.is_alphabetic() || it == '_')
+            && part.chars().all(|letter| letter.is_alphabetic() || letter == '_')
     };
     is_short || (word.contains('/') && word.split('/').all(is_name))
 }

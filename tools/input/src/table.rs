@@ -8,13 +8,13 @@ use memchr::memmem;
 use crate::bars::{Borders, INNER_BAR, is_continued};
 use crate::cells::{Quotes, Separator, closing_quote};
 use crate::column::Column;
-use crate::doubt::{Doubt, Doubts};
 use crate::encoding::lenient;
 use crate::error::{Fault, MAX_LINE_BYTES};
 use crate::header::is_single;
 use crate::options::{Content, Options};
 use crate::record::{MIN_ROW_COLUMNS, Record, Sink, deliver};
 use crate::skip::Skip;
+use crate::warning::{Warning, Warnings};
 use crate::words::{is_decoration, is_row_count, is_rule, kind_of_decoration};
 
 /// Greatest number of quoted cells with line breaks in one row. The limit bounds the work, because
@@ -28,21 +28,21 @@ pub(crate) struct Table {
     content: Content,
     /// See [`Options::with_rows`].
     has_rows: bool,
-    /// The cells of the titles and of a doubtful header, each with its line's number. A row that
+    /// The cells of the titles and of an uncertain header, each with its line's number. A row that
     /// repeats one of them is refused, because the guess may have hidden a duplicate.
     guessed: Vec<(u64, String)>,
-    /// Whether a count such as `(3 rows)` has ended the table. An empty line is then no row.
+    /// Whether a count such as `(3 rows)` has ended the table. Empty lines after it are not rows.
     has_ended: bool,
     open: Option<OpenRow>,
-    /// The selected cell of the present row.
+    /// The selected cell of the current row.
     cell: Vec<u8>,
     /// The borders, if the table has bars and a header.
     borders: Option<Borders>,
-    /// Whether the present line may be the rest of the row above, as psql and SQLite print it.
+    /// Whether the current line may be the rest of the row above, as psql and SQLite print it.
     may_continue: bool,
     /// Whether a rule stands between any two rows. SQLite prints those if a cell has a line break.
     has_row_rules: bool,
-    pub(crate) doubts: Doubts,
+    pub(crate) warnings: Warnings,
 }
 
 /// A row with a cell that continues in the next line.
@@ -56,8 +56,8 @@ struct OpenRow {
 impl Table {
     /// `ruled` has the number and the text of each of the first lines that follow a rule.
     pub(crate) fn new(column: Column, options: &Options, ruled: &[(u64, &str)]) -> Self {
-        let header =
-            column.header.as_ref().filter(|_| matches!(column.separator, Separator::Bars { .. }));
+        let has_bars = matches!(column.separator, Separator::Bars { .. });
+        let header = if has_bars { column.header.as_ref() } else { None };
         let borders = header.map(|(_, text)| Borders::of(text));
         let has_row_rules = header.is_some_and(|(at, text)| {
             ruled.iter().any(|(number, line)| *number > at + 2 && line != text)
@@ -73,15 +73,17 @@ impl Table {
             borders,
             may_continue: false,
             has_row_rules,
-            doubts: Doubts::default(),
+            warnings: Warnings::default(),
         }
     }
 
     /// Reads a line of a table with borders.
     fn bordered_line(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) {
         let text = lenient(line);
-        let is_whole =
-            |table: &Self, row: &str| table.borders.as_ref().is_some_and(|it| it.is_whole(row));
+        let is_whole = |table: &Self, row: &str| {
+            table.borders.as_ref().is_some_and(|borders| borders.is_whole(row))
+        };
+
         if let Some(mut open) = self.open.take() {
             let is_rest = !is_whole(self, &text) && !text.starts_with("+-");
             if is_rest {
@@ -100,9 +102,10 @@ impl Table {
                 return;
             }
         }
+
         if self.skips(number, line, sink) {
             self.may_continue &= !is_rule(&text);
-        } else if self.borders.as_ref().is_some_and(|it| it.is_open(&text)) {
+        } else if self.borders.as_ref().is_some_and(|borders| borders.is_open(&text)) {
             self.open = Some(OpenRow { number, text: line.into(), broken_cells: 1 });
         } else {
             self.bordered_row(number, line, sink);
@@ -124,6 +127,7 @@ impl Table {
         if self.borders.is_some() {
             return self.bordered_line(number, line, sink);
         }
+
         let Some(mut open) = self.open.take() else {
             if !self.skips(number, line, sink)
                 && self.row(number, number, line, sink) == Quotes::Open
@@ -140,12 +144,13 @@ impl Table {
                     return (open.number..number)
                         .for_each(|at| sink.skipped(at + 1, Skip::Continued));
                 }
-                Quotes::Stray => return self.read_apart(&open, sink),
+                Quotes::Stray => return self.read_separately(&open, sink),
                 Quotes::Open => open.broken_cells += 1,
             }
         }
+
         if open.text.len() > MAX_LINE_BYTES || open.broken_cells > MAX_BROKEN_CELLS {
-            self.read_apart(&open, sink);
+            self.read_separately(&open, sink);
         } else {
             self.open = Some(open);
         }
@@ -156,13 +161,13 @@ impl Table {
         while let Some(open) = self.open.take() {
             match self.borders {
                 Some(_) => self.bordered_row(open.number, &open.text, sink),
-                None => self.read_apart(&open, sink),
+                None => self.read_separately(&open, sink),
             }
         }
     }
 
     /// Refuses the line with a stray quote, and reads the lines that it has joined as rows.
-    fn read_apart(&mut self, open: &OpenRow, sink: &mut dyn Sink) {
+    fn read_separately(&mut self, open: &OpenRow, sink: &mut dyn Sink) {
         let last = open.number + memchr::memchr_iter(b'\n', &open.text).count() as u64;
         for (line, number) in open.text.split(|&byte| byte == b'\n').zip(open.number..) {
             // Only the last line may open a cell again, which bounds the work.
@@ -185,7 +190,7 @@ impl Table {
         }
     }
 
-    /// Reports a line that is no row with a value, and returns whether it was one.
+    /// Reports the line as skipped if it is not a data row. Returns whether it was skipped.
     fn skips(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) -> bool {
         // A fast path: the only decoration that begins with a letter or digit is a count of rows.
         let Column { start, header, .. } = &self.column;
@@ -196,10 +201,11 @@ impl Table {
         {
             return false;
         }
+
         let text = lenient(line);
         let Some(skip) = self.skip(number, &text) else { return false };
         let is_guess =
-            skip == Skip::Title || (skip == Skip::Header && self.column.is_header_doubtful);
+            skip == Skip::Title || (skip == Skip::Header && self.column.is_header_uncertain);
         if is_guess && self.content != Content::Names && !is_decoration(&text) {
             let cell = self.column.cell(&text).filter(|cell| !cell.is_empty() && is_single(cell));
             if cell.as_ref().is_some_and(|cell| self.guessed_line(cell.as_bytes()).is_some()) {
@@ -207,6 +213,7 @@ impl Table {
             }
             self.guessed.extend(cell.map(|cell| (number, cell)));
         }
+
         self.has_ended = skip != Skip::Header && (self.has_ended || is_row_count(&text));
         let is_delimited = matches!(self.column.separator, Separator::Byte(_));
         match skip {
@@ -252,12 +259,13 @@ impl Table {
         found.map(|(number, _)| *number)
     }
 
-    /// Why the name in a row of so many cells may differ from the value that was exported.
-    fn doubt_about(&self, name: &[u8], row: &[u8], cells: usize) -> Option<Doubt> {
+    /// Returns why the name may differ from the value that was exported. The row has `cells` cells.
+    fn warning_for(&self, name: &[u8], row: &[u8], cells: usize) -> Option<Warning> {
         let Column { separator, count, .. } = &self.column;
         let is_padded = matches!(separator, Separator::Bars { .. });
 
-        // SQL clients quote no line break, so it leaves a short row, or one with nothing but the rest.
+        // SQL clients do not quote line breaks. A value with one therefore leaves a short row, or a
+        // row that holds only the rest of that value.
         let is_short = cells < *count && (is_padded || *separator == Separator::Byte(b'|'));
         let is_alone = || {
             let mut filled = 0;
@@ -265,19 +273,19 @@ impl Table {
             *count > 1 && filled == 1
         };
         if is_short || self.may_continue || (is_padded && is_alone()) {
-            return Some(Doubt::Fragment);
+            return Some(Warning::Fragment);
         }
 
         // Clients align text to the left and numbers to the right, and expand tabs to spaces.
         if is_padded && name.iter().any(u8::is_ascii_alphabetic) {
             let is_indented = memmem::find_iter(row, name).any(|at| row[..at].ends_with(b"  "));
             if is_indented || memmem::find(name, b"  ").is_some() {
-                return Doubt::about(name, true).or(Some(Doubt::Padding));
+                return Warning::for_name(name, true).or(Some(Warning::Padding));
             }
         }
 
         let is_csv = matches!(separator, Separator::Byte(b',' | b';'));
-        Doubt::about(name, !is_csv)
+        Warning::for_name(name, !is_csv)
     }
 
     /// Reads one row, which spans the lines `first..=last`. If a quoted cell is not closed yet,
@@ -287,8 +295,10 @@ impl Table {
         let Column { ref separator, index, count: expected, .. } = self.column;
         let mut cell = mem::take(&mut self.cell);
         cell.clear();
+
         // `found` counts all cells. `filled` counts the cells without the empty ones at the end.
-        let (mut found, mut filled) = (0, 0);
+        let mut found = 0;
+        let mut filled = 0;
         let quotes = separator.split(row, &mut |text| {
             if found == index {
                 cell.extend_from_slice(text);
@@ -298,6 +308,7 @@ impl Table {
                 filled = found;
             }
         });
+
         let is_joined = first < last
             && quotes != Quotes::Open
             && (quotes == Quotes::Stray || self.column.has_several_rows(row, found, self.content));
@@ -306,6 +317,7 @@ impl Table {
             return if is_joined { Quotes::Stray } else { Quotes::Open };
         }
         self.pass_on(row, sink);
+
         // Reject a row with too many cells, because the selected column may hold some other value.
         // For example, an unquoted `Smith, John` in CSV shifts all later cells by one, and so does
         // a label in front of the row. If blanks separate the cells, reject a row with too few
@@ -313,17 +325,20 @@ impl Table {
         let is_uneven = filled > expected
             || (found < expected
                 && (*separator == Separator::Blanks || self.column.is_shifted(row, &cell)));
+
         let mut is_broken = false;
         if self.borders.is_some() {
             cell.iter_mut().filter(|byte| **byte == INNER_BAR).for_each(|byte| *byte = b'|');
-            // A name that continues in the next line must not be taken for a whole one.
+            // A name that continues in the next line must not be mistaken for a complete one.
             let is_marked = cell.ends_with(b"+") || cell.ends_with("↵".as_bytes());
             is_broken = self.content == Content::Names && is_marked && {
-                let (text, cell) = (lenient(row), lenient(&cell));
+                let text = lenient(row);
+                let cell = lenient(&cell);
                 ["|", "│"].iter().any(|bar| text.contains(&format!("{cell}{bar}")))
                     || cell.ends_with(" +")
             };
         }
+
         let mut refuse = |fault| sink.record(Record::invalid(first, row, fault));
         match self.guessed_line(&cell) {
             _ if self.may_continue && cell.is_empty() && !is_uneven => {
@@ -341,9 +356,9 @@ impl Table {
                     sink.row(row);
                 }
                 if self.content == Content::Names
-                    && let Some(doubt) = self.doubt_about(&cell, row, found)
+                    && let Some(warning) = self.warning_for(&cell, row, found)
                 {
-                    self.doubts.add(first, doubt);
+                    self.warnings.add(first, warning);
                 }
                 deliver(first, &cell, self.content, sink);
             }

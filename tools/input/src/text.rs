@@ -8,7 +8,7 @@ use crate::encoding::{Encoding, MARK, check_is_text, lenient};
 use crate::error::{Error, MAX_LINE_BYTES};
 use crate::escape::excerpt;
 
-/// Number of bytes that are read at once. It is small enough for the processor's cache.
+/// Number of bytes that are read at once. It is small enough for the CPU cache.
 const PIECE_BYTES: usize = 1 << 17;
 
 const ESCAPE: u8 = 0x1B;
@@ -78,6 +78,7 @@ impl<'a> Text<'a> {
             has_ended: false,
             bytes_read: 0,
         };
+
         // Read four bytes, which are needed to detect the encoding. Stop earlier if the bytes are
         // already a complete line of ASCII, such as `7\n`: a pipe may send nothing more for a long
         // time.
@@ -85,6 +86,7 @@ impl<'a> Text<'a> {
         while text.raw_len < 4 && !text.has_ended && !is_line(&text.raw[..text.raw_len]) {
             text.read()?;
         }
+
         text.encoding = Encoding::detect(&text.raw[..text.raw_len], declared);
         text.decode();
         Ok(text)
@@ -151,6 +153,7 @@ impl<'a> Text<'a> {
         if code.is_empty() && memchr(ESCAPE, &self.held[start..]).is_none() {
             return;
         }
+
         for byte in self.held.split_off(start) {
             match (code.len(), byte) {
                 (2.., b'm' | b'K') => code.clear(),
@@ -168,10 +171,13 @@ impl<'a> Text<'a> {
 
     /// Replaces `\r\n` and `\r` with `\n`, from this offset on.
     fn unify_line_ends(&mut self, start: usize) {
-        let (mut from, mut to) = (start, start);
+        let mut from = start;
+        let mut to = start;
         while let Some(length) = memchr(b'\r', &self.held[from..]) {
             self.held.copy_within(from..from + length, to);
-            (from, to) = (from + length + 1, to + length);
+            from += length + 1;
+            to += length;
+
             self.held[to] = match self.held[from..] {
                 [b'\n', ..] => continue,
                 [] | [b'\\'] if !self.has_ended => {

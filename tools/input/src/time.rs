@@ -24,7 +24,8 @@ pub(crate) fn looks_like_time(text: &str) -> bool {
         Some((time, _)) if time.contains(':') => time,
         _ => text,
     };
-    let numbers = text.split(|other: char| !other.is_ascii_digit()).filter(|it| !it.is_empty());
+    let numbers =
+        text.split(|other: char| !other.is_ascii_digit()).filter(|digits| !digits.is_empty());
     let least = if text.contains(char::is_alphabetic) { 2 } else { 3 };
     matches!(text, "now" | "today" | "yesterday")
         || (text.starts_with(char::is_numeric) && text.ends_with(" ago"))
@@ -33,7 +34,10 @@ pub(crate) fn looks_like_time(text: &str) -> bool {
 
 /// The start of the text, as far as its words can belong to one time.
 pub(crate) fn leading_time(text: &str) -> &str {
-    let (mut has_year, mut end, mut offset) = (false, 0, 0);
+    let mut has_year = false;
+    let mut end = 0;
+    let mut offset = 0;
+
     for piece in text.split_inclusive(char::is_whitespace) {
         let word = piece.trim_end().trim_end_matches(',');
         let is_number = word.starts_with(char::is_numeric);
@@ -41,6 +45,7 @@ pub(crate) fn leading_time(text: &str) -> &str {
         if !is_part(word) || (has_year && is_number && !word.contains(':')) {
             break;
         }
+
         has_year = has_year
             || (is_number
                 && (word.bytes().filter(|byte| b"-/.".contains(byte)).count() >= 2
@@ -62,9 +67,11 @@ fn is_part(word: &str) -> bool {
     if word.contains('=') {
         return false;
     }
-    let is_listed = |list: &str, word: &str| list.split(' ').any(|it| it == word);
+
+    let is_listed = |list: &str, word: &str| list.split(' ').any(|entry| entry == word);
     let is_zone = |name: &str| {
-        is_listed(ZONES, name) || name.split_once('/').is_some_and(|it| is_listed(AREAS, it.0))
+        is_listed(ZONES, name)
+            || name.split_once('/').is_some_and(|(area, _)| is_listed(AREAS, area))
     };
     let (word, zone) = word.split_once('[').unwrap_or((word, "UTC]"));
     let is_name = |name: &str| {
@@ -72,8 +79,9 @@ fn is_part(word: &str) -> bool {
         name.is_empty()
             || is_zone(name)
             || is_listed(SHORT_WORDS, &lower)
-            || (name.len() >= 3 && WORDS.split(' ').any(|it| it.starts_with(&lower)))
+            || (name.len() >= 3 && WORDS.split(' ').any(|known| known.starts_with(&lower)))
     };
+
     // A comma within a word separates cells, unless it begins the fraction of a second.
     let has_cells = word.split_once(',').is_some_and(|(clock, rest)| {
         clock.matches(':').count() < 2 || rest.bytes().take_while(u8::is_ascii_digit).count() < 3
@@ -115,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_and_titles_are_no_times() {
+    fn rows_and_titles_are_not_times() {
         for text in ["1,2024-01-02", "2024-01-02,7", "Exported 2024-01-02", "May", "12.50", ""] {
             assert!(!looks_like_time(text), "{text}");
         }

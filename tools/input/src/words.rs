@@ -8,7 +8,7 @@ pub(crate) fn is_word_char(character: char) -> bool {
     character.is_ascii_alphanumeric() || matches!(character, '-' | '_')
 }
 
-/// Whether two names are equal but for letter case, spaces, `-` and `_`.
+/// Whether two names are equal, ignoring letter case, spaces, `-` and `_`.
 pub(crate) fn is_same_name(one: &str, other: &str) -> bool {
     fn letters(name: &str) -> impl Iterator<Item = char> {
         let counts = |letter: &char| !letter.is_whitespace() && !matches!(letter, '-' | '_');
@@ -25,6 +25,7 @@ pub(crate) fn is_id_name(name: &str) -> bool {
     if !name.chars().all(|letter| letter.is_alphabetic() || is_separator(letter)) {
         return false;
     }
+
     let is_name = |word: &str| NAMES.iter().any(|name| name.eq_ignore_ascii_case(word));
     let stem = ["Id", "ID", "Guid", "Uuid"].iter().find_map(|end| name.strip_suffix(end));
     // Allow at most two capitals before the suffix. A random id that happens to end in `Id` usually
@@ -37,6 +38,7 @@ pub(crate) fn is_id_name(name: &str) -> bool {
 pub(crate) fn looks_like_id(word: &str) -> bool {
     let is_date = matches!(word.as_bytes(), [_, _, _, _, b'-', _, _, b'-', ..]);
     let digits = word.bytes().filter(u8::is_ascii_digit).count();
+
     // Recognise random ids that happen to have fewer than two digits. They switch from lower to
     // upper case much more often than a name in camel case, such as `customerName`.
     let inner_capitals = word
@@ -52,7 +54,8 @@ pub(crate) fn is_null(text: &str) -> bool {
     matches!(text, "" | "NULL" | "null" | "\\N")
 }
 
-/// Like [`is_null`], with the words of further programs. These may also be real values.
+/// Like [`is_null`], but also accepts other programs' spellings.
+/// These may also be real values.
 pub(crate) fn may_be_null(text: &str) -> bool {
     const WORDS: [&str; 9] = ["null", "\\N", "none", "nil", "nan", "nat", "na", "n/a", "#n/a"];
     WORDS.iter().any(|word| word.eq_ignore_ascii_case(text))

@@ -45,7 +45,7 @@ const PAIRS: [(&str, &str); 23] = [
     ("<#", ">"),
     ("<", ">"),
     ("urn:uuid:", ""),
-    // Strings of SQL Server and of Python.
+    // String literals of SQL Server and Python.
     ("n'", "'"),
     ("b'", "'"),
     // Items of lists in YAML and Markdown.
@@ -73,13 +73,15 @@ const HEX_PAIRS: [(&str, &str); 4] = [("0x", ""), ("\\x", ""), ("\\\\x", ""), ("
 #[must_use]
 pub fn bare(text: &str) -> Bare<'_> {
     let found = unwrapped(text);
-    match found.text.contains('/').then(|| link::id_in(found.text)).flatten() {
-        Some((text, site)) => Bare { text, site, ..found },
-        None => found,
+    if found.text.contains('/')
+        && let Some((text, site)) = link::id_in(found.text)
+    {
+        return Bare { text, site, ..found };
     }
+    found
 }
 
-/// Like [`bare`], but leaves a text with slashes whole.
+/// Like [`bare`], but does not extract ids from links.
 pub(crate) fn unwrapped(text: &str) -> Bare<'_> {
     let mut found = Bare { text: trimmed(text), form: None, label: None, site: None };
     for _ in 0..MAX_WRAPPERS {
@@ -90,6 +92,7 @@ pub(crate) fn unwrapped(text: &str) -> Bare<'_> {
         if let Some(digits) = hex_digits(text) {
             return Bare { text: digits, form: Some(Form::Hex), ..found };
         }
+
         let inner = if let Some((label, value)) = labelled(text) {
             found.label = Some(label);
             Some(value)
@@ -180,8 +183,10 @@ fn without_type(text: &str) -> Option<&str> {
         return is_type(name.trim_start_matches("new ")).then_some(value);
     }
     if let Some((value, name)) = text.rsplit_once(':') {
-        return value.strip_suffix(':').filter(|_| is_type(name));
+        let value = value.strip_suffix(':')?;
+        return is_type(name).then_some(value);
     }
+
     // A final `n` or `L` could also be the last digit of an id, for example in base 62. So remove
     // it only after 16 to 20 decimal digits. The text then has 17 to 21 characters, and no text
     // form with letters has ids of that length.

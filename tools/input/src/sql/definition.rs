@@ -8,7 +8,7 @@ const CONSTRAINTS: [&str; 5] = ["primary", "unique", "constraint", "foreign", "c
 /// Words that begin an index in one database, and can name a column in another.
 const INDEXES: [&str; 4] = ["key", "index", "fulltext", "spatial"];
 
-/// What is known of the present item.
+/// What is known so far about the current item: a column, an index or a constraint.
 #[derive(Debug, Default)]
 pub(super) struct Definition {
     tokens: usize,
@@ -19,10 +19,11 @@ pub(super) struct Definition {
 }
 
 impl Definition {
-    /// `depth` counts the open brackets before the token, with that of the whole list.
+    /// `depth` counts the open brackets before the token, including the one around the whole list.
     pub(super) fn see(&mut self, token: Token, lexer: &Lexer, depth: usize) {
         let is = |keyword: &str| token == Token::Word && lexer.is(keyword);
         let opens = token == Token::Symbol(b'(');
+
         self.is_constraint |= match self.tokens {
             0 => {
                 let is_index = INDEXES.into_iter().any(is);
@@ -37,7 +38,9 @@ impl Definition {
             3 => depth > 1 && !is("max") && !lexer.text.iter().all(u8::is_ascii_digit),
             _ => false,
         };
+
         self.is_generated |= self.is_after_as && opens && depth == 1;
-        (self.is_after_as, self.tokens) = (is("as"), self.tokens + 1);
+        self.is_after_as = is("as");
+        self.tokens += 1;
     }
 }

@@ -43,8 +43,8 @@ enum State {
     /// After a quote that ends the token, unless it is doubled.
     AfterQuote(u8),
     /// After `\'` in an unknown dialect.
-    AfterDoubtfulQuote,
-    /// Inside the `$tag$` that opens a string of PostgreSQL.
+    AfterAmbiguousQuote,
+    /// Inside the `$tag$` that opens a dollar-quoted string in PostgreSQL.
     Tag,
     /// Inside such a string, after this many bytes of the closing tag.
     Tagged(usize),
@@ -57,7 +57,7 @@ pub(super) struct Lexer {
     /// The content of the last token, without quotes and escapes. It is cut after
     /// `MAX_LINE_BYTES + 1` bytes.
     pub(super) text: Vec<u8>,
-    /// Whether a backslash is an escape in the present string.
+    /// Whether a backslash is an escape in the current string.
     has_escapes: bool,
     tag: Vec<u8>,
     /// The database of the last `USE` or `\connect`; empty before the first.
@@ -106,17 +106,17 @@ impl Lexer {
             (State::Quoted(quote), b'\\') if self.has_escapes => State::AfterBackslash(quote),
             (State::Quoted(_), _) => self.keep(byte, self.state),
             (State::AfterBackslash(b'\''), b'\'') if self.dialect == Dialect::Unknown => {
-                State::AfterDoubtfulQuote
+                State::AfterAmbiguousQuote
             }
             (State::AfterBackslash(quote), _) => self.keep(unescaped(byte), State::Quoted(quote)),
             (State::AfterQuote(quote), _) if byte == quote => self.keep(byte, State::Quoted(quote)),
             (State::AfterQuote(b'\''), _) => return self.end(Token::Text, false),
             (State::AfterQuote(_), _) => return self.end(Token::Name, false),
-            (State::AfterDoubtfulQuote, b',' | b')') => {
+            (State::AfterAmbiguousQuote, b',' | b')') => {
                 self.keep(b'\\', State::Between);
                 return self.end(Token::Text, false);
             }
-            (State::AfterDoubtfulQuote, _) => {
+            (State::AfterAmbiguousQuote, _) => {
                 self.state = self.keep(b'\'', State::Quoted(b'\''));
                 return (None, false);
             }
@@ -147,7 +147,7 @@ impl Lexer {
             _ if is_word => self.keep(byte, State::Word),
             _ if byte.is_ascii_whitespace() || byte == 0x1A => State::Between,
             b'-' | b'/' => State::Opener(byte),
-            // A backslash begins a command of psql.
+            // A backslash begins a psql command.
             b'\\' => self.keep(byte, State::LineComment),
             b'#' if self.dialect == Dialect::MySql => State::LineComment,
             b'\'' | b'"' | b'`' => {
@@ -166,7 +166,7 @@ impl Lexer {
         None
     }
 
-    /// Sets the dialect, unless an earlier sign has told it.
+    /// Sets the dialect, unless it is already known.
     pub(super) fn learn(&mut self, dialect: Dialect) {
         if self.dialect == Dialect::Unknown {
             self.dialect = dialect;

@@ -34,10 +34,11 @@ pub(crate) fn is_preamble(line: &str) -> bool {
 /// The ends of the prompts of shells and of SQL clients.
 const PROMPTS: [&str; 4] = ["> ", "# ", "$ ", "% "];
 
-/// Whether the line is a client's message, a prompt, or a remark of Oracle's tools.
-pub(crate) fn is_chatter(line: &str) -> bool {
+/// Whether the line is a client's message, a prompt, or a `REM` line from Oracle's tools.
+pub(crate) fn is_client_message(line: &str) -> bool {
     let start = line.chars().take(80).collect::<String>().to_ascii_lowercase();
     let first = start.split(' ').next().unwrap_or_default();
+
     let is_comment = ["/*", "*/"].iter().any(|mark| line.contains(mark)) || first == "--";
     let is_known = first.ends_with(':')
         || ["rem", "prompt", "spool", "enter", "password", "warning"].contains(&first)
@@ -65,11 +66,13 @@ pub(crate) fn is_statement(line: &str) -> bool {
     ];
     let line = line.trim().chars().take(4_096).collect::<String>().to_ascii_lowercase();
     let line = line.replace('\u{a0}', " ");
+
     let prompt = line.split_once(['>', '#']).filter(|(name, _)| {
         name.starts_with("mariadb [")
             || !(name.is_empty() || name.contains([' ', ',', '\t', '"', '<']))
     });
     let line = prompt.map_or(&*line, |(_, rest)| rest.trim_start());
+
     STARTS.iter().any(|start| line.starts_with(start))
         || (line.starts_with("copy ") && line.contains(" from stdin"))
         || (["set ", "use "].iter().any(|start| line.starts_with(start)) && line.ends_with(';'))

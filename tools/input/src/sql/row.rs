@@ -3,10 +3,10 @@
 use std::hash::{DefaultHasher, Hasher};
 
 use super::lexer::{Token, unescaped};
-use crate::doubt::{Doubt, Doubts};
 use crate::error::{Fault, MAX_LINE_BYTES};
 use crate::options::Content;
 use crate::record::{MIN_ROW_COLUMNS, Record, Sink, deliver};
+use crate::warning::{Warning, Warnings};
 
 /// Where the values are in the rows of a statement.
 #[derive(Clone, Copy, Debug)]
@@ -22,7 +22,7 @@ pub(super) struct Row {
     pub(super) place: Option<Place>,
     /// The line in which the row begins.
     number: u64,
-    /// The index of the present cell.
+    /// The index of the current cell.
     index: usize,
     /// The selected cell as SQL, or the content of its string if it is only a string.
     cell: Vec<u8>,
@@ -32,13 +32,16 @@ pub(super) struct Row {
     /// In a row of `COPY`: its first bytes, and whether the last byte began an escape.
     start: Vec<u8>,
     is_escaped: bool,
-    /// The doubts about all rows so far.
-    pub(super) doubts: Doubts,
+    /// The warnings about all rows so far.
+    pub(super) warnings: Warnings,
 }
 
 impl Row {
     pub(super) fn begin(&mut self, number: u64) {
-        (self.number, self.index, self.is_string, self.is_escaped) = (number, 0, false, false);
+        self.number = number;
+        self.index = 0;
+        self.is_string = false;
+        self.is_escaped = false;
         self.hash = DefaultHasher::new();
         self.cell.clear();
         self.start.clear();
@@ -49,13 +52,14 @@ impl Row {
         self.hash.write_u8(0xFF);
     }
 
-    /// Adds a token of `INSERT` to the present cell.
+    /// Adds a token of `INSERT` to the current cell.
     pub(super) fn token(&mut self, token: Token, text: &[u8]) {
         let Some(place) = self.place else { return };
         self.hash.write(text);
         if place.index != self.index || self.cell.len() > MAX_LINE_BYTES {
             return;
         }
+
         if std::mem::take(&mut self.is_string) {
             self.cell = [b"'", &*self.cell, b"'"].concat();
         }
@@ -66,7 +70,8 @@ impl Row {
             _ if self.cell == b"_binary" && text.len() == 16 => self.cell = hexadecimal(text),
             // The name of a character set may come before a string.
             _ if self.cell.is_empty() || self.cell.starts_with(b"_") => {
-                (self.cell, self.is_string) = (text.into(), true);
+                self.cell = text.into();
+                self.is_string = true;
             }
             _ => self.cell.extend([b"'", text, b"'"].concat()),
         }
@@ -110,16 +115,18 @@ impl Row {
         if !self.is_string && self.cell.eq_ignore_ascii_case(b"null") {
             return self.refuse(Fault::Empty, sink);
         }
+
         if found >= MIN_ROW_COLUMNS {
             sink.row(&self.hash.finish().to_le_bytes());
         }
+
         // MariaDB's dumps do not mark the bytes of BINARY(16).
         if content != Content::Names && self.cell.len() == 16 && str::from_utf8(&self.cell).is_err()
         {
             self.cell = hexadecimal(&self.cell);
         }
         if content == Content::Names && !self.is_string && self.cell.contains(&b'(') {
-            self.doubts.add(self.number, Doubt::Expression);
+            self.warnings.add(self.number, Warning::Expression);
         }
         deliver(self.number, &self.cell, content, sink);
     }

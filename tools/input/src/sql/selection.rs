@@ -35,7 +35,8 @@ impl Selection {
         Self { table: table.map(Into::into), column: column.map(Into::into), ..Self::default() }
     }
 
-    /// Remembers a table's columns. They also serve its namesakes that the dump does not create.
+    /// Remembers a table's columns. They also apply to tables of the same name in other
+    /// databases, if the dump does not create those.
     pub(super) fn create(&mut self, table: &str, written: &str, columns: Vec<String>) {
         self.names += columns.len() + 1;
         if self.names <= MAX_NAMES {
@@ -52,6 +53,7 @@ impl Selection {
             Some(start) => name.starts_with(start),
             None => name.eq_ignore_ascii_case(wanted),
         };
+
         let parts: Vec<_> = table.split('.').collect();
         // `shop.*` also stands for the tables in the schemas of that database.
         let places = if wanted.ends_with(".*") { parts.len() } else { 1 };
@@ -73,6 +75,7 @@ impl Selection {
         let columns = if columns.is_empty() { created } else { columns };
         let wanted = self.column.as_deref().unwrap_or("id");
         let count = Some(columns.len()).filter(|&count| count > 0);
+
         let index = match wanted.parse::<usize>() {
             _ if !self.allows(table, written) => None,
             Ok(number) => number.checked_sub(1).filter(|&at| count.is_none_or(|all| at < all)),
@@ -90,10 +93,11 @@ impl Selection {
             }
             return Ok(None);
         };
-        // Equal ids in two tables are usually no fault, so the caller must ask for several tables.
-        // Tables with one name in several databases are usually shards.
+
+        // Equal ids in two tables are usually harmless, so the caller must ask for several tables.
+        // Tables with the same name in several databases are usually shards.
         let (chosen, name) = self.chosen.get_or_insert_with(|| (table.into(), written.into()));
-        if chosen != table && !self.table.as_deref().is_some_and(|it| it.contains('*')) {
+        if chosen != table && !self.table.as_deref().is_some_and(|pattern| pattern.contains('*')) {
             if name != written {
                 let [wanted, one, other] = [wanted, chosen, table].map(excerpt);
                 return Err(problem(format!("both {one} and {other} have the column '{wanted}'")));

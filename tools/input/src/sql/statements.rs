@@ -6,11 +6,11 @@ use super::definition::Definition;
 use super::lexer::{Dialect, Lexer, Token};
 use super::row::Row;
 use super::selection::Selection;
-use crate::doubt::Doubts;
 use crate::encoding::{MARK, lenient};
 use crate::error::{Error, Fault, MAX_ID_BYTES};
 use crate::options::Content;
 use crate::record::{Record, Sink};
+use crate::warning::Warnings;
 
 /// More columns than any database allows in a table.
 const MAX_COLUMNS: usize = 32_768;
@@ -72,10 +72,10 @@ pub(crate) struct Dump {
     is_sqlite: bool,
     /// The number of open brackets in a list of columns or in a row.
     depth: usize,
-    /// Whether MySQL's delimiter is not `;`. Only routines come then.
+    /// Whether MySQL's delimiter is not `;`. Dumps change it only around stored routines.
     has_other_delimiter: bool,
     line: u64,
-    /// Whether the last byte ended a line, and whether the present token began a line.
+    /// Whether the last byte ended a line, and whether the current token began a line.
     is_after_line: bool,
     begins_line: bool,
     last_token: Option<Token>,
@@ -126,17 +126,19 @@ impl Dump {
     }
 
     pub(crate) fn end(&mut self, sink: &mut dyn Sink) -> Result<(), Error> {
-        // The last line of `COPY` may be the stump of a row.
-        let is_stump =
+        // The last line of `COPY` may be a truncated row.
+        let is_partial_row =
             self.state == State::CopyRows && !self.is_after_line && !self.row.ends_copy();
-        if !self.is_after_line && !is_stump {
+        if !self.is_after_line && !is_partial_row {
             self.feed(b"\n", sink)?;
         }
+
         let is_cut = match self.state {
             State::Row | State::Head(Statement::Insert) | State::Columns { .. } => true,
             State::Rows => self.last_token != Some(Token::Symbol(b')')),
-            // People copy rows out of a dump without their end mark, but then also without its head.
-            State::CopyRows => is_stump || self.lexer.dialect == Dialect::Standard,
+            // Rows that were pasted from a dump often lack the end marker. They then also lack the
+            // dump's header, so the dialect is unknown.
+            State::CopyRows => is_partial_row || self.lexer.dialect == Dialect::Standard,
             _ => false,
         };
         if is_cut || !self.lexer.is_between_tokens() {
@@ -150,8 +152,8 @@ impl Dump {
         self.selection.note()
     }
 
-    pub(crate) fn doubts(&self) -> &Doubts {
-        &self.row.doubts
+    pub(crate) fn warnings(&self) -> &Warnings {
+        &self.row.warnings
     }
 
     fn lex(&mut self, byte: u8, sink: &mut dyn Sink) -> Result<(), Error> {
@@ -165,7 +167,8 @@ impl Dump {
             }
             if let Some(token) = token {
                 self.check_encoding(token, sink);
-                (self.state, self.last_token) = (self.after(token, sink)?, Some(token));
+                self.state = self.after(token, sink)?;
+                self.last_token = Some(token);
             }
             if is_used {
                 return Ok(());
@@ -196,6 +199,7 @@ impl Dump {
         let is_after_prompt = matches!(self.last_token, Some(Token::Symbol(b'>' | b'#')));
         let begins = (self.begins_line || is_after_prompt)
             && ["insert", "create", "copy", "delimiter", "use"].into_iter().any(is);
+
         Ok(match self.state {
             State::Delimiter(seen) if !self.begins_line => {
                 self.has_other_delimiter = seen > 0 || !is_end;
@@ -329,7 +333,7 @@ impl Dump {
         State::Columns { of, is_at_name: false }
     }
 
-    /// The table's name after that of its database.
+    /// Returns the table's name, qualified with its database if that is known.
     fn whole_name(&self) -> String {
         match &*self.lexer.database {
             "" => self.table.clone(),

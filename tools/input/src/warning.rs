@@ -1,13 +1,13 @@
 //! Counts the names whose exported text may differ from their value in the database.
 //!
-//! A damaged id fails to parse, but any text is a name, and its UUID shows no sign of the damage. The
+//! A damaged id fails to parse, but any string is a valid name, and its UUID shows no sign of the damage. The
 //! reader never repairs such a name, because it must keep the UUID that earlier releases gave it.
 
 use std::collections::BTreeMap;
 
 /// Why a name may differ from its value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Doubt {
+pub(crate) enum Warning {
     Null,
     Escape,
     Padding,
@@ -15,10 +15,10 @@ pub(crate) enum Doubt {
     Expression,
 }
 
-impl Doubt {
-    /// The doubt that the text alone raises. `may_have_escapes` is false for CSV, which has none.
+impl Warning {
+    /// Returns the warning that the name itself calls for. `may_have_escapes` is false for CSV, which has none.
     #[inline]
-    pub(crate) fn about(name: &[u8], may_have_escapes: bool) -> Option<Self> {
+    pub(crate) fn for_name(name: &[u8], may_have_escapes: bool) -> Option<Self> {
         let is_escape =
             |at: usize| matches!(name.get(at + 1), Some(b'\\' | b'n' | b'r' | b't' | b'x'));
 
@@ -44,9 +44,9 @@ impl Doubt {
     }
 }
 
-/// The doubts about one input.
+/// The warnings about one input.
 #[derive(Debug, Default)]
-pub(crate) struct Doubts(BTreeMap<Doubt, Occurrences>);
+pub(crate) struct Warnings(BTreeMap<Warning, Occurrences>);
 
 #[derive(Debug)]
 struct Occurrences {
@@ -54,21 +54,21 @@ struct Occurrences {
     count: u64,
 }
 
-impl Doubts {
-    pub(crate) fn add(&mut self, line: u64, doubt: Doubt) {
-        self.0.entry(doubt).or_insert(Occurrences { first_line: line, count: 0 }).count += 1;
+impl Warnings {
+    pub(crate) fn add(&mut self, line: u64, warning: Warning) {
+        self.0.entry(warning).or_insert(Occurrences { first_line: line, count: 0 }).count += 1;
     }
 
-    /// One note for each kind of doubt.
+    /// Returns one note for each kind of warning.
     pub(crate) fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
-        for (doubt, Occurrences { first_line, count }) in &self.0 {
+        for (warning, Occurrences { first_line, count }) in &self.0 {
             let names = match count {
                 1 => format!("1 name (line {first_line})"),
                 _ => format!("{count} names (from line {first_line})"),
             };
-            notes
-                .push(format!("{names} {}; a JSON export keeps exact values", doubt.explanation()));
+            let explanation = warning.explanation();
+            notes.push(format!("{names} {explanation}; a JSON export keeps exact values"));
         }
         notes
     }

@@ -103,7 +103,7 @@ fn check_point(text: &str) -> Result<(), LoadError> {
 }
 
 fn expected(what: &str) -> LoadError {
-    LoadError(format!("write {what}"))
+    LoadError(format!("expected {what}"))
 }
 
 fn without_suffix<'a>(text: &'a str, suffixes: &[&str]) -> &'a str {

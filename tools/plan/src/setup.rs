@@ -143,7 +143,7 @@ pub(crate) fn data_flags(layout: &Layout) -> String {
 /// The lines that prepare the store. `scheme` has the flag for a scheme that is not built in.
 fn store_setup(database: Database, has_reserve: bool, scheme: &str) -> String {
     let mut comments =
-        String::from("# Once. Then set IDGEN_STORE to the address that it prints.\n");
+        String::from("# Run once, then set IDGEN_STORE to the address that it prints.\n");
     let mut flags = String::new();
     if database == Database::Postgres {
         comments += "# Omit --schema if the store is not PostgreSQL.\n";

@@ -46,6 +46,13 @@ pub(super) fn answer(plan: &Plan) -> Section {
 /// a flag, is described in words.
 fn requirement(wish: Wish, load: &Load) -> String {
     match (wish, load.bits, load.shards) {
+        // An architecture can imply these two, in which case their flags may not have been passed.
+        (Wish::Sequential, ..) if load.architecture == Some(Architecture::DatabaseSequence) => {
+            wish.noun().into()
+        }
+        (Wish::Sharded, ..) if load.architecture == Some(Architecture::ShardedDatabase) => {
+            wish.noun().into()
+        }
         (Wish::Bits, Some(bits), _) => format!("--bits {bits}"),
         (Wish::Sharded, _, Some(shards)) => format!("--shards {shards}"),
         (Wish::JavaScript, ..) => "--javascript".into(),

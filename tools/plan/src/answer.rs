@@ -35,7 +35,7 @@ pub struct Answer {
     pub bits: u32,
     /// The SQL type of a column for these ids, in the user's database.
     pub column: String,
-    /// Where the ids are made.
+    /// Where the ids are generated.
     pub architecture: Architecture,
     /// The scheme; `None` for plain numbers.
     #[serde(skip)]
@@ -45,11 +45,11 @@ pub struct Answer {
     pub settings: Settings,
 }
 
-/// A wish that the answer does not meet.
+/// A requirement that the answer does not meet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Concession {
-    /// The wish.
+    /// The requirement.
     pub wish: Wish,
     /// What the answer offers instead.
     pub instead: String,
@@ -66,6 +66,7 @@ impl Answer {
         if let bits @ 1.. = candidate.settings.block_bits {
             title += &format!(" in blocks of {} node ids", amount(values_of(bits)));
         }
+
         let concession = |&wish: &Wish| Concession { wish, instead: instead(wish, judged, load) };
         Self {
             name,
@@ -86,6 +87,7 @@ impl Answer {
             let wishes = one.unmet.iter().filter(|wish| !other.unmet.contains(wish));
             wishes.map(|wish| wish.noun()).collect::<Vec<_>>().join(" and ")
         };
+
         let mut reason = match only_unmet_by(best, other) {
             kept if kept.is_empty() => format!("Better if {}", advantage(best, other, load)),
             kept => format!("Better if you need {kept}"),
@@ -110,6 +112,7 @@ fn reason(judged: &Judged, load: &Load) -> String {
     let until = capacity.last_day.as_ref();
     let until = until.map_or("for over 10,000 years".into(), |day| format!("until {day}"));
     let width = dollars(price_of_width(load));
+
     match (candidate.basis, capacity.node.zip(capacity.burst)) {
         (Basis::NodeIds, Some((node, burst))) => {
             let gain = match bits {
@@ -119,7 +122,8 @@ fn reason(judged: &Judged, load: &Load) -> String {
                 _ => format!("costs {width} less per year to store than a UUID"),
             };
             let nodes = if candidate.has_shard() { "shard" } else { "generator" };
-            let (nodes, each) = (counted(node.available, nodes), rate(burst.sustained_rate, "id"));
+            let nodes = counted(node.available, nodes);
+            let each = rate(burst.sustained_rate, "id");
             let shards = candidate.shards_as_data().map(|shards| {
                 format!(" Each generator can generate ids for any of {}.", counted(shards, "shard"))
             });
@@ -174,11 +178,14 @@ fn reason(judged: &Judged, load: &Load) -> String {
 /// Usually that sentence names a requirement that only the runner-up meets. This function is the
 /// fallback for when there is no such requirement.
 fn advantage(best: &Judged, other: &Judged, load: &Load) -> String {
-    let (ours, theirs) = (&best.candidate, &other.candidate);
+    let ours = &best.candidate;
+    let theirs = &other.candidate;
     let lasts_longer = |one: &Judged, rival: &Judged| {
-        let years_left = |it: &Judged| it.capacity.time.map(|room| room.available - room.needed);
+        let years_left =
+            |judged: &Judged| judged.capacity.time.map(|room| room.available - room.needed);
         rival.capacity.time.is_some() && years_left(one) > years_left(rival)
     };
+
     match theirs.basis {
         Basis::Sequence => "you keep all rows in one database and want strict order".into(),
         Basis::Ranges => "you want short numbers from a ticket server, without a timestamp".into(),
@@ -219,7 +226,9 @@ fn advantage(best: &Judged, other: &Judged, load: &Load) -> String {
 /// Returns a sentence that says how the candidate falls short of `wish`, or gives a workaround.
 fn instead(wish: Wish, judged: &Judged, load: &Load) -> String {
     let Judged { candidate, capacity, collisions, .. } = judged;
-    let (bits, fleet) = (candidate.bits, Fleet::compute(candidate, load));
+    let bits = candidate.bits;
+    let fleet = Fleet::compute(candidate, load);
+
     let store_limit = match wish {
         Wish::Peak => store_limits::of_peak(candidate, load),
         Wish::Machines if capacity.node.is_some_and(|room| room.fits()) => {
@@ -230,6 +239,7 @@ fn instead(wish: Wish, judged: &Judged, load: &Load) -> String {
     if let Some(sentence) = store_limit {
         return sentence;
     }
+
     match wish {
         Wish::JavaScript => format!("Ids have {bits} bits, not 53: send them as strings."),
         Wish::Sorted => "Sort by a timestamp column instead.".into(),
@@ -257,18 +267,20 @@ fn instead(wish: Wish, judged: &Judged, load: &Load) -> String {
         },
         Wish::Risk => format!(
             "The chance of a collision is up to {}: keep a unique index, and retry.",
-            chance(collisions.as_ref().map_or(0.0, |it| it.lifetime_in_peaks))
+            chance(collisions.as_ref().map_or(0.0, |chances| chances.lifetime_in_peaks))
         ),
         Wish::NoCoordination => "All machines must reach one store.".into(),
         Wish::Causal => "An effect can have a smaller id than its cause.".into(),
         Wish::Private | Wish::Unguessable => "Show a second, random id to outsiders.".into(),
         Wish::FromNames => "Keep a table of names and their ids.".into(),
         Wish::Years => format!("Ids end on {}.", capacity.last_day.as_deref().unwrap_or_default()),
-        Wish::Peak if capacity.burst.is_some_and(|it| it.at_once < load.burst as f64) => format!(
-            "A generator can issue {} at once, but a burst has {}.",
-            counted(capacity.burst.map_or(0.0, |it| it.at_once), "id"),
-            amount(load.burst as f64)
-        ),
+        Wish::Peak if capacity.burst.is_some_and(|burst| burst.at_once < load.burst as f64) => {
+            format!(
+                "A generator can issue {} at once, but a burst has {}.",
+                counted(capacity.burst.map_or(0.0, |burst| burst.at_once), "id"),
+                amount(load.burst as f64)
+            )
+        }
         Wish::Peak => {
             let in_process =
                 capacity.burst.map(|burst| (burst.sustained_rate, fleet.needed_rate(load)));

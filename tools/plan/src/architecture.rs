@@ -12,7 +12,7 @@ use crate::spelling::{amount, span};
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Deployment {
-    /// Where ids are made.
+    /// Where ids are generated.
     pub architecture: Architecture,
     /// Requests over the network at the average rate.
     pub requests_per_second: f64,
@@ -44,7 +44,7 @@ impl Deployment {
     pub(crate) fn new(architecture: Architecture, candidate: &Candidate, load: &Load) -> Self {
         let in_database = Self {
             architecture,
-            // The id is a column's default, so the database makes it during the insert.
+            // The id is a column's default, so the database generates it during the insert.
             requests_per_second: 0.0,
             machines: 0.0,
             carries_peak: load.peak <= load.server_rate,
@@ -53,13 +53,15 @@ impl Deployment {
             reveals: "count, rate".into(),
             latency: None,
         };
+
         let fleet =
             Fleet::compute(candidate, &Load { architecture: Some(architecture), ..load.clone() });
+
         // A layout allows only so many ids per tick. Apply this limit only to the recommended
         // architecture, for which the candidate's layout was sized. For any other architecture, the
         // planner would have chosen a different layout.
-        let per_tick =
-            candidate.ids_per_tick().filter(|_| architecture == architecture_for(candidate, load));
+        let is_recommended = architecture == architecture_for(candidate, load);
+        let per_tick = if is_recommended { candidate.ids_per_tick() } else { None };
         let needed = round_up(fleet.busiest_rate * candidate.tick_seconds().unwrap_or(0.0));
         let by_library = Self {
             carries_peak: per_tick.is_none_or(|ids| needed <= ids),
@@ -67,13 +69,14 @@ impl Deployment {
             reveals: reveals(candidate),
             ..in_database.clone()
         };
+
         let has_store = candidate.scheme.is_none() || candidate.basis == Basis::NodeIds;
         let batches = load.rate / load.batch as f64;
         match architecture {
             Architecture::DatabaseSequence => in_database,
             Architecture::ShardedDatabase => Self {
                 carries_peak: load.shards.is_none()
-                    || Fleet::as_wished(load).busiest_rate <= load.server_rate,
+                    || Fleet::for_load(load).busiest_rate <= load.server_rate,
                 failure: "shard down: no ids for its rows".into(),
                 order: "by time".into(),
                 reveals: "time, rate, shard".into(),
@@ -119,6 +122,7 @@ pub(crate) fn architecture_for(candidate: &Candidate, load: &Load) -> Architectu
         && candidate.data_fields().next().is_none()
         && load.database == Database::Postgres
         && Fleet::compute(candidate, load).busiest_rate <= load.server_rate;
+
     match (candidate.basis, load.architecture) {
         (Basis::Sequence, _) => Architecture::DatabaseSequence,
         (Basis::Names(_), _) => Architecture::Embedded,

@@ -101,7 +101,8 @@ impl Candidate {
             None => "number ranges".into(),
             Some(scheme) if self.in_catalog => scheme.name.to_string(),
             Some(scheme) => {
-                let used = scheme.layout.fields().iter().filter(|f| f.kind() != Kind::Unused);
+                let used =
+                    scheme.layout.fields().iter().filter(|field| field.kind() != Kind::Unused);
                 used.map(|field| field.bits().to_string()).collect::<Vec<_>>().join(":")
             }
         }
@@ -143,7 +144,8 @@ impl Candidate {
     }
 
     pub(crate) fn has_tick_in_sign_bit(&self) -> bool {
-        self.layout().is_some_and(|it| it.width() == 64 && it.fields()[0].kind() == Kind::Tick)
+        self.layout()
+            .is_some_and(|layout| layout.width() == 64 && layout.fields()[0].kind() == Kind::Tick)
     }
 
     /// The fields that the caller fills with each id.
@@ -151,7 +153,7 @@ impl Candidate {
         self.layout().into_iter().flat_map(Layout::data_fields)
     }
 
-    /// The number of shards, if the shard is data. Any generator then makes ids for any of them.
+    /// The number of shards, if the shard is data. Any generator can then generate ids for any of them.
     pub(crate) fn shards_as_data(&self) -> Option<f64> {
         let field = self.data_fields().find(|field| field.name().as_str() == "shard")?;
         Some(values_of(field.bits().into()))
@@ -159,12 +161,13 @@ impl Candidate {
 
     /// Whether the shard is the node id, so that each shard has one generator.
     pub(crate) fn has_shard(&self) -> bool {
-        self.layout().is_some_and(|it| it.fields().iter().any(|field| field.kind() == Kind::Shard))
+        self.layout()
+            .is_some_and(|layout| layout.fields().iter().any(|field| field.kind() == Kind::Shard))
     }
 
     /// The number of shards that the load asks for, or `None` if the shard is not the node id.
     pub(crate) fn shards(&self, load: &Load) -> Option<u64> {
-        load.shards.filter(|_| self.has_shard())
+        if self.has_shard() { load.shards } else { None }
     }
 
     /// Whether the generator is a leased counter without time, such as Lamport's clock.
@@ -177,12 +180,12 @@ impl Candidate {
     pub(crate) fn is_logical_clock(&self) -> bool {
         let has_own_line = matches!(self.basis, Basis::NodeIds | Basis::RandomNode(_));
         let has_drift = self.is_one_of(&["hlc"]) || self.drift() >= HLC_DRIFT;
-        let bears_skew = self.timebase().is_none() || has_drift;
-        has_own_line && bears_skew && self.layout().is_some_and(Layout::is_causal)
+        let tolerates_skew = self.timebase().is_none() || has_drift;
+        has_own_line && tolerates_skew && self.layout().is_some_and(Layout::is_causal)
     }
 
-    /// Whether a ticket server can make these ids. It observes no id, and leases any node id instead of
-    /// a shard's.
+    /// Whether a ticket server can generate these ids. A server cannot observe other ids, and it leases
+    /// an arbitrary node id instead of a shard's.
     pub(crate) fn can_be_served(&self, load: &Load) -> bool {
         let must_observe = load.wants(Wish::Causal) && self.is_logical_clock();
         !must_observe && self.shards(load).is_none()
@@ -201,9 +204,14 @@ impl Candidate {
     /// Returns how many ids one generator can issue in a tick, or `None` if no sequence field
     /// limits that number.
     pub(crate) fn ids_per_tick(&self) -> Option<f64> {
-        let counts = matches!(self.basis, Basis::NodeIds | Basis::RandomNode(_));
-        let layout = self.layout().filter(|_| counts && self.timebase().is_some())?;
-        // Unless it asks for a batch, each call then takes a whole tick. `nano128` has enough of them.
+        let has_node_id = matches!(self.basis, Basis::NodeIds | Basis::RandomNode(_));
+        if !has_node_id || self.timebase().is_none() {
+            return None;
+        }
+        let layout = self.layout()?;
+
+        // In some layouts, each call uses up a whole tick unless it asks for a batch. That does not
+        // limit `nano128`, because its ticks are so short.
         let takes_ticks = !self.in_catalog && layout.counted() != *layout;
         let sequence_bits = if takes_ticks { 0 } else { layout.sequence_bits() };
         Some(values_of(sequence_bits + self.settings.block_bits))
@@ -211,7 +219,10 @@ impl Candidate {
 
     /// Returns how many generators can run at the same time, or `None` if they need no node ids.
     pub(crate) fn max_generators(&self) -> Option<f64> {
-        let layout = self.layout().filter(|_| self.basis == Basis::NodeIds)?;
+        if self.basis != Basis::NodeIds {
+            return None;
+        }
+        let layout = self.layout()?;
         Some(values_of(layout.node_bits().saturating_sub(self.settings.block_bits)))
     }
 }

@@ -60,7 +60,7 @@ pub struct Room {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Burst {
-    /// Ids a second, for any length of time.
+    /// The rate that the generator can sustain indefinitely, in ids per second.
     pub sustained_rate: f64,
     /// How many ids an idle generator can issue at once. It can use the current tick, and borrow
     /// from as many future ticks as the allowed drift covers.
@@ -83,11 +83,13 @@ impl Capacity {
                 .scaled(tick / YEAR_SECONDS)
         });
         let counter = Counter::compute(candidate, load, today);
+
         let last_day = |rate: f64| {
             let by_time =
                 time.map(|room| (room.available - room.needed + load.years) * YEAR_SECONDS);
             day_after(today, by_time.or(counter.map(|counter| counter.seconds_left(rate)))?)
         };
+
         let per_tick = candidate.ids_per_tick().zip(candidate.timebase());
         let needed = |tick| fleet.ids_per_tick(load, tick, candidate.drift());
         Self {
@@ -123,10 +125,12 @@ impl Room {
 
 impl Burst {
     fn compute(candidate: &Candidate, busiest_rate: f64, peak: f64) -> Option<Self> {
-        let (per_tick, base) = (candidate.ids_per_tick()?, candidate.timebase()?);
+        let per_tick = candidate.ids_per_tick()?;
+        let base = candidate.timebase()?;
         let borrowed = base.ticks_in(candidate.drift()) as f64;
         let sustained_rate = per_tick * 1e9 / base.tick_nanos() as f64;
         let at_once = per_tick * (borrowed + 1.0);
+
         // Compute how long the generator can keep up with `rate`.
         //
         // Above the sustained rate, the generator gets further ahead of the clock with each tick.

@@ -27,7 +27,7 @@ pub struct Claim {
     pub agrees: bool,
 }
 
-/// The example's load: a million 128-bit ids a second from a central service. Each request fetches
+/// The example's load: a million 128-bit ids per second from a central service. Each request fetches
 /// one id, and rows are kept for a year. A request costs $0.0001.
 #[must_use]
 pub fn load() -> Load {
@@ -45,17 +45,21 @@ pub fn load() -> Load {
 #[must_use]
 pub fn claims() -> Vec<Claim> {
     let Load { rate, prices, .. } = load();
-    let (monthly_ids, yearly_ids) = (rate * MONTH_SECONDS, rate * YEAR_SECONDS);
+    let monthly_ids = rate * MONTH_SECONDS;
+    let yearly_ids = rate * YEAR_SECONDS;
+
     let requests = monthly_ids / 1e6 * prices.million_requests;
     let storage = |bytes: f64| yearly_ids * bytes / 1e9 * prices.gigabyte_month;
     let stored = |bytes: u8| format!("{} ids × {bytes} B × $0.10 a GB", amount(yearly_ids));
     let development = 200.0 * 100.0 / 12.0;
     let total = requests + storage(16.0) + development;
+
     let years = |bits, tick: f64| values_of(bits) * tick / YEAR_SECONDS;
     let claim = |figure, stated: f64, computed: f64, arithmetic: &str| {
         let agrees = (stated / computed - 1.0).abs() < 0.02;
         Claim { figure, stated, computed, arithmetic: arithmetic.into(), agrees }
     };
+
     vec![
         claim("requests, $ a month", 2_592.0, requests, "1 million × 2,592,000 s × $0.0001"),
         claim("id size and storage, $ a month", 200.0 + 360.0, storage(16.0), &stored(16)),

@@ -21,8 +21,8 @@ use crate::wish::Wish;
 /// With fewer random bits, an id counts as guessable.
 const UNGUESSABLE_BITS: u32 = 48;
 
-/// The schemes that the plan never recommends. They serve the ids of other systems, or another scheme
-/// does the same better. Every other entry of the catalog is a candidate.
+/// The schemes that the plan never recommends. They exist for compatibility with other systems, or
+/// another scheme does the same job better. Every other entry of the catalog is a candidate.
 const NOT_RECOMMENDED: [&str; 11] = [
     "twitter",
     "discord",
@@ -56,7 +56,8 @@ impl Judged {
         let capacity = Capacity::compute(&candidate, load, today);
         let collisions = Collisions::compute(&candidate, load);
         let mut judged = Self { candidate, capacity, collisions, unmet: Vec::new() };
-        judged.unmet = load.wishes.iter().copied().filter(|&it| !judged.meets(it, load)).collect();
+        judged.unmet =
+            load.wishes.iter().copied().filter(|&wish| !judged.meets(wish, load)).collect();
         judged
     }
 
@@ -76,9 +77,11 @@ impl Judged {
             }
             Wish::Sharded => {
                 candidate.has_shard()
-                    || candidate.shards_as_data() >= load.shards.map(|it| it as f64)
+                    || candidate.shards_as_data() >= load.shards.map(|shards| shards as f64)
             }
-            Wish::Risk => collisions.as_ref().is_none_or(|it| it.lifetime_in_peaks <= load.risk),
+            Wish::Risk => {
+                collisions.as_ref().is_none_or(|chances| chances.lifetime_in_peaks <= load.risk)
+            }
             Wish::NoCoordination => collisions.is_some() || load.machines == 1,
             Wish::Causal => basis == Basis::Sequence || candidate.is_logical_clock(),
             Wish::Private => matches!(basis, Basis::Random(_)) && candidate.timebase().is_none(),
@@ -110,11 +113,15 @@ impl Judged {
 /// ranges.
 pub(crate) fn ranking(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Judged> {
     let candidates = candidates(catalog, load, today).into_iter();
-    let mut ranking: Vec<_> = candidates.map(|it| Judged::new(it, load, today)).collect();
+    let mut ranking: Vec<_> =
+        candidates.map(|candidate| Judged::new(candidate, load, today)).collect();
+
     // If two candidates both run out of ids too early, prefer the one that lasts longer.
-    let early_end =
-        |it: &Judged| it.capacity.last_day.clone().filter(|_| it.unmet.contains(&Wish::Years));
-    ranking.sort_by_key(|it| (it.unmet.clone(), Reverse(early_end(it))));
+    let early_end = |judged: &Judged| {
+        let ends_early = judged.unmet.contains(&Wish::Years);
+        if ends_early { judged.capacity.last_day.clone() } else { None }
+    };
+    ranking.sort_by_key(|judged| (judged.unmet.clone(), Reverse(early_end(judged))));
     ranking
 }
 
@@ -126,9 +133,9 @@ pub(crate) fn ranking(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Ju
 ///    candidate that misses only `Wish::JavaScript` also qualifies;
 /// 3. the next candidate in the ranking.
 pub(crate) fn runner_up<'a>(best: &Judged, ranking: &'a [Judged]) -> Option<&'a Judged> {
-    let others = || ranking.iter().filter(|it| it.candidate.name() != best.candidate.name());
+    let others = || ranking.iter().filter(|other| other.candidate.name() != best.candidate.name());
     let keeps_wish =
-        |other: &&Judged| best.unmet.first().is_some_and(|it| !other.unmet.contains(it));
+        |other: &&Judged| best.unmet.first().is_some_and(|wish| !other.unmet.contains(wish));
     let is_other_kind = |other: &&Judged| {
         let has_other_width = other.candidate.is_wide() != best.candidate.is_wide();
         // JavaScript's limit of 53 bits is easy to work around by sending ids as strings. So a
@@ -136,6 +143,7 @@ pub(crate) fn runner_up<'a>(best: &Judged, ranking: &'a [Judged]) -> Option<&'a 
         (other.unmet == best.unmet && has_other_width)
             || (best.unmet.is_empty() && other.unmet == [Wish::JavaScript])
     };
+
     let suits = |other: &&Judged| other.unmet.is_empty() || other.only_overloads_store();
     others()
         .filter(keeps_wish)
@@ -178,17 +186,21 @@ fn candidates(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Candidate>
         // Instagram's ids overflow a signed 64-bit integer in 2046, so prefer a custom layout,
         // which has a recent epoch.
         let one_for_each_shard = designed.chain(named(&["instagram"]));
-        // Outside the database, those need a process for each shard, and a shard as data does not.
-        let (in_database, in_processes): (Vec<_>, _) = one_for_each_shard
-            .partition(|it| architecture_for(it, load) == Architecture::ShardedDatabase);
-        let sharded = named(&["sharded"]).into_iter().map(|it| with_block(it, load));
+        // Outside the database, these layouts need one process per shard. Layouts that take the
+        // shard as data do not, so they rank higher in that case.
+        let (in_database, in_processes): (Vec<_>, _) = one_for_each_shard.partition(|candidate| {
+            architecture_for(candidate, load) == Architecture::ShardedDatabase
+        });
+        let sharded = named(&["sharded"]).into_iter().map(|candidate| with_block(candidate, load));
         let others = widths.iter().filter_map(|&bits| design_with_shard_as_data(load, today, bits));
         let as_data = sharded.chain(others.map(Candidate::of_scheme)).collect();
         [in_database, as_data, in_processes].concat()
     } else {
-        let usual = named(&["snowflake", "js53"]).into_iter().map(|it| with_block(it, load));
+        let usual =
+            named(&["snowflake", "js53"]).into_iter().map(|candidate| with_block(candidate, load));
         usual.chain(named(&["sonyflake-v2"])).chain(designed).collect()
     };
+
     let uuid = named(&[if load.wants(Wish::Unguessable) { "uuid-v4" } else { "uuid-v7" }]);
     let wide = named(&["uuid-v7", "nano128", "uuid-v4", "hlc"]);
     let groups = match load.bits {
@@ -198,16 +210,17 @@ fn candidates(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Candidate>
     };
     let mut all = groups.concat();
 
-    let is_new = |it: &Candidate| !all.iter().any(|known| known.scheme == it.scheme);
+    let is_new = |candidate: &Candidate| !all.iter().any(|known| known.scheme == candidate.scheme);
     let others = catalog.iter().map(Candidate::of_entry).filter(is_new);
-    let mut others: Vec<_> = others.filter(|it| is_worth_judging(it, load)).collect();
-    // Of two that give way, the one with causal order comes before the one from names.
-    others.sort_by_key(|it| !it.is_logical_clock());
+    let mut others: Vec<_> = others.filter(|candidate| is_worth_judging(candidate, load)).collect();
+    // If the unmet requirements are the same, prefer a logical clock to name-based ids.
+    others.sort_by_key(|candidate| !candidate.is_logical_clock());
     all.extend(others);
+
     for bits in widths {
         all.extend([Basis::Sequence, Basis::Ranges].map(|basis| Candidate::numbers(basis, bits)));
     }
-    all.retain(|it| it.timebase().is_none_or(|base| base.epoch() <= today));
+    all.retain(|candidate| candidate.timebase().is_none_or(|base| base.epoch() <= today));
     all
 }
 
@@ -247,7 +260,8 @@ mod tests {
     fn a_new_entry_of_the_catalog_is_a_candidate() {
         let catalog = [idgen_snowflake::CATALOG, &[Yitter::ENTRY]].concat();
         let found = candidates(&catalog, &Load::new(1.0), UnixTime::from_seconds(1_767_225_600));
-        let names: Vec<_> = found.iter().filter(|it| it.in_catalog).map(Candidate::name).collect();
+        let names: Vec<_> =
+            found.iter().filter(|candidate| candidate.in_catalog).map(Candidate::name).collect();
         assert_eq!(names, ["snowflake", "js53", "yitter"]);
     }
 }

@@ -34,7 +34,7 @@ pub struct Collisions {
     pub per_tick: Option<f64>,
     /// The chance of at least one collision during the planned years, at the average rate.
     pub lifetime: f64,
-    /// Like `lifetime`, but assumes that all ids are made at the peak rate. Unlike `lifetime`, it
+    /// Like `lifetime`, but assumes that all ids are generated at the peak rate. Unlike `lifetime`, it
     /// leaves out pairs of ids that cannot collide because they come from the same generator.
     pub lifetime_in_peaks: f64,
     /// The number of draws after which the chance of a collision reaches one in a million, at the
@@ -81,7 +81,7 @@ impl Collisions {
     }
 
     /// The chances for ids that can collide only within a tick. Ids arrive independently (a Poisson
-    /// process), so even a slow load sometimes makes two ids in the same tick.
+    /// process), so even a slow load sometimes generates two ids in the same tick.
     fn within_ticks(
         scheme: String,
         random_bits: u32,
@@ -103,6 +103,7 @@ impl Collisions {
             x @ ..1e-5 => x / 2.0 - x * x / 3.0,
             x => 1.0 - x.ln_1p() / x,
         };
+
         let lifetime = |rate: f64, share: f64| -(-hazard(rate) * share * load.total_ids()).exp_m1();
         Self {
             scheme,
@@ -135,6 +136,7 @@ pub fn birthday(draws: f64, values: f64) -> f64 {
     if draws > values {
         return 1.0;
     }
+
     let log_of_no_collision = if draws <= f64::from(FEW_DRAWS) {
         let earlier = (1..FEW_DRAWS).map(f64::from).take_while(|&k| k < draws);
         earlier.map(|k| (-k / values).ln_1p()).sum()
@@ -156,7 +158,8 @@ pub fn birthday(draws: f64, values: f64) -> f64 {
 /// ```
 #[must_use]
 pub fn draws_until(chance: f64, values: f64) -> f64 {
-    let (mut too_few, mut enough) = (1.0, values + 1.0);
+    let mut too_few = 1.0;
+    let mut enough = values + 1.0;
     loop {
         let middle = f64::midpoint(too_few, enough).floor();
         if !(too_few < middle && middle < enough) {
@@ -191,7 +194,7 @@ mod tests {
 
     #[test]
     fn a_slow_load_still_has_ticks_with_two_ids() {
-        // At one id a second, a given millisecond holds a pair of ids with a chance of 0.001² / 2.
+        // At one id per second, a given millisecond holds a pair of ids with a chance of 0.001² / 2.
         // Ten years have 3.156e11 ms, which gives 157,788 pairs. Each pair collides with a chance
         // of 2^-32.
         let found = Collisions::within_ticks(String::new(), 32, 0.001, 1.0, &Load::new(1.0));

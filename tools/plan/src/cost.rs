@@ -72,6 +72,7 @@ impl Cost {
         };
         let terms = terms_with(key, architecture, load);
         let total = sum(&terms);
+
         let larger_batches =
             Load { batch: (load.batch * 10).clamp(1_000, MAX_BATCH), ..load.clone() };
         let one_year = Load { keep_years: Some(1.0), ..load.clone() };
@@ -83,11 +84,13 @@ impl Cost {
             (batches.as_str(), terms_with(key, architecture, &larger_batches)),
             ("keeping rows for a year", terms_with(key, architecture, &one_year)),
         ];
+
         let savings = changes.iter().map(|(name, changed)| Term {
             name: (*name).into(),
             arithmetic: format!("{} - {}", dollars(total), dollars(sum(changed))),
             dollars_per_year: total - sum(changed),
         });
+
         Self {
             key,
             size: key.size(load.database),
@@ -101,7 +104,7 @@ impl Cost {
 
     /// The part of the yearly cost that is storage.
     pub(crate) fn storage_dollars(&self) -> f64 {
-        self.keys.iter().find(|it| it.key == self.key).map_or(0.0, |it| it.dollars_per_year)
+        self.keys.iter().find(|cost| cost.key == self.key).map_or(0.0, |cost| cost.dollars_per_year)
     }
 }
 
@@ -121,7 +124,7 @@ pub(crate) fn price_of_width(load: &Load) -> f64 {
 
 /// The dollars a year for a store of node ids: its machines and its writes.
 pub(crate) fn price_of_store(load: &Load) -> f64 {
-    let writes = Fleet::as_wished(load).store_writes_per_second;
+    let writes = Fleet::for_load(load).store_writes_per_second;
     (writes / load.server_rate).ceil() * machine_year(load)
         + writes * YEAR_SECONDS / 1e6 * load.prices.million_requests
 }

@@ -15,7 +15,7 @@ use crate::spelling::day;
 /// Tick lengths, finest first. A longer tick sorts less exactly, but can save bits.
 pub(crate) const TICK_MILLIS: [u64; 4] = [1, 10, 100, 1_000];
 
-/// Even a quiet generator gets 16 ids a tick, because requests come in bursts.
+/// Even a quiet generator gets 16 ids per tick, because requests come in bursts.
 const MIN_SEQUENCE_BITS: u32 = 4;
 
 /// The time field gets no more spare bits once it lasts this many years, or twice the planned
@@ -38,16 +38,21 @@ pub(crate) fn design(load: &Load, today: UnixTime, bits: u32) -> Option<Scheme> 
         let [node, sequence] = needed_bits(load, tick);
         let left = bits.saturating_sub(node + sequence);
         let timebase = Timebase::new(epoch, tick);
+
         if time_bits(load.years) <= left {
             let ample = time_bits(AMPLE_YEARS.max(2.0 * load.years));
-            // Rows keep their logical shard for good, so the number of shards never grows.
+            // A row's logical shard never changes, so the number of shards never grows.
             let most = [ample, if load.shards.is_some() { node } else { bits }, bits];
             let fields = with_spare_bits([time_bits(load.years), node, sequence], bits, most);
             return scheme(load, fields, timebase);
         }
         too_short.extend(scheme(load, [left, node, sequence], timebase));
     }
-    too_short.into_iter().filter(|it| !it.has_ended(today)).max_by_key(|it| it.capacity().last)
+
+    too_short
+        .into_iter()
+        .filter(|scheme| !scheme.has_ended(today))
+        .max_by_key(|scheme| scheme.capacity().last)
 }
 
 /// Designs a layout whose lowest bits take the shard as data, as those of `sharded` do.
@@ -66,7 +71,7 @@ pub(crate) fn design_with_shard_as_data(load: &Load, today: UnixTime, bits: u32)
 
 /// The bits that the load needs for the node id and for the sequence.
 pub(crate) fn needed_bits(load: &Load, tick: Duration) -> [u32; 2] {
-    let fleet = Fleet::as_wished(load);
+    let fleet = Fleet::for_load(load);
     let sequence = bits_for(fleet.ids_per_tick(load, tick, DEFAULT_DRIFT));
     [bits_for(fleet.node_ids).max(1), sequence.max(MIN_SEQUENCE_BITS)]
 }

@@ -11,7 +11,7 @@ use crate::load::{Architecture, Load};
 /// If a process stops renewing its lease, the store by default frees its node id after this time.
 const TIME_TO_LIVE_SECONDS: f64 = 60.0;
 
-/// A ticket server must make a batch within this time. That is half of its default `max-wait`, because
+/// A ticket server must generate a batch within this time. That is half of its default `max-wait`, because
 /// other requests take turns with it.
 const BATCH_SECONDS: f64 = 2.5;
 
@@ -19,7 +19,7 @@ const BATCH_SECONDS: f64 = 2.5;
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Fleet {
-    /// Processes, ticket servers or shards that make ids at the same time.
+    /// Processes, ticket servers or shards that generate ids at the same time.
     pub generators: f64,
     /// Extra generators during a deployment.
     pub surge: f64,
@@ -45,7 +45,7 @@ impl Fleet {
         self.node_ids <= available - (available / 2.0).floor()
     }
 
-    /// The ids a second that one generator must be able to make.
+    /// Returns the rate that one generator must sustain, in ids per second.
     pub(crate) fn needed_rate(&self, load: &Load) -> f64 {
         match load.architecture {
             Some(Architecture::TicketServer) => {
@@ -65,13 +65,13 @@ impl Fleet {
     /// Computes the fleet for a candidate. If the load has shards, each shard counts as one
     /// generator, but only if the candidate's layout has a shard field.
     pub(crate) fn compute(candidate: &Candidate, load: &Load) -> Self {
-        let architecture = load.architecture.filter(|_| candidate.can_be_served(load));
-        Self::as_wished(&Load { shards: candidate.shards(load), architecture, ..load.clone() })
+        let architecture = if candidate.can_be_served(load) { load.architecture } else { None };
+        Self::for_load(&Load { shards: candidate.shards(load), architecture, ..load.clone() })
     }
 
     /// Computes the fleet from the load alone. Unlike `compute`, this assumes that the scheme has a
     /// shard field if the load asks for shards.
-    pub(crate) fn as_wished(load: &Load) -> Self {
+    pub(crate) fn for_load(load: &Load) -> Self {
         let generators = match (load.shards, load.architecture) {
             (Some(shards), _) => shards as f64,
             (None, Some(Architecture::TicketServer)) => load.ticket_servers(),
@@ -79,6 +79,7 @@ impl Fleet {
         };
         let is_served =
             load.shards.is_none() && load.architecture == Some(Architecture::TicketServer);
+
         // A shard keeps its number through deployments and restarts.
         let (surge, restarts_per_second) = match load.shards {
             Some(_) => (0.0, 0.0),
@@ -89,6 +90,7 @@ impl Fleet {
         };
         let blocked_seconds = TIME_TO_LIVE_SECONDS.max(load.window_seconds);
         let [surge, blocked] = [surge, restarts_per_second * blocked_seconds].map(round_up);
+
         // One ticket server is a spare, so the others must handle the peak without it.
         let working = generators - f64::from(is_served);
         Self {

@@ -27,7 +27,7 @@ pub(crate) const DEFAULT_WINDOW_SECONDS: f64 = 10.0;
 pub struct Load {
     /// The average rate across all machines, in ids per second: 1e-9 to 1e12.
     pub rate: f64,
-    /// Ids a second at the busiest time: from `rate` to 1e12, by default `rate`.
+    /// The peak rate, in ids per second: from `rate` to 1e12, by default `rate`.
     pub peak: f64,
     /// The maximum number of machines or containers that run at once: 1 to 1e10, by default 1.
     pub machines: u64,
@@ -41,7 +41,7 @@ pub struct Load {
     /// integer columns, in which an id can use one bit less. With 128, the planner prefers 128-bit
     /// ids.
     pub bits: Option<u32>,
-    /// Further demands on the ids.
+    /// Further requirements for the ids.
     pub wishes: Vec<Wish>,
     /// The acceptable chance of at least one collision during `years`: 0 to 1, by default 0.001.
     pub risk: f64,
@@ -55,7 +55,7 @@ pub struct Load {
     pub restarts: Option<f64>,
     /// The length of a lease's window: 0.1 to 86,400 seconds, by default 10.
     pub window_seconds: f64,
-    /// Where ids are made, if that is decided already.
+    /// Where ids are generated, if that is decided already.
     pub architecture: Option<Architecture>,
     /// Ids in one request to a ticket server: 1 to 1e6, by default 1,000.
     pub batch: u64,
@@ -87,7 +87,7 @@ pub struct Prices {
     pub machine_hour: f64,
 }
 
-/// Where ids are made.
+/// Where ids are generated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -167,6 +167,7 @@ impl Load {
         load.wishes.extend(load.shards.map(|_| Wish::Sharded));
         load.wishes.extend(load.architecture.map(|_| Wish::Architecture));
         load.wishes.extend(Wish::IMPLIED);
+
         load.wishes.sort_by(|one, other| other.cmp(one));
         load.wishes.dedup();
         Ok(load)
@@ -196,6 +197,7 @@ impl Load {
             ("request price", self.prices.million_requests, 0.0, 1e9),
             ("machine price", self.prices.machine_hour, 0.0, 1e9),
         ];
+
         for (name, value, least, most) in limits {
             if !(least..=most).contains(&value) {
                 let [value, least, most] = [value, least, most].map(amount);
@@ -203,6 +205,7 @@ impl Load {
                 return Err(LoadError(message));
             }
         }
+
         if self.peak < self.rate {
             let [peak, rate] = [self.peak, self.rate].map(amount);
             return Err(LoadError(format!(

@@ -80,8 +80,8 @@ impl<'a> Planner<'a> {
         Self { file, ..self }
     }
 
-    /// Recommends a scheme. If no scheme meets every wish, [`Answer::gives_way`] lists the unmet
-    /// wishes.
+    /// Recommends a scheme. If no scheme meets all requirements, [`Answer::gives_way`] lists the
+    /// unmet ones.
     ///
     /// # Errors
     /// Returns an error if a field of the load is outside its documented range.
@@ -108,6 +108,7 @@ impl<'a> Planner<'a> {
             let message = format!("the epoch {epoch} is after {today}; choose an earlier epoch");
             return Err(LoadError(message));
         }
+
         let entry = self.catalog.iter().find(|entry| entry.scheme == scheme);
         let candidate = entry.map_or_else(|| Candidate::of_scheme(scheme), Candidate::of_entry);
         let judged = Judged::new(Candidate { settings, ..candidate }, &load, self.today);
@@ -119,6 +120,7 @@ impl<'a> Planner<'a> {
         let candidate = &best.candidate;
         let answer = Answer::new(best, &load);
         let fleet = Fleet::compute(candidate, &load);
+
         // A shard has a fixed node id, which a reserve could set aside.
         let has_reserve = candidate.shards(&load).is_none()
             && best.capacity.node.is_none_or(|room| fleet.has_room_for_reserve(room.available));
@@ -126,10 +128,11 @@ impl<'a> Planner<'a> {
             let mut deployment = Deployment::new(architecture, candidate, &load);
             if architecture == answer.architecture {
                 deployment.carries_peak &=
-                    ![Wish::Peak, Wish::Machines].iter().any(|it| best.unmet.contains(it));
+                    ![Wish::Peak, Wish::Machines].iter().any(|wish| best.unmet.contains(wish));
             }
             deployment
         };
+
         Plan {
             checked: false,
             runner_up: runner_up(best, ranking).map(|other| Answer::runner_up(best, other, &load)),
@@ -155,11 +158,12 @@ impl<'a> Planner<'a> {
 
     fn collisions_of_others(&self, answer: &str, load: &Load) -> Vec<Collisions> {
         let all = self.catalog.iter().map(Candidate::of_entry);
-        let usual = all.filter(|it| it.is_one_of(&["uuid-v4", "uuid-v7", "ulid"]));
+        let usual = all.filter(|candidate| candidate.is_one_of(&["uuid-v4", "uuid-v7", "ulid"]));
         let integer =
             Collisions::among("random integer".into(), load.integer_bits(), load.total_ids());
-        let chances = usual.filter_map(|it| Collisions::compute(&it, load)).chain([integer]);
-        chances.filter(|it| it.scheme != answer).collect()
+        let chances =
+            usual.filter_map(|candidate| Collisions::compute(&candidate, load)).chain([integer]);
+        chances.filter(|chances| chances.scheme != answer).collect()
     }
 
     /// Plans the layout that follows an old one, with ids that the old one cannot have issued.
@@ -193,13 +197,19 @@ impl<'a> Planner<'a> {
 impl Plan {
     /// Whether the load is sharded, and the chosen scheme has the shard as its node id.
     pub(crate) fn has_generator_for_each_shard(&self) -> bool {
-        self.answer.scheme.and_then(|it| Candidate::of_scheme(it).shards(&self.load)).is_some()
+        self.answer
+            .scheme
+            .and_then(|scheme| Candidate::of_scheme(scheme).shards(&self.load))
+            .is_some()
     }
 
     /// Records the median time to get one id in an architecture. `method` says what was measured.
     pub fn set_latency(&mut self, architecture: Architecture, median: Duration, method: &str) {
-        if let Some(it) = self.architectures.iter_mut().find(|it| it.architecture == architecture) {
-            it.latency = Some(Latency { seconds: median.as_secs_f64(), method: method.into() });
+        if let Some(deployment) =
+            self.architectures.iter_mut().find(|deployment| deployment.architecture == architecture)
+        {
+            deployment.latency =
+                Some(Latency { seconds: median.as_secs_f64(), method: method.into() });
         }
     }
 

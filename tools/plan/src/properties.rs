@@ -27,13 +27,13 @@ pub fn schemes_table(catalog: &[Entry], sample: &dyn Fn(&Entry) -> Vec<u128>) ->
     table(catalog, &head, &|entry| {
         let scheme = &entry.scheme;
         let capacity = scheme.capacity();
-        let made = entry.generates().then(|| sample(entry)).or_else(|| sample_with_data(scheme));
+        let sampled = entry.generates().then(|| sample(entry)).or_else(|| sample_with_data(scheme));
         vec![
             scheme.layout.width().to_string(),
             text(entry),
-            made.as_deref().map_or("none".into(), |words| order(entry, words)),
-            made.as_deref().map_or("set by its name", guess).into(),
-            reveals(entry, made.as_deref().unwrap_or_default()),
+            sampled.as_deref().map_or("none".into(), |words| order(entry, words)),
+            sampled.as_deref().map_or("set by its name", guess).into(),
+            reveals(entry, sampled.as_deref().unwrap_or_default()),
             needs(entry),
             match capacity.ids_per_second {
                 Some(rate) if scheme.layout.payload_bits() == 0 || has_data(scheme) => {
@@ -93,7 +93,8 @@ fn has_data(scheme: &Scheme) -> bool {
     scheme.layout.data_fields().next().is_some()
 }
 
-/// Consecutive ids of a scheme whose caller gives data, here 0. Its entry has no generator.
+/// Consecutive ids of a scheme with data fields, which are set to 0. The scheme's catalog entry
+/// has no generator.
 fn sample_with_data(scheme: &Scheme) -> Option<Vec<u128>> {
     if !has_data(scheme) {
         return None;

@@ -7,7 +7,7 @@ use crate::load::{LoadError, YEAR_SECONDS};
 /// Reads a number that is not negative: `300`, `10,000`, `200k`, `1.5 million`, `1e9`, `25%`.
 ///
 /// # Errors
-/// If the text is no such number. A decimal comma is refused, so that `1,5` is never read as 15.
+/// If the string is not such a number. A decimal comma is refused, so that `1,5` is never read as 15.
 pub fn parse_number(text: &str) -> Result<f64, LoadError> {
     let text = text.trim().trim_start_matches('$').to_lowercase();
     number(&text).ok_or_else(|| expected("a number such as 300, 10,000, 0.5 or 2M"))
@@ -30,24 +30,27 @@ pub fn parse_count(text: &str) -> Result<u64, LoadError> {
 /// `200M uploads/day`, `5k daily orders`. A number alone is per second.
 ///
 /// # Errors
-/// If the text is no such rate.
+/// If the string is not such a rate.
 pub fn parse_rate(text: &str) -> Result<f64, LoadError> {
     const ROUGHLY: [&str; 8] =
         ["~", "≈", "about ", "around ", "roughly ", "approx. ", "approximately ", "up to "];
     const ADVERBS: [(&str, &str); 5] =
         [("hourly", "h"), ("daily", "d"), ("weekly", "w"), ("monthly", "mo"), ("yearly", "y")];
+
     let text = text.trim().to_lowercase();
     let text = ROUGHLY.iter().find_map(|word| text.strip_prefix(word)).unwrap_or(&text);
     check_point(text)?;
+
     let separators = ["/", " per ", " a ", " an ", " every ", " each "];
     let parts = separators.iter().find_map(|separator| text.split_once(separator));
     let adverb = ADVERBS.iter().find(|(adverb, _)| text.split(' ').any(|word| word == *adverb));
     let (count, span) = match (parts, adverb) {
         (Some((count, span)), None) => (things(count), span),
         (None, Some((adverb, span))) => (things(&text.replacen(adverb, "", 1)), *span),
-        // Other things need a span: `200M uploads` is hardly meant per second.
+        // Any other noun needs a time unit, because `200M uploads` is unlikely to mean per second.
         _ => (number(without_suffix(text, &["qps", "rps", "tps", "ids", "id", "rows"])), "s"),
     };
+
     let rate = count.zip(seconds(span.trim())).map(|(count, seconds)| count / seconds);
     rate.filter(|rate| rate.is_finite())
         .ok_or_else(|| expected("a rate such as 200k/s, 50/min or '3 million uploads a day'"))
@@ -68,29 +71,32 @@ fn things(text: &str) -> Option<f64> {
         word.chars().all(|letter| letter.is_alphabetic() || letter == '-')
             && !UNITS.contains(&word.trim_end_matches('s'))
     };
+
     (1..=words.len()).rev().find_map(|length| {
-        let (figure, nouns) = (words[..length].join(" "), &words[length..]);
+        let figure = words[..length].join(" ");
+        let nouns = &words[length..];
         let figure = without_suffix(&figure, &["+", "ids", "rows"]);
         let has_factor = figure.ends_with(char::is_alphabetic);
         let fits = nouns.split_last().is_none_or(|(last, others)| {
             (SINGULARS.contains(last) || (last.len() > 3 || *last == "ids") && last.ends_with('s'))
                 && (has_factor || others.iter().all(|word| *word == "new"))
         });
-        number(figure).filter(|_| fits && nouns.iter().all(is_noun))
+        if fits && nouns.iter().all(is_noun) { number(figure) } else { None }
     })
 }
 
 /// Reads a span of time and returns it in years: `15`, `15y`, `18 months`, `90d`.
 ///
 /// # Errors
-/// If the text is no such span. The unit `m` is refused: it may mean minutes or months.
+/// If the string is not such a span. The unit `m` is refused: it may mean minutes or months.
 pub fn parse_years(text: &str) -> Result<f64, LoadError> {
     let text = text.trim().to_lowercase();
     let years = scaled(&text, 0).or_else(|| Some(seconds(&text)? / YEAR_SECONDS));
     years.ok_or_else(|| expected("years such as 15, or a span such as 90d or '18 months'"))
 }
 
-/// Refuses `1.000` and `2.500`, which are thousands in many countries. A fraction has no last 0.
+/// Rejects `1.000` and `2.500`, in which many countries read the point as a thousands separator. A
+/// real fraction would not end in 0.
 fn check_point(text: &str) -> Result<(), LoadError> {
     let figure = text.trim().split([' ', '/']).next().unwrap_or_default();
     let (whole, fraction) = figure.split_once('.').unwrap_or_default();
@@ -137,8 +143,8 @@ fn seconds(text: &str) -> Option<f64> {
     let (digits, unit) = split_unit(text);
     let text = if digits.is_empty() { &format!("1{unit}") } else { text };
     // Here a comma is never a decimal point, and `m` could mean months.
-    let is_doubtful = text.contains(',') || unit == "m";
-    let other_form = || duration::parse(text).ok().filter(|_| !is_doubtful);
+    let is_ambiguous = text.contains(',') || unit == "m";
+    let other_form = || if is_ambiguous { None } else { duration::parse(text).ok() };
     duration::seconds(text).or_else(|| Some(other_form()?.as_secs_f64()))
 }
 
@@ -158,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn doubtful_rates_are_refused() {
+    fn ambiguous_rates_are_rejected() {
         for text in "|k|1,5M|0,500|1.000,5|-1|nan|inf|1e999|5/m|5/0s|5/|5 qps/day|５".split('|') {
             assert!(parse_rate(text).is_err(), "{text}");
         }

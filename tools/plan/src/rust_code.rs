@@ -11,7 +11,7 @@ const REMOTE_STORE: &str = "idgen::store::RemoteStore::connect(&store_url)?";
 
 const GENERATE: &str = "let id = ids.generate()?;";
 
-/// Rust that makes an id of a scheme that needs no node id.
+/// Returns Rust code that generates an id of a scheme that needs no node id.
 pub(crate) fn without_store(candidate: &Candidate) -> Option<String> {
     let scheme = type_path(candidate)?;
     Some(match candidate.basis {
@@ -28,13 +28,16 @@ pub(crate) fn without_store(candidate: &Candidate) -> Option<String> {
     })
 }
 
-/// Rust that makes an id with a leased node id. Several machines lease from a server, and a single
-/// machine leases from a folder. `file` is the configuration file, if the scheme needs one.
+/// Returns Rust code that generates an id with a leased node id. Several machines lease from a
+/// server, and a single machine leases from a folder.
+///
+/// `file` is the configuration file, if the scheme needs one.
 pub(crate) fn leased(candidate: &Candidate, file: Option<&str>, load: &Load) -> String {
-    let scheme = type_path(candidate).filter(|_| file.is_none());
+    let scheme = if file.is_none() { type_path(candidate) } else { None };
     let file = file.unwrap_or_default();
     let is_sharded = candidate.shards(load).is_some();
     let generate = leased_call(candidate);
+
     let Some(window) = load.other_window() else {
         let mut code = String::new();
         if load.machines > 1 {
@@ -51,6 +54,7 @@ pub(crate) fn leased(candidate: &Candidate, file: Option<&str>, load: &Load) -> 
         };
         return format!("{code}let ids = idgen::{ids}?;\n{generate}");
     };
+
     // The environment has no variable for the length of a window.
     let (source, realm, settings, ids) = match scheme {
         Some(scheme) => (
@@ -69,6 +73,7 @@ pub(crate) fn leased(candidate: &Candidate, file: Option<&str>, load: &Load) -> 
             "AnyIds::start(plan, lease)",
         ),
     };
+
     let store = lease_store(window, load);
     let shard = if is_sharded { "\n    .node(shard)" } else { "" };
     format!(
@@ -81,7 +86,7 @@ pub(crate) fn leased(candidate: &Candidate, file: Option<&str>, load: &Load) -> 
 /// The lines that get an id from the leased handle `ids`.
 fn leased_call(candidate: &Candidate) -> String {
     let names =
-        candidate.data_fields().map(|field| field.name()).filter(|it| it.as_str() != "shard");
+        candidate.data_fields().map(|field| field.name()).filter(|name| name.as_str() != "shard");
     let mut code: String =
         names.map(|name| format!("let ids = ids.with_field(\"{name}\", 0)?;\n")).collect();
     code += match candidate.shards_as_data() {
@@ -106,12 +111,12 @@ pub(crate) fn embedded_numbers(load: &Load) -> String {
     )
 }
 
-/// Rust that takes a number from a ticket server.
+/// Returns Rust code that takes a number from a ticket server.
 pub(crate) fn served_numbers(load: &Load) -> String {
     format!("{}\nlet orders = client.sequence(\"orders\");\nlet id = orders.take()?;", client(load))
 }
 
-/// Rust that takes an id from a ticket server.
+/// Returns Rust code that takes an id from a ticket server.
 pub(crate) fn served_ids(candidate: &Candidate, scheme: &Scheme, load: &Load) -> String {
     let (definition, name) = match type_path(candidate) {
         Some(name) => (String::new(), name),
@@ -140,6 +145,7 @@ fn planned_type(scheme: &Scheme) -> String {
         }
         fields += ",\n";
     }
+
     let timebase = timebase.map_or("None".into(), |base| {
         format!(
             "Some(Timebase::new(\n        UnixTime::from_nanos({}),\n        \
@@ -148,6 +154,7 @@ fn planned_type(scheme: &Scheme) -> String {
             base.tick_nanos()
         )
     });
+
     let width = layout.width();
     format!(
         "use idgen::{{IdScheme, Timebase, UnixTime, layout::*, text::Form}};
@@ -179,11 +186,12 @@ fn lease_store(window: Duration, load: &Load) -> String {
 
 /// The path by which a program names the type of a scheme from the catalog.
 ///
-/// The crate `idgen` has a module for each family's crate, and that crate has its schemes at its
+/// The `idgen` crate has a module for each family's crate, and that crate has its schemes at its
 /// root. So `idgen_uuid::v7::UuidV7` becomes `idgen::uuid::UuidV7`. Other types keep their path.
 fn type_path(candidate: &Candidate) -> Option<String> {
     let whole = candidate.type_name?;
-    let (package, name) = (whole.split("::").next()?, whole.rsplit("::").next()?);
+    let package = whole.split("::").next()?;
+    let name = whole.rsplit("::").next()?;
     Some(match package.strip_prefix("idgen_") {
         Some("128") => format!("idgen::wide::{name}"),
         Some(family) => format!("idgen::{family}::{name}"),

@@ -55,11 +55,13 @@ impl Setup {
         let serve = |flags: &str, path: &str| {
             let batch = load.batch;
             let data: String =
-                candidate.data_fields().map(|it| format!("&{}=0", it.name())).collect();
+                candidate.data_fields().map(|field| format!("&{}=0", field.name())).collect();
             format!(
                 "idgen serve{store}{flags}\ncurl '127.0.0.1:7474/v1/{path}?count={batch}{data}'"
             )
         };
+
+        // Plain numbers come from a database sequence, or from a sequence in a store.
         let Some(scheme) = &candidate.scheme else {
             if candidate.basis == Basis::Sequence {
                 let sql = Some(counting_column(&answer.column, load.database));
@@ -79,9 +81,11 @@ impl Setup {
                 Some(format!("{}idgen sequence create orders{limit}{place}\n{take}", init("")));
             return Self { shell, rust: Some(rust), needs_store, ..Self::default() };
         };
+
         if !candidate.in_catalog && Blueprint::new(*scheme).is_err() {
             return Self::default();
         }
+
         let needs_file = !candidate.in_catalog || candidate.settings != Default::default();
         let name = scheme.name.as_str();
         let (selected, served) = if needs_file {
@@ -89,6 +93,7 @@ impl Setup {
         } else {
             (format!(" {name}"), String::new())
         };
+
         let from_names = matches!(candidate.basis, Basis::Names(_));
         let shell = match answer.architecture {
             _ if from_names => format!("idgen name {name} --namespace dns example.org"),
@@ -106,8 +111,9 @@ impl Setup {
             }
             _ => format!("idgen generate{selected}{}{store}", field_flags(candidate, load)),
         };
+
         let rust = match (answer.architecture, candidate.basis) {
-            // The client prefetches ids, and so cannot give data.
+            // The client prefetches ids, and so cannot set data fields.
             (Architecture::TicketServer, _) if candidate.data_fields().next().is_some() => None,
             (Architecture::TicketServer, _) => Some(rust_code::served_ids(candidate, scheme, load)),
             (Architecture::Embedded, Basis::NodeIds) => {
@@ -116,7 +122,9 @@ impl Setup {
             (Architecture::Embedded, _) => rust_code::without_store(candidate),
             _ => None,
         };
-        // A copy of a successor's file would lack the predecessor, and so the guard of its start.
+
+        // A copy of a successor's file would lack the predecessor, so nothing would keep its
+        // generators from starting too early.
         let has_file = !from_names && candidate.settings.not_before.is_none();
         let configuration = has_file.then(|| configuration(candidate, scheme));
         let own = format!(" --for {}", quoted(selected.trim_start()));
@@ -125,13 +133,13 @@ impl Setup {
     }
 }
 
-/// The flags of `idgen generate` that give the shard and any other data.
+/// The flags of `idgen generate` that set the shard and any other data.
 fn field_flags(candidate: &Candidate, load: &Load) -> String {
     let node = if candidate.shards(load).is_some() { " --node 0" } else { "" };
     format!("{node}{}", candidate.layout().map(data_flags).unwrap_or_default())
 }
 
-/// The flags of `idgen generate` that give each data field the value 0.
+/// The flags of `idgen generate` that set each data field to 0.
 pub(crate) fn data_flags(layout: &Layout) -> String {
     let flag = |field: &Field| match field.name().as_str() {
         "shard" => " --shard 0".into(),
@@ -153,8 +161,8 @@ fn store_setup(database: Database, has_reserve: bool, scheme: &str) -> String {
         comments += "# This load needs the node ids that a reserve would set aside.\n";
         flags += " --no-reserve";
     }
-    let joint = if scheme.is_empty() { "" } else { " \\\n " };
-    format!("{comments}idgen store setup \"$IDGEN_STORE\"{flags}{joint}{scheme}\n")
+    let continuation = if scheme.is_empty() { "" } else { " \\\n " };
+    format!("{comments}idgen store setup \"$IDGEN_STORE\"{flags}{continuation}{scheme}\n")
 }
 
 fn configuration(candidate: &Candidate, scheme: &Scheme) -> String {

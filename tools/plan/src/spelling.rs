@@ -19,7 +19,7 @@ pub(crate) fn counted(number: f64, noun: &str) -> String {
     prose::counted(amount(number), noun)
 }
 
-/// A rate per second, or per day if it is below one a second.
+/// A rate per second, or per day if it is below one per second.
 pub(crate) fn rate(per_second: f64, noun: &str) -> String {
     if per_second < 1.0 {
         format!("{} per day", counted(per_second * 86_400.0, noun))

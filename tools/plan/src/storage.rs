@@ -79,10 +79,11 @@ impl Key {
     pub fn size(self, database: Database) -> Size {
         let row = SIZES.lines().find_map(|line| {
             let (name, rest) = line.split_once('\t')?;
-            rest.strip_prefix(self.names().0).filter(|_| name.parse() == Ok(database))
+            if name.parse() == Ok(database) { rest.strip_prefix(self.names().0) } else { None }
         });
         let mut cells = row.unwrap_or_default().split_whitespace().flat_map(str::parse);
         let [value, tree, secondary] = [(); 3].map(|()| cells.next().unwrap_or(f64::NAN));
+
         // `tree` is the measured size of an entry in the primary key's B-tree. InnoDB and SQLite
         // store the row itself in that tree, so subtract `value` to avoid counting it twice.
         let primary_index = if database == Database::Postgres { tree } else { tree - value };

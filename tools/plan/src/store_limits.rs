@@ -6,8 +6,8 @@ use crate::fleet::Fleet;
 use crate::load::{Architecture, Load};
 use crate::spelling::rate;
 
-/// A server grants each node id one counter for each microsecond, so that it can go on safely after it
-/// has lost its records.
+/// A server grants each node id one counter for each microsecond, so that it can continue safely
+/// after losing its records.
 const COUNTERS_PER_SECOND: f64 = 1e6;
 
 /// Says why the store cannot sustain the peak, if it cannot.
@@ -17,9 +17,11 @@ pub(crate) fn of_peak(candidate: &Candidate, load: &Load) -> Option<String> {
         && needs_store(candidate, load)
         && busiest > COUNTERS_PER_SECOND
     {
-        let [most, needed] = [COUNTERS_PER_SECOND, busiest].map(|it| rate(it, "id"));
+        let [most, needed] =
+            [COUNTERS_PER_SECOND, busiest].map(|per_second| rate(per_second, "id"));
         return Some(format!("The store allows a generator {most}, but it needs {needed}."));
     }
+
     let ranges = load.peak / load.batch as f64;
     let asks_store = candidate.basis == Basis::Ranges
         && architecture_for(candidate, load) == Architecture::Embedded;

@@ -78,6 +78,7 @@ impl Change {
                  later --change-at or a longer --gap"
             )));
         }
+
         let old = self.predecessor(stop, today)?;
         let found = self.candidates(old, change, load)?;
         let lasts = |both: &&Succession| years(both) >= load.years;
@@ -89,15 +90,18 @@ impl Change {
 
     /// The ids that the old generators can issue until they stop.
     fn predecessor(&self, stop: UnixTime, today: UnixTime) -> Result<Predecessor, LoadError> {
-        let (name, first_id) = (self.old.name, self.first_id.unwrap_or(0));
+        let name = self.old.name;
+        let first_id = self.first_id.unwrap_or(0);
         let until =
             |end, after| Predecessor::until(self.old, first_id, end, after).map_err(failure);
+
         let mut end = stop;
         if let Some(id) = self.last_id {
-            // Generators that are ahead of the clock today are taken to stay as far ahead.
+            // If the generators are ahead of the clock today, assume that they stay that far ahead.
             let lead = self.time_of_last(id)?.as_nanos() - today.as_nanos();
             end = later(stop, if lead < 0 { 0 } else { lead + 1 });
         }
+
         let old = until(end, self.after_end.unwrap_or(AfterEnd::Stop))?;
         match self.old.capacity().last {
             Some(last) if self.after_end.is_none() && self.old.has_ended(later(end, -1)) => {
@@ -114,16 +118,21 @@ impl Change {
 
     /// The time of the last id, which may have overflowed the old layout.
     fn time_of_last(&self, id: u64) -> Result<UnixTime, LoadError> {
-        let (name, never) = (self.old.name, UnixTime::from_nanos(i128::MAX));
+        let name = self.old.name;
+        let never = UnixTime::from_nanos(i128::MAX);
         let after_end = self.after_end.unwrap_or(AfterEnd::Stop);
         let scheme = Predecessor::until(self.old, 0, never, after_end);
         let scheme = scheme.map_or(self.old, |old| old.scheme);
+
         if let Some(first) = self.first_id.filter(|&first| first > id) {
             return Err(LoadError(format!(
                 "the last id {id} is less than the first id {first}; the last id must be the greatest"
             )));
         }
-        scheme.time(id.into()).filter(|_| scheme.layout.check(id.into()).is_ok()).ok_or_else(|| {
+
+        let is_valid = scheme.layout.check(id.into()).is_ok();
+        let time = if is_valid { scheme.time(id.into()) } else { None };
+        time.ok_or_else(|| {
             LoadError(format!(
                 "{id} is not a {name} id; check the layout, or add --after-end overflow if the tick \
                  has outgrown its field"
@@ -144,11 +153,14 @@ impl Change {
             (None, None) => TICK_MILLIS.map(Duration::from_millis).into(),
         };
         let sides = [Succession::above, Succession::below];
-        let (name, ample) = (successor_name(self.old.name), AMPLE_YEARS.max(2.0 * load.years));
+        let name = successor_name(self.old.name);
+        let ample = AMPLE_YEARS.max(2.0 * load.years);
+
         let mut found = Vec::new();
         for side in &sides[..if load.wants(Wish::Sorted) { 1 } else { 2 }] {
             for &tick in &ticks {
-                let base = Timebase::try_new(change, tick).map_err(|e| LoadError(e.to_string()))?;
+                let base = Timebase::try_new(change, tick)
+                    .map_err(|error| LoadError(error.to_string()))?;
                 let mut fitting = Vec::new();
                 for layout in self.layouts(load, tick) {
                     let wanted = Scheme { name, layout, timebase: Some(base), text: self.old.text };
@@ -159,7 +171,7 @@ impl Change {
                     }
                 }
                 // Give node and sequence as many spare bits as leave an ample lifetime.
-                found.extend(fitting.iter().rfind(|it| years(it) >= ample).or(fitting.first()));
+                found.extend(fitting.iter().rfind(|both| years(both) >= ample).or(fitting.first()));
             }
         }
         Ok(found)
@@ -170,10 +182,12 @@ impl Change {
         if let Some(layout) = self.layout {
             return vec![layout];
         }
+
         let data: Vec<_> = self.old.layout.data_fields().copied().collect();
         // If the shard is data, the node id need not hold it.
         let shards = if self.shard_as_data().is_some() { None } else { load.shards };
         let load = &Load { shards, ..load.clone() };
+
         let [node, sequence] = needed_bits(load, tick);
         let left = load.integer_bits().saturating_sub(node + sequence + self.data_bits());
         let fields = |spare: u32| [left - spare, node + spare.div_ceil(2), sequence + spare / 2];

@@ -41,7 +41,7 @@ pub struct SuccessorPlan {
     pub configuration: String,
     /// Lines for a shell, which use that file.
     pub shell: String,
-    /// The chance that two new ids are equal, if two generators make them in the same tick: 0 to 1.
+    /// The chance that two new ids are equal, if two generators issue them in the same tick: 0 to 1.
     /// `None` if a lease keeps the new ids apart.
     pub repeat_chance: Option<f64>,
     /// One sentence for each data field that will not take the values that callers give.
@@ -73,8 +73,11 @@ impl SuccessorPlan {
         load: &Load,
         file: &str,
     ) -> Self {
-        let (old, new, ids) = (both.predecessor(), both.successor(), both.successor_ids());
+        let old = both.predecessor();
+        let new = both.successor();
+        let ids = both.successor_ids();
         let file = quoted(file);
+
         Self {
             succession: both,
             keeps_order: both.keeps_order(),
@@ -91,7 +94,9 @@ impl SuccessorPlan {
                  idgen verify --config {file} ids.txt",
                 data_flags(&new.layout)
             ),
-            repeat_chance: Blueprint::new(*new).ok().and_then(|it| it.repeat_chance()),
+            repeat_chance: Blueprint::new(*new)
+                .ok()
+                .and_then(|blueprint| blueprint.repeat_chance()),
             data_warnings: data_warnings(change, new, load),
         }
     }
@@ -107,7 +112,8 @@ impl SuccessorPlan {
 /// The text of a configuration file for the successor, with these settings of its generators.
 #[must_use]
 pub fn successor_configuration(both: &Succession, settings: &Settings) -> String {
-    let (old, new) = (both.predecessor(), both.successor());
+    let old = both.predecessor();
+    let new = both.successor();
     format!(
         "[scheme]\n{}{}[predecessor]\n{}first-id = \"{}\"\nlast-id = \"{}\"\n{}{}change = \"{}\"\n",
         scheme_keys(new),
@@ -137,6 +143,7 @@ fn data_warnings(change: &Change, new: &Scheme, load: &Load) -> Vec<String> {
             Some(_) => None,
         }
     };
+
     let mut warnings: Vec<_> = change.old.layout.data_fields().filter_map(lacking).collect();
     if let Some((field, shards)) = change.shard_as_data().zip(load.shards)
         && shards - 1 > field.max()

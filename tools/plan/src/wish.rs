@@ -1,4 +1,4 @@
-//! What a load asks of its ids.
+//! The requirements that a load can have for its ids.
 
 use serde::Serialize;
 
@@ -13,9 +13,9 @@ pub enum Wish {
     /// Ids are exact as JavaScript numbers: 53 bits.
     #[serde(rename = "javascript")]
     JavaScript,
-    /// Ids of all generators sort by the time when they were made.
+    /// Ids of all generators sort by the time when they were generated.
     Sorted,
-    /// Ids are made in the place that [`Load::architecture`](crate::Load::architecture) names, such
+    /// Ids are generated in the place that [`Load::architecture`](crate::Load::architecture) names, such
     /// as in each process or on central servers. Setting that field implies this wish.
     Architecture,
     /// Ids count up from 1, with gaps.

@@ -7,7 +7,7 @@ use crate::planner::Plan;
 use crate::spelling::{amount, counted, dollars, rate};
 use crate::wish::Wish;
 
-/// Above this many ids a second in one process, the processor may be too slow even if the layout
+/// Above this many ids per second in one process, the CPU may be too slow even if the layout
 /// has room.
 const DEMANDING_RATE: f64 = 2e7;
 
@@ -19,6 +19,7 @@ pub(super) fn answer(plan: &Plan) -> Section {
         (true, true) => "This load fits",
         (true, false) => "This load does not fit",
     };
+
     let mut facts = Vec::new();
     for lost in &answer.gives_way {
         let requirement = requirement(lost.wish, &plan.load);
@@ -37,6 +38,7 @@ pub(super) fn answer(plan: &Plan) -> Section {
         fact("cost", format!("{cost} per year, of which storage is {storage}")),
     ]);
     facts.extend(speed(plan).map(|text| fact("speed", text)));
+
     let reason = (!is_rejected(plan)).then(|| Block::Paragraph(answer.reason.clone()));
     let blocks = reason.into_iter().chain([Block::Facts(facts)]).collect();
     Section::new(&format!("{verdict} {}", answer.title), blocks)
@@ -70,7 +72,7 @@ fn requirement(wish: Wish, load: &Load) -> String {
 
 pub(super) fn setup(plan: &Plan) -> Option<Section> {
     let setup = &plan.setup;
-    let configuration = setup.configuration.as_ref().filter(|_| setup.needs_file);
+    let configuration = if setup.needs_file { setup.configuration.as_ref() } else { None };
     let parts = [
         ("Configuration (--write saves it); do not change it once ids exist", configuration),
         ("Shell", setup.shell.as_ref()),
@@ -80,6 +82,7 @@ pub(super) fn setup(plan: &Plan) -> Option<Section> {
     let code =
         |(caption, text): (&str, Option<&String>)| Some(Block::Code(caption.into(), text?.clone()));
     let mut blocks: Vec<_> = parts.into_iter().filter_map(code).collect();
+
     if setup.needs_store {
         blocks.push(Block::Paragraph(
             "The store is a server that all generators can reach, such as postgres://app@db/shop. \
@@ -92,12 +95,14 @@ pub(super) fn setup(plan: &Plan) -> Option<Section> {
     (!blocks.is_empty() && !is_rejected(plan)).then(|| Section::new("Set it up", blocks))
 }
 
-/// Returns advice if a generator makes too few ids in a tick to reach each of 64 shards.
+/// Returns advice if a generator issues too few ids in a tick to reach each of 64 shards.
 fn spread_note(plan: &Plan) -> Option<String> {
-    let (scheme, load) = (plan.answer.scheme?, &plan.load);
+    let scheme = plan.answer.scheme?;
+    let load = &plan.load;
     if plan.answer.settings.spread || scheme.layout.data_fields().next().is_some() {
         return None;
     }
+
     let generators = load.machines as f64 * load.processes as f64;
     let in_a_tick = load.rate / generators * scheme.timebase?.tick().as_secs_f64();
     (scheme.spread_offsets().ok()? > 1 && in_a_tick < 64.0 && !plan.has_generator_for_each_shard())
@@ -160,8 +165,9 @@ fn place(plan: &Plan) -> &'static str {
 fn tightness(plan: &Plan) -> Option<String> {
     let Capacity { time, counter, node, sequence, .. } = plan.capacity;
     let fields = [("time", time), ("counter", counter), ("node", node), ("sequence", sequence)];
-    let full = fields.iter().filter(|it| it.1.is_some_and(|room| room.bits_needed == room.bits));
-    let names: Vec<_> = full.map(|it| it.0).collect();
+    let full =
+        fields.iter().filter(|(_, room)| room.is_some_and(|room| room.bits_needed == room.bits));
+    let names: Vec<_> = full.map(|&(name, _)| name).collect();
     (!names.is_empty()).then(|| format!("no spare bits in: {}", names.join(", ")))
 }
 
@@ -186,8 +192,10 @@ fn speed(plan: &Plan) -> Option<String> {
             )
         });
     };
+
     let verdict = if measured >= needed { "enough" } else { "too slow" };
-    let (measured, needed) = (rate(measured, "id"), amount(needed));
+    let measured = rate(measured, "id");
+    let needed = amount(needed);
     Some(format!(
         "{verdict}: one thread generated {measured} on this machine; the busiest generator needs {needed}"
     ))

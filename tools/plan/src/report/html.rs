@@ -48,7 +48,8 @@ fn table(head: &[String], rows: &[Vec<String>]) -> String {
 }
 
 fn bits(spans: &[Span]) -> String {
-    let (mut cells, mut legend) = (String::new(), String::new());
+    let mut cells = String::new();
+    let mut legend = String::new();
     for Span { name, role, bits, used } in spans {
         let class = match role {
             Role::Fixed => "fixed",
@@ -57,8 +58,8 @@ fn bits(spans: &[Span]) -> String {
             Role::Sequence => "sequence",
             Role::Random => "random",
         };
-        let (full, spare) =
-            (format!("<i class=\"{class}\"></i>"), format!("<i class=\"{class} spare\"></i>"));
+        let full = format!("<i class=\"{class}\"></i>");
+        let spare = format!("<i class=\"{class} spare\"></i>");
         cells += &(spare.repeat(bits - used) + &full.repeat(*used));
         legend += &format!("<span>{full}{} {bits}</span> ", escaped(name));
     }

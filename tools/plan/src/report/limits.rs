@@ -30,6 +30,7 @@ pub(super) fn capacity(plan: &Plan) -> Section {
             },
         ]);
     }
+
     let [yearly, total] = [capacity.ids_per_year, capacity.ids_total].map(amount);
     let [usual, at_peak] = [&capacity.last_day, &capacity.last_day_at_peak]
         .map(|day| day.as_deref().unwrap_or("none in 10,000 years"));
@@ -54,6 +55,7 @@ pub(super) fn capacity(plan: &Plan) -> Section {
     }
     facts.extend(bursts(plan));
     facts.extend(uuid_counter(plan));
+
     let mut blocks = vec![Block::Bits(spans(plan))];
     blocks.extend((rows.len() > 1).then_some(Block::Table(rows)));
     blocks.push(Block::Facts(facts));
@@ -63,15 +65,16 @@ pub(super) fn capacity(plan: &Plan) -> Section {
 pub(super) fn collisions(plan: &Plan) -> Section {
     let years = format!("in {}", counted(plan.load.years, "year"));
     let mut rows = vec![row(&["scheme", "bits", "in a peak tick", &years, "until 1 in 10^6"])];
-    for it in plan.collisions.iter().chain(&plan.collisions_of_others) {
+    for chances in plan.collisions.iter().chain(&plan.collisions_of_others) {
         rows.push(vec![
-            it.scheme.clone(),
-            it.random_bits.to_string(),
-            it.per_tick.map_or("-".into(), chance),
-            chance(it.lifetime),
-            counted(it.until_one_in_a_million, it.drawn_by),
+            chances.scheme.clone(),
+            chances.random_bits.to_string(),
+            chances.per_tick.map_or("-".into(), chance),
+            chance(chances.lifetime),
+            counted(chances.until_one_in_a_million, chances.drawn_by),
         ]);
     }
+
     let lead = match &plan.collisions {
         None => {
             "None: the ids do not rely on random bits. Random ids at this rate would have:".into()
@@ -88,11 +91,16 @@ pub(super) fn collisions(plan: &Plan) -> Section {
 
 /// The section on node ids and their store; `None` if no generator leases a node id from a server.
 pub(super) fn fleet(plan: &Plan) -> Option<Section> {
-    let room = plan.capacity.node.filter(|_| plan.setup.needs_store)?;
+    if !plan.setup.needs_store {
+        return None;
+    }
+    let room = plan.capacity.node?;
     let fleet = &plan.fleet;
+
     let [running, surge, blocked, all] =
         [fleet.generators, fleet.surge, fleet.blocked, fleet.node_ids].map(amount);
-    let (restarts, wait) = (rate(fleet.restarts_per_second, "kill"), span(fleet.blocked_seconds));
+    let restarts = rate(fleet.restarts_per_second, "kill");
+    let wait = span(fleet.blocked_seconds);
     let node_ids = format!(
         "{all} = {running} running + {surge} in a deployment + {blocked} still blocked \
          ({restarts} × {wait})"
@@ -102,6 +110,7 @@ pub(super) fn fleet(plan: &Plan) -> Option<Section> {
         counted(fleet.store_writes_per_second, "write"),
         span(plan.load.window_seconds / 2.0)
     );
+
     let mut facts = vec![fact("node ids", node_ids), fact("store", writes)];
     let waiting = 2.0 * fleet.generators - room.available;
     if waiting > 0.0 && room.fits() && !plan.has_generator_for_each_shard() {
@@ -119,9 +128,12 @@ pub(super) fn fleet(plan: &Plan) -> Option<Section> {
 /// Says whether a reserve for an outage of an hour fits. It takes half of the `available` node ids,
 /// and a killed process blocks one of them for the whole hour.
 fn reserve(plan: &Plan, available: f64) -> String {
-    let (fleet, half) = (&plan.fleet, (available / 2.0).floor());
+    let fleet = &plan.fleet;
+    let half = (available / 2.0).floor();
     let needed = fleet.generators + fleet.surge + round_up(fleet.restarts_per_second * 3_600.0);
-    let (need, have) = (amount(needed), amount(half));
+    let need = amount(needed);
+    let have = amount(half);
+
     if !fleet.has_room_for_reserve(available) {
         format!("outage=1h does not fit: it would leave only {have} regular node ids")
     } else if needed > half {
@@ -142,6 +154,7 @@ fn bursts(plan: &Plan) -> Vec<(String, String)> {
         Some(seconds) => format!("for {}, and then callers wait", span(seconds)),
         None => "without waiting".into(),
     };
+
     let busiest = plan.fleet.busiest_rate;
     let mut peak = format!("the busiest generator needs {}", rate(busiest, "id"));
     let mut at_once = format!("a generator can issue {} at once", counted(burst.at_once, "id"));
@@ -183,9 +196,13 @@ fn spans(plan: &Plan) -> Vec<Span> {
         let used = needed(capacity.counter).min(bits);
         return vec![Span { name: "counter".into(), role: Role::Sequence, bits, used }];
     };
+
     let mut time = needed(capacity.time.or(capacity.counter));
     let mut node = needed(capacity.node) + plan.answer.settings.block_bits as usize;
-    let (mut sequence, mut random, mut fixed) = (needed(capacity.sequence), 128, 0);
+    let mut sequence = needed(capacity.sequence);
+    let mut random = 128;
+    let mut fixed = 0;
+
     let mut spans = Vec::new();
     // Spread the bits that each role needs over the fields with that role, such as a node field and
     // a shard field. Start with the least significant field.

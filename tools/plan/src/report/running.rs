@@ -11,17 +11,26 @@ pub(super) fn architectures(plan: &Plan) -> Section {
         [label.into()].into_iter().chain(plan.architectures.iter().map(cell)).collect()
     };
     let mut rows = vec![
-        line("", &|it| it.architecture.to_string()),
-        line("the peak", &|it| if it.carries_peak { "fits" } else { "too much" }.into()),
-        line("requests/s", &|it| roughly(it.requests_per_second)),
-        line("machines", &|it| if it.carries_peak { roughly(it.machines) } else { "-".into() }),
-        line("a year", &|it| {
-            if it.carries_peak { dollars(sum(&running(it, &plan.load))) } else { "-".into() }
+        line("", &|deployment| deployment.architecture.to_string()),
+        line("the peak", &|deployment| {
+            if deployment.carries_peak { "fits" } else { "too much" }.into()
         }),
-        line("failure", &|it| it.failure.clone()),
-        line("order", &|it| it.order.clone()),
-        line("reveals", &|it| it.reveals.clone()),
+        line("requests/s", &|deployment| roughly(deployment.requests_per_second)),
+        line("machines", &|deployment| {
+            if deployment.carries_peak { roughly(deployment.machines) } else { "-".into() }
+        }),
+        line("a year", &|deployment| {
+            if deployment.carries_peak {
+                dollars(sum(&running(deployment, &plan.load)))
+            } else {
+                "-".into()
+            }
+        }),
+        line("failure", &|deployment| deployment.failure.clone()),
+        line("order", &|deployment| deployment.order.clone()),
+        line("reveals", &|deployment| deployment.reveals.clone()),
     ];
+
     let mut note = format!(
         "This assumes that a server handles {} per second, and a batch has {}. The yearly cost \
          counts requests and machines, at the prices below. A database generates each id as a \
@@ -29,16 +38,26 @@ pub(super) fn architectures(plan: &Plan) -> Section {
         counted(plan.load.server_rate, "request"),
         counted(plan.load.batch as f64, "id"),
     );
-    let method = |it: &Deployment| {
-        Some(fact(&it.architecture.to_string(), format!("timed {}", it.latency.as_ref()?.method)))
+
+    let method = |deployment: &Deployment| {
+        Some(fact(
+            &deployment.architecture.to_string(),
+            format!("timed {}", deployment.latency.as_ref()?.method),
+        ))
     };
     let methods: Vec<_> = plan.architectures.iter().filter_map(method).collect();
     if methods.is_empty() {
         note += " --measure adds latencies.";
     } else {
-        let median = |it: &Deployment| it.latency.as_ref().map(|latency| span(latency.seconds));
-        rows.insert(1, line("latency", &|it| median(it).unwrap_or("not measured".into())));
+        let median = |deployment: &Deployment| {
+            deployment.latency.as_ref().map(|latency| span(latency.seconds))
+        };
+        rows.insert(
+            1,
+            line("latency", &|deployment| median(deployment).unwrap_or("not measured".into())),
+        );
     }
+
     let mut blocks = vec![Block::Table(rows), Block::Paragraph(note)];
     blocks.extend((!methods.is_empty()).then_some(Block::Facts(methods)));
     Section::new("Architectures", blocks)
@@ -55,6 +74,7 @@ pub(super) fn cost(plan: &Plan) -> Section {
     if cost.ids_stored > 0.0 {
         blocks.extend([Block::Paragraph(storage_terms(plan)), keys(plan)]);
     }
+
     let mut savings = vec![row(&["change", "before - after", "saves a year"])];
     for term in &cost.savings {
         savings.push(row(&[&term.name, &term.arithmetic, &dollars(term.dollars_per_year)]));
@@ -101,15 +121,15 @@ fn keys(plan: &Plan) -> Block {
     let cost = &plan.cost;
     let own = cost.storage_dollars();
     let mut rows = vec![row(&["stored as", "an id", "a year's ids", "a year", "difference"])];
-    for it in &cost.keys {
-        let difference = match it.dollars_per_year - own {
-            _ if it.key == cost.key => "this plan".into(),
+    for option in &cost.keys {
+        let difference = match option.dollars_per_year - own {
+            _ if option.key == cost.key => "this plan".into(),
             more @ 0.0.. => format!("+{}", dollars(more)),
             less => format!("-{}", dollars(-less)),
         };
-        let [each, yearly] = [it.bytes_per_id, it.bytes_per_year].map(bytes);
-        let sum = dollars(it.dollars_per_year);
-        rows.push(row(&[it.key.names().1, &each, &yearly, &sum, &difference]));
+        let [each, yearly] = [option.bytes_per_id, option.bytes_per_year].map(bytes);
+        let sum = dollars(option.dollars_per_year);
+        rows.push(row(&[option.key.names().1, &each, &yearly, &sum, &difference]));
     }
     Block::Table(rows)
 }

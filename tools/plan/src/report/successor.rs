@@ -7,15 +7,18 @@ use crate::spelling::{chance, counted, day, span};
 use crate::successor_plan::{Extent, SuccessorPlan};
 
 pub(super) fn answer(plan: &SuccessorPlan) -> Section {
-    let (new, old) = (plan.succession.successor(), plan.succession.predecessor());
+    let new = plan.succession.successor();
+    let old = plan.succession.predecessor();
     let capacity = new.capacity();
     let last_day = capacity.last.map(day).unwrap_or_default();
+
     let mut facts = Vec::new();
     if plan.years < plan.wanted_years {
         let wanted = counted(plan.wanted_years, "year");
         let remedy = "It would last longer with fewer node ids or a lower rate.";
         facts.push(fact("not met", format!("it does not last {wanted}. {remedy}")));
     }
+
     let order = if plan.keeps_order {
         "kept: every new id is greater than every old id"
     } else {
@@ -27,7 +30,7 @@ pub(super) fn answer(plan: &SuccessorPlan) -> Section {
         Some(_) => "generators without node ids,".into(),
     };
     let rate = capacity.ids_per_tick as f64 * 1e9 / plan.successor.tick_nanos as f64;
-    let ids = |it: &Extent| format!("{} to {}", it.first_id, it.last_id);
+    let ids = |extent: &Extent| format!("{} to {}", extent.first_id, extent.last_id);
     let remark = match (old.has_wrapped(), old.is_signed) {
         (true, _) => ", across the wrap",
         (false, true) => "; from 2^63 on they are negative as signed numbers",
@@ -41,6 +44,7 @@ pub(super) fn answer(plan: &SuccessorPlan) -> Section {
         fact("old ids", format!("{}{remark}", ids(&plan.predecessor))),
         fact("new ids", ids(&plan.successor)),
     ]);
+
     if let Some(last) = capacity.last_signed.filter(|_| !capacity.fits_i64) {
         let text = format!("ids after {} need an unsigned column", day(last));
         facts.push(fact("warning", text));
@@ -51,9 +55,10 @@ pub(super) fn answer(plan: &SuccessorPlan) -> Section {
         facts.push(fact("warning", text.into()));
     }
     facts.extend(plan.data_warnings.iter().map(|text| fact("warning", text.clone())));
+
     let fields = new.layout.fields().iter();
     let fields = fields.filter(|field| !matches!(field.kind(), Kind::Unused | Kind::Version(_)));
-    // Plain numbers stand only for a tick, a node id and a sequence.
+    // Bare widths such as `41:10:12` can describe only a tick, a node id and a sequence.
     let needs_names = new.layout.payload_bits() > 0;
     let spelled = |field: &Field| match needs_names {
         true => field.to_string(),
@@ -66,7 +71,8 @@ pub(super) fn answer(plan: &SuccessorPlan) -> Section {
 }
 
 pub(super) fn conditions(plan: &SuccessorPlan) -> Section {
-    let (stop, change) = (&plan.old_stops_by, &plan.change);
+    let stop = &plan.old_stops_by;
+    let change = &plan.change;
     let mut facts = vec![
         fact(
             "old",
@@ -86,6 +92,7 @@ pub(super) fn conditions(plan: &SuccessorPlan) -> Section {
         let text = format!("no id before {first} was ever issued, including in deleted rows");
         facts.push(fact("first id", text));
     }
+
     let heading = match plan.repeat_chance {
         None => "No id repeats if",
         Some(_) => "No new id equals an old one if",

@@ -35,7 +35,8 @@ impl Pen {
         match block {
             Block::Paragraph(text) => wrapped(text, self.width),
             Block::Facts(facts) => {
-                let rows: Vec<_> = facts.iter().cloned().map(|it| vec![it.0, it.1]).collect();
+                let rows: Vec<_> =
+                    facts.iter().cloned().map(|(label, text)| vec![label, text]).collect();
                 self.table(&rows).concat()
             }
             Block::Code(caption, code) => {
@@ -64,9 +65,10 @@ impl Pen {
         {
             *width -= 1;
         }
+
         let lines_of = |row: &Vec<String>| {
             let cells: Vec<_> =
-                row.iter().zip(&widths).map(|(it, &width)| wrapped(it, width)).collect();
+                row.iter().zip(&widths).map(|(cell, &width)| wrapped(cell, width)).collect();
             let mut lines = vec![String::new(); cells.iter().map(Vec::len).max().unwrap_or(0)];
             for (cell, width) in cells.iter().zip(&widths) {
                 for (i, line) in lines.iter_mut().enumerate() {
@@ -80,7 +82,8 @@ impl Pen {
 
     /// A character for each bit, with a space between fields, and the names of the fields below.
     fn bits(&self, spans: &[Span]) -> Vec<String> {
-        let (mut picture, mut drawn) = (String::new(), 0);
+        let mut picture = String::new();
+        let mut drawn = 0;
         for span in spans {
             let (spare, color) = match span.role {
                 Role::Fixed => ("·", DIM),
@@ -99,7 +102,9 @@ impl Pen {
                 }
             }
         }
-        let names: Vec<_> = spans.iter().map(|it| format!("{} {}", it.name, it.bits)).collect();
+
+        let names: Vec<_> =
+            spans.iter().map(|span| format!("{} {}", span.name, span.bits)).collect();
         let legend = format!("{} (█ needed, ░ spare)", names.join(" | "));
         picture.lines().map(String::from).chain(wrapped(&legend, self.width)).collect()
     }

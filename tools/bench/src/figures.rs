@@ -30,21 +30,21 @@ impl Figures {
         median(self.rounds.clone())
     }
 
-    /// The ids a second that one thread can sustain. The cost of an id limits that rate, and so does the
-    /// [layout](Self::layout_limit).
+    /// The rate that one thread can sustain, in ids per second. The cost of an id limits that rate, and
+    /// so does the [layout](Self::layout_limit).
     #[must_use]
     pub fn a_second(&self) -> f64 {
         (1e9 / self.nanos()).min(self.layout_limit.unwrap_or(f64::INFINITY))
     }
 
-    /// The most ids a second that the layout allows for one node id. It is `None` if the layout sets no
-    /// limit, or the contender is not from [`generating`](crate::Contender::generating).
+    /// The most ids per second that the layout allows for one node id. It is `None` if the layout sets
+    /// no limit, or the contender is not from [`generating`](crate::Contender::generating).
     #[must_use]
     pub fn layout_limit(&self) -> Option<f64> {
         self.layout_limit
     }
 
-    /// Ids a second, if `count` ids took this long.
+    /// Returns the rate in ids per second, if `count` ids took this long.
     #[must_use]
     pub fn rate_of(count: u64, took: std::time::Duration) -> f64 {
         count as f64 / took.as_secs_f64().max(1e-9)

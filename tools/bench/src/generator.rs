@@ -1,4 +1,4 @@
-//! Measures how long a generator takes to make an id. Waits for the next tick are left out, so the
+//! Measures how long a generator takes to generate an id. Waits for the next tick are excluded, so the
 //! layout's capacity does not affect the result.
 
 use std::time::Duration;
@@ -23,13 +23,13 @@ const SHORTEST_SLEEP: Duration = Duration::from_millis(1);
 const COUNTER_BURST: u64 = 4_096;
 
 impl<'c> Contender<'c> {
-    /// Makes a contender that measures this generator, one id per call. The contender has the name
+    /// Creates a contender that measures this generator, one id per call. The contender has the name
     /// of the scheme. `ids` is a `Generator` such as `Ids`, an `AnyIds`, or a `dyn ErasedGenerator`.
-    /// If the ids need data, give a handle that has it, such as `ids.for_shard(7)`.
+    /// If the ids need data, pass a handle that has it, such as `ids.for_shard(7)`.
     ///
     /// A layout has room for a fixed number of ids per tick. A generator that has used them up
     /// waits for the next tick. To keep this wait out of the result, each turn of the measurement
-    /// first sleeps for one tick, and then makes at most half of a tick's ids. So
+    /// first sleeps for one tick, and then generates at most half of a tick's ids. So
     /// [`nanos`](crate::Figures::nanos) is the cost of a call, and
     /// [`a_second`](crate::Figures::a_second) is the rate that the layout sustains.
     ///
@@ -68,13 +68,18 @@ impl<'c> Contender<'c> {
         let checked = |_: u64| -> u128 {
             ids.issue().unwrap_or_else(|error| panic!("{name}: {error}")).into()
         };
-        let limit = calls_per_second(scheme)
-            .filter(|_| !counts_in_random_bits(scheme, (0..PROBED).map(checked)));
+
+        let limit = match calls_per_second(scheme) {
+            Some(_) if counts_in_random_bits(scheme, (0..PROBED).map(checked)) => None,
+            limit => limit,
+        };
         let (calls_per_turn, rest) = burst(scheme, limit);
+
         let mut words: Vec<u128> = (0..calls_per_turn.min(CHECKED)).map(checked).collect();
         if let Err(fault) = verify::distinct(&mut words) {
             panic!("{name}: {fault}");
         }
+
         let one = move || match ids.issue() {
             Ok(id) => look(&id),
             Err(error) => panic!("{name}: {error}"),
@@ -89,12 +94,14 @@ impl<'c> Contender<'c> {
     }
 }
 
-/// The most single ids a second that the layout allows for one node id. A layout without time has no
-/// limit, and nor has one with random bits and no node id.
+/// Returns how many single-id calls per second the layout allows for one node id. There is no limit
+/// if the layout has no time, or if it has random bits and no node id.
 fn calls_per_second(scheme: &Scheme) -> Option<f64> {
     let capacity = Scheme { layout: scheme.layout.counted(), ..*scheme }.capacity();
-    let is_limited = Method::of(scheme).is_ok_and(Method::needs_lease);
-    let tick = scheme.timebase.filter(|_| is_limited)?.tick();
+    if !Method::of(scheme).is_ok_and(Method::needs_lease) {
+        return None;
+    }
+    let tick = scheme.timebase?.tick();
     Some(capacity.ids_per_tick as f64 / tick.as_secs_f64())
 }
 
@@ -108,7 +115,7 @@ fn counts_in_random_bits(scheme: &Scheme, words: impl Iterator<Item = u128>) -> 
     counted.windows(2).any(|pair| pair[0] == pair[1])
 }
 
-/// Returns how many ids one turn of the measurement can make without waiting for the next tick or
+/// Returns how many ids one turn of the measurement can generate without waiting for the next tick or
 /// window, and how long to sleep before each turn.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
 fn burst(scheme: &Scheme, limit: Option<f64>) -> (u64, Duration) {
@@ -132,7 +139,7 @@ mod tests {
     use super::*;
     use crate::{Plan, compare};
 
-    /// A scheme with only 16 ids a millisecond.
+    /// A scheme with only 16 ids per millisecond.
     enum Few {}
 
     impl IdScheme for Few {

@@ -7,9 +7,9 @@ use std::fs;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Machine {
-    /// The processor's name.
+    /// The CPU's model name.
     pub processor: String,
-    /// Number of threads that the processor runs at the same time.
+    /// Number of threads that the CPU runs at the same time.
     pub threads: usize,
     /// Memory in MiB, or 0 if it is unknown.
     pub memory_mib: u64,

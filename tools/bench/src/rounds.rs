@@ -9,29 +9,29 @@ use idgen_core::clock::{Clock, SystemClock};
 
 use crate::Figures;
 
-/// A function to measure. It makes ids, or other results that can be counted.
+/// A function to measure. It generates ids, or other results that can be counted.
 pub struct Contender<'c> {
     name: String,
-    /// Number of ids that a call makes.
+    /// Number of ids that a call generates.
     ids_per_call: u64,
     /// Least number of calls in a turn. With fewer calls, the time to start threads would distort
     /// the result.
     at_least: u64,
     /// Greatest number of calls in a turn. With more calls, the generator would run out of ids.
     at_most: u64,
-    /// The most ids a second that the generator's layout allows, if it has a limit.
+    /// The most ids per second that the generator's layout allows, if it has a limit.
     pub(crate) layout_limit: Option<f64>,
     run: Box<dyn FnMut(u64) -> Duration + 'c>,
 }
 
 impl<'c> Contender<'c> {
-    /// A function that makes one id in each call.
+    /// Creates a contender from a function that generates one id per call.
     pub fn calling<R>(name: impl Into<String>, mut make: impl FnMut() -> R + 'c) -> Self {
         Self::timing(name, 1, move |calls| timed(|| (0..calls).for_each(|_| look(&make()))))
     }
 
     /// A contender that times itself: `run` gets a number of calls, makes them, and returns how
-    /// long they took. Each call makes `ids_per_call` ids.
+    /// long they took. Each call generates `ids_per_call` ids.
     pub fn timing(
         name: impl Into<String>,
         ids_per_call: u64,
@@ -51,7 +51,7 @@ impl<'c> Contender<'c> {
     /// Sets the least number of calls in a turn (one timed run).
     ///
     /// Use this if the contender starts threads in each turn. With too few calls, the turn would
-    /// end before the operating system has spread the threads over the processors.
+    /// end before the operating system has spread the threads over the cores.
     #[must_use]
     pub fn at_least(mut self, calls: u64) -> Self {
         self.at_least = calls;
@@ -74,7 +74,7 @@ impl<'c> Contender<'c> {
         &self.name
     }
 
-    /// Number of ids that a call makes.
+    /// Number of ids that a call generates.
     #[must_use]
     pub fn a_call(&self) -> u64 {
         self.ids_per_call
@@ -93,12 +93,13 @@ impl<'c> Contender<'c> {
     /// Returns how many calls fill a turn of this length.
     fn calls_in(&mut self, slice: Duration) -> u64 {
         let mut calls = self.at_least.min(self.at_most);
-        // The first call may start a generator, or wake a lease that rests.
+        // The first call may start a generator, or wake an idle lease.
         self.run(calls);
         loop {
             let mut took = self.run(calls);
             if took >= slice / 4 {
-                // One disturbed run must not make all turns short.
+                // Another process may have slowed this run down, which would make all turns too short.
+                // So run again, and keep the faster time.
                 took = took.min(self.run(calls));
             }
             if took >= slice / 4 || calls >= self.at_most {
@@ -144,10 +145,13 @@ pub fn compare(
     plan: &Plan,
     mut turn: impl FnMut(),
 ) -> Vec<Figures> {
-    let mut figures: Vec<_> =
-        contenders.iter().map(|it| Figures::new(it.name.clone(), it.layout_limit)).collect();
+    let mut figures: Vec<_> = contenders
+        .iter()
+        .map(|contender| Figures::new(contender.name.clone(), contender.layout_limit))
+        .collect();
     let calls: Vec<_> =
         contenders.iter_mut().map(|contender| contender.calls_in(plan.slice)).collect();
+
     for _ in 0..plan.rounds {
         for ((contender, calls), figures) in contenders.iter_mut().zip(&calls).zip(&mut figures) {
             let nanos = contender.run(*calls).as_nanos();
@@ -163,14 +167,14 @@ pub fn compare(
 ///
 /// Passing the value itself to [`black_box`] would copy it, and the copy can cost more than making
 /// an id. The reason is that a 128-bit id is written to memory in two halves, and reading it back
-/// in one piece stalls the processor. So this function passes a reference.
+/// in one piece stalls the CPU. So this function passes a reference.
 #[inline(always)]
 pub fn look<R: ?Sized>(made: &R) {
     black_box(made);
 }
 
 /// Returns how long the work took. The cost of reading the clock is subtracted, because it would
-/// distort the result if the work makes only a few ids.
+/// distort the result if the work generates only a few ids.
 pub fn timed(work: impl FnOnce()) -> Duration {
     let clock = clock_cost();
     timed_with_clock(work).saturating_sub(clock)
@@ -192,6 +196,7 @@ pub fn clock_cost() -> Duration {
     if let Some(known) = COST.load(Ordering::Relaxed).checked_sub(1) {
         return Duration::from_nanos(known);
     }
+
     let mut costs: Vec<_> = (0..1_001).map(|_| timed_with_clock(|| ())).collect();
     costs.sort_unstable();
     let cost = costs[costs.len() / 2];
@@ -251,6 +256,7 @@ pub fn on_threads_with<O>(
         (0..each).for_each(|_| make(&mut own));
         (began, SystemClock.monotonic())
     };
+
     thread::scope(|scope| {
         let workers: Vec<_> = (0..threads).map(|_| scope.spawn(work)).collect();
         let join = |worker: thread::ScopedJoinHandle<'_, _>| {

@@ -1,4 +1,4 @@
-//! Checks that ids are distinct and have the present time.
+//! Checks that ids are distinct and have current timestamps.
 
 use std::error::Error;
 use std::fmt;
@@ -29,7 +29,7 @@ pub enum Fault {
     NotOfNow {
         /// The id's time in milliseconds since 1970.
         millis: u64,
-        /// The present time in milliseconds since 1970.
+        /// The current time in milliseconds since 1970.
         now: u64,
     },
 }
@@ -87,7 +87,7 @@ pub fn present(millis: u64) -> Result<(), Fault> {
     of_time(millis, now_millis())
 }
 
-/// The present time, in milliseconds since 1970.
+/// The current time, in milliseconds since 1970.
 #[must_use]
 pub fn now_millis() -> u64 {
     u64::try_from(SystemClock.wall().as_millis()).unwrap_or(0)

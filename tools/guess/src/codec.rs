@@ -38,7 +38,7 @@ pub struct Codec {
     /// The number of bits in the id, and the number of zero bits that follow them in the text.
     bits: u32,
     padding: u32,
-    /// What follows the digits. It may be left out in a text that is read.
+    /// What follows the digits. It is optional when parsing.
     suffix: &'static str,
 }
 
@@ -191,24 +191,28 @@ impl Codec {
         Self { alphabet: &HEX, length: self.bits as usize / 4, padding: 0, suffix: "", ..*self }
     }
 
-    /// Reads the word and the tail of an id; `None` if the text is no such id.
+    /// Reads the word and the tail of an id; `None` if the string is not such an id.
     #[must_use]
     pub fn parse(&self, text: &str) -> Option<(u128, u32)> {
         let is_base64 = self.padding == 4 && self.bits == 128;
-        let digits = text.strip_suffix("==").filter(|_| is_base64).unwrap_or(text);
+        let digits = if is_base64 { text.strip_suffix("==").unwrap_or(text) } else { text };
         if digits.len() != self.length && !(self.is_short() && (1..11).contains(&digits.len())) {
             return None;
         }
+
         // The number has up to 162 bits: `low` has the lowest 64, and `high` the others.
         let base = self.alphabet.digits.len() as u128;
-        let (mut high, mut low) = (0_u128, 0_u64);
+        let mut high = 0_u128;
+        let mut low = 0_u64;
         for byte in digits.bytes() {
             let sum = u128::from(low) * base + u128::from(self.alphabet.value(byte)?);
-            (high, low) = (high * base + (sum >> 64), bits(sum, 0, 64));
+            high = high * base + (sum >> 64);
+            low = bits(sum, 0, 64);
         }
         if high >> (self.bits + self.padding - 64) != 0 || low.trailing_zeros() < self.padding {
             return None;
         }
+
         let shift = self.shift();
         let tail = u32::try_from((low & !(u64::MAX << shift)) >> self.padding).ok()?;
         Some(((high << (64 - shift)) | u128::from(low >> shift), tail))
@@ -220,24 +224,31 @@ impl Codec {
     pub fn write(&self, word: u128, tail: u32) -> String {
         /// Each long division yields this many digits. 64^5 fits in 32 bits.
         const DIGITS: u32 = 5;
+
+        // Split the number into 32-bit limbs, the most significant first.
         let tail = if self.has_tail() { tail } else { 0 };
         let low = (word << self.shift()) | u128::from(tail);
         let top = word.checked_shr(128 - self.shift()).unwrap_or(0);
         let [a, b, c, d] = [96, 64, 32, 0].map(|at| bits(low, at, 32));
         let mut limbs = [bits(top, 0, 32), a, b, c, d];
+
+        // Divide it repeatedly. Each remainder yields a group of digits, from right to left.
         let base = self.alphabet.digits.len() as u64;
-        let (divisor, mut text) = (base.pow(DIGITS), vec![0; self.length]);
+        let divisor = base.pow(DIGITS);
+        let mut text = vec![0; self.length];
         for group in text.rchunks_mut(DIGITS as usize) {
             let mut rest = 0;
             for limb in &mut limbs {
                 let both = (rest << 32) | *limb;
-                (*limb, rest) = (both / divisor, both % divisor);
+                *limb = both / divisor;
+                rest = both % divisor;
             }
             for digit in group.iter_mut().rev() {
                 *digit = self.alphabet.digits[usize::try_from(rest % base).unwrap_or(0)];
                 rest /= base;
             }
         }
+
         let zero = self.alphabet.digits[0];
         let zeros = text.iter().take_while(|&&digit| digit == zero && self.is_short()).count();
         String::from_utf8_lossy(&text[zeros.min(self.length - 1)..]).into_owned() + self.suffix
@@ -299,7 +310,8 @@ pub fn is_usual_uuid(word: u128) -> bool {
 pub(crate) fn media_and_user(text: &str) -> Option<(u64, u64)> {
     let (media, user) = text.split_once('_')?;
     let number = |digits| Form::Decimal.decode(digits).ok();
-    number(media).zip(number(user)).filter(|_| media.len() >= 17 && user.len() <= 13)
+    let has_usual_lengths = media.len() >= 17 && user.len() <= 13;
+    if has_usual_lengths { number(media).zip(number(user)) } else { None }
 }
 
 const fn tick(bits: u8) -> Field {

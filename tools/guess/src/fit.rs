@@ -20,7 +20,7 @@ const SECOND: i128 = 1_000_000_000;
 const HOUR: i128 = 3_600 * SECOND;
 const DAY: i128 = 24 * HOUR;
 
-/// How long before or after its recorded time an id may have been made.
+/// How long before or after its recorded time an id may have been generated.
 const LAG: i128 = 2 * SECOND;
 
 /// The greatest offset of a time zone, and the step between the offsets in use.
@@ -38,14 +38,14 @@ const TICKS: [(u64, f64); 7] = [
     (1, 0.01),
 ];
 
-/// An id, and what is known about when it was made.
+/// An id, and what is known about when it was generated.
 #[derive(Clone, Copy, Debug)]
 pub struct Dated<'t> {
     /// The id.
     pub text: Text<'t>,
     /// The recorded time.
     pub time: UnixTime,
-    /// The unit that the time was cut to, such as a second, or a day for a date.
+    /// The unit that the time was truncated to, such as a second, or a day for a date.
     pub precision: Duration,
     /// Whether the time had no zone, and was read as UTC.
     pub is_local: bool,
@@ -68,7 +68,7 @@ pub struct Fit {
     pub matches: usize,
     /// The greatest difference between a decoded and a recorded time among those ids.
     pub max_error: Duration,
-    /// What speaks for this way, in words.
+    /// The evidence for this decoding, in words.
     pub why: String,
 }
 
@@ -93,6 +93,8 @@ pub fn fit(ids: &[Dated<'_>], now: UnixTime) -> Vec<Fit> {
     let Some(precision) = ids.iter().map(|id| id.precision).min() else { return Vec::new() };
     let precision = i128::try_from(precision.as_nanos()).unwrap_or(DAY).min(DAY);
     let times = Times { precision, is_local: ids.iter().any(|id| id.is_local) };
+
+    // Try the known formats first.
     let texts: Vec<_> = ids.iter().take(32).map(|id| id.text).collect();
     let likeliest = Guesser::at(now).verdict(&texts).map(|verdict| verdict.format);
     let ranked = Guesser::at(now).rank(ids[0].text).into_iter().map(|reading| reading.format);
@@ -102,8 +104,10 @@ pub fn fit(ids: &[Dated<'_>], now: UnixTime) -> Vec<Fit> {
     if let Some((fit, _)) = known.min_by_key(|&(_, offset)| offset != 0) {
         return vec![fit];
     }
+
+    // Otherwise, derive a layout and an epoch from the ids.
     let number = |id: &Dated<'_>| {
-        let word = id.text.words().into_iter().find(|it| it.width == 64)?.word;
+        let word = id.text.words().into_iter().find(|spelled| spelled.width == 64)?.word;
         Some((word, id.time.as_nanos()))
     };
     let pairs: Vec<_> = ids.iter().filter_map(number).collect();
@@ -151,15 +155,21 @@ impl Times {
             Some(id.time.as_nanos() + self.precision / 2 - time.as_nanos())
         };
         let differences: Vec<_> = ids.iter().filter_map(difference).collect();
-        let has_enough = 5 * differences.len() >= 4 * ids.len();
-        let (middle, spread) = middle_and_spread(differences.clone()).filter(|_| has_enough)?;
-        let tolerance = self.tolerance(1_000_000_000);
-        let offset = if middle.abs() <= tolerance { 0 } else { nearest(middle, OFFSET_STEP) };
-        let error = (middle - offset).abs() + spread;
-        if offset.abs() > MAX_OFFSET || (middle - offset).abs().max(spread) > tolerance {
+        let decodes_most_ids = 5 * differences.len() >= 4 * ids.len();
+        if !decodes_most_ids {
             return None;
         }
-        let (mut scheme, hours) = (format.scheme, offset as f64 / HOUR as f64);
+
+        let (median, spread) = median_and_spread(differences.clone())?;
+        let tolerance = self.tolerance(1_000_000_000);
+        let offset = if median.abs() <= tolerance { 0 } else { nearest(median, OFFSET_STEP) };
+        let error = (median - offset).abs() + spread;
+        if offset.abs() > MAX_OFFSET || (median - offset).abs().max(spread) > tolerance {
+            return None;
+        }
+
+        let mut scheme = format.scheme;
+        let hours = offset as f64 / HOUR as f64;
         let why = match scheme.as_mut().and_then(|scheme| scheme.timebase.as_mut()) {
             _ if offset == 0 => "this known format gives the recorded time".into(),
             Some(base) if !self.is_local => {
@@ -169,6 +179,7 @@ impl Times {
             }
             _ => format!("this known format fits if the recorded times are in UTC{hours:+}"),
         };
+
         let (matches, max_error) = near(&differences, offset, tolerance.max(error));
         let error = duration(error);
         let known = Some(format);
@@ -184,6 +195,7 @@ impl Times {
         // Times may lag more than usual, but the ids must still follow them closely.
         let slack = (2 * best).min(span / 500);
         lines.retain(|line| line.spread <= self.tolerance(line.tick).max(slack));
+
         let is_signed = pairs.iter().all(|&(word, _)| word >> 63 == 0);
         let mut fits = Vec::new();
         for line in &lines {
@@ -194,12 +206,17 @@ impl Times {
             let Some((layout, base)) = layout(line, top, is_signed).zip(base.ok()) else {
                 continue;
             };
-            let (name, timebase, text) = (Name::new("custom"), Some(base), Form::Decimal);
+            let scheme = Scheme {
+                name: Name::new("custom"),
+                layout,
+                timebase: Some(base),
+                text: Form::Decimal,
+            };
             let error = line.spread + (line.epoch - epoch).abs();
             let (matches, max_error) = near(&line.epochs, epoch, self.tolerance(line.tick) + error);
             fits.push(Fit {
                 known: None,
-                scheme: Some(Scheme { name, layout, timebase, text }),
+                scheme: Some(scheme),
                 probability: line.weight * gain,
                 error: duration(error),
                 matches,
@@ -207,6 +224,7 @@ impl Times {
                 why,
             });
         }
+
         // Times that are far apart confirm the rate at which the ids grow. Otherwise leave room for
         // a tick that is not in the list.
         let is_confirmed = span > 100 * self.tolerance(0).max(best);
@@ -220,31 +238,34 @@ impl Times {
     /// Returns each tick and shift that imply a plausible epoch.
     fn lines(&self, pairs: &[(u128, i128)], top: u32) -> Vec<Line> {
         let mut lines = Vec::new();
-        for ((tick, share), shift) in TICKS.into_iter().flat_map(|it| (0..40).map(move |n| (it, n)))
-        {
+        let combinations =
+            TICKS.into_iter().flat_map(|tick| (0..40).map(move |shift| (tick, shift)));
+        for ((tick, share), shift) in combinations {
             let length = i128::from(tick);
             let ticks = |word: u128| ((word & u128::from(u64::MAX >> top)) >> shift).cast_signed();
             let epoch = |&(word, time): &(u128, i128)| {
                 time + (self.precision - length) / 2 - ticks(word) * length
             };
             let epochs: Vec<_> = pairs.iter().map(epoch).collect();
-            let Some((epoch, spread)) = middle_and_spread(epochs.clone()) else {
+            let Some((epoch, spread)) = median_and_spread(epochs.clone()) else {
                 continue;
             };
+
             // A system counts from 1970 or later, and its ids are rarely from its first day.
             let age = pairs.iter().map(|&(_, time)| time - epoch).max().unwrap_or(0);
             if epoch < -DAY - self.precision || age < HOUR {
                 continue;
             }
-            let of_shift = match (tick, shift) {
+
+            let shift_weight = match (tick, shift) {
                 (1_000_000, 22) | (10_000_000, 24) => 0.5,
                 (1_000_000, 12 | 16 | 20 | 21 | 23) | (1_000_000_000, 32) => 0.06,
                 _ => 0.01,
             };
             // An age of a year to 16 years is usual. A shift that is too large by one halves it.
             let years = age as f64 / (365 * DAY) as f64;
-            let of_age = if years > 16.0 && epoch > DAY { 0.1 } else { years.min(1.0) };
-            let weight = share * of_shift * of_age;
+            let age_weight = if years > 16.0 && epoch > DAY { 0.1 } else { years.min(1.0) };
+            let weight = share * shift_weight * age_weight;
             lines.push(Line { tick, shift, weight, epoch, spread, epochs });
         }
         lines
@@ -255,7 +276,10 @@ impl Times {
     fn round_epoch(&self, epoch: i128, window: i128) -> (i128, f64, String) {
         /// The share of epochs that are not round.
         const OTHER: f64 = 0.2;
-        let mut best = (0.0, epoch, String::new());
+
+        let mut best_gain = 0.0;
+        let mut best_epoch = epoch;
+        let mut best_reason = String::new();
         let steps = MAX_OFFSET / OFFSET_STEP;
         for offset in (-steps..=steps).map(|step| step * OFFSET_STEP) {
             let midnight = nearest(epoch + offset, DAY);
@@ -267,16 +291,19 @@ impl Times {
                 day if day.ends_with("-01") => ("the start of a month", 0.15 * 30.0),
                 _ => ("midnight", 0.1),
             };
-            let of_zone = if offset == 0 { 0.5 } else { 0.01 };
-            let gain = density * of_zone * DAY as f64 / (2 * window) as f64;
-            if (midnight - offset - epoch).abs() <= window && gain > best.0 {
+            let zone_weight = if offset == 0 { 0.5 } else { 0.01 };
+            let gain = density * zone_weight * DAY as f64 / (2 * window) as f64;
+            if (midnight - offset - epoch).abs() <= window && gain > best_gain {
                 let hours = offset as f64 / HOUR as f64;
                 let zone = if offset == 0 { "UTC".into() } else { format!("UTC{hours:+}") };
-                best = (gain, midnight - offset, format!("the epoch is {what} in {zone}"));
+                best_gain = gain;
+                best_epoch = midnight - offset;
+                best_reason = format!("the epoch is {what} in {zone}");
             }
         }
-        if best.0 > OTHER {
-            return (best.1, OTHER + best.0, best.2);
+
+        if best_gain > OTHER {
+            return (best_epoch, OTHER + best_gain, best_reason);
         }
         let why = format!("the epoch is not round, and may be off by {:?}", duration(window));
         (nearest(epoch, self.precision.max(1_000_000)), OTHER, why)
@@ -285,7 +312,8 @@ impl Times {
 
 /// A layout with the line's shift. The bits below the time are split as in similar layouts.
 fn layout(line: &Line, top: u32, is_signed: bool) -> Option<Layout> {
-    let (shift, sign) = (line.shift, u32::from(is_signed));
+    let shift = line.shift;
+    let sign = u32::from(is_signed);
     let tick = 64 - top.max(sign) - shift;
     let text = match shift {
         0 if top > sign => format!("node={}:tick={tick}", top - sign),
@@ -301,17 +329,18 @@ fn layout(line: &Line, top: u32, is_signed: bool) -> Option<Layout> {
 }
 
 /// The median of the values, and the distance from it within which four in five of them lie.
-fn middle_and_spread(mut values: Vec<i128>) -> Option<(i128, i128)> {
+fn median_and_spread(mut values: Vec<i128>) -> Option<(i128, i128)> {
     values.sort_unstable();
-    let middle = *values.get(values.len() / 2)?;
-    values.iter_mut().for_each(|value| *value = (*value - middle).abs());
+    let median = *values.get(values.len() / 2)?;
+    values.iter_mut().for_each(|value| *value = (*value - median).abs());
     values.sort_unstable();
-    Some((middle, values[(4 * values.len()).div_ceil(5) - 1]))
+    Some((median, values[(4 * values.len()).div_ceil(5) - 1]))
 }
 
 /// The number of values within `limit` of `target`, and the greatest distance among them.
 fn near(values: &[i128], target: i128, limit: i128) -> (usize, Duration) {
-    let distances = values.iter().map(|value| (value - target).abs()).filter(|&it| it <= limit);
+    let distances =
+        values.iter().map(|value| (value - target).abs()).filter(|&distance| distance <= limit);
     (distances.clone().count(), duration(distances.max().unwrap_or(0)))
 }
 

@@ -28,7 +28,7 @@ pub struct Format {
 }
 
 impl Format {
-    /// Makes a format from a scheme alone. The format knows nothing about typical ids of the
+    /// Creates a format from a scheme alone. The format knows nothing about typical ids of the
     /// scheme, such as which node ids are common.
     #[must_use]
     pub const fn of(scheme: Scheme) -> Self {
@@ -48,7 +48,9 @@ impl Format {
     /// Whether its ids are UUIDs, of any version.
     #[must_use]
     pub fn is_uuid(&self) -> bool {
-        self.scheme.as_ref().is_some_and(|it| it.text == Form::Uuid && it.layout.width() == 128)
+        self.scheme
+            .as_ref()
+            .is_some_and(|scheme| scheme.text == Form::Uuid && scheme.layout.width() == 128)
     }
 
     /// Returns -log2 of the probability of this spelling, or `None` if the format never uses it.

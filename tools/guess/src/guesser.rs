@@ -26,9 +26,10 @@ const NEGLIGIBLE: f64 = 1e-6;
 /// "uncertain".
 const COPY_SHARE: f64 = 0.2;
 
-/// [`Guesser::rank_each_for_time`] leaves out the origins of a set that are less probable than
-/// `MINOR`. It tries all formats after all if those that it left out add up to `MAX_REST`.
+/// [`Guesser::rank_each_for_time`] skips the origins of a set that are less probable than this.
 const MINOR: f64 = 1e-3;
+
+/// If the skipped origins add up to this probability, all formats are tried anyway.
 const MAX_REST: f64 = 0.05;
 
 /// Guesses the formats of ids.
@@ -80,12 +81,18 @@ impl Guesser {
     pub fn rank_each_for_time(&self, texts: &[Text<'_>]) -> Vec<Vec<Reading<'static>>> {
         let ids = self.members(texts);
         let origins = set::origins(&ids);
-        let leading: Vec<_> = origins.iter().filter(|it| it.probability > MINOR).cloned().collect();
-        let is_leading = |format: &Format| leading.iter().any(|it| ptr::eq(it.format, format));
+        let leading: Vec<_> =
+            origins.iter().filter(|origin| origin.probability > MINOR).cloned().collect();
+        let is_leading =
+            |format: &Format| leading.iter().any(|origin| ptr::eq(origin.format, format));
+
+        // Try the leading formats on every id, and idgen's other schemes only if they would date the
+        // id to the recent past.
         let (mut formats, mut ours): (Vec<&Format>, Vec<_>) =
             self.formats.iter().copied().partition(|format| is_leading(format));
         ours.retain(|format| format.habits.is_ours);
         let for_all = formats.len();
+
         let rank = |id: Member<'_>| {
             formats.truncate(for_all);
             formats.extend(ours.iter().filter(|format| id.text.may_be_recent(format, self.now)));
@@ -102,9 +109,11 @@ impl Guesser {
         ids.retain(|readings| !readings.is_empty());
         join_uuid_versions(&mut ids);
         let Reading { format, spelling, .. } = *average(&ids).first()?;
-        let fits = |id: &Vec<Reading<'_>>| id.iter().any(|it| it.format.name() == format.name());
-        let (fitting, strays): (Vec<_>, Vec<_>) = ids.into_iter().partition(fits);
-        let mut names: Vec<_> = strays.iter().map(|id| id[0].format.name()).collect();
+
+        let fits =
+            |id: &Vec<Reading<'_>>| id.iter().any(|reading| reading.format.name() == format.name());
+        let (fitting, outliers): (Vec<_>, Vec<_>) = ids.into_iter().partition(fits);
+        let mut names: Vec<_> = outliers.iter().map(|id| id[0].format.name()).collect();
         names.sort_unstable();
         let others = names.chunk_by(|a, b| a == b).map(|run| (run[0], run.len())).collect();
         let certainty = Certainty::of_set(&average(&fitting));
@@ -135,6 +144,7 @@ impl Guesser {
         // Each probability is now too low by at most this much.
         let rest = set::weigh(&mut readings, origins);
         let ranked = ranked(readings, self.now);
+
         let first_time = Certainty::of(&ranked).probability;
         // A reading above this share leaves too little for another time to be likely.
         let leads = ranked.first()?.probability > 1.0 - LIKELY;
@@ -148,7 +158,8 @@ impl Guesser {
 /// [`Certainty`] then lists the library as alike.
 pub fn put_layout_first(ranked: &mut [Reading<'_>]) {
     let Some(best) = ranked.first() else { return };
-    let is_original = |it: &Reading<'_>| it.format.name() == "twitter" && it.time == best.time;
+    let is_original =
+        |reading: &Reading<'_>| reading.format.name() == "twitter" && reading.time == best.time;
     if JAVA.iter().any(|library| library.name() == best.format.name())
         && let Some(at) = ranked.iter().position(is_original)
     {
@@ -159,18 +170,22 @@ pub fn put_layout_first(ranked: &mut [Reading<'_>]) {
 /// Ranks the interpretations (`readings`) of one id by probability. Keeps one for each format, and
 /// drops the negligible ones.
 fn ranked(mut readings: Vec<Reading<'static>>, now: UnixTime) -> Vec<Reading<'static>> {
-    for reading in readings.iter_mut().filter(|it| it.may_be_of_copy()) {
+    for reading in readings.iter_mut().filter(|reading| reading.may_be_of_copy()) {
         reading.probability *= 1.0 - COPY_SHARE;
     }
+
     let mut ranked = merged(readings);
     let best = ranked.first().map_or(0.0, |best| best.probability);
-    let counts = |it: &Reading<'_>| it.evidence.is_recent || it.probability >= best * NEGLIGIBLE;
-    ranked.retain(|it| match it.spelling.form() {
-        Some(_) => it.is_native() || (best >= 0.001 && counts(it)),
+    let counts = |reading: &Reading<'_>| {
+        reading.evidence.is_recent || reading.probability >= best * NEGLIGIBLE
+    };
+    ranked.retain(|reading| match reading.spelling.form() {
+        Some(_) => reading.is_native() || (best >= 0.001 && counts(reading)),
         // The id was read as base 64, or as a format without a bit layout. Many ordinary words
         // would pass as such an id, so require a higher probability.
-        None => best >= 0.02 && it.probability >= best * NEGLIGIBLE,
+        None => best >= 0.02 && reading.probability >= best * NEGLIGIBLE,
     });
+
     if let Some(best) = ranked.first_mut() {
         best.note_far_future(now);
     }
@@ -210,9 +225,10 @@ fn allow_for_product_codes<'f>(
 /// format's other readings. Returns the readings with the most probable first.
 fn merged(mut readings: Vec<Reading<'static>>) -> Vec<Reading<'static>> {
     // A reading is large, so sort references to them.
-    let mut order: Vec<_> = readings.iter().map(|it| it.probability).zip(0..).collect();
+    let mut order: Vec<_> = readings.iter().map(|reading| reading.probability).zip(0..).collect();
     let descending = |a: &(f64, usize), b: &(f64, usize)| b.0.total_cmp(&a.0);
     order.sort_by(descending);
+
     let mut sums: Vec<(f64, usize)> = Vec::with_capacity(order.len());
     for (probability, at) in order {
         let format = readings[at].format;
@@ -222,6 +238,7 @@ fn merged(mut readings: Vec<Reading<'static>>) -> Vec<Reading<'static>> {
         }
     }
     sums.sort_by(descending);
+
     let reading = |(sum, at): (f64, usize)| Reading {
         probability: sum.min(1.0),
         fields: mem::take(&mut readings[at].fields),
@@ -245,8 +262,9 @@ fn average(ids: &[Vec<Reading<'static>>]) -> Vec<Reading<'static>> {
             None => sums.push(Reading { probability, ..reading.clone() }),
         }
     }
+
     for sum in sums.iter_mut().filter(|sum| sum.evidence.is_recent) {
-        let is_possible = |it: &Reading<'_>| it.is_like(sum) && !it.is_in_future();
+        let is_possible = |reading: &Reading<'_>| reading.is_like(sum) && !reading.is_in_future();
         sum.evidence.is_recent = ids.iter().all(|id| id.iter().any(is_possible));
     }
     merged(sums)
@@ -254,9 +272,13 @@ fn average(ids: &[Vec<Reading<'static>>]) -> Vec<Reading<'static>> {
 
 /// If the ids are UUIDs of several versions, relabels all of them with the general format `uuid`.
 fn join_uuid_versions(ids: &mut [Vec<Reading<'static>>]) {
-    let mut versions = ids.iter().map(|id| id[0].format).filter(|it| it.is_uuid());
+    let mut versions = ids.iter().map(|id| id[0].format).filter(|format| format.is_uuid());
     let first = versions.next().map(Format::name);
-    if let Some(any) = find("uuid").filter(|_| versions.any(|it| Some(it.name()) != first)) {
-        ids.iter_mut().flatten().filter(|it| it.format.is_uuid()).for_each(|it| it.format = any);
+    let has_several_versions = versions.any(|format| Some(format.name()) != first);
+
+    if has_several_versions && let Some(any) = find("uuid") {
+        for reading in ids.iter_mut().flatten().filter(|reading| reading.format.is_uuid()) {
+            reading.format = any;
+        }
     }
 }

@@ -13,7 +13,7 @@ use crate::decoded::Tick;
 const MINUTE_NANOS: i128 = 60_000_000_000;
 const DAY_NANOS: i128 = 24 * 60 * MINUTE_NANOS;
 
-/// A new system makes few ids. The model lets their number grow for this long.
+/// A new system generates few ids. The model lets their number grow for this long.
 const GROWTH_NANOS: i128 = 60 * DAY_NANOS;
 
 /// Up to this age, an id of a scheme that idgen generates is always named: see [`Habits::is_ours`].
@@ -64,12 +64,12 @@ pub(crate) struct Habits {
     pub(crate) ticks: Usual,
     /// Where node id and sequence seem to be, if the system does not document its low bits.
     pub(crate) apparent: Option<&'static Layout>,
-    /// Whether a copy of the system with another epoch makes ids that look just the same. No number
+    /// Whether a copy of the system with another epoch generates ids that look the same. No number
     /// of ids can then confirm the epoch.
     pub(crate) is_copied: bool,
-    /// Whether idgen's users make such ids. They get any node id from a lease, also one that is
-    /// typical of another system, and they mostly inspect recent ids. So a recent reading is a
-    /// rival, however improbable it is among all ids of the world.
+    /// Whether idgen's users generate such ids. A lease can give them any node id, including one that
+    /// is typical of another system, and they mostly inspect recent ids. So a recent reading is
+    /// always reported as a rival, however rare the format is elsewhere.
     pub(crate) is_ours: bool,
     /// `(limit, nodes, sequences)` for a system that used different node ids or sequences in its
     /// early years. For an id below `limit`, these values replace the fields `nodes` and
@@ -107,7 +107,7 @@ impl Habits {
         }
     }
 
-    /// Whether an id of this time may be one that the user has made lately.
+    /// Whether an id of this time may be one that the user has generated recently.
     pub(crate) fn is_recent(&self, time: UnixTime, now: UnixTime) -> bool {
         let age = now.as_nanos() - time.as_nanos();
         self.is_ours && (-CLOCKS_DISAGREE_NANOS..=RECENT_NANOS).contains(&age)
@@ -123,6 +123,7 @@ impl Habits {
             None if self.ticks.is_empty() => return count_cost(tick.value),
             None => return -probability(self.ticks, tick.value, tick.bits).log2(),
         };
+
         let mut probability = IMPLAUSIBLE_SHARE / values_of(tick.bits);
         if matches!(self.period(time, now), Period::InUse | Period::LastDay) {
             let in_use = (now.as_nanos() - self.since.as_nanos()).max(DAY_NANOS);
@@ -155,7 +156,8 @@ pub(crate) fn values_of(bits: u32) -> f64 {
 
 /// Returns the probability of `value` in a field that is `bits` wide and has these usual values.
 pub(crate) fn probability(usual: Usual, value: u64, bits: u32) -> f64 {
-    let (mut rest, mut probability) = (1.0, 0.0);
+    let mut rest = 1.0;
+    let mut probability = 0.0;
     let values = values_of(bits);
     for &(first, last, share) in usual {
         rest -= share;

@@ -33,7 +33,7 @@ pub fn find(name: &str) -> Option<&'static Format> {
     formats().find(|format| format.name() == name)
 }
 
-/// The name that idgen has for the format that a person means by `name`.
+/// Returns idgen's name for the format that a user means by `name`.
 ///
 /// Letter case does not matter, and UUIDs have the names that other tools give them. A plain `uuid`
 /// means version 4, as for `uuidgen`. To get the format of all UUIDs, try [`find`] first.
@@ -145,7 +145,7 @@ static SCHEMES: &[Format] = &[
         "the PyPI package uuid7 0.1.0, uuid_extensions/uuid7.py",
     ),
     scheme::<UuidV8>(1.0),
-    // One UUIDv4 in some thousands ends in such a time by chance. With this weight it stays a UUIDv4,
+    // One UUIDv4 in a few thousand ends in such a time by chance. With this weight it stays a UUIDv4,
     // unless further ids agree.
     Format::of(ENTITY_FRAMEWORK).weight(0.01).since(2016).described(
         "a sequential GUID from Entity Framework Core; its time is when the generator started",

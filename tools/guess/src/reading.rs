@@ -1,4 +1,4 @@
-//! Decodes a text as an id of one format, and rates how plausible the result is.
+//! Decodes a string as an id of one format, and rates how plausible the result is.
 
 use std::fmt::{self, Write};
 
@@ -27,7 +27,7 @@ pub struct Reading<'f> {
     pub spelling: Spelling,
     /// The id as an integer in the format's layout, with its bytes in the right order.
     pub word: Option<u128>,
-    /// When the id was made, if it holds a time.
+    /// When the id was generated, if it contains a timestamp.
     pub time: Option<UnixTime>,
     /// Named parts of the id that are not fields of a layout, such as the counter of an ObjectId.
     pub fields: Vec<(&'static str, Value)>,
@@ -56,7 +56,7 @@ pub(crate) struct Evidence {
     /// The cost of all other bits.
     pub(crate) rest: f64,
     pub(crate) period: Option<Period>,
-    /// Whether the user may have made the id lately: see `Habits::is_ours`.
+    /// Whether the user may have generated the id recently: see `Habits::is_ours`.
     pub(crate) is_recent: bool,
     pub(crate) is_unusual: bool,
 }
@@ -80,16 +80,19 @@ pub(crate) struct Evidence {
 pub fn read<'f>(format: &'f Format, text: Text<'_>, now: UnixTime) -> Option<Reading<'f>> {
     let mut found = Candidate::new(text).readings(&[format], now);
     found.retain(|reading| !matches!(reading.spelling, Spelling::Swapped(..)));
+
     // Leading zeros suggest a fixed-width form such as hex, so decimal is the last choice for such
     // a text.
-    let is_padded =
-        |it: &Reading<'_>| it.spelling.form() == Some(Form::Decimal) && text.id.starts_with('0');
+    let is_padded = |reading: &Reading<'_>| {
+        reading.spelling.form() == Some(Form::Decimal) && text.id.starts_with('0')
+    };
     let cost = |reading: &Reading<'_>| match (is_padded(reading), reading.is_native()) {
         (true, _) => f64::INFINITY,
         (false, true) => f64::NEG_INFINITY,
         (false, false) => reading.evidence.cost(),
     };
     let mut best = found.iter().min_by(|a, b| cost(a).total_cmp(&cost(b)))?.clone();
+
     if !best.is_native() && !is_padded(&best) && found.iter().any(is_padded) {
         let form = best.spelling.name();
         best.note =
@@ -129,12 +132,17 @@ impl<'t> Candidate<'t> {
         for format in formats {
             if let Some(scheme) = &format.scheme {
                 let words = self.words.iter();
-                found.extend(words.filter_map(|it| Reading::of_word(format, scheme, it, now)));
-            } else if let Some(decode) = format.decoder.filter(|_| self.is_decodable) {
+                found.extend(
+                    words.filter_map(|spelled| Reading::of_word(format, scheme, spelled, now)),
+                );
+            } else if self.is_decodable
+                && let Some(decode) = format.decoder
+            {
                 found.extend(decode(self.id).map(|decoded| Reading::new(format, decoded, now)));
             }
         }
-        for reading in found.iter_mut().filter(|it| it.spelling == Spelling::WithUser) {
+
+        for reading in found.iter_mut().filter(|reading| reading.spelling == Spelling::WithUser) {
             let user = media_and_user(self.id).map(|(_, user)| ("user", Value::Number(user)));
             reading.fields.extend(user);
         }
@@ -144,8 +152,10 @@ impl<'t> Candidate<'t> {
     /// Whether the text may be a recent id of this format. It is much quicker than a reading.
     pub(crate) fn may_be_recent(&self, format: &Format, now: UnixTime) -> bool {
         let Some(scheme) = &format.scheme else { return false };
-        let words = self.words.iter().filter(|it| it.width == scheme.layout.width());
-        words.filter_map(|it| scheme.time(it.word)).any(|time| format.habits.is_recent(time, now))
+        let words = self.words.iter().filter(|spelled| spelled.width == scheme.layout.width());
+        words
+            .filter_map(|spelled| scheme.time(spelled.word))
+            .any(|time| format.habits.is_recent(time, now))
     }
 }
 
@@ -169,13 +179,15 @@ impl<'f> Reading<'f> {
     fn write_why(&self, why: &mut String) -> fmt::Result {
         let Evidence { node, sequence, period, .. } = self.evidence;
         let habits = &self.format.habits;
-        match period.filter(|_| self.time.is_some()) {
+
+        match self.time.and(period) {
             None => *why += "has no time",
             Some(Period::Future) => *why += "time in the future",
             Some(Period::LastDay) => *why += "time within the last 24 hours",
             Some(Period::InUse) => *why += "plausible time",
             Some(Period::TooEarly) => write!(why, "time before {}", habits.first_year())?,
         }
+
         match &self.format.scheme {
             None => *why += "; length and alphabet fit",
             Some(Scheme { layout, text, .. }) => {
@@ -205,6 +217,7 @@ impl<'f> Reading<'f> {
                 }
             }
         }
+
         if habits.weight < 1.0 {
             *why += "; rarely seen in public";
         }
@@ -215,7 +228,7 @@ impl<'f> Reading<'f> {
         self.evidence.period == Some(Period::Future)
     }
 
-    /// Notes a time that no clock gives, unless the reading has a note already.
+    /// Adds a note if the time is too far in the future to be real, unless there is a note already.
     pub(crate) fn note_far_future(&mut self, now: UnixTime) {
         if self.note.is_none() && self.time.is_some_and(|time| is_far_ahead(time, now)) {
             let note = "the time is in the future, so it is not from a correct clock; the bits \
@@ -224,8 +237,8 @@ impl<'f> Reading<'f> {
         }
     }
 
-    /// Whether a copy of this format's system with another epoch can have made the id just as well.
-    /// A time within the last day speaks against that, and so does a small number.
+    /// Whether the id could equally well come from a copy of this format's system with another epoch.
+    /// That is unlikely if its time is within the last day, or if it is a small number.
     pub(crate) fn may_be_of_copy(&self) -> bool {
         self.format.habits.is_copied
             && self.spelling.form().is_some()
@@ -235,7 +248,10 @@ impl<'f> Reading<'f> {
 
     /// Whether the id was written in its format's own text form.
     pub(crate) fn is_native(&self) -> bool {
-        self.format.scheme.as_ref().is_none_or(|it| self.spelling == Spelling::Form(it.text))
+        self.format
+            .scheme
+            .as_ref()
+            .is_none_or(|scheme| self.spelling == Spelling::Form(scheme.text))
     }
 
     /// Whether both readings have the same format and spelling.
@@ -268,10 +284,12 @@ impl<'f> Reading<'f> {
         now: UnixTime,
     ) -> Option<Self> {
         let &Spelled { word, width, spelling, is_form_known, cost, looks_rounded } = spelled;
-        let (layout, habits) = (&scheme.layout, &format.habits);
+        let layout = &scheme.layout;
+        let habits = &format.habits;
         if width != layout.width() || layout.check(word).is_err() {
             return None;
         }
+
         let spelling_cost = match spelling {
             // If the caller named the text form, that form is usually no hint at the format, so it
             // adds no cost. Hex and UUID text are exceptions. Databases print UUIDs in these forms,
@@ -280,15 +298,19 @@ impl<'f> Reading<'f> {
             Spelling::Form(_) if is_form_known => 0.0,
             _ => format.spelling_cost(spelling)?,
         };
+
         let layout = habits.apparent.unwrap_or(layout);
         let parts = layout.unpack(word);
         let mut decoded = match width == 128 && *layout == AnyUuid::LAYOUT {
             true => uuid::any(word, matches!(spelling.form(), Some(Form::Hex | Form::Uuid))),
             false => Decoded::costing(layout.payload_bits().into()),
         };
-        let (value, bits) = (parts.tick, layout.tick_bits());
+        let value = parts.tick;
+        let bits = layout.tick_bits();
         let time = scheme.timebase.map(|base| (base.time_of(value), base.tick_nanos()));
         decoded.tick = (bits > 0).then_some(Tick { value, bits, time });
+
+        // Add the notes and caveats of particular spellings and formats.
         if let Spelling::Swapped(swap, _) = spelling {
             decoded = decoded.note(swap.explanation());
         }
@@ -311,6 +333,7 @@ impl<'f> Reading<'f> {
         if let Some((_, note)) = habits.counted_below.filter(|(limit, _)| word < *limit) {
             decoded = Decoded::costing(64.0).note(note).unusual_if(time.is_none());
         }
+
         let mut reading = Self { spelling, word: Some(word), ..Self::new(format, decoded, now) };
         let (nodes, sequences) = habits.usual(word);
         let judge = |usual, value, bits| (value, probability(usual, value, bits));
@@ -318,7 +341,8 @@ impl<'f> Reading<'f> {
         evidence.prior += spelling_cost + cost;
         evidence.node = judge(nodes, parts.node, layout.node_bits());
         evidence.sequence = judge(sequences, parts.sequence, layout.sequence_bits());
-        // A logical clock would need nine years at a million ids a second to count this far.
+
+        // A logical clock would need nine years at a million ids per second to count this far.
         if time.is_none() && habits.ticks.is_empty() && layout.node_bits() > 0 && value >> 48 > 0 {
             evidence.rest += 16.0;
         }

@@ -7,14 +7,14 @@
 //!
 //! Ids with the same origin are not independent, so their costs do not simply add up:
 //!
-//! - The ids were made in the same period. So only the id with the least plausible time pays the
+//! - The ids were generated in the same period. So only the id with the least plausible time pays the
 //!   full cost of its time. The others pay only for their place within the period.
 //! - The ids come from few nodes. A node id that was seen before costs little.
 //! - The generators have a similar load. A sequence number about as large as an earlier number
 //!   costs little.
-//! - Ids that were made in one burst are nearly identical, so only the first of them counts.
+//! - Ids from one burst are nearly identical, so only the first of them counts.
 //! - Neighbours show where the sequence lies. If a format has data, such as a shard, ids that differ only
-//!   in that data speak against it, and ids that differ only by one step of its sequence speak for it.
+//!   in that data are evidence against it. Ids that differ by one step of its sequence support it.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -36,12 +36,13 @@ const SAMPLE: usize = 32;
 /// set, the observed values take over.
 const HABIT_IDS: f64 = 2.0;
 
-/// Two penalties, in bits. The first is for assuming that all ids of a set are unrelated. The
-/// second is for each id that does not fit the format of its set.
+/// The penalty, in bits, for assuming that all ids of a set are unrelated.
 const UNRELATED_COST: f64 = 4.0;
+
+/// The penalty for each id that does not fit the format of its set.
 const STRAY_COST: f64 = 6.0;
 
-/// The penalty for not knowing over how long a period the ids were made. It could be anything from
+/// The penalty for not knowing over how long a period the ids were generated. It could be anything from
 /// a tick to years.
 const PERIOD_COST: f64 = 5.0;
 
@@ -57,7 +58,7 @@ const RANDOM_COST: f64 = 2.0;
 /// normal.
 const STANDSTILL_COST: f64 = 12.0;
 
-/// The weight of two neighbours that speak for or against a format with data.
+/// The weight of one pair of neighbours, as evidence for or against a format with data.
 const NEIGHBOURS_COST: f64 = 8.0;
 
 /// Roughly log2 of the sum of all formats' weights. A weight says how common a format is, and
@@ -68,7 +69,7 @@ const WEIGHTS_COST: f64 = 8.7;
 /// Returns the index of the reading that has the same format and spelling as `origin`. Returns
 /// `None` if there is no such reading, or if it is implausible.
 fn reading_index(readings: &[Reading<'_>], origin: &Reading<'_>) -> Option<usize> {
-    readings.iter().position(|it| it.is_like(origin) && it.evidence.is_plausible())
+    readings.iter().position(|reading| reading.is_like(origin) && reading.evidence.is_plausible())
 }
 
 /// Updates the probabilities of an id's readings (its possible interpretations), so that they take
@@ -76,6 +77,7 @@ fn reading_index(readings: &[Reading<'_>], origin: &Reading<'_>) -> Option<usize
 pub(crate) fn weigh(readings: &mut [Reading<'_>], origins: &[Reading<'_>]) -> f64 {
     let share = |origin: &Reading<'_>| Some((reading_index(readings, origin)?, origin.probability));
     let fitting: Vec<_> = origins.iter().filter_map(share).collect();
+
     // `alone` is divided among the readings as if the id were judged alone. Keep it above 0, or the
     // readings that fit no origin would all get 0 and lose their order.
     let alone = (1.0 - fitting.iter().map(|(_, share)| share).sum::<f64>()).max(1e-9);
@@ -92,6 +94,7 @@ fn sample<'s>(ids: &'s [Member<'_>]) -> Vec<&'s Single> {
     let mut sample: Vec<_> = ids.iter().filter(|id| id.has_readings()).collect();
     sample.sort_by_key(|id| (id.text.id.len(), id.text.id));
     sample.dedup_by(|next, kept| next.text.id == kept.text.id || is_burst(kept, next));
+
     if sample.len() > SAMPLE {
         sample.rotate_right(1);
         sample[2..].sort_by_cached_key(|id| {
@@ -104,35 +107,41 @@ fn sample<'s>(ids: &'s [Member<'_>]) -> Vec<&'s Single> {
     sample.into_iter().map(Member::single).collect()
 }
 
-/// Whether two ids were made in the same burst. We assume so if they agree in roughly their 32 most
+/// Whether two ids come from the same burst. We assume so if they agree in roughly their 32 most
 /// significant bits. For snowflakes, this means that they were made within about a tenth of a
 /// second.
 fn is_burst(one: &Member<'_>, other: &Member<'_>) -> bool {
     let is_near = |one: u128, other: u128| one.abs_diff(other) < one >> 32;
     // Most neighbours are far apart in every spelling. Then it is not worth finding the best.
-    let has_near = |own: &Spelled| other.text.words.iter().any(|it| is_near(own.word, it.word));
+    let has_near =
+        |own: &Spelled| other.text.words.iter().any(|spelled| is_near(own.word, spelled.word));
     if !one.text.words.iter().any(has_near) {
         return false;
     }
+
     // Read both ids in the same spelling: the most probable spelling of the first id.
     let words = one.single().readings.iter().filter(|reading| reading.word.is_some());
     let Some(best) = words.max_by(|a, b| a.probability.total_cmp(&b.probability)) else {
         return false;
     };
-    let other = other.readings_in(&[best.format]).into_iter().find(|it| it.is_like(best));
-    best.word.zip(other.and_then(|it| it.word)).is_some_and(|(one, other)| is_near(one, other))
+    let other = other.readings_in(&[best.format]).into_iter().find(|reading| reading.is_like(best));
+    best.word
+        .zip(other.and_then(|reading| reading.word))
+        .is_some_and(|(one, other)| is_near(one, other))
 }
 
 /// Returns the possible origins of a set, each with its probability. An origin is a format and a
-/// spelling, and is represented by a `Reading` that has them. One id alone is no set, and has none.
+/// spelling, and is represented by a `Reading` that has them. A single id has no origins.
 pub(crate) fn origins(ids: &[Member<'_>]) -> Vec<Reading<'static>> {
     let sample = if ids.len() > 1 { sample(ids) } else { Vec::new() };
     let mut origins: Vec<Reading<'static>> = Vec::new();
     for reading in sample.iter().flat_map(|id| &id.readings) {
-        if reading.evidence.is_plausible() && !origins.iter().any(|it| it.is_like(reading)) {
+        if reading.evidence.is_plausible() && !origins.iter().any(|origin| origin.is_like(reading))
+        {
             origins.push(reading.clone());
         }
     }
+
     if sample.len() <= 1 {
         // The ids are from one burst, so they count as one id. Only their steps add evidence.
         let mut total = 1.0;
@@ -144,6 +153,7 @@ pub(crate) fn origins(ids: &[Member<'_>]) -> Vec<Reading<'static>> {
         origins.iter_mut().for_each(|origin| origin.probability /= total);
         return origins;
     }
+
     let whole_cost = |origin| cost(origin, &sample) + neighbours_cost(origin, ids);
     let mut costs: Vec<_> = origins.iter().map(whole_cost).collect();
     costs.push(unrelated_cost(&origins, &sample));
@@ -177,7 +187,9 @@ fn unrelated_cost(origins: &[Reading<'static>], sample: &[&Single]) -> f64 {
 /// How improbable the sample is, in bits, if it has the format and spelling of `origin`.
 fn cost(origin: &Reading<'static>, sample: &[&Single]) -> f64 {
     let mut cost = origin.evidence.prior + WEIGHTS_COST;
-    let (mut ticks, mut nodes, mut sequences) = (Vec::new(), Vec::new(), Vec::new());
+    let mut ticks = Vec::new();
+    let mut nodes = Vec::new();
+    let mut sequences = Vec::new();
     for id in sample {
         let Some(place) = reading_index(&id.readings, origin) else {
             cost += STRAY_COST + WEIGHTS_COST + id.cost;
@@ -190,11 +202,13 @@ fn cost(origin: &Reading<'static>, sample: &[&Single]) -> f64 {
         sequences.push(sequence);
     }
     cost += ticks_cost(&ticks);
+
     let Some(Scheme { layout, .. }) = &origin.format.scheme else { return cost };
     let zeros = sequences.iter().filter(|&&(sequence, _)| sequence == 0).count();
     if origin.format.habits.is_running && 4 * zeros >= 3 * sequences.len() {
         cost += (sequences.len() as f64 / 2.0).min(STANDSTILL_COST);
     }
+
     let Some(apparent) = origin.format.habits.apparent else {
         return cost + generators_cost(&nodes, &sequences, layout);
     };
@@ -204,31 +218,37 @@ fn cost(origin: &Reading<'static>, sample: &[&Single]) -> f64 {
 }
 
 /// What neighbouring ids add to the cost of `origin`, if its format has data. The result is negative if
-/// they speak for it. It takes the whole set, because the sample has only one id from each burst.
+/// they support it. It takes the whole set, because the sample has only one id from each burst.
 fn neighbours_cost(origin: &Reading<'_>, ids: &[Member<'_>]) -> f64 {
     let has_data = |scheme: &&Scheme| scheme.layout.data_mask() != 0;
     let Some(Scheme { layout, .. }) = origin.format.scheme.as_ref().filter(has_data) else {
         return 0.0;
     };
     let spelled = ids.iter().flat_map(|id| &id.text.words);
-    let words: BTreeSet<_> =
-        spelled.filter(|it| it.spelling == origin.spelling).map(|it| it.word).collect();
-    // It takes two processes with one node id to make ids that differ only in their data.
+    let words: BTreeSet<_> = spelled
+        .filter(|spelled| spelled.spelling == origin.spelling)
+        .map(|spelled| spelled.word)
+        .collect();
+
+    // It takes two processes with one node id to generate ids that differ only in their data.
     let data_mask = layout.data_mask();
-    let twins = words.len() - BTreeSet::from_iter(words.iter().map(|word| word & !data_mask)).len();
+    let data_only_pairs =
+        words.len() - BTreeSet::from_iter(words.iter().map(|word| word & !data_mask)).len();
+
     let parts: Vec<_> = words.iter().map(|&word| layout.unpack(word)).collect();
     let is_step = |pair: &&[Parts]| Parts { sequence: pair[0].sequence + 1, ..pair[0] } == pair[1];
     let steps = parts.windows(2).filter(is_step).count();
-    NEIGHBOURS_COST * (twins.min(SAMPLE) as f64 - steps.min(SAMPLE) as f64)
+    NEIGHBOURS_COST * (data_only_pairs.min(SAMPLE) as f64 - steps.min(SAMPLE) as f64)
 }
 
 /// How improbable bits without documentation are, if their end is a label with few values, such as a
 /// datacenter. Otherwise any format with a node id in those bits would explain the set better.
 fn labelled_cost(nodes: &[(u64, f64)], sequences: &[(u64, f64)], layout: &Layout) -> f64 {
-    // A zero speaks for a sequence.
+    // A zero suggests a sequence rather than a label.
     if sequences.iter().any(|(value, _)| value % 256 == 0) {
         return f64::INFINITY;
     }
+
     let count = nodes.len() as f64;
     let label = |bits: u32| {
         let part = |&(value, _): &(u64, f64)| (value % (1 << bits), 1.0 / values_of(bits));
@@ -258,7 +278,8 @@ fn generators_cost(nodes: &[(u64, f64)], sequences: &[(u64, f64)], layout: &Layo
 /// - `by_set`: a value is more probable if it resembles earlier values in the set. Two values
 ///   resemble each other if they differ only in their lowest `low_bits(value)` bits.
 fn field_cost(values: &[(u64, f64)], low_bits: fn(u64) -> u32) -> f64 {
-    let (mut by_habit, mut by_set) = (1.0, 1.0);
+    let mut by_habit = 1.0;
+    let mut by_set = 1.0;
     for (earlier, &(value, usual)) in values.iter().enumerate() {
         let bits = low_bits(value);
         let alike = values[..earlier].iter().filter(|(other, _)| other >> bits == value >> bits);

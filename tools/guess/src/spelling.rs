@@ -1,4 +1,4 @@
-//! Finds every integer that a text may encode: in decimal, in hex, with swapped bytes, and so on.
+//! Finds every integer that a string may encode: in decimal, in hex, with swapped bytes, and so on.
 
 use idgen_core::text::Form;
 use idgen_core::{Word, typed};
@@ -98,6 +98,7 @@ impl<'t> Text<'t> {
             None => (prefixed(self.id).map_or(self.id, |(_, id, _)| id), self.form),
         };
         let is_digits = id.bytes().all(|byte| byte.is_ascii_digit());
+
         let mut words = Vec::new();
         let mut add = |word, width, spelling, cost| {
             let looks_rounded = spelling == Spelling::Form(Form::Decimal) && looks_rounded(word);
@@ -110,10 +111,9 @@ impl<'t> Text<'t> {
                 looks_rounded,
             });
         };
-        for form in Form::ALL
-            .into_iter()
-            .filter(|form| known_form.is_none_or(|known_form| known_form == *form))
-        {
+
+        let is_possible = |form: &Form| known_form.is_none_or(|known_form| known_form == *form);
+        for form in Form::ALL.into_iter().filter(is_possible) {
             let canonical = match form {
                 Form::Decimal if is_digits && !id.starts_with('0') => None,
                 Form::Decimal => idgen_input::decimal(id).ok().flatten(),
@@ -123,6 +123,7 @@ impl<'t> Text<'t> {
             };
             let digits = canonical.as_deref().unwrap_or(id);
             let cost = id.len().saturating_sub(digits.len()) as f64;
+
             if let Some(word) = decoded::<u64>(form, digits) {
                 add(word.into(), 64, Spelling::Form(form), cost);
             }
@@ -134,13 +135,16 @@ impl<'t> Text<'t> {
                 }
             }
         }
+
         if known_form.is_none()
             && (9..=11).contains(&id.len())
             && let Some((word, _)) = SHORTCODE.parse(id)
         {
             add(word, 64, Spelling::Base64, 0.0);
         }
-        if let Some((media, user)) = media_and_user(id).filter(|_| known_form.is_none()) {
+        if known_form.is_none()
+            && let Some((media, user)) = media_and_user(id)
+        {
             add(media.into(), 64, Spelling::WithUser, count_cost(user));
         }
         words

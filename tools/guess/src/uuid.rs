@@ -37,7 +37,7 @@ pub(crate) const GOOGLE_V6: Scheme = Scheme {
     text: Form::Uuid,
 };
 
-/// The ids of the PyPI package uuid7, whose module is `uuid_extensions`. It follows a draft of the
+/// The ids of the `uuid7` PyPI package, whose module is `uuid_extensions`. It follows a draft of the
 /// RFC, with seconds in the first 36 bits and their binary fraction in the next 24.
 pub(crate) const DRAFT_V7: Scheme = Scheme {
     name: Name::new("draft-uuid-v7"),
@@ -185,6 +185,7 @@ pub(crate) fn any(word: u128, is_hex: bool) -> Decoded {
     let count = |digit| (0..32).filter(|at| bits(word, 4 * at, 4) == digit).count();
     let alike = is_hex.then(|| (0..16).map(count).max().unwrap_or(0) as f64);
     let by_hand = alike.map_or(f64::INFINITY, |alike| 4.0 + 0.3 * alike + 6.3 * (32.0 - alike));
+
     let decoded = Decoded::costing(either(&[by_hand, 128.0])).text("kind", uuid_kind(word));
     match (word, version(word), variant(word)) {
         (0, ..) => decoded.note("the nil UUID: all bits are 0; it represents a missing value"),

@@ -67,7 +67,8 @@ impl<'f> Certainty<'f> {
             Self { probability: 0.0, rivals: Vec::new(), alike: Vec::new(), unknown: 1.0 };
         let Some((best, others)) = ranked.split_first() else { return found };
         found.probability = best.probability;
-        let greatest = ranked.iter().map(|it| it.probability).fold(0.0, f64::max);
+
+        let greatest = ranked.iter().map(|reading| reading.probability).fold(0.0, f64::max);
         for other in others {
             let agrees = agree(best, other);
             if agrees {
@@ -79,10 +80,12 @@ impl<'f> Certainty<'f> {
                 names.push(other.format.name());
             }
         }
-        let is_known = |it: &&Reading<'_>| {
-            it.time.is_some() || ![UNKNOWN_SNOWFLAKE, UNKNOWN_SECONDS].contains(&it.format.name())
+
+        let is_known = |reading: &&Reading<'_>| {
+            reading.time.is_some()
+                || ![UNKNOWN_SNOWFLAKE, UNKNOWN_SECONDS].contains(&reading.format.name())
         };
-        let known: f64 = ranked.iter().filter(is_known).map(|it| it.probability).sum();
+        let known: f64 = ranked.iter().filter(is_known).map(|reading| reading.probability).sum();
         found.unknown = (1.0 - known).max(0.0);
         found
     }

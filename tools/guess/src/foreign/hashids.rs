@@ -13,7 +13,7 @@ type Alphabet = [u8; 44];
 const ALPHABET: Alphabet = *b"gjklmnopqrvwxyzABDEGJKLMNOPQRVWXYZ1234567890";
 const SEPARATORS: &[u8] = b"cfhistuCFHISTU";
 
-/// Guard characters, which stand between an id and its padding.
+/// Guard characters, which separate an id from its padding.
 const GUARDS: &[u8] = b"abde";
 
 pub(super) fn decode(text: &str) -> Option<Decoded> {
@@ -21,11 +21,15 @@ pub(super) fn decode(text: &str) -> Option<Decoded> {
     let core = text.split(|byte| GUARDS.contains(byte)).nth(1).unwrap_or(text);
     let (&first, rest) = core.split_first()?;
     let mut separators = rest.iter().filter(|byte| SEPARATORS.contains(byte));
-    let (mut alphabet, mut numbers, mut checksum) = (ALPHABET, Vec::new(), 0);
+
+    let mut alphabet = ALPHABET;
+    let mut numbers = Vec::new();
+    let mut checksum = 0;
     for (i, digits) in rest.split(|byte| SEPARATORS.contains(byte)).enumerate() {
         let mut key = [first; 44];
         key[1..].copy_from_slice(&alphabet[..43]);
         alphabet = shuffled(alphabet, key);
+
         let number = number(&alphabet, digits)?;
         let expected = remainder(number, usize::from(digits[0]) + i) % SEPARATORS.len();
         if separators.next().is_some_and(|&found| found != SEPARATORS[expected]) {
@@ -34,6 +38,7 @@ pub(super) fn decode(text: &str) -> Option<Decoded> {
         checksum += remainder(number, 100 + i);
         numbers.push(number);
     }
+
     let fits =
         first == ALPHABET[checksum % 44] && text == padded(core, text.len(), checksum, alphabet);
     fits.then(|| decoded(&numbers))

@@ -50,6 +50,7 @@ pub(super) fn short_uuid(text: &str) -> Option<Decoded> {
     let mut words: Vec<_> = [(&BASE57, 57), (&FLICKR58, 58)].into_iter().filter_map(read).collect();
     words.sort_by_key(|&(word, _)| cost(word));
     let &(word, base) = words.first()?;
+
     let decoded = written_uuid(word).number("base", base);
     Some(match words.get(1).filter(|(other, _)| cost(*other) == cost(word)) {
         Some(&(other, base)) => {
@@ -69,7 +70,8 @@ fn written_uuid(word: u128) -> Decoded {
         .text("uuid", &Form::Uuid.encode(word))
         .text("kind", uuid_kind(word));
     let timed = [Scheme::of::<UuidV1>(), Scheme::of::<UuidV6>(), Scheme::of::<UuidV7>()];
-    match timed.iter().find(|it| it.layout.check(word).is_ok()).and_then(|it| it.time(word)) {
+    let scheme = timed.iter().find(|scheme| scheme.layout.check(word).is_ok());
+    match scheme.and_then(|scheme| scheme.time(word)) {
         Some(time) => decoded.text("made", &time.to_string()),
         None => decoded,
     }
@@ -91,6 +93,7 @@ pub(super) fn stripe(text: &str) -> Option<Decoded> {
     if !is_prefix || random.len() < 14 || !BASE62.spells(random) {
         return None;
     }
+
     let object = stripe_object(prefix.trim_end_matches("_test").trim_end_matches("_live"));
     let prefix_cost = if object.is_some() { 6.0 } else { 8.0 + entropy(26, prefix.len()) };
     // The random part usually has at most 24 characters. It is longer in Stripe's session ids and

@@ -19,6 +19,7 @@ pub(super) fn decode(text: &str) -> Option<Decoded> {
     let mut alphabet = ALPHABET;
     alphabet.rotate_left(offset);
     alphabet.reverse();
+
     let mut numbers = Vec::new();
     loop {
         // `alphabet[0]` is the separator between numbers. The other characters are the digits.
@@ -30,6 +31,7 @@ pub(super) fn decode(text: &str) -> Option<Decoded> {
             break;
         }
     }
+
     let terms = numbers.iter().zip(1..).map(|(&n, i)| usize::from(ALPHABET[remainder(n, 62)]) + i);
     // `offset`, which the first character encodes, normally equals the checksum. But if an id would
     // contain a word from the Sqids blocklist, the encoder adds 1 to the offset and tries again.

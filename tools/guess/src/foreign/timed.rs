@@ -16,13 +16,18 @@ pub(super) fn object_id(text: &str) -> Option<Decoded> {
 pub(super) fn unix_time(text: &str) -> Option<Decoded> {
     if let Some((seconds, fraction)) = text.split_once('.') {
         let fits = seconds.len() == 10 && (1..=9).contains(&fraction.len());
-        let nanos = format!("{seconds}{fraction:0<9}").parse().ok().filter(|_| fits)?;
+        if !fits {
+            return None;
+        }
+        let nanos = format!("{seconds}{fraction:0<9}").parse().ok()?;
+
         // The cost says how improbable the text is, in bits. The time below is rated as one exact
         // nanosecond. But a short fraction such as ".123" stands for a million nanoseconds, and is
         // a million times as probable. So subtract the bits of the missing digits.
         let decoded = Decoded::costing(-entropy(10, 9 - fraction.len()));
         return Some(decoded.time(nanos, 1, 63).text("unit", "seconds"));
     }
+
     let value: u64 = text.parse().ok()?;
     let digits = value.checked_ilog10().unwrap_or(0) + 1;
     let (unit, nanos, bits, setting_cost) = match digits {

@@ -20,6 +20,7 @@ impl<O: BsonId, N: BsonId> AsyncBackfillStore<O, N> for MongoStore<O, N> {
             self.clustered = self.check_indexes().await?;
             self.is_checked = true;
         }
+
         let collections = self.collections();
         let cursor = cursor.map_or(Some(Cursor::start_of(collections[0])), Cursor::parse);
         let cursor = cursor.filter(|cursor| collections.contains(&cursor.collection.as_str()));
@@ -59,6 +60,7 @@ impl<O: BsonId, N: BsonId> AsyncBackfillStore<O, N> for MongoStore<O, N> {
         if update.is_empty() {
             return Ok(collection.count_documents(filter).await? == 1);
         }
+
         match collection.update_one(filter, update).array_filters(array_filters).await {
             Ok(result) => Ok(result.matched_count == 1),
             Err(error) => Err(match &*error.kind {
@@ -76,7 +78,7 @@ impl<O: BsonId, N: BsonId> AsyncBackfillStore<O, N> for MongoStore<O, N> {
         for (read, ids) in writes {
             let write = self.write(read, ids)?;
             if write.update.is_empty() {
-                // The command would take an empty update for a replacement of the whole document.
+                // The server would treat an empty update as a replacement of the whole document.
                 count += u64::from(self.replace(read, ids).await?);
             } else {
                 let location = &read.location;
@@ -86,6 +88,7 @@ impl<O: BsonId, N: BsonId> AsyncBackfillStore<O, N> for MongoStore<O, N> {
                     .push((location, write));
             }
         }
+
         for (collection, writes) in by_collection {
             count += bulk::update(&self.database, collection, writes).await?;
         }
@@ -117,12 +120,14 @@ impl<O: BsonId, N: BsonId> MongoStore<O, N> {
         cursor: &Cursor,
     ) -> Result<(Page<Location, O, N>, Option<Bson>), Error> {
         let is_here = |fields: &&Fields<O, N>| fields.collection() == cursor.collection;
-        let projection = self.all_fields().filter(is_here).flat_map(|it| self.projection(it));
+        let projection =
+            self.all_fields().filter(is_here).flat_map(|fields| self.projection(fields));
         let projection: Document = projection.collect();
         let collection = self.on_primary(&cursor.collection);
         let query = collection.find(cursor.filter()).projection(projection).sort(doc! { "_id": 1 });
+
         let size = self.page_size.get();
-        // With room for one more document, the first answer also closes the cursor.
+        // Ask for one extra document, so that the server's first reply also closes the cursor.
         let batch_size = size.saturating_add(1).min(i32::MAX.cast_unsigned());
         let mut documents = query.limit(size.into()).batch_size(batch_size).await?;
 
@@ -135,7 +140,8 @@ impl<O: BsonId, N: BsonId> MongoStore<O, N> {
                 refuse_record_without_ids(&fields.paths, &document)?;
                 page.records.extend(records(fields, &document, self.inputs(fields))?);
             }
-            for fields in self.references.iter().map(|it| &it.fields).filter(is_here) {
+            for fields in self.references.iter().map(|reference| &reference.fields).filter(is_here)
+            {
                 page.references.extend(entries(fields, &document, &[])?);
             }
             count += 1;

@@ -1,7 +1,7 @@
 //! Sends many writes in one request.
 //!
-//! The driver's `bulk_write` needs MongoDB 8.0, so this module runs the command `update` itself. For
-//! such a command, the driver sends no write concern, reads no errors of writes, and does not retry.
+//! The driver's `bulk_write` needs MongoDB 8.0, so this module runs the `update` command itself. For
+//! a raw command, the driver sends no write concern, ignores write errors, and does not retry.
 
 use mongodb::Database;
 use mongodb::bson::raw::{RawArrayBuf, RawDocumentBuf};
@@ -16,11 +16,11 @@ use crate::entry::Location;
 use crate::error::code_of;
 use crate::write::Write;
 
-/// The second attempt can still reach the former primary. Its refusal makes the driver look for
-/// the new one.
+/// After a failover, the second attempt can still reach the former primary. Only its error makes the
+/// driver look for the new primary, so a third attempt is needed.
 const ATTEMPTS: u32 = 3;
 
-/// The codes that say that the primary has changed, shuts down or cannot be reached.
+/// The error codes for a primary that has changed, is shutting down, or is unreachable.
 const RETRYABLE: [i32; 12] = [6, 7, 89, 91, 189, 262, 9001, 10107, 11600, 11602, 13435, 13436];
 
 #[derive(Deserialize)]
@@ -40,7 +40,7 @@ struct FailedWrite {
     error: WriteError,
 }
 
-/// Makes writes to one collection, and returns how many met their conditions.
+/// Sends writes to one collection, and returns how many met their conditions.
 pub(crate) async fn update(
     database: &Database,
     collection: &str,
@@ -50,11 +50,12 @@ pub(crate) async fn update(
     for (location, write) in writes {
         statements.push((location, raw(&write.statement())?));
     }
+
     let mut count = 0;
     for request in requests(statements, |(_, statement)| statement.as_bytes().len()) {
         let (locations, updates): (Vec<_>, Vec<_>) = request.into_iter().unzip();
         let command = command(database, collection, updates)?;
-        // A repeated write does no harm: if it has happened, it misses its condition.
+        // Retrying is safe: if a write was already applied, its condition no longer holds.
         for attempt in 1..=ATTEMPTS {
             match send(database, command.clone(), &locations).await {
                 Err(Error::Driver(error)) if attempt < ATTEMPTS && is_retryable(&error.kind) => {}
@@ -79,6 +80,7 @@ fn command(
     updates: Vec<RawDocumentBuf>,
 ) -> Result<RawDocumentBuf, Error> {
     let updates = RawArrayBuf::from_iter(updates);
+
     let concern = database.write_concern().filter(|concern| **concern != WriteConcern::default());
     let Some(concern) = concern else {
         return Ok(rawdoc! { "update": collection, "updates": updates, "ordered": false });
@@ -107,6 +109,7 @@ async fn send(
         .await?;
     let reply = Reply::deserialize(bson::Deserializer::new(reply.into()))
         .map_err(mongodb::error::Error::from)?;
+
     let of_driver = |failure| Error::Driver(ErrorKind::Write(failure).into());
     if let Some(FailedWrite { index, error }) = reply.write_errors.into_iter().next() {
         return Err(match locations.get(index) {

@@ -1,4 +1,4 @@
-//! Where a pass continues, as a text that a job can save.
+//! Where a pass continues, as a string that a job can save.
 
 use mongodb::bson::{Bson, Document, doc};
 

@@ -15,7 +15,7 @@ pub(crate) fn bytes_of(document: &Document) -> Result<Vec<u8>, Error> {
     Ok(bytes)
 }
 
-/// Stands for a value in a hash table, because `Bson` has no `Hash`.
+/// Returns a hash table key for a value, because `Bson` does not implement `Hash`.
 pub(crate) fn key_of(value: &Bson) -> Result<Vec<u8>, Error> {
     bytes_of(&doc! { "": value })
 }

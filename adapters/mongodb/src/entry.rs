@@ -49,7 +49,7 @@ impl fmt::Debug for Location {
 
 pub(crate) type Entry<O, N> = Stored<Location, O, N>;
 
-/// The ids in a document, or in each element of its arrays. Leaves out empty pairs. Each location
+/// The ids in a document, or in each element of its arrays. Skips empty pairs. Each location
 /// has the top-level fields that `kept` names.
 pub(crate) fn entries<O: BsonId, N: BsonId>(
     fields: &Fields<O, N>,
@@ -59,6 +59,7 @@ pub(crate) fn entries<O: BsonId, N: BsonId>(
     let paths = &fields.paths;
     let kept = document.iter().filter(|(name, _)| *name == "_id" || kept.contains(name));
     let kept = Arc::new(kept.map(|(name, value)| (name.clone(), value.clone())).collect());
+
     let read = || {
         let mut entries = Vec::new();
         for holder in paths.holders(document)? {
@@ -85,6 +86,7 @@ pub(crate) fn records<O: BsonId, N: BsonId>(
     if records.len() < 2 {
         return Ok(records);
     }
+
     let mut seen = HashSet::new();
     for record in &records {
         if let Some(Old(id)) = &record.ids.old
@@ -100,7 +102,8 @@ pub(crate) fn records<O: BsonId, N: BsonId>(
     Ok(records)
 }
 
-/// A record without any id points to a misspelt path. If pages left it out, a pass would be clean.
+/// Fails if a record has neither id, which usually means that a path is misspelt. If such records
+/// were skipped, a pass would wrongly be reported as clean.
 pub(crate) fn refuse_record_without_ids(paths: &Paths, document: &Document) -> Result<(), Error> {
     let check = || {
         for holder in paths.holders(document)? {

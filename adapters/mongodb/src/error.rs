@@ -52,7 +52,7 @@ impl From<mongodb::error::Error> for Error {
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            // The driver's own text has the server's whole reply, in hexadecimal digits.
+            // The driver's own message has the server's whole reply, in hexadecimal digits.
             Self::Driver(error) if code_of(&error.kind).is_some() => error.kind.fmt(f),
             Self::Driver(error) => error.fmt(f),
             Self::Invalid(text) => f.write_str(text),

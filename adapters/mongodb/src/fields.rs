@@ -56,6 +56,7 @@ impl<O: BsonId, N: BsonId> Fields<O, N> {
                 "cannot use the fields {old} and {new} of {collection}: {reason}"
             ))
         };
+
         let (arrays, old_path) = path::parse(old).map_err(invalid)?;
         let (arrays_of_new, new_path) = path::parse(new).map_err(invalid)?;
         if arrays != arrays_of_new {
@@ -110,6 +111,7 @@ impl<O: BsonId, N: BsonId> Fields<O, N> {
                 None => unset.insert(self.paths.for_update(field), ""),
             };
         }
+
         let operators = [("$set", set), ("$unset", unset)].into_iter();
         let needed = operators.filter(|(_, fields)| !fields.is_empty());
         needed.map(|(operator, fields)| (operator.to_owned(), fields.into())).collect()
@@ -139,7 +141,7 @@ impl<O: BsonId, N: BsonId> Fields<O, N> {
     /// [`update`](Self::update).
     ///
     /// # Errors
-    /// If a path leads through a value that is no document. For fields in an array, call
+    /// If a path leads through a value that is not a document. For fields in an array, call
     /// [`element`](Self::element) first.
     pub fn apply(&self, document: &mut Document, update: Update<O, N>) -> Result<(), Error> {
         self.refuse_arrays()?;

@@ -20,7 +20,7 @@ const INEXACT_DOUBLE: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
 /// | `Bson`, for ids of mixed types | itself; a number as a 64-bit integer | ObjectIds, strings, integers, binary data |
 ///
 /// For another form, implement this trait for a type of your own. Two ids must be equal if the
-/// server takes their values for equal.
+/// server treats their values as equal.
 ///
 /// # Example
 /// ```
@@ -34,7 +34,7 @@ pub trait BsonId: Clone + PartialEq {
     /// The value to store. It must be neither null nor an array.
     fn to_bson(&self) -> Bson;
 
-    /// Reads a stored value. Returns `None` if it is no id of this type.
+    /// Reads a stored value. Returns `None` if it is not an id of this type.
     fn from_bson(value: &Bson) -> Option<Self>;
 }
 
@@ -68,7 +68,7 @@ impl BsonId for i64 {
         match *value {
             Bson::Int32(id) => Some(id.into()),
             Bson::Int64(id) => Some(id),
-            // Clients in JavaScript store integers as doubles.
+            // JavaScript clients store integers as doubles.
             Bson::Double(id) if id.fract() == 0.0 && id.abs() < INEXACT_DOUBLE => Some(id as Self),
             _ => None,
         }
@@ -90,7 +90,7 @@ impl BsonId for bson::Uuid {
         Binary::from_uuid(*self).into()
     }
 
-    /// The legacy subtype 3 is refused, because each driver has its own order of the bytes.
+    /// The legacy subtype 3 is refused, because each driver has its own byte order.
     fn from_bson(value: &Bson) -> Option<Self> {
         match value {
             Bson::Binary(Binary { subtype: BinarySubtype::Uuid, bytes }) => {
@@ -146,7 +146,7 @@ impl BsonId for Bson {
     fn from_bson(value: &Bson) -> Option<Self> {
         match value {
             Self::ObjectId(_) | Self::String(_) | Self::Binary(_) => Some(value.clone()),
-            // The server takes numbers of different types for equal, but `Bson` does not.
+            // The server treats numbers of different types as equal, but `Bson` does not.
             _ => i64::from_bson(value).map(Self::Int64),
         }
     }

@@ -51,7 +51,7 @@ impl<O, N> MongoStore<O, N> {
         }
     }
 
-    /// Creates the indexes that [`check`](Self::check) misses, and waits until they are built.
+    /// Creates the indexes that [`check`](Self::check) requires, and waits until they are built.
     ///
     /// Each is partial, so that records may lack the id. The index of new ids is also unique, except
     /// in an array: there, all elements that lack the id would collide.
@@ -64,7 +64,7 @@ impl<O, N> MongoStore<O, N> {
     pub async fn create_indexes(&self) -> Result<(), Error> {
         self.refuse_exchanged_paths().await?;
         for Needed { collection, field, is_unique } in self.read_layout().await?.missing {
-            // The default name could be that of an index that does not count.
+            // An unusable index, such as a hidden one, may already have the default name.
             let name = format!("idgen_{field}");
             let options = IndexOptions::builder()
                 .name(name.clone())
@@ -72,8 +72,10 @@ impl<O, N> MongoStore<O, N> {
                 .partial_filter_expression(doc! { &field: { "$exists": true } });
             let index =
                 |options| IndexModel::builder().keys(doc! { &field: 1 }).options(options).build();
+
             let documents = self.on_primary(collection);
             let Err(error) = documents.create_index(index(options.build())).await else { continue };
+
             let is_refused = code_of(&error.kind) == Some(CANNOT_CREATE_INDEX);
             if !(is_unique && is_refused && self.is_on_shards().await?) {
                 return Err(error.into());
@@ -95,6 +97,7 @@ impl<O, N> MongoStore<O, N> {
 
     async fn read_layout(&self) -> Result<Layout<'_>, Error> {
         self.check_fields()?;
+
         let mut missing = Vec::new();
         let mut clustered = Vec::new();
         for collection in self.collections() {
@@ -121,12 +124,14 @@ impl<O, N> MongoStore<O, N> {
         })
     }
 
-    /// Without fields, every pass would be clean. With a shared field, none would be.
+    /// Rejects a store without fields, for which every pass would be clean. Also rejects a new-id field
+    /// that two `Fields` share, with which no pass would ever be clean.
     fn check_fields(&self) -> Result<(), Error> {
         let all = Vec::from_iter(self.all_fields().map(|fields| &fields.paths));
         if all.is_empty() {
             return Err(Error::Invalid("the store has no fields; call `records`".into()));
         }
+
         for (index, one) in all.iter().enumerate() {
             let new = one.for_query(&one.new);
             let others = all.iter().enumerate().filter(|(other, _)| *other != index);
@@ -170,7 +175,7 @@ impl<O, N> MongoStore<O, N> {
 /// Whether the server can use this index to find any value of the field.
 fn serves(index: &Document, field: &str, collation: Option<&Bson>) -> bool {
     let first_key = index.get_document("key").ok().and_then(|keys| keys.iter().next());
-    // A text in place of the direction names a special kind of index.
+    // A string in place of the direction names a special kind of index.
     let leads = first_key
         .is_some_and(|(key, kind)| key == field && matches!(kind.as_str(), None | Some("hashed")));
     let filter = index.get_document("partialFilterExpression").ok();

@@ -26,7 +26,7 @@ struct Wanted<'r, O, N> {
     key: Vec<u8>,
     /// The first reference that has the id.
     reference: &'r Location,
-    /// The places of the lookups in their batch.
+    /// The indices of the lookups in their batch.
     places: Vec<usize>,
     found: Option<Entry<O, N>>,
 }
@@ -72,6 +72,7 @@ impl<O: BsonId, N: BsonId> MongoStore<O, N> {
             });
             wanted.places.push(place);
         }
+
         let mut queries = Vec::new();
         for ((target, is_by_old), ids) in by_field {
             let query = |wanted| Query { target: self.records[target].clone(), is_by_old, wanted };
@@ -86,22 +87,24 @@ impl<O: BsonId, N: BsonId> MongoStore<O, N> {
         Ok(queries)
     }
 
-    /// A clustered collection has no index on `_id`. To find several documents by it, the server reads
-    /// all between the least and the greatest, so a pass would take quadratic time.
+    /// A clustered collection has no index on `_id`. To find several documents by `_id`, the server
+    /// scans everything from the smallest to the largest, so a pass would take quadratic time.
     fn scans_between_ids(&self, query: &Query<'_, O, N>) -> bool {
-        query.field() == "_id" && self.clustered.iter().any(|it| it == query.target.collection())
+        query.field() == "_id"
+            && self.clustered.iter().any(|name| name == query.target.collection())
     }
 
     /// Gives each wanted id its record. Ends early at a *stray* document, and returns it: one that
     /// has none of the ids, but matches by the collection's collation.
     async fn run_query(&self, query: &mut Query<'_, O, N>) -> Result<Option<Document>, Error> {
         let values = Vec::from_iter(query.wanted.iter().map(|wanted| value_of(&wanted.id)));
-        // With room for one more document, the first answer also closes the cursor.
+        // Ask for one extra document, so that the server's first reply also closes the cursor.
         let batch_size = u32::try_from(values.len() + 1).unwrap_or(u32::MAX);
         let collection = self.on_primary(query.target.collection());
         let found = collection.find(doc! { query.field(): { "$in": values } });
         let mut documents =
             found.projection(self.projection(&query.target)).batch_size(batch_size).await?;
+
         while documents.advance().await? {
             let document = documents.deserialize_current()?;
             if !query.take(&records(&query.target, &document, self.inputs(&query.target))?)? {
@@ -123,7 +126,7 @@ impl<O: BsonId, N: BsonId> Query<'_, O, N> {
         if self.is_by_old { ids.old.map(Either::Old) } else { ids.new.map(Either::New) }
     }
 
-    /// Takes the wanted ones from the records of one document. Returns whether there were any.
+    /// Matches the records of one document against the wanted ids. Returns whether any matched.
     fn take(&mut self, records: &[Entry<O, N>]) -> Result<bool, Error> {
         let records =
             Vec::from_iter(records.iter().filter_map(|record| Some((self.id_of(record)?, record))));
@@ -133,6 +136,7 @@ impl<O: BsonId, N: BsonId> Query<'_, O, N> {
             let index = self.wanted.binary_search_by(|wanted| wanted.key.cmp(&key));
             matches.extend(index.map(|index| (index, *record)));
         }
+
         if matches.is_empty() {
             // Equal ids can have different values, if the app's type ignores case, for example.
             for (index, wanted) in self.wanted.iter().enumerate() {
@@ -140,13 +144,15 @@ impl<O: BsonId, N: BsonId> Query<'_, O, N> {
                 matches.extend(equal.map(|(_, record)| (index, *record)));
             }
         }
+
         for &(index, record) in &matches {
             self.wanted[index].take(record)?;
         }
         Ok(!matches.is_empty())
     }
 
-    /// Narrows down which reference matches a stray document, and fails once that is clear.
+    /// Splits the query in two, to find out which reference matches a stray document. Returns an error
+    /// that names the reference once only one is left.
     fn halves(mut self, stray: &Document) -> Result<[Self; 2], Error> {
         if let [Wanted { reference, .. }] = self.wanted[..] {
             let problem = format!(
@@ -155,12 +161,15 @@ impl<O: BsonId, N: BsonId> Query<'_, O, N> {
             );
             return Err(Error::in_document(self.target.collection(), stray, problem));
         }
+
         let wanted = self.wanted.split_off(self.wanted.len() / 2);
         Ok([Self { target: self.target.clone(), is_by_old: self.is_by_old, wanted }, self])
     }
 
-    /// The query for texts that found no record, although others did. By a collation, such a text
-    /// may match the record of another, and must then not count as dangling.
+    /// Returns a second query for the string ids that found no record, if other ids found one.
+    ///
+    /// Under a collation, such a string may match the record of another id in the same query. It must
+    /// not be reported as dangling in that case.
     fn unsettled(mut self) -> Option<Self> {
         let has_found_any = self.wanted.iter().any(|wanted| wanted.found.is_some());
         self.wanted.retain(|wanted| {

@@ -1,6 +1,6 @@
-//! The way from a document to a field, and reading and writing along it.
+//! Parses the path from a document to a field, and reads and writes that field.
 //!
-//! Each problem is a text that names the field. The caller adds the document.
+//! Each error is a string that names the field. The caller adds the document.
 
 use std::fmt;
 
@@ -9,7 +9,7 @@ use mongodb::bson::{Bson, Document};
 /// An error shows at most this many characters of a value.
 const SHOWN_CHARACTERS: usize = 80;
 
-/// Names of fields, joined by dots. The way passes through no array.
+/// Names of fields, joined by dots. The path does not pass through an array.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Path(String);
 
@@ -22,7 +22,7 @@ pub(crate) struct Array {
     pub(crate) element: String,
 }
 
-/// Splits a text such as `items.$[item].product.id` into its arrays and the path after the last.
+/// Splits a path such as `items.$[item].product.id` into its arrays and the path after the last.
 pub(crate) fn parse(text: &str) -> Result<(Vec<Array>, Path), &'static str> {
     let mut arrays: Vec<Array> = Vec::new();
     let mut names = Vec::new();
@@ -30,6 +30,7 @@ pub(crate) fn parse(text: &str) -> Result<(Vec<Array>, Path), &'static str> {
         return Err("an array of plain ids has no place for the second id; make each element a \
                     document, and name its fields as in items.$[item].id");
     }
+
     for part in text.split('.') {
         let marker = part.strip_prefix("$[").and_then(|rest| rest.strip_suffix(']'));
         match marker {
@@ -88,6 +89,7 @@ impl Path {
         if self.parent(document)?.is_none() && value.is_none() {
             return Ok(());
         }
+
         let (parents, last) = self.split();
         let mut parent = document;
         for name in parents {

@@ -28,10 +28,10 @@ impl<O, N> MongoStore<O, N> {
         name.parse::<Phase>().map_err(|unknown| error(unknown.to_string()))
     }
 
-    /// Records the next phase, or the one that a rollback leads to. Recording the present phase
+    /// Records the next phase, or the one that a rollback leads to. Recording the current phase
     /// again does nothing.
     ///
-    /// First wait until all instances are in the present phase, and run a clean pass if
+    /// First wait until all instances are in the current phase, and run a clean pass if
     /// [`Phase::needs_clean_pass`] says so. This method can check neither.
     ///
     /// # Errors
@@ -44,6 +44,7 @@ impl<O, N> MongoStore<O, N> {
             if ![Some(from), from.next(), from.previous()].contains(&Some(to)) {
                 return Err(Error::Phase(PhaseError::Unreachable { from, to }));
             }
+
             // If another operator has changed the phase since, the upsert collides with the record.
             let collection = self.on_primary(COLLECTION);
             let write = collection.update_one(

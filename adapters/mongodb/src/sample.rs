@@ -16,7 +16,7 @@ const UNAUTHORIZED: i32 = 13;
 impl<O, N> MongoStore<O, N> {
     pub(crate) async fn refuse_exchanged_paths(&self) -> Result<(), Error> {
         match self.check_samples().await {
-            // An operator may have only the right to change the phase, or to create indexes.
+            // An operator may only have privileges to change the phase, or to create indexes.
             Err(Error::Driver(error)) if code_of(&error.kind) == Some(UNAUTHORIZED) => {
                 warn(&format!(
                     "cannot check whether the paths of old and new ids are exchanged: {}",
@@ -45,6 +45,7 @@ impl<O, N> MongoStore<O, N> {
         // The server samples a small collection by sorting it.
         let mut sample =
             self.on_primary(&paths.collection).aggregate(stages).allow_disk_use(true).await?;
+
         let mut has_new_ids = false;
         while sample.advance().await? {
             let document = sample.deserialize_current()?;
@@ -56,6 +57,7 @@ impl<O, N> MongoStore<O, N> {
         if !has_new_ids {
             return Ok(());
         }
+
         let [old, new] = [&paths.old, &paths.new].map(|field| paths.for_update(field));
         Err(Error::Invalid(format!(
             "the migration {} has not begun, but a sample of {} has new ids in {new} and no old id \
@@ -66,7 +68,8 @@ impl<O, N> MongoStore<O, N> {
     }
 }
 
-/// A value of an unexpected type on the way is no evidence. A pass names it later.
+/// Returns whether the field has a value. Values of unexpected types along the path are ignored here,
+/// because a backfill pass reports them later.
 fn has_value(paths: &Paths, field: &Path, document: &Document) -> bool {
     let holders = paths.holders(document).unwrap_or_default();
     holders.into_iter().any(|holder| matches!(field.get(holder), Ok(Some(_))))

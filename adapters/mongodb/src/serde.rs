@@ -30,7 +30,7 @@ pub fn serialize<T: BsonId, S: Serializer>(id: &T, serializer: S) -> Result<S::O
 /// Reads an id.
 ///
 /// # Errors
-/// If the value is no id of this type.
+/// If the value is not an id of this type.
 pub fn deserialize<'de, T: BsonId, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
     id_from(&Bson::deserialize(deserializer)?)
 }

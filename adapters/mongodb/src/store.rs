@@ -160,7 +160,7 @@ impl<O, N> MongoStore<O, N> {
         self.makers.iter().find(|maker| maker.paths == *paths)
     }
 
-    /// The top-level fields from which the app makes the new ids for `fields`.
+    /// The top-level fields from which the app derives the new ids for `fields`.
     pub(crate) fn inputs(&self, fields: &Fields<O, N>) -> &[String] {
         self.maker_for(&fields.paths).map_or(&[], |maker| &maker.inputs)
     }

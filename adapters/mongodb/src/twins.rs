@@ -55,16 +55,19 @@ impl<O, N> MongoStore<O, N> {
     /// None of them is unique or expires documents. Another call adds only what is missing.
     ///
     /// # Errors
-    /// As `create_indexes`. An index that can have no twin is no error: the report names it.
+    /// As `create_indexes`. An index that cannot have a twin is not an error: the report lists it.
     pub async fn create_query_indexes(&self) -> Result<IndexReport, Error> {
-        // Afterwards, the plain index would count in place of the unique one.
+        // Create the unique index first. Once the plain index exists, the unique one would no
+        // longer be reported as missing.
         self.create_indexes().await?;
+
         let mut report = IndexReport::default();
         for collection in self.collections() {
             let collation = self.options_of(collection).await?.remove("collation");
             let mut existing = self.list(doc! { "listIndexes": collection }).await?;
             let mut wanted = self.plain_indexes(collection, collation);
             wanted.extend(self.twins(collection, &existing, &mut report));
+
             for index in wanted {
                 if !existing.iter().any(|other| replaces(other, &index)) {
                     self.create(collection, index.clone(), &mut report).await?;
@@ -120,6 +123,7 @@ impl<O, N> MongoStore<O, N> {
                 new_fields.entry(old).or_default().push(paths.for_query(&paths.new));
             }
         }
+
         let mut ways = vec![BTreeMap::new()];
         for (old, candidates) in new_fields {
             for way in std::mem::take(&mut ways) {
@@ -140,7 +144,8 @@ impl<O, N> MongoStore<O, N> {
         report: &mut IndexReport,
     ) -> Result<(), Error> {
         let shown = format!("{} in {collection}", index.get("key").unwrap_or(&Bson::Null));
-        // A list of indexes may leave out this collation, but a new index would get the collection's.
+        // The server may omit the simple collation when it lists an index. Set it explicitly, or the
+        // new index would inherit the collection's collation.
         if !index.contains_key("collation") {
             index.insert("collation", doc! { "locale": "simple" });
         }
@@ -177,6 +182,7 @@ impl Renames {
         if parts.into_iter().flatten().any(|part| self.0.values().any(|new| names(part, new))) {
             return Err("the index has the new id already");
         }
+
         let key = index.get_document("key").into_iter().flatten();
         let key = Document::from_iter(
             key.map(|(field, kind)| (self.0.get(field).unwrap_or(field).clone(), kind.clone())),
@@ -184,6 +190,7 @@ impl Renames {
         let new_fields = Vec::from_iter(self.0.values().cloned()).join("_");
         let name = format!("idgen_{new_fields}_like_{}", name_of(index));
         let mut twin = doc! { "name": name, "key": key };
+
         for option in COPIED_OPTIONS {
             twin.extend(index.get(option).map(|value| (option.into(), value.clone())));
         }
@@ -238,7 +245,8 @@ fn replaces(existing: &Document, wanted: &Document) -> bool {
         && !is_set(existing, "hidden")
 }
 
-/// Older servers keep a number that a client gave in place of `true`.
+/// Returns whether a boolean option is set. Older servers keep a number if a client passed one
+/// instead of `true`.
 fn is_set(index: &Document, option: &str) -> bool {
     index
         .get(option)

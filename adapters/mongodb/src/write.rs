@@ -29,6 +29,7 @@ impl Write {
             paths.old.as_str(): exactly(read.ids.old.as_ref().map(|Old(id)| id), location.old.as_ref()),
             paths.new.as_str(): exactly(read.ids.new.as_ref().map(|New(id)| id), location.new.as_ref()),
         };
+
         let mut array_filters = Vec::new();
         for array in paths.arrays.iter().rev() {
             let of_element = |(field, test): (&String, &Bson)| {
@@ -37,12 +38,13 @@ impl Write {
             array_filters.push(inner.iter().map(of_element).collect());
             inner = doc! { array.path.as_str(): { "$elemMatch": inner } };
         }
+
         // `_id` can be one of the two fields too.
         let filter = doc! { "_id": { "$eq": location.key() }, "$and": [inner] };
         Self { filter, update: fields.update(changes(&read.ids, ids)), array_filters }
     }
 
-    /// The write as an element of `updates` in the command `update`.
+    /// The write as an element of `updates` in the `update` command.
     pub(crate) fn statement(self) -> Document {
         // Without the hint, the server also considers the indexes of both ids for each write.
         let mut statement = doc! { "q": self.filter, "u": self.update, "hint": { "_id": 1 } };

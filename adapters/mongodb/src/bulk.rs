@@ -1,7 +1,7 @@
 //! Sends many writes in one request.
 //!
-//! The driver's `bulk_write` needs MongoDB 8.0, so this module runs the `update` command itself. For
-//! a raw command, the driver sends no write concern, ignores write errors, and does not retry.
+//! The driver's `bulk_write` needs MongoDB 8.0, so this module runs the `update` command itself.
+//! For a raw command, the driver sends no write concern, ignores write errors, and does not retry.
 
 use mongodb::Database;
 use mongodb::bson::raw::{RawArrayBuf, RawDocumentBuf};
@@ -16,8 +16,8 @@ use crate::entry::Location;
 use crate::error::code_of;
 use crate::write::Write;
 
-/// After a failover, the second attempt can still reach the former primary. Only its error makes the
-/// driver look for the new primary, so a third attempt is needed.
+/// After a failover, the second attempt can still reach the former primary. Only its error makes
+/// the driver look for the new primary, so a third attempt is needed.
 const ATTEMPTS: u32 = 3;
 
 /// The error codes for a primary that has changed, is shutting down, or is unreachable.

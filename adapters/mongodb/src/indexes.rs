@@ -124,8 +124,8 @@ impl<O, N> MongoStore<O, N> {
         })
     }
 
-    /// Rejects a store without fields, for which every pass would be clean. Also rejects a new-id field
-    /// that two `Fields` share, with which no pass would ever be clean.
+    /// Rejects a store without fields, for which every pass would be clean. Also rejects a new-id
+    /// field that two `Fields` share, with which no pass would ever be clean.
     fn check_fields(&self) -> Result<(), Error> {
         let all = Vec::from_iter(self.all_fields().map(|fields| &fields.paths));
         if all.is_empty() {

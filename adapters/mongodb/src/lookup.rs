@@ -151,8 +151,8 @@ impl<O: BsonId, N: BsonId> Query<'_, O, N> {
         Ok(!matches.is_empty())
     }
 
-    /// Splits the query in two, to find out which reference matches a stray document. Returns an error
-    /// that names the reference once only one is left.
+    /// Splits the query in two, to find out which reference matches a stray document. Returns an
+    /// error that names the reference once only one is left.
     fn halves(mut self, stray: &Document) -> Result<[Self; 2], Error> {
         if let [Wanted { reference, .. }] = self.wanted[..] {
             let problem = format!(
@@ -168,8 +168,8 @@ impl<O: BsonId, N: BsonId> Query<'_, O, N> {
 
     /// Returns a second query for the string ids that found no record, if other ids found one.
     ///
-    /// Under a collation, such a string may match the record of another id in the same query. It must
-    /// not be reported as dangling in that case.
+    /// Under a collation, such a string may match the record of another id in the same query. It
+    /// must not be reported as dangling in that case.
     fn unsettled(mut self) -> Option<Self> {
         let has_found_any = self.wanted.iter().any(|wanted| wanted.found.is_some());
         self.wanted.retain(|wanted| {

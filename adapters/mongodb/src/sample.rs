@@ -68,8 +68,8 @@ impl<O, N> MongoStore<O, N> {
     }
 }
 
-/// Returns whether the field has a value. Values of unexpected types along the path are ignored here,
-/// because a backfill pass reports them later.
+/// Returns whether the field has a value. Values of unexpected types along the path are ignored
+/// here, because a backfill pass reports them later.
 fn has_value(paths: &Paths, field: &Path, document: &Document) -> bool {
     let holders = paths.holders(document).unwrap_or_default();
     holders.into_iter().any(|holder| matches!(field.get(holder), Ok(Some(_))))

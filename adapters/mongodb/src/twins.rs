@@ -144,8 +144,8 @@ impl<O, N> MongoStore<O, N> {
         report: &mut IndexReport,
     ) -> Result<(), Error> {
         let shown = format!("{} in {collection}", index.get("key").unwrap_or(&Bson::Null));
-        // The server may omit the simple collation when it lists an index. Set it explicitly, or the
-        // new index would inherit the collection's collation.
+        // The server may omit the simple collation when it lists an index. Set it explicitly, or
+        // the new index would inherit the collection's collation.
         if !index.contains_key("collation") {
             index.insert("collation", doc! { "locale": "simple" });
         }

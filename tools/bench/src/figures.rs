@@ -30,15 +30,15 @@ impl Figures {
         median(self.rounds.clone())
     }
 
-    /// The rate that one thread can sustain, in ids per second. The cost of an id limits that rate, and
-    /// so does the [layout](Self::layout_limit).
+    /// The rate that one thread can sustain, in ids per second. The cost of an id limits that rate,
+    /// and so does the [layout](Self::layout_limit).
     #[must_use]
     pub fn a_second(&self) -> f64 {
         (1e9 / self.nanos()).min(self.layout_limit.unwrap_or(f64::INFINITY))
     }
 
-    /// The most ids per second that the layout allows for one node id. It is `None` if the layout sets
-    /// no limit, or the contender is not from [`generating`](crate::Contender::generating).
+    /// The most ids per second that the layout allows for one node id. It is `None` if the layout
+    /// sets no limit, or the contender is not from [`generating`](crate::Contender::generating).
     #[must_use]
     pub fn layout_limit(&self) -> Option<f64> {
         self.layout_limit

@@ -1,5 +1,5 @@
-//! Measures how long a generator takes to generate an id. Waits for the next tick are excluded, so the
-//! layout's capacity does not affect the result.
+//! Measures how long a generator takes to generate an id. Waits for the next tick are excluded, so
+//! the layout's capacity does not affect the result.
 
 use std::time::Duration;
 
@@ -23,9 +23,10 @@ const SHORTEST_SLEEP: Duration = Duration::from_millis(1);
 const COUNTER_BURST: u64 = 4_096;
 
 impl<'c> Contender<'c> {
-    /// Creates a contender that measures this generator, one id per call. The contender has the name
-    /// of the scheme. `ids` is a `Generator` such as `Ids`, an `AnyIds`, or a `dyn ErasedGenerator`.
-    /// If the ids need data, pass a handle that has it, such as `ids.for_shard(7)`.
+    /// Creates a contender that measures this generator, one id per call. The contender has the
+    /// name of the scheme. `ids` is a `Generator` such as `Ids`, an `AnyIds`, or a
+    /// `dyn ErasedGenerator`. If the ids need data, pass a handle that has it, such as
+    /// `ids.for_shard(7)`.
     ///
     /// A layout has room for a fixed number of ids per tick. A generator that has used them up
     /// waits for the next tick. To keep this wait out of the result, each turn of the measurement
@@ -115,8 +116,8 @@ fn counts_in_random_bits(scheme: &Scheme, words: impl Iterator<Item = u128>) -> 
     counted.windows(2).any(|pair| pair[0] == pair[1])
 }
 
-/// Returns how many ids one turn of the measurement can generate without waiting for the next tick or
-/// window, and how long to sleep before each turn.
+/// Returns how many ids one turn of the measurement can generate without waiting for the next tick
+/// or window, and how long to sleep before each turn.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
 fn burst(scheme: &Scheme, limit: Option<f64>) -> (u64, Duration) {
     match (limit, scheme.timebase) {

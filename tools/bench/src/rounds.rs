@@ -98,8 +98,8 @@ impl<'c> Contender<'c> {
         loop {
             let mut took = self.run(calls);
             if took >= slice / 4 {
-                // Another process may have slowed this run down, which would make all turns too short.
-                // So run again, and keep the faster time.
+                // Another process may have slowed this run down, which would make all turns too
+                // short. So run again, and keep the faster time.
                 took = took.min(self.run(calls));
             }
             if took >= slice / 4 || calls >= self.at_most {

@@ -86,8 +86,8 @@ impl Guesser {
         let is_leading =
             |format: &Format| leading.iter().any(|origin| ptr::eq(origin.format, format));
 
-        // Try the leading formats on every id, and idgen's other schemes only if they would date the
-        // id to the recent past.
+        // Try the leading formats on every id, and idgen's other schemes only if they would date
+        // the id to the recent past.
         let (mut formats, mut ours): (Vec<&Format>, Vec<_>) =
             self.formats.iter().copied().partition(|format| is_leading(format));
         ours.retain(|format| format.habits.is_ours);

@@ -67,9 +67,9 @@ pub(crate) struct Habits {
     /// Whether a copy of the system with another epoch generates ids that look the same. No number
     /// of ids can then confirm the epoch.
     pub(crate) is_copied: bool,
-    /// Whether idgen's users generate such ids. A lease can give them any node id, including one that
-    /// is typical of another system, and they mostly inspect recent ids. So a recent reading is
-    /// always reported as a rival, however rare the format is elsewhere.
+    /// Whether idgen's users generate such ids. A lease can give them any node id, including one
+    /// that is typical of another system, and they mostly inspect recent ids. So a recent reading
+    /// is always reported as a rival, however rare the format is elsewhere.
     pub(crate) is_ours: bool,
     /// `(limit, nodes, sequences)` for a system that used different node ids or sequences in its
     /// early years. For an id below `limit`, these values replace the fields `nodes` and

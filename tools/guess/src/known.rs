@@ -145,8 +145,8 @@ static SCHEMES: &[Format] = &[
         "the PyPI package uuid7 0.1.0, uuid_extensions/uuid7.py",
     ),
     scheme::<UuidV8>(1.0),
-    // One UUIDv4 in a few thousand ends in such a time by chance. With this weight it stays a UUIDv4,
-    // unless further ids agree.
+    // One UUIDv4 in a few thousand ends in such a time by chance. With this weight it stays a
+    // UUIDv4, unless further ids agree.
     Format::of(ENTITY_FRAMEWORK).weight(0.01).since(2016).described(
         "a sequential GUID from Entity Framework Core; its time is when the generator started",
         "github.com/dotnet/efcore, SequentialGuidValueGenerator",

@@ -237,8 +237,8 @@ impl<'f> Reading<'f> {
         }
     }
 
-    /// Whether the id could equally well come from a copy of this format's system with another epoch.
-    /// That is unlikely if its time is within the last day, or if it is a small number.
+    /// Whether the id could equally well come from a copy of this format's system with another
+    /// epoch. That is unlikely if its time is within the last day, or if it is a small number.
     pub(crate) fn may_be_of_copy(&self) -> bool {
         self.format.habits.is_copied
             && self.spelling.form().is_some()

@@ -42,8 +42,8 @@ const UNRELATED_COST: f64 = 4.0;
 /// The penalty for each id that does not fit the format of its set.
 const STRAY_COST: f64 = 6.0;
 
-/// The penalty for not knowing over how long a period the ids were generated. It could be anything from
-/// a tick to years.
+/// The penalty for not knowing over how long a period the ids were generated. It could be anything
+/// from a tick to years.
 const PERIOD_COST: f64 = 5.0;
 
 /// The penalty for assuming that the generators ran at full load. At full load, every sequence

@@ -37,8 +37,8 @@ pub(crate) const GOOGLE_V6: Scheme = Scheme {
     text: Form::Uuid,
 };
 
-/// The ids of the `uuid7` PyPI package, whose module is `uuid_extensions`. It follows a draft of the
-/// RFC, with seconds in the first 36 bits and their binary fraction in the next 24.
+/// The ids of the `uuid7` PyPI package, whose module is `uuid_extensions`. It follows a draft of
+/// the RFC, with seconds in the first 36 bits and their binary fraction in the next 24.
 pub(crate) const DRAFT_V7: Scheme = Scheme {
     name: Name::new("draft-uuid-v7"),
     layout: Layout::new(

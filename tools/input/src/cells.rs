@@ -55,7 +55,8 @@ impl Separator {
         Quotes::Closed
     }
 
-    /// The cells of a line, without blanks around them. If a quote is not closed in the line, all quotes are removed.
+    /// The cells of a line, without blanks around them. If a quote is not closed in the line, all
+    /// quotes are removed.
     pub(crate) fn cells(&self, line: &str) -> Vec<String> {
         let mut cells = Vec::new();
         let push = &mut |cell: &[u8]| cells.push(lenient(cell).trim().to_owned());

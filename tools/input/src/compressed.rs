@@ -80,9 +80,9 @@ pub(crate) fn decompressed(
     Ok((Box::new(Named { name, decoder, window_kib }), Some(count)))
 }
 
-/// Returns the largest window that fits the process's memory limits, because the decoders crash if an
-/// allocation fails. The caller may use half of the remaining memory, and a growing window needs 1.5
-/// times its size in address space.
+/// Returns the largest window that fits the process's memory limits, because the decoders crash if
+/// an allocation fails. The caller may use half of the remaining memory, and a growing window needs
+/// 1.5 times its size in address space.
 fn greatest_window_kib() -> u32 {
     let Room { group, addresses, .. } = Room::below("/".as_ref());
     let bytes = [group.map(|room| room / 2), addresses.map(|room| room / 3)].into_iter().flatten();

@@ -99,7 +99,8 @@ impl Line {
             return Some(column);
         }
 
-        // Evidence for a header: a typical column name, or a cell that is unlike the values below it.
+        // Evidence for a header: a typical column name, or a cell that is unlike the values below
+        // it.
         let cells = separator.cells(&self.text);
         let has_id_name = cells.iter().any(|cell| self.is_column_name(cell));
         let stands_out = |at: usize| {
@@ -275,8 +276,8 @@ impl<'a> Outline<'a> {
             !cells(&lines[*at]).iter().any(is_value) && !hides_value && !has_null(&lines[*at])
         };
 
-        // Some column names look like ids. The first line is still a header if it also has a typical
-        // name for an id column.
+        // Some column names look like ids. The first line is still a header if it also has a
+        // typical name for an id column.
         let names = cells(lines.first()?);
         let is_titled = first_id == Some(0)
             && names.iter().all(|cell| is_wordy(cell))
@@ -284,8 +285,9 @@ impl<'a> Outline<'a> {
                 is_id_name(cell) && lines[1..].iter().all(|row| !cells(row).contains(cell))
             });
 
-        // Rows without ids may come between the header and the first id. Try the strongest signs of a
-        // header first: an underline, then a typical column name, then a line without empty cells.
+        // Rows without ids may come between the header and the first id. Try the strongest signs of
+        // a header first: an underline, then a typical column name, then a line without empty
+        // cells.
         let is_full = |line: &Line| cells(line).iter().all(|cell| !cell.is_empty());
         let wordy = &above[..(0..above.len()).take_while(has_no_values).count()];
         let at = (above.iter().position(|line| line.rule.is_some()).filter(has_no_values))

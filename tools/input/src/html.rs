@@ -1,6 +1,7 @@
 //! Writes the HTML pages of reports. Only idgen's own crates use this module.
 
-/// Escapes a string for HTML or SVG, as the content of an element or of an attribute in double quotes.
+/// Escapes a string for HTML or SVG, as the content of an element or of an attribute in double
+/// quotes.
 #[must_use]
 pub fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")

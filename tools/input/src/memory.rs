@@ -1,5 +1,5 @@
-//! Finds out how much memory the process may still use. Only Linux reports that. Only idgen's own crates use
-//! this module.
+//! Finds out how much memory the process may still use. Only Linux reports that. Only idgen's own
+//! crates use this module.
 
 use std::fs;
 use std::path::Path;

@@ -83,8 +83,8 @@ impl<'a> Reader<'a> {
         self.has_mark
     }
 
-    /// What the user should know about the way the input was read, such as an uncertain header. Call
-    /// this once the input has ended.
+    /// What the user should know about the way the input was read, such as an uncertain header.
+    /// Call this once the input has ended.
     #[must_use]
     pub fn note(&self) -> Option<String> {
         match &self.structure {

@@ -1,7 +1,8 @@
 //! Counts the names whose exported text may differ from their value in the database.
 //!
-//! A damaged id fails to parse, but any string is a valid name, and its UUID shows no sign of the damage. The
-//! reader never repairs such a name, because it must keep the UUID that earlier releases gave it.
+//! A damaged id fails to parse, but any string is a valid name, and its UUID shows no sign of the
+//! damage. The reader never repairs such a name, because it must keep the UUID that earlier
+//! releases gave it.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +17,8 @@ pub(crate) enum Warning {
 }
 
 impl Warning {
-    /// Returns the warning that the name itself calls for. `may_have_escapes` is false for CSV, which has none.
+    /// Returns the warning that the name itself calls for. `may_have_escapes` is false for CSV,
+    /// which has none.
     #[inline]
     pub(crate) fn for_name(name: &[u8], may_have_escapes: bool) -> Option<Self> {
         let is_escape =

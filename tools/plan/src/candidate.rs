@@ -153,7 +153,8 @@ impl Candidate {
         self.layout().into_iter().flat_map(Layout::data_fields)
     }
 
-    /// The number of shards, if the shard is data. Any generator can then generate ids for any of them.
+    /// The number of shards, if the shard is data. Any generator can then generate ids for any of
+    /// them.
     pub(crate) fn shards_as_data(&self) -> Option<f64> {
         let field = self.data_fields().find(|field| field.name().as_str() == "shard")?;
         Some(values_of(field.bits().into()))
@@ -184,8 +185,8 @@ impl Candidate {
         has_own_line && tolerates_skew && self.layout().is_some_and(Layout::is_causal)
     }
 
-    /// Whether a ticket server can generate these ids. A server cannot observe other ids, and it leases
-    /// an arbitrary node id instead of a shard's.
+    /// Whether a ticket server can generate these ids. A server cannot observe other ids, and it
+    /// leases an arbitrary node id instead of a shard's.
     pub(crate) fn can_be_served(&self, load: &Load) -> bool {
         let must_observe = load.wants(Wish::Causal) && self.is_logical_clock();
         !must_observe && self.shards(load).is_none()

@@ -27,8 +27,8 @@ pub struct Claim {
     pub agrees: bool,
 }
 
-/// The example's load: a million 128-bit ids per second from a central service. Each request fetches
-/// one id, and rows are kept for a year. A request costs $0.0001.
+/// The example's load: a million 128-bit ids per second from a central service. Each request
+/// fetches one id, and rows are kept for a year. A request costs $0.0001.
 #[must_use]
 pub fn load() -> Load {
     let mut load = Load::new(1e6);

@@ -34,8 +34,8 @@ pub struct Collisions {
     pub per_tick: Option<f64>,
     /// The chance of at least one collision during the planned years, at the average rate.
     pub lifetime: f64,
-    /// Like `lifetime`, but assumes that all ids are generated at the peak rate. Unlike `lifetime`, it
-    /// leaves out pairs of ids that cannot collide because they come from the same generator.
+    /// Like `lifetime`, but assumes that all ids are generated at the peak rate. Unlike `lifetime`,
+    /// it leaves out pairs of ids that cannot collide because they come from the same generator.
     pub lifetime_in_peaks: f64,
     /// The number of draws after which the chance of a collision reaches one in a million, at the
     /// average rate.
@@ -194,9 +194,9 @@ mod tests {
 
     #[test]
     fn a_slow_load_still_has_ticks_with_two_ids() {
-        // At one id per second, a given millisecond holds a pair of ids with a chance of 0.001² / 2.
-        // Ten years have 3.156e11 ms, which gives 157,788 pairs. Each pair collides with a chance
-        // of 2^-32.
+        // At one id per second, a given millisecond holds a pair of ids with a chance of 0.001² /
+        // 2. Ten years have 3.156e11 ms, which gives 157,788 pairs. Each pair collides with a
+        // chance of 2^-32.
         let found = Collisions::within_ticks(String::new(), 32, 0.001, 1.0, &Load::new(1.0));
         assert_eq!(format!("{:.3e}", found.lifetime), "3.674e-5");
     }

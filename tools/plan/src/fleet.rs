@@ -11,8 +11,8 @@ use crate::load::{Architecture, Load};
 /// If a process stops renewing its lease, the store by default frees its node id after this time.
 const TIME_TO_LIVE_SECONDS: f64 = 60.0;
 
-/// A ticket server must generate a batch within this time. That is half of its default `max-wait`, because
-/// other requests take turns with it.
+/// A ticket server must generate a batch within this time. That is half of its default `max-wait`,
+/// because other requests take turns with it.
 const BATCH_SECONDS: f64 = 2.5;
 
 /// How many generators and node ids a load needs, and how often they write to the store.

@@ -41,8 +41,8 @@ pub struct SuccessorPlan {
     pub configuration: String,
     /// Lines for a shell, which use that file.
     pub shell: String,
-    /// The chance that two new ids are equal, if two generators issue them in the same tick: 0 to 1.
-    /// `None` if a lease keeps the new ids apart.
+    /// The chance that two new ids are equal, if two generators issue them in the same tick: 0 to
+    /// 1. `None` if a lease keeps the new ids apart.
     pub repeat_chance: Option<f64>,
     /// One sentence for each data field that will not take the values that callers give.
     pub data_warnings: Vec<String>,

@@ -15,8 +15,8 @@ pub enum Wish {
     JavaScript,
     /// Ids of all generators sort by the time when they were generated.
     Sorted,
-    /// Ids are generated in the place that [`Load::architecture`](crate::Load::architecture) names, such
-    /// as in each process or on central servers. Setting that field implies this wish.
+    /// Ids are generated in the place that [`Load::architecture`](crate::Load::architecture) names,
+    /// such as in each process or on central servers. Setting that field implies this wish.
     Architecture,
     /// Ids count up from 1, with gaps.
     Sequential,

@@ -127,7 +127,8 @@ impl History {
         self.sequences.extend(sequence);
 
         if self.file != file {
-            // Files can be passed in any order, so an earlier tick in a new file is not a step back.
+            // Files can be passed in any order, so an earlier tick in a new file is not a step
+            // back.
             self.file = file;
             self.max_tick = tick;
         } else if tick < self.last_tick {

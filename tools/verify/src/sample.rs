@@ -17,8 +17,8 @@ pub struct Sample {
     pub all_ids: u64,
     /// Up to 2,048 ids as the input writes them, if they have a [`Notation`](crate::Notation).
     pub written: Vec<String>,
-    /// Up to 2,048 strings that are not ids of the scheme. Each comes with its text form, if that is
-    /// known. For example, a type prefix such as `user_` shows that the rest is in base32.
+    /// Up to 2,048 strings that are not ids of the scheme. Each comes with its text form, if that
+    /// is known. For example, a type prefix such as `user_` shows that the rest is in base32.
     pub others: Vec<(String, Option<Form>)>,
     /// Number of all such strings.
     pub all_others: u64,

@@ -44,8 +44,8 @@ pub(super) fn answer(plan: &Plan) -> Section {
     Section::new(&format!("{verdict} {}", answer.title), blocks)
 }
 
-/// Names a requirement by the flag that asks for it. A requirement that every load has, even without
-/// a flag, is described in words.
+/// Names a requirement by the flag that asks for it. A requirement that every load has, even
+/// without a flag, is described in words.
 fn requirement(wish: Wish, load: &Load) -> String {
     match (wish, load.bits, load.shards) {
         // An architecture can imply these two, in which case their flags may not have been passed.

@@ -40,8 +40,8 @@ struct Counts {
     /// A histogram of sequence numbers. Entry `n` counts the ids whose sequence number needs `n`
     /// bits: entry 3, for example, counts the numbers 4 to 7.
     sequences: [u64; 65],
-    /// The most ids that one node can generate in one tick. `None` if the layout has no sequence, or
-    /// has a payload such as random bits.
+    /// The most ids that one node can generate in one tick. `None` if the layout has no sequence,
+    /// or has a payload such as random bits.
     capacity: Option<u64>,
     most_in_a_tick: u64,
     all: Extent,
@@ -188,8 +188,8 @@ impl Counts {
     }
 
     fn finish(mut self, clocks: Option<Clocks>) -> Profile {
-        // If a node's clock was far off and then corrected, its ids have one very wide gap. That gap
-        // does not count towards the node's span.
+        // If a node's clock was far off and then corrected, its ids have one very wide gap. That
+        // gap does not count towards the node's span.
         let span = |node| {
             let found = self.nodes.iter().find(|activity| activity.node == node);
             found.map_or(0, |Activity { ids, widest_gap, .. }| {

@@ -120,7 +120,7 @@ impl Column {
             return None;
         }
         let (number, line) = self.header.as_ref()?;
-        Some(format!("line {number} was taken for a header: '{}'", excerpt(line)))
+        Some(format!("line {number} was treated as a header: '{}'", excerpt(line)))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Checks that ids are distinct and have the present time.
+//! Checks that ids are distinct and have current timestamps.
 
 use std::error::Error;
 use std::fmt;
@@ -29,7 +29,7 @@ pub enum Fault {
     NotOfNow {
         /// The id's time in milliseconds since 1970.
         millis: u64,
-        /// The present time in milliseconds since 1970.
+        /// The current time in milliseconds since 1970.
         now: u64,
     },
 }
@@ -38,13 +38,16 @@ impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Twice { word, copies } => {
-                write!(f, "id {word:x} was made twice; duplicates in total: {copies}")
+                write!(f, "id {word:x} was generated twice; duplicates in total: {copies}")
             }
             Self::OutOfOrder { at } => {
                 write!(f, "the id at index {at} is not greater than the one before it")
             }
             Self::NotOfNow { millis, now } => {
-                write!(f, "an id has the time {millis} ms since 1970, but now is {now}")
+                write!(
+                    f,
+                    "an id has the timestamp {millis} ms since 1970, but the current time is {now}"
+                )
             }
         }
     }
@@ -84,7 +87,7 @@ pub fn present(millis: u64) -> Result<(), Fault> {
     of_time(millis, now_millis())
 }
 
-/// The present time, in milliseconds since 1970.
+/// The current time, in milliseconds since 1970.
 #[must_use]
 pub fn now_millis() -> u64 {
     u64::try_from(SystemClock.wall().as_millis()).unwrap_or(0)

@@ -41,8 +41,8 @@ pub struct SuccessorPlan {
     pub configuration: String,
     /// Lines for a shell, which use that file.
     pub shell: String,
-    /// The chance that two new ids are equal, if two generators make them in the same tick: 0 to 1.
-    /// `None` if a lease keeps the new ids apart.
+    /// The chance that two new ids are equal, if two generators issue them in the same tick: 0 to
+    /// 1. `None` if a lease keeps the new ids apart.
     pub repeat_chance: Option<f64>,
     /// One sentence for each data field that will not take the values that callers give.
     pub data_warnings: Vec<String>,
@@ -73,8 +73,11 @@ impl SuccessorPlan {
         load: &Load,
         file: &str,
     ) -> Self {
-        let (old, new, ids) = (both.predecessor(), both.successor(), both.successor_ids());
+        let old = both.predecessor();
+        let new = both.successor();
+        let ids = both.successor_ids();
         let file = quoted(file);
+
         Self {
             succession: both,
             keeps_order: both.keeps_order(),
@@ -91,7 +94,9 @@ impl SuccessorPlan {
                  idgen verify --config {file} ids.txt",
                 data_flags(&new.layout)
             ),
-            repeat_chance: Blueprint::new(*new).ok().and_then(|it| it.repeat_chance()),
+            repeat_chance: Blueprint::new(*new)
+                .ok()
+                .and_then(|blueprint| blueprint.repeat_chance()),
             data_warnings: data_warnings(change, new, load),
         }
     }
@@ -107,7 +112,8 @@ impl SuccessorPlan {
 /// The text of a configuration file for the successor, with these settings of its generators.
 #[must_use]
 pub fn successor_configuration(both: &Succession, settings: &Settings) -> String {
-    let (old, new) = (both.predecessor(), both.successor());
+    let old = both.predecessor();
+    let new = both.successor();
     format!(
         "[scheme]\n{}{}[predecessor]\n{}first-id = \"{}\"\nlast-id = \"{}\"\n{}{}change = \"{}\"\n",
         scheme_keys(new),
@@ -126,8 +132,8 @@ fn data_warnings(change: &Change, new: &Scheme, load: &Load) -> Vec<String> {
         let name = old.name();
         match new.layout.data_fields().find(|field| field.name() == name) {
             None => Some(format!(
-                "the new layout lacks the data field '{name}', so each call that gives it will \
-                 fail; give the layout the field {old}, and take its bits from the other fields"
+                "the new layout lacks the data field '{name}', so every call that sets it will \
+                 fail; add the field {old} to the layout, and take its bits from the other fields"
             )),
             Some(field) if field.bits() < old.bits() => Some(format!(
                 "the new data field '{name}' ends at {}, so each call with a greater value will \
@@ -137,13 +143,14 @@ fn data_warnings(change: &Change, new: &Scheme, load: &Load) -> Vec<String> {
             Some(_) => None,
         }
     };
+
     let mut warnings: Vec<_> = change.old.layout.data_fields().filter_map(lacking).collect();
     if let Some((field, shards)) = change.shard_as_data().zip(load.shards)
         && shards - 1 > field.max()
         && change.layout.is_none()
     {
         warnings.push(format!(
-            "the data field 'shard' keeps its width, and so holds only {}; for more, give the \
+            "the data field 'shard' keeps its width, and so holds only {}; for more, pass a \
              layout with --new-layout",
             counted(field.max() as f64 + 1.0, "shard")
         ));

@@ -1,4 +1,4 @@
-//! What a load asks of its ids.
+//! The requirements that a load can have for its ids.
 
 use serde::Serialize;
 
@@ -13,10 +13,10 @@ pub enum Wish {
     /// Ids are exact as JavaScript numbers: 53 bits.
     #[serde(rename = "javascript")]
     JavaScript,
-    /// Ids of all generators sort by the time when they were made.
+    /// Ids of all generators sort by the time when they were generated.
     Sorted,
-    /// Ids are made in the place that [`Load::architecture`](crate::Load::architecture) names, such
-    /// as in each process or on central servers. Setting that field implies this wish.
+    /// Ids are generated in the place that [`Load::architecture`](crate::Load::architecture) names,
+    /// such as in each process or on central servers. Setting that field implies this wish.
     Architecture,
     /// Ids count up from 1, with gaps.
     Sequential,
@@ -54,18 +54,18 @@ impl Wish {
     pub(crate) fn noun(self) -> &'static str {
         match self {
             Self::JavaScript => "JavaScript numbers",
-            Self::Sorted => "order by time",
+            Self::Sorted => "time order",
             Self::Architecture => "the chosen architecture",
             Self::Sequential => "counting from 1",
-            Self::Bits => "the narrow column",
+            Self::Bits => "the requested id width",
             Self::Sharded => "the shard in the id",
             Self::Risk => "a low chance of collisions",
             Self::NoCoordination => "independent machines",
             Self::Causal => "causal order",
             Self::Private => "privacy",
             Self::Unguessable => "unguessable ids",
-            Self::FromNames => "ids from names",
-            Self::Years => "ids for all the years",
+            Self::FromNames => "name-based ids",
+            Self::Years => "the full lifetime",
             Self::Peak => "the full peak rate",
             Self::Machines => "a node id for every generator",
         }

@@ -7,15 +7,18 @@ use crate::spelling::{chance, counted, day, span};
 use crate::successor_plan::{Extent, SuccessorPlan};
 
 pub(super) fn answer(plan: &SuccessorPlan) -> Section {
-    let (new, old) = (plan.succession.successor(), plan.succession.predecessor());
+    let new = plan.succession.successor();
+    let old = plan.succession.predecessor();
     let capacity = new.capacity();
     let last_day = capacity.last.map(day).unwrap_or_default();
+
     let mut facts = Vec::new();
     if plan.years < plan.wanted_years {
         let wanted = counted(plan.wanted_years, "year");
-        let remedy = "Fewer node ids or a lower rate make it last longer.";
-        facts.push(fact("gives way", format!("it does not last {wanted}. {remedy}")));
+        let remedy = "It would last longer with fewer node ids or a lower rate.";
+        facts.push(fact("not met", format!("it does not last {wanted}. {remedy}")));
     }
+
     let order = if plan.keeps_order {
         "kept: every new id is greater than every old id"
     } else {
@@ -27,7 +30,7 @@ pub(super) fn answer(plan: &SuccessorPlan) -> Section {
         Some(_) => "generators without node ids,".into(),
     };
     let rate = capacity.ids_per_tick as f64 * 1e9 / plan.successor.tick_nanos as f64;
-    let ids = |it: &Extent| format!("{} to {}", it.first_id, it.last_id);
+    let ids = |extent: &Extent| format!("{} to {}", extent.first_id, extent.last_id);
     let remark = match (old.has_wrapped(), old.is_signed) {
         (true, _) => ", across the wrap",
         (false, true) => "; from 2^63 on they are negative as signed numbers",
@@ -41,18 +44,21 @@ pub(super) fn answer(plan: &SuccessorPlan) -> Section {
         fact("old ids", format!("{}{remark}", ids(&plan.predecessor))),
         fact("new ids", ids(&plan.successor)),
     ]);
+
     if let Some(last) = capacity.last_signed.filter(|_| !capacity.fits_i64) {
         let text = format!("ids after {} need an unsigned column", day(last));
         facts.push(fact("warning", text));
     }
     if old.scheme.capacity().fits_javascript && !capacity.fits_javascript {
-        let text = "the new ids are not exact as JavaScript numbers; --javascript keeps that";
+        let text =
+            "the new ids are not exact as JavaScript numbers; pass --javascript if they must be";
         facts.push(fact("warning", text.into()));
     }
     facts.extend(plan.data_warnings.iter().map(|text| fact("warning", text.clone())));
+
     let fields = new.layout.fields().iter();
     let fields = fields.filter(|field| !matches!(field.kind(), Kind::Unused | Kind::Version(_)));
-    // Plain numbers stand only for a tick, a node id and a sequence.
+    // Bare widths such as `41:10:12` can describe only a tick, a node id and a sequence.
     let needs_names = new.layout.payload_bits() > 0;
     let spelled = |field: &Field| match needs_names {
         true => field.to_string(),
@@ -65,7 +71,8 @@ pub(super) fn answer(plan: &SuccessorPlan) -> Section {
 }
 
 pub(super) fn conditions(plan: &SuccessorPlan) -> Section {
-    let (stop, change) = (&plan.old_stops_by, &plan.change);
+    let stop = &plan.old_stops_by;
+    let change = &plan.change;
     let mut facts = vec![
         fact(
             "old",
@@ -75,14 +82,17 @@ pub(super) fn conditions(plan: &SuccessorPlan) -> Section {
         ),
         fact(
             "new",
-            format!("all use this one file, with which they refuse to begin before {change}"),
+            format!(
+                "all new generators use this file, which keeps them from starting before {change}"
+            ),
         ),
     ];
     if !plan.keeps_order {
         let first = &plan.predecessor.first_id;
-        let text = format!("no id before {first} was ever issued, also in deleted rows");
+        let text = format!("no id before {first} was ever issued, including in deleted rows");
         facts.push(fact("first id", text));
     }
+
     let heading = match plan.repeat_chance {
         None => "No id repeats if",
         Some(_) => "No new id equals an old one if",
@@ -96,20 +106,26 @@ pub(super) fn risk(plan: &SuccessorPlan) -> Option<Section> {
     // Each tick adds one pair, and the odds are even when the pairs' chances add up to ln 2.
     let even_odds = std::f64::consts::LN_2 / pair * plan.successor.tick_nanos as f64 / 1e9;
     let facts = vec![
-        fact("why", "the new layout has no node id, so only random bits keep its ids apart".into()),
+        fact(
+            "why",
+            "the new layout has no node id, so only random bits keep its ids unique".into(),
+        ),
         fact(
             "chance",
-            format!("{} for each two ids that two generators make in one tick", chance(pair)),
+            format!(
+                "{} for each pair of ids from different generators in the same tick",
+                chance(pair)
+            ),
         ),
         fact(
             "likely",
             format!(
-                "after {}, if two generators each make one id in every tick. With ten ids in every \
-                 tick, it is a hundred times as soon",
+                "after {}, if two generators each issue one id per tick. At ten ids per tick, it \
+                 happens a hundred times sooner",
                 span(even_odds)
             ),
         ),
-        fact("remedy", "give the layout a node id, so that a lease keeps the ids apart".into()),
+        fact("remedy", "add a node id to the layout, so that a lease guarantees uniqueness".into()),
     ];
     Some(Section::new("New ids can repeat", vec![Block::Facts(facts)]))
 }

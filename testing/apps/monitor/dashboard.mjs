@@ -71,10 +71,10 @@ async function watchLoad() {
   await see("#fleet .badge", "active", 3);
   await see("#fleet .badge", "this replica");
   await see("#recent tbody tr", /\d{17}/, 8);
-  await see("figcaption", "Requests a second");
-  await see(".tile:first-child", /\dK since the start/);
+  await see("figcaption", "Requests per second");
+  await see(".tile:first-child", /\dK since startup/);
   await see("#sequences td", MARKUP);
-  await see(".tile", /Numbers a second.*[1-9].* since the start/);
+  await see(".tile", /Numbers per second.*[1-9].* since startup/);
   await see("#sequences td", LONG);
   assert.ok(await page.locator("#sequences").evaluate((it) => it.scrollWidth <= it.clientWidth));
 }

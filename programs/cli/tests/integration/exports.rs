@@ -184,7 +184,7 @@ fn what_people_type_is_understood() {
     expect("range uuid7 --from yesterday --to today", "", 0, "-7000-8000-000000000000");
     let bytes = "00112233445566778899aabbccddeeff";
     expect("convert hex uuid --from-bytes java", bytes, 0, "77665544-3322-1100-ffee-ddccbbaa9988");
-    expect("plan --rate 400w/s", "", 0, "4,000,000 ids a second");
+    expect("plan --rate 400w/s", "", 0, "4,000,000 ids per second");
     expect("plan --rate 1.000/s", "", 2, "ambiguous; write 1000 or 1");
     expect("range twitter --from 2024-01-01 --to now", "", 0, "1741610183685046272");
     expect("generate guid --json", "", 0, "uuid-v4");

@@ -45,7 +45,7 @@ fn a_recent_id_of_ours_is_named_although_it_looks_like_a_tweet() {
 fn a_time_that_no_clock_gives_gets_a_note() {
     let id = "34a8b4c8-50f1-70a2-9b3c-5d6e7f801a2b";
     for flags in ["--all", "--json", "--scheme uuid-v7", "--scheme uuid-v7 --add-column at"] {
-        expect(&format!("inspect {flags}"), format!("{id}\n"), 0, "no correct clock");
+        expect(&format!("inspect {flags}"), format!("{id}\n"), 0, "not from a correct clock");
     }
     assert!(!expect("inspect", U, 0, "uuid-v7").contains("note"));
 }

@@ -48,7 +48,7 @@ fn a_first_row_with_a_null_is_no_header() {
 fn a_late_copy_of_a_guessed_header_is_refused() {
     let rows: String = (10..99).map(|n| format!("b{n},Bob\n")).collect();
     let flags = "verify --scheme text --column 1";
-    expect(flags, format!("green,Ann\n{rows}"), 0, "line 1 was taken for a header: 'green,Ann'");
+    expect(flags, format!("green,Ann\n{rows}"), 0, "line 1 was treated as a header: 'green,Ann'");
     for copy in ["green,Ann", "green,Cy"] {
         expect(flags, format!("green,Ann\n{rows}{copy}\n"), 1, "a duplicate of line 1");
     }

@@ -129,7 +129,7 @@ fn model_times_are_found_in_the_rows_and_columns_of_ids() {
 #[test]
 fn an_unusual_header_gets_a_note_and_ids_are_not_taken_for_times() {
     let (code, times, notes) = generate("--times", &format!("Bestellt\n{FIRST}\n"));
-    assert!(code == 0 && times == [FIRST] && notes.contains("taken for a header"), "{notes}");
+    assert!(code == 0 && times == [FIRST] && notes.contains("treated as a header"), "{notes}");
     let (code, times, errors) = generate("--times", "{\"id\": 1541815603606036480}\n");
     assert!(code == 1 && times.is_empty() && errors.contains("--key"), "{errors}");
 }

@@ -30,7 +30,7 @@ pub(super) const REFUSALS: &[Refusal] = &[
     // No generator makes these ids.
     row(&[Generate, AtTime, Sql, SqlTimes, Bench, Torture, Vote, Lend, Observe, Harness, StoreSetup],
         Listed::is_from_names, "made from names"),
-    row(&[Serve], Listed::is_from_names, "nor a scheme with a generator"),
+    row(&[Serve], Listed::is_from_names, "nor a scheme that idgen can generate"),
     row(&[Flags, Validate, Testkit], Listed::is_from_names, "holds data, which needs a tick"),
     row(&[Generate, Flags, Bench, Torture, Serve, Observe, Harness, StoreSetup], has_ended, "have come to an end"),
     row(&[Lend], has_ended, "has ended"),
@@ -65,7 +65,7 @@ pub(super) const REFUSALS: &[Refusal] = &[
     row(&[Torture], |it| !it.is_leased(), "use no node ids"),
     row(&[Lend], |it| !it.is_leased() || has_no_time(it) || it.scheme.layout.node_bits() == 0,
         "lack a node id or a time"),
-    row(&[Lend], has_payload, "not every borrower fills its random bits or data"),
+    row(&[Lend], has_payload, "not all borrowers can fill its random bits"),
     row(&[Observe], |it| !is_logical_clock(it), "no logical clock"),
     row(&[Testkit], |it| !it.is_leased() && !is_wide(it), "a repeat is likely"),
     row(&[Bench], has_long_tick, "would mostly wait for the clock"),

@@ -294,7 +294,7 @@ fn an_operators_commands_need_the_real_store() {
 fn a_token_that_leaves_the_machine_unencrypted_gets_a_warning() {
     let open = || Place::at("http://127.0.0.1:1,ids-1.invalid:1,https://ids-2.invalid:1");
     let warnings = with_variables(&[("IDGEN_TOKEN", TOKEN)], open).unwrap().warnings();
-    assert_eq!(warnings, ["the token goes to http://ids-1.invalid:1 unencrypted; use https://"]);
+    assert_eq!(warnings, ["the token is sent to http://ids-1.invalid:1 unencrypted; use https://"]);
 }
 
 #[test]

@@ -119,8 +119,8 @@ fn autoscaling_uses_up_the_node_ids_of_snowflake() {
 fn a_reserve_is_recommended_if_its_node_ids_suffice() {
     for (load, advice) in [
         ("--machines 100", "needs 130 of the 512 node ids"),
-        ("--machines 100 --restarts 1/s", "it needs 3,725 node ids, and has 512"),
-        ("--machines 500", "it would leave only 512 usual node ids"),
+        ("--machines 100 --restarts 1/s", "it needs 3,725 node ids, but has only 512"),
+        ("--machines 500", "it would leave only 512 regular node ids"),
     ] {
         let plan =
             stdout(&std::env::temp_dir(), &format!("plan --scheme snowflake --rate 50k/s {load}"));

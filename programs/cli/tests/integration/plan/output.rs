@@ -84,11 +84,11 @@ fn measuring_adds_figures_and_leaves_no_state() {
 
 #[test]
 fn a_peak_beyond_the_counter_of_uuid_v7_is_named() {
-    // The counter of UUIDv7 has room for at least 2^19 ids a millisecond, or 524 million a second.
+    // The counter of UUIDv7 has room for at least 2^19 ids per millisecond, or 524 million a second.
     for (rate, runs_ahead) in [("524M", false), ("525M", true)] {
         let printed = text(&format!("--rate {rate} --scheme uuid-v7"));
         let printed = printed.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(printed.contains("at least 524,288 ids a millisecond"), "{printed}");
+        assert!(printed.contains("at least 524,288 ids per millisecond"), "{printed}");
         assert_eq!(printed.contains("run ahead of the clock"), runs_ahead, "{printed}");
     }
 }

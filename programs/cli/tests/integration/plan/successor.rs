@@ -101,8 +101,8 @@ fn baidu_has_room_only_below_its_first_id() {
     assert_eq!(planned.time_of(planned.ids_at("2030-01-01")[1]), "2030-01-01T00:00:00Z");
     let plan = "plan --successor-of baidu --rate 50k/s";
     planned.refuses(plan, 2, "is on 2024-11-20, before its generators stop");
-    planned.refuses(&format!("{plan} --after-end stop"), 2, "give --first-id");
-    planned.refuses(&format!("plan --successor-of {BAIDU} stop --sorted"), 2, "leave out --sorted");
+    planned.refuses(&format!("{plan} --after-end stop"), 2, "pass --first-id");
+    planned.refuses(&format!("plan --successor-of {BAIDU} stop --sorted"), 2, "omit --sorted");
 }
 
 #[test]

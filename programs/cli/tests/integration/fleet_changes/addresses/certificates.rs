@@ -139,7 +139,7 @@ impl Servers for Certified {
     const COMMANDS: &[&str] = &["sequence list --store", "migrate status --database"];
     const DIFFERENCES: &[Difference] = &[
         Difference { asked: "version_1", error: "X.509 version 1" },
-        Difference { asked: "signed_authority", error: "is an authority itself" },
+        Difference { asked: "signed_authority", error: "is itself a CA certificate" },
         Difference { asked: "sslcert=", error: "missing.pem, which cannot be read" },
     ];
 

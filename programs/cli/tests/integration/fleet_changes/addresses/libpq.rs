@@ -35,7 +35,7 @@ const TABLE: [(&str, &str, Expected); 28] = [
     ("PLAIN", "PGSSLCERT=FOLDER/missing.pem", Reaches("server 0 user=app database=shop")),
     ("service=elsewhere", "", Reaches("server 1 user=other database=a b")),
     // Errors name the way out.
-    ("SECURE?sslmode=verify-full", "", Fails("private authority")),
+    ("SECURE?sslmode=verify-full", "", Fails("private certificate authority")),
     ("postgres://127.0.0.1:CLOSED/shop", "", Fails("127.0.0.1:CLOSED: Connection refused")),
     ("mysql://127.0.0.1:CLOSED/shop", "", Fails("127.0.0.1:CLOSED: Connection refused")),
 ];

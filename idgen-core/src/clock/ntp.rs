@@ -17,7 +17,7 @@ use core::time::Duration;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum NtpState {
-    /// The system reports nothing.
+    /// The operating system does not report whether its clock is synchronised.
     #[default]
     Unknown,
     /// No time service corrects the clock, or none has done so for hours.

@@ -52,7 +52,7 @@ impl ScriptedClock {
         self.wall.store(nanos(time), Ordering::Relaxed);
     }
 
-    /// Sets the report of the time service.
+    /// Sets the synchronisation state that this clock reports.
     pub fn set_ntp(&self, state: NtpState) {
         self.ntp.store(state.word(), Ordering::Relaxed);
     }

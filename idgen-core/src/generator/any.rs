@@ -66,7 +66,7 @@ impl AnyGenerator {
         }
     }
 
-    /// The generator as a trait object.
+    /// Converts the generator into a boxed trait object.
     #[doc(hidden)]
     #[must_use]
     pub fn into_box(self) -> Box<dyn ErasedGenerator> {

@@ -21,86 +21,86 @@ pub enum BuildError {
     Time(TickError),
     /// The clock shows a time after the layout's last tick.
     Ended {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
         /// When the layout's last tick began.
         last: UnixTime,
     },
     /// The scheme's generators do not support a setting that was given.
     NoSetting {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
-        /// Name of the setting.
+        /// The name of the unsupported setting.
         setting: &'static str,
     },
     /// No node id was given.
     NodeMissing {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
-        /// Greatest node id.
+        /// The layout's largest node id.
         max: u64,
     },
-    /// A clock was given, but the scheme's ids contain no time.
+    /// A clock was given, but the scheme's ids have no timestamp.
     NoTimebase {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
-    /// No window was given for a scheme whose ids contain no time. Without a clock, only a window
+    /// No window was given for a scheme whose ids have no timestamp. Without a clock, only a window
     /// can tell the generator where to start.
     WindowMissing {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
     /// The layout passed to `Builder::refined` would generate ids that are not valid for the scheme, or
     /// from which the scheme would read a different tick.
     NotFiner {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
     /// The layout has fields that this generator cannot fill, such as random bits or data.
     NotPositional {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
     /// The ticker thread could not be started. This error is never returned, because generators
     /// work without the thread.
     Ticker {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
     /// The clock is before the earliest allowed time: see
     /// [`Builder::not_before`](super::Builder::not_before).
     NotBegun {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
-        /// The earliest time.
+        /// The earliest time that an id may have.
         first: UnixTime,
     },
     /// The `spread` setting is not supported for this layout.
     NoSpread {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
-        /// The reason.
+        /// Why the layout does not support the setting.
         why: &'static str,
     },
     /// Each id needs [a shard](crate::layout::Layout::shard_field), which this generator cannot
     /// accept.
     NoShard {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
     /// Each id needs data from the caller, which this generator cannot accept.
     NoData {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
-        /// The first data field.
+        /// The name of the layout's first data field.
         field: Name,
     },
     /// No generator supports this layout.
     NoGenerator {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
-        /// The field that prevents it.
+        /// The name of the unsupported field.
         field: Name,
         /// What is wrong with the field, and how to fix it.
         why: &'static str,

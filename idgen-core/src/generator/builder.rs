@@ -176,7 +176,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     }
 
     /// Sets how far the time in an id may be ahead of the clock. Ids get ahead when a tick's
-    /// sequence is used up, or when the clock steps back. The drift is rounded down to whole ticks.
+    /// sequence is exhausted, or when the clock steps back. The drift is rounded down to whole ticks.
     pub fn max_drift(mut self, drift: Duration) -> Self {
         self.settings.max_drift = Some(drift);
         self

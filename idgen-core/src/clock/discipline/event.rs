@@ -123,22 +123,22 @@ pub enum ClockEvent {
     Alerted {
         /// How far wall time is from the clock.
         gap: Gap,
-        /// The operator's choice for this case.
+        /// The policy that the clock applies.
         policy: OnAlert,
     },
     /// The clock follows wall time again.
     Recovered {
-        /// The state that ended.
+        /// The state that the clock has left.
         from: ClockState,
         /// How long the clock did not follow wall time.
         after: Duration,
     },
-    /// The time service reports that the system's clock is off, or there is no time service.
+    /// The time service reports that the system clock is inaccurate, or there is no time service.
     Drifting {
         /// What the operating system reports about the accuracy of its clock.
         state: NtpState,
     },
-    /// The time service reports that the system's clock is right again.
+    /// The time service reports that the system clock is accurate again.
     Settled {
         /// What the operating system reports about the accuracy of its clock.
         state: NtpState,
@@ -257,17 +257,17 @@ impl<O: ClockObserver + ?Sized> ClockObserver for alloc::sync::Arc<O> {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ClockCounts {
-    /// Wall time jumped back by a small amount, so generators could wait for it to catch up.
+    /// The number of small backward jumps of wall time, which generators could wait out.
     pub small_regressions: u64,
-    /// Wall time jumped back too far for generators to wait until it catches up.
+    /// The number of backward jumps of wall time that were too large for generators to wait out.
     pub large_regressions: u64,
-    /// Wall time was far ahead or behind, and the clock began to run faster or slower to meet it.
+    /// The number of times that the clock started to run faster or slower to meet wall time.
     pub skews: u64,
-    /// Wall time was so far ahead or behind that the clock entered [`ClockState::Alert`].
+    /// The number of times that the clock entered [`ClockState::Alert`].
     pub alerts: u64,
-    /// The clock began to follow wall time again.
+    /// The number of times that the clock resumed following wall time.
     pub recoveries: u64,
-    /// The time service began to report that the system's clock is off.
+    /// The number of times that the time service started to report an inaccurate system clock.
     pub drifts: u64,
 }
 
@@ -277,13 +277,13 @@ pub struct ClockCounts {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ClockHealth {
-    /// What the clock is doing.
+    /// The clock's current state.
     pub state: ClockState,
     /// How far wall time is from the clock.
     pub gap: Gap,
     /// What the operating system reports about the accuracy of its clock.
     pub ntp: NtpState,
-    /// Whether `ntp` says that the system's clock is unsynchronised, or off by more than the
+    /// Whether `ntp` says that the system clock is unsynchronised, or off by more than the
     /// settings allow.
     pub drifting: bool,
 }
@@ -296,7 +296,7 @@ impl ClockHealth {
         self.state == ClockState::Alert
     }
 
-    /// Returns `true` if the clock follows wall time and the system's clock is right.
+    /// Returns `true` if the clock follows wall time and the system clock is accurate.
     #[must_use]
     pub fn is_good(&self) -> bool {
         self.state == ClockState::Following && !self.drifting

@@ -32,9 +32,9 @@ pub(super) const PACE_VALID_NANOS: u64 = 10_000_000;
 /// The input of one step of the state machine: what the clocks show at one instant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Reading {
-    /// Monotonic time.
+    /// The reading of the monotonic clock.
     pub monotonic: Duration,
-    /// Wall time.
+    /// The reading of the wall clock.
     pub wall: UnixTime,
     /// The latest time that is known to appear in ids from another process. It may be later than
     /// any time that this clock has shown.
@@ -143,7 +143,7 @@ impl Discipline {
         self.track
     }
 
-    /// Returns what the clock is doing at the moment.
+    /// Returns the clock's current state.
     #[must_use]
     pub const fn state(&self) -> ClockState {
         self.track.state

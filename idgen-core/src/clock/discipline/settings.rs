@@ -107,16 +107,16 @@ impl DisciplineSettings {
 pub enum DisciplineError {
     /// The slewing speed is out of range.
     Slew {
-        /// Percent of real time.
+        /// The requested speed, in percent of real time.
         percent: u32,
     },
     /// The thresholds do not satisfy `regression <= skew <= alert`.
     Order {
-        /// Threshold of a large regression.
+        /// The requested [`DisciplineSettings::regression`] threshold.
         regression: Duration,
-        /// Threshold past which the clock slews.
+        /// The requested [`DisciplineSettings::skew`] threshold.
         skew: Duration,
-        /// Threshold past which the operator decides.
+        /// The requested [`DisciplineSettings::alert`] threshold.
         alert: Duration,
     },
     /// The process clock is already running, so it can no longer be configured.

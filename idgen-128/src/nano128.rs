@@ -15,8 +15,9 @@ use idgen_core::generator::Builder;
 /// Generate these ids with `Ids::<Nano128>` from the `idgen` crate, which leases a unique node id.
 /// The ids of one generator are strictly increasing, and the timestamp lasts until 2554-07-21.
 ///
-/// A single id takes a whole nanosecond, and its sequence is 0. Only batches use the sequence, with
-/// up to 65,536 ids in each nanosecond, so the layout never limits the rate.
+/// Generating a single id consumes a whole nanosecond, and the id's sequence number is 0. Only
+/// batches use the sequence, with up to 65,536 ids in each nanosecond, so the layout never limits
+/// the rate.
 ///
 /// At high rates, a shared background thread caches the time every 500 µs. Between updates, the
 /// generator counts up from the cached time, so timestamps can be that much too early. To read the

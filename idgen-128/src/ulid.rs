@@ -60,8 +60,8 @@ impl IdScheme for Ulid {
 
 impl Ulid {
     /// The layout that `generate` and `builder` use: 44 bits of time, a 20-bit counter and 60
-    /// random bits. The top 4 bits of the 48-bit timestamp are always zero, so these generators end
-    /// in 2527.
+    /// random bits. The top 4 bits of the 48-bit timestamp are always zero, so these generators
+    /// work only until the year 2527.
     pub const COUNTED: Layout = Layout::new(
         128,
         &[
@@ -81,8 +81,8 @@ impl Ulid {
     /// cannot be guessed. A forked child continues with its own random bits.
     ///
     /// # Panics
-    /// Panics if the operating system provides no random bits, if the clock is after 2527, or if it
-    /// is before 1970 on the first call.
+    /// Panics if the operating system cannot provide random bytes, if the clock is after 2527, or
+    /// if it is before 1970 on the first call.
     ///
     /// # Example
     /// ```

@@ -17,7 +17,7 @@ impl Scheme {
     /// Returns the same errors as [`Id::at`].
     ///
     /// # Panics
-    /// Panics if the operating system has no random bits.
+    /// Panics if the operating system cannot provide random bytes.
     pub fn at(&self, time: UnixTime) -> Result<u128, TimeRangeError> {
         let layout = &self.layout;
         let random_bits = layout.sequence_bits() + layout.payload_bits();
@@ -44,7 +44,7 @@ impl<S: IdScheme> Id<S> {
     /// same time could be equal.
     ///
     /// # Panics
-    /// Panics if the operating system has no random bits.
+    /// Panics if the operating system cannot provide random bytes.
     ///
     /// # Example
     /// ```

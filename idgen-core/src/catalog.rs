@@ -31,13 +31,13 @@ pub use crate::generator::settings::{Setting, Settings};
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Entry {
-    /// The scheme.
+    /// The scheme that this entry describes.
     pub scheme: Scheme,
     /// A one-line description of the scheme.
     pub about: &'static str,
-    /// Where the scheme is specified.
+    /// A reference to the scheme's specification or original implementation.
     pub source: &'static str,
-    /// What the uniqueness of the scheme's ids depends on.
+    /// A description of the conditions under which the scheme's ids are unique.
     pub rests_on: &'static str,
     type_name: fn() -> &'static str,
     make: Option<Make>,
@@ -47,7 +47,7 @@ pub struct Entry {
     successor: Option<Successor>,
 }
 
-/// Builds a generator from settings.
+/// A function that builds a generator from settings.
 pub type Make = fn(&Settings) -> Result<Box<dyn ErasedGenerator>, BuildError>;
 
 /// Takes an id and returns the next id of the same tick, or `None` if it is the tick's last id.
@@ -115,8 +115,8 @@ impl Entry {
 
     /// Returns `true` if generators that run at the same time need different node ids.
     ///
-    /// If this is true but the layout has no node field, nothing can tell two generators apart. You
-    /// must then run only one generator at a time.
+    /// If this is `true` but the layout has no node field, two generators could issue the same ids,
+    /// so you must run only one at a time.
     #[must_use]
     pub const fn needs_node(&self) -> bool {
         self.needs_node

@@ -8,7 +8,7 @@ use alloc::format;
 use alloc::string::String;
 use core::time::Duration;
 
-/// The length of a year: 365.25 days.
+/// The length of a year of 365.25 days, in seconds.
 pub const YEAR_SECONDS: f64 = 31_557_600.0;
 
 /// Parses a duration with a unit. A duration in days or longer units may be at most 1,000 years.

@@ -15,18 +15,22 @@ use crate::{ErrorKind, FieldError, Name, Stall, Timebase};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum GenerateError {
-    /// The clock shows an earlier time than before, or is behind the generator's window.
+    /// The clock went backwards, or is behind the generator's window, so the next id would exceed
+    /// the allowed drift.
     ClockSkew(ClockSkewError),
-    /// The caller asked for more ids than the layout can provide within the allowed wait.
+    /// The caller requested more ids than the layout can provide within the maximum wait time.
     SequenceOverflow(SequenceOverflowError),
-    /// The window (the range of ticks granted to the generator) is used up, and no new window was
-    /// granted.
+    /// The generator's window (the range of ticks granted to it) has expired or is exhausted, and
+    /// no new window was granted.
     WindowEnded(WindowEndedError),
-    /// The last tick that the layout can represent is over or used up.
+    /// The clock has passed the last tick that the layout can represent, or all ids of that tick
+    /// have been issued.
     LayoutEnded(LayoutEndedError),
-    /// The scheme needs a shard, and the caller passed none or an invalid one.
+    /// The caller passed no shard although the scheme needs one, or passed a shard that the scheme
+    /// does not accept.
     NoShard(NoShardError),
-    /// The value of another data field is missing or wrong.
+    /// The value of a data field other than the shard is missing or too large, or the field's name
+    /// is unknown.
     Field(FieldError),
 }
 
@@ -56,18 +60,19 @@ wraps!(GenerateError: ClockSkew(ClockSkewError), SequenceOverflow(SequenceOverfl
 wraps!(GenerateError: WindowEnded(WindowEndedError), LayoutEnded(LayoutEndedError));
 wraps!(GenerateError: NoShard(NoShardError), Field(FieldError));
 
-/// An error for a clock that went backwards, or is behind the generator's window, by more than the
-/// allowed drift, and did not catch up in time.
+/// An error for a clock that went backwards, or is behind the generator's window, and did not catch
+/// up in time. The next id would have been ahead of the clock by more than the allowed drift.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ClockSkewError {
-    /// The scheme of the generator.
+    /// The name of the generator's scheme.
     pub scheme: Name,
-    /// The clock's tick.
+    /// The clock's current time, in ticks since the epoch.
     pub now: u64,
-    /// Latest tick that the clock has shown, or that it should have shown by the window's start.
+    /// The tick that the clock is behind: the latest tick that it has reported, or the tick that it
+    /// must reach for the window to start.
     pub last: u64,
-    /// How long the generator waited.
+    /// The time that the generator spent waiting before it failed.
     pub waited: Duration,
 }
 
@@ -87,17 +92,18 @@ impl fmt::Display for ClockSkewError {
 
 impl Error for ClockSkewError {}
 
-/// An error for a generator whose sequence numbers stayed exhausted for the whole wait.
+/// An error for a generator whose sequence numbers remained exhausted until the maximum wait time
+/// elapsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SequenceOverflowError {
-    /// The scheme of the generator.
+    /// The name of the generator's scheme.
     pub scheme: Name,
-    /// The clock's tick.
+    /// The clock's current time, in ticks since the epoch.
     pub now: u64,
-    /// Last tick in which ids were issued.
+    /// The last tick for which ids were issued.
     pub last: u64,
-    /// How long the generator waited.
+    /// The time that the generator spent waiting before it failed.
     pub waited: Duration,
 }
 
@@ -120,15 +126,15 @@ impl Error for SequenceOverflowError {}
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct WindowEndedError {
-    /// The scheme of the generator.
+    /// The name of the generator's scheme.
     pub scheme: Name,
-    /// The clock's tick.
+    /// The clock's current time, in ticks since the epoch.
     pub now: u64,
-    /// The first tick after the window; 0 if there is no window.
+    /// The first tick after the window, or 0 if there is no window.
     pub end: u64,
-    /// How long the generator waited.
+    /// The time that the generator spent waiting before it failed.
     pub waited: Duration,
-    /// A short reason from the store, if it gave one.
+    /// A short explanation of why the store granted no new window, if one is available.
     pub why: Option<&'static str>,
     kind: ErrorKind,
     source: StoreCause,
@@ -199,11 +205,11 @@ impl WindowEndedError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct LayoutEndedError {
-    /// The scheme of the generator.
+    /// The name of the generator's scheme.
     pub scheme: Name,
-    /// The clock's tick.
+    /// The clock's current time, in ticks since the epoch.
     pub now: u64,
-    /// The layout's last tick.
+    /// The last tick that the layout can represent.
     pub last: u64,
 }
 
@@ -224,11 +230,11 @@ impl Error for LayoutEndedError {}
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct NoShardError {
-    /// The scheme of the generator.
+    /// The name of the generator's scheme.
     pub scheme: Name,
-    /// The shard that the call passed, if any.
+    /// The shard that the caller passed, if any.
     pub shard: Option<u64>,
-    /// The scheme's highest shard, if the caller's shard exceeded it.
+    /// The highest valid shard, if the caller passed a greater one.
     pub last: Option<u64>,
 }
 
@@ -261,8 +267,8 @@ impl fmt::Display for NoShardError {
 impl Error for NoShardError {}
 
 impl GenerateError {
-    /// Creates the error for a generator that has given up after waiting for `waited`. `stall` is
-    /// the reason why it could not issue an id.
+    /// Creates the error for a generator that timed out after waiting for `waited`. `stall` is the
+    /// reason why it could not issue an id.
     #[must_use]
     pub fn from_stall(scheme: Name, stall: Stall, waited: Duration) -> Self {
         match stall {
@@ -340,8 +346,8 @@ impl GenerateError {
         matches!(self, Self::ClockSkew(_))
     }
 
-    /// Returns `true` if the caller asked for more ids than the layout can provide within the
-    /// allowed wait.
+    /// Returns `true` if the caller requested more ids than the layout can provide within the
+    /// maximum wait time.
     #[must_use]
     pub const fn is_sequence_overflow(&self) -> bool {
         matches!(self, Self::SequenceOverflow(_))
@@ -354,14 +360,15 @@ impl GenerateError {
         matches!(self, Self::WindowEnded(_))
     }
 
-    /// Returns `true` if the layout's last tick is over or used up. This error is permanent.
+    /// Returns `true` if the clock has passed the layout's last tick, or all ids of that tick have
+    /// been issued. This error is permanent.
     #[must_use]
     pub const fn is_layout_ended(&self) -> bool {
         matches!(self, Self::LayoutEnded(_))
     }
 }
 
-/// Wraps a `GenerateError`, and adds the UTC times of its ticks to the message.
+/// A wrapper for a `GenerateError` that adds the UTC times of its ticks to the message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DatedError {
     error: GenerateError,
@@ -392,11 +399,11 @@ impl fmt::Display for DatedError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FillError {
-    /// Number of ids that were issued, at the front of the batch.
+    /// The number of ids that were written to the start of the batch.
     pub filled: usize,
-    /// Number of ids that the caller asked for.
+    /// The number of ids that the caller requested.
     pub asked: usize,
-    /// The error that ended the batch.
+    /// The error that prevented the rest of the batch from being filled.
     pub error: GenerateError,
 }
 

@@ -10,7 +10,7 @@ use crate::{Name, NameError};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FieldError {
-    /// The scheme of the generator.
+    /// The name of the generator's scheme.
     pub scheme: Name,
     /// The name of the field, if it is known and is a valid name.
     pub field: Option<Name>,

@@ -21,7 +21,8 @@ pub(crate) const fn unlikely(condition: bool) -> bool {
     !likely(!condition)
 }
 
-/// Marks the calling branch as rare. `core::hint::cold_path` needs a later Rust than ours.
+/// Marks the calling branch as unlikely. This stands in for `core::hint::cold_path`, which needs a
+/// newer Rust version than this crate's minimum.
 #[cold]
 #[inline]
 pub const fn cold_path() {}

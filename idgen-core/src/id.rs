@@ -105,7 +105,8 @@ impl<S: IdScheme> Id<S> {
 
     /// Creates an id from its tick, node id, sequence number and payload.
     ///
-    /// This is meant for tests and conversions. It does not check that the id is unused.
+    /// This is meant for tests and conversions. It does not check whether the id has already been
+    /// issued.
     ///
     /// # Errors
     /// Returns an error if a part does not fit its field.
@@ -420,8 +421,8 @@ impl<S: ReadyScheme> Id<S> {
     /// Schemes with a node id, such as snowflakes, need a generator instead: see `idgen::Ids`.
     ///
     /// # Panics
-    /// Panics if the operating system provides no random bits, or if the clock is outside the
-    /// scheme's time range.
+    /// Panics if the operating system cannot provide random bytes, or if the clock is outside the
+    /// time range that the generator supports.
     ///
     /// # Example
     /// ```
@@ -455,9 +456,9 @@ impl<S: ReadyScheme> Id<S> {
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Inspection {
-    /// The scheme of the id.
+    /// The scheme that is used to decode the id.
     pub scheme: Scheme,
-    /// The id as a number.
+    /// The id's integer value.
     pub word: u128,
 }
 
@@ -487,7 +488,7 @@ impl<S: IdScheme> fmt::LowerHex for Id<S> {
     }
 }
 
-/// The same as `{:x}`, in upper case.
+/// Formats the id like `{:x}`, but in upper case.
 impl<S: IdScheme> fmt::UpperHex for Id<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         S::TEXT.write_hex(self.0.into(), true, f)

@@ -70,7 +70,7 @@ const SHORT_TICK_NANOS: u64 = 100;
 /// | the window ends, or is revoked | stalls: [`Stall::WindowEnded`] |
 /// | the process forks | stalls in the child, until the child is granted its own window |
 /// | the program calls `after_restore` | stalls until it is granted a new window |
-/// | the layout's last tick is used up | stalls for good: [`Stall::LayoutEnded`] |
+/// | the layout's last tick is exhausted | stalls permanently: [`Stall::LayoutEnded`] |
 /// | a thread retries while the line is stalled | stays at its position, so retries waste no ids |
 ///
 /// If the next position would exceed the allowed drift, the `Line` also stalls, with
@@ -155,10 +155,11 @@ pub(crate) struct LineState {
 }
 
 impl<T: Ticks> Line<T> {
-    /// Creates a `Line` without a window: nothing is issued before [`grant`](Self::grant).
+    /// Creates a `Line` without a window. It issues no positions until you call
+    /// [`grant`](Self::grant).
     ///
-    /// `max_drift` is how many ticks the issued positions may be ahead of the clock. With 0, only
-    /// positions of the clock's current tick are issued.
+    /// `max_drift` is the maximum number of ticks by which issued positions may be ahead of the
+    /// clock. If it is 0, only positions of the clock's current tick are issued.
     pub fn new(axis: Axis, ticks: T, max_drift: u64) -> Self {
         Self::observed(axis, ticks, max_drift, Silent)
     }
@@ -217,8 +218,9 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         self.current_window.seal(&self.sequencer)
     }
 
-    /// Treats all ticks before `tick` as used up, for example by an earlier generator. The `Line`
-    /// stalls until it is granted a window that starts at `tick` or later.
+    /// Marks all ticks before `tick` as consumed, for example by an earlier generator. The `Line`
+    /// stalls until it is granted a window that starts at `tick` or later. If `tick` is 0, this
+    /// does nothing.
     ///
     /// # Errors
     /// Returns an error if `tick` is not after all earlier windows, or lies past the layout's end.
@@ -405,7 +407,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         self.seen.store(now, Ordering::Release);
     }
 
-    /// Claims up to `want` consecutive positions. On success, the range has at least one.
+    /// Claims up to `want` consecutive positions. On success, the returned range is never empty.
     ///
     /// # Errors
     /// Returns a [`Stall`] if no position is available right now.
@@ -467,8 +469,8 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         stall
     }
 
-    /// Makes the counter continue after this position, which another generator has reached. A
-    /// logical clock calls this when it learns of a later time.
+    /// Advances the counter past `position`, which another generator has reached. A logical clock
+    /// calls this when it observes a later time.
     ///
     /// The counter jumps forward, and the positions that it skips are never issued. The drift and
     /// the window still apply. If the jump takes the counter beyond either of them, the `Line`
@@ -503,7 +505,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         self.sequencer.next()
     }
 
-    /// Returns how many ticks the issued positions may be ahead of the clock.
+    /// Returns the maximum number of ticks by which issued positions may be ahead of the clock.
     pub const fn max_drift(&self) -> u64 {
         self.reach - 1
     }

@@ -49,21 +49,21 @@ macro_rules! id {
     }};
 }
 
-/// A type that stands for the text of one literal.
+/// A marker type that represents one string literal.
 pub trait Text {
-    /// The text.
+    /// The contents of the string literal.
     const TEXT: &'static str;
 }
 
 /// An id that can be written as the literal `T`.
 pub trait Literal<T> {
-    /// The id.
+    /// The id that the literal represents.
     const ID: Self;
 }
 
 /// The integer type of an id, for the literal `T` of the id type `I`.
 pub trait WordOf<I, T> {
-    /// The integer. It is a valid id of the scheme.
+    /// The literal's integer value, which is a valid id of the scheme.
     const WORD: Self;
 }
 

@@ -2,13 +2,13 @@
 
 use crate::Stall;
 
-/// Receives notifications about what a generator does. By default each method does nothing.
+/// A trait for receiving a generator's events. By default, each method does nothing.
 ///
 /// The generator calls the methods on the thread that asks for an id. So the methods must be quick,
 /// and must not generate ids. Without an observer there is no cost, because the compiler removes
 /// all calls to [`Silent`].
 pub trait Observer: Send + Sync {
-    /// Whether the generator should report anything.
+    /// Whether the generator should report events to this observer. The default is `true`.
     const ACTIVE: bool = true;
 
     /// Called when the generator reserves `count` ids. The count is 1 for a single id. It is

@@ -12,16 +12,17 @@ use crate::layout::Parts;
 use crate::{Id, IdScheme, Name, Scheme, Timebase, UnixTime, Word};
 
 impl Scheme {
-    /// Returns the range of integer values covering all ids whose [timestamp](Self::time) is in
-    /// `from..to`. `from` is inclusive and `to` is exclusive.
+    /// Returns the range of integer values that covers all ids whose [timestamp](Self::time) is at
+    /// or after `from` and before `to`.
     ///
-    /// The time of an id is the instant at which its tick began. Adjacent periods therefore give
-    /// adjacent ranges, with no overlap and no gap, however long a tick is. If the period extends
-    /// before the epoch or past the layout's last tick, the range is clamped to the ticks that
-    /// exist.
+    /// An id's timestamp is the start of its tick. Adjacent time ranges therefore give adjacent id
+    /// ranges, with no overlap and no gap, regardless of the tick length. If `from..to` extends
+    /// before the epoch or past the layout's last tick, the result is clamped to the layout's
+    /// range.
     ///
-    /// The result is `None` if no tick begins in the requested time. That happens if `from..to` is
-    /// empty, lies between two ticks, or lies before the epoch or after the last tick.
+    /// Returns `None` if no id can have such a timestamp. This happens if `from..to` is empty,
+    /// falls between the starts of two consecutive ticks, or lies entirely outside the layout's
+    /// range.
     ///
     /// # Errors
     /// Returns an error if the scheme has no timestamp, if its ids do not sort by time, or if `to`
@@ -213,39 +214,39 @@ impl<S: IdScheme> Id<S> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TimeRangeError {
-    /// The scheme has no timebase.
+    /// The scheme has no timestamp.
     Timeless {
-        /// Name of the scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
     /// The scheme's ids do not sort by time, for example because a variable field lies above the
     /// tick.
     Unordered {
-        /// Name of the scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
-    /// The range ends before it begins.
+    /// The end of the time range is before its start.
     Reversed {
-        /// Requested start.
+        /// The start of the requested time range.
         from: UnixTime,
-        /// Requested end.
+        /// The end of the requested time range.
         to: UnixTime,
     },
-    /// The layout has no tick for the instant.
+    /// The time is outside the range that the scheme can represent.
     Outside {
-        /// Name of the scheme.
+        /// The name of the scheme.
         scheme: Name,
-        /// The requested instant.
+        /// The time that was requested.
         time: UnixTime,
-        /// When the first tick begins.
+        /// The start of the scheme's first tick.
         first: UnixTime,
-        /// When the last tick begins.
+        /// The start of the scheme's last tick.
         last: UnixTime,
     },
     /// The scheme cannot generate an id for a given time. It has no timestamp, has a node id, or
     /// has too few random bits to avoid duplicates.
     NotRandom {
-        /// Name of the scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
 }

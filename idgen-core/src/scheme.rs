@@ -10,7 +10,7 @@ use crate::{Name, Timebase, UnixTime, Word};
 
 /// An id format: its layout, epoch, tick length and text form.
 ///
-/// The trait has no methods. This is all that you need to define your own scheme:
+/// The trait has no methods, so defining your own scheme takes only a type and a few constants:
 ///
 /// ```
 /// use core::time::Duration;
@@ -45,9 +45,9 @@ use crate::{Name, Timebase, UnixTime, Word};
 pub trait IdScheme: 'static {
     /// The integer type that holds an id: `u64` or `u128`, as wide as the layout.
     type Word: Word;
-    /// Name of the scheme. It must follow the rules of [`Name`].
+    /// The name of the scheme. It must follow the rules of [`Name`].
     const NAME: &'static str;
-    /// The bit layout.
+    /// The bit layout of the scheme's ids.
     const LAYOUT: Layout;
     /// The layout by which generators normally fill in an id. By default this is `LAYOUT`.
     ///
@@ -67,8 +67,8 @@ pub trait IdScheme: 'static {
 
 /// A scheme as a run-time value. Create it from an [`IdScheme`] type, or from your configuration.
 ///
-/// Its methods take and return ids as `u128`. [`Layout::width`] tells how many of their bits are
-/// used.
+/// Its methods take and return ids as `u128`. [`Layout::width`] returns the number of bits that are
+/// actually used.
 ///
 /// # Example
 /// ```
@@ -88,9 +88,9 @@ pub trait IdScheme: 'static {
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Scheme {
-    /// Name of the scheme.
+    /// The name of the scheme.
     pub name: Name,
-    /// The bit layout.
+    /// The bit layout of the scheme's ids.
     pub layout: Layout,
     /// The epoch and tick length, or `None` if the scheme has no timestamp.
     pub timebase: Option<Timebase>,
@@ -196,7 +196,7 @@ impl Scheme {
         has_tick && self.timebase.is_some_and(|base| base.nearest_tick(now) > last)
     }
 
-    /// Returns the capacity of the layout.
+    /// Returns the scheme's limits: its maximum rate, number of nodes and lifetime.
     #[must_use]
     pub fn capacity(&self) -> Capacity {
         Capacity::of(&self.layout, self.timebase.as_ref())
@@ -209,7 +209,7 @@ impl Scheme {
 pub enum ParseIdError {
     /// The string is not in the expected encoding.
     Text(ParseError),
-    /// The number is not an id of the scheme.
+    /// The integer is not a valid id of the scheme.
     Word(WordError),
     /// The scheme of an `AnyId` is unknown, because the process has installed no `AnyIds`.
     NoScheme,

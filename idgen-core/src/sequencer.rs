@@ -8,24 +8,23 @@
 use crate::hint::likely;
 use crate::sync::{AtomicU64, Ordering, Padded};
 
-/// A reserved range of positions, from `start` to `end - 1`. They belong to the caller that
-/// reserved them.
+/// A range of positions, `start..end`, that is reserved exclusively for one caller.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Run {
-    /// First position of the range.
+    /// The first position in the range.
     pub start: u64,
-    /// Position after the last one.
+    /// The end of the range, exclusive.
     pub end: u64,
 }
 
 impl Run {
-    /// Number of positions in the range.
+    /// Returns the number of positions in the range.
     #[must_use]
     pub const fn len(&self) -> u64 {
         self.end - self.start
     }
 
-    /// Whether the range has no positions.
+    /// Returns `true` if the range contains no positions.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.end <= self.start
@@ -33,8 +32,8 @@ impl Run {
 }
 
 /// Computes the next reservation: up to `want` positions, all below `horizon`. They start at the
-/// first position that is neither claimed nor below `floor`. `None` means that no position is
-/// available.
+/// first position that is neither claimed nor below `floor`. Returns `None` if no position is
+/// available, or if `want` is 0.
 ///
 /// `next` is the position after the last one claimed. This function contains all the logic of a
 /// reservation; [`Sequencer`] only applies it atomically.
@@ -59,7 +58,8 @@ pub const fn step(next: u64, floor: u64, horizon: u64, want: u64) -> Option<Run>
     Some(Run { start, end: start + if want < room { want } else { room } })
 }
 
-/// Issues positions to any number of threads, each position at most once and in increasing order.
+/// An atomic counter that issues positions to any number of threads, each position at most once and
+/// in increasing order.
 ///
 /// A failed attempt leaves the counter where it is. The only exception: if several threads reach
 /// the upper bound (the horizon) at the same instant, each may skip one position. Repeated attempts
@@ -88,7 +88,7 @@ pub struct Sequencer {
 }
 
 impl Sequencer {
-    /// A sequencer without claims. Its counter starts at position 0.
+    /// Creates a sequencer whose counter starts at position 0.
     #[must_use]
     pub fn new() -> Self {
         Self { next: Padded(AtomicU64::new(0)), stalled: AtomicU64::new(0) }
@@ -156,8 +156,8 @@ impl Sequencer {
         None
     }
 
-    /// Claims up to `want` consecutive positions in `floor..horizon`. `None` if there is not even
-    /// one.
+    /// Claims up to `want` consecutive positions in `floor..horizon`. Returns `None` if no position
+    /// is available.
     #[inline]
     pub fn reserve(&self, floor: u64, horizon: u64, want: u64) -> Option<Run> {
         self.reserve_with(floor, horizon, want, || ())
@@ -206,7 +206,8 @@ impl Sequencer {
         self.next.0.fetch_max(floor, Ordering::Relaxed)
     }
 
-    /// The position after the last one claimed, as this thread sees it.
+    /// Returns the position after the last one claimed. If other threads are using the sequencer,
+    /// the result may already be out of date.
     #[must_use]
     pub fn next(&self) -> u64 {
         self.next.0.load(Ordering::Relaxed)

@@ -15,6 +15,9 @@
 //! | [`signed`] | number | signed number | `i64` |
 //! | [`text_or_number`] | string; reads numbers too | number | |
 //!
+//! Serde treats a field with an adapter as required, even if it is an `Option`. Add
+//! `#[serde(default)]` to keep such a field optional.
+//!
 //! **Data that `uuid::Uuid`, `ulid::Ulid` or `i64` wrote in a binary format needs the adapter.** Formats
 //! such as bincode and postcard do not mark types. Without the adapter, they can read such data as
 //! other ids, and report no error.
@@ -64,7 +67,8 @@ impl<'de, S: IdScheme> Deserialize<'de> for Id<S> {
     }
 }
 
-/// A string with the prefix in human-readable formats, and a number in binary formats.
+/// Serialises the id as a prefixed string in human-readable formats, and as a number in binary
+/// formats.
 impl<E: Entity, S: IdScheme> Serialize for TypedId<E, S> {
     fn serialize<Z: Serializer>(&self, serializer: Z) -> Result<Z::Ok, Z::Error> {
         if serializer.is_human_readable() {
@@ -175,7 +179,7 @@ pub mod number {
     /// Writes the id as a number.
     ///
     /// # Errors
-    /// Returns an error if the serializer returns an error.
+    /// Returns any error from the serializer.
     pub fn serialize<S: IdScheme, Z: Serializer>(
         id: &Id<S>,
         serializer: Z,

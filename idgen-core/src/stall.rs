@@ -4,7 +4,7 @@ use core::fmt;
 
 use crate::{ErrorKind, Name};
 
-/// The reason why a generator cannot issue an id right now. All fields are in ticks.
+/// The reason why a generator cannot issue an id right now. All fields are measured in ticks.
 ///
 /// # Example
 /// ```
@@ -21,38 +21,42 @@ use crate::{ErrorKind, Name};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Stall {
-    /// The generator has issued all ids of the current tick, and of the later ticks that the
-    /// allowed drift lets it use.
+    /// The generator has issued all ids of the current tick, and of all later ticks within the
+    /// allowed drift.
     SequenceExhausted {
-        /// The clock's tick.
+        /// The clock's current time, in ticks since the epoch.
         now: u64,
-        /// Last tick in which ids were issued.
+        /// The last tick for which ids were issued.
         last: u64,
         /// The tick at which ids will be available again.
         retry: u64,
     },
-    /// The clock shows an earlier tick than before, and the difference exceeds the allowed drift.
-    /// Or the clock is behind the generator's window, which another machine may have handed over.
+    /// The next id would exceed the allowed drift, because the clock went backwards or is behind
+    /// the start of the generator's window. The latter can happen if another machine handed the
+    /// window over.
     ClockRegressed {
-        /// The clock's tick.
+        /// The clock's current time, in ticks since the epoch.
         now: u64,
-        /// Latest tick that the clock has shown, or that it should have shown by the window's start.
+        /// The tick that the clock is behind: the latest tick that it has reported, or the tick
+        /// that it must reach for the window to start.
         last: u64,
         /// The tick at which ids will be available again.
         retry: u64,
     },
-    /// The window (the range of ticks granted to the generator) is used up, or none was granted.
+    /// The generator's window (the range of ticks granted to it) has expired or is exhausted, or no
+    /// window was granted.
     WindowEnded {
-        /// The clock's tick.
+        /// The clock's current time, in ticks since the epoch.
         now: u64,
-        /// The first tick after the window; 0 if there is no window.
+        /// The first tick after the window, or 0 if there is no window.
         end: u64,
     },
-    /// The last tick that the layout can represent is over or used up.
+    /// The clock has passed the last tick that the layout can represent, or all ids of that tick
+    /// have been issued.
     LayoutEnded {
-        /// The clock's tick.
+        /// The clock's current time, in ticks since the epoch.
         now: u64,
-        /// The layout's last tick.
+        /// The last tick that the layout can represent.
         last: u64,
     },
     /// The scheme needs [a shard](crate::layout::Layout::shard_field) for each id, and the caller
@@ -144,8 +148,8 @@ impl fmt::Display for NoWindow {
 impl Stall {
     /// Returns the kind of error, which tells the caller whether a retry can help.
     ///
-    /// A `Stall` does not know why a window ended. The [`GenerateError`](crate::GenerateError) from
-    /// a waiting call does.
+    /// A `Stall` does not record why a window ended. For that, use the
+    /// [`GenerateError`](crate::GenerateError) from a blocking call.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {

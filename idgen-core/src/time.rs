@@ -26,7 +26,7 @@ const SECONDS_PER_DAY: i128 = 86_400;
 pub struct UnixTime(i128);
 
 impl UnixTime {
-    /// 1970-01-01T00:00:00Z.
+    /// The Unix epoch, 1970-01-01T00:00:00Z.
     pub const EPOCH: Self = Self(0);
 
     /// Creates a timestamp from nanoseconds since the Unix epoch.

@@ -35,11 +35,12 @@ pub struct Timebase {
 }
 
 impl Timebase {
-    /// Microseconds since 1970.
+    /// A timebase that counts microseconds since the Unix epoch.
     ///
     /// A counter that has lost its saved state can safely restart at the current time in
     /// microseconds. That value is greater than every number of the previous run, provided that the
-    /// previous run also started at the current time, and counted at most once a microsecond.
+    /// previous run also started at the current time and counted at most once per microsecond, and
+    /// that the clock was not set back.
     pub const UNIX_MICROS: Self = Self::new(UnixTime::EPOCH, Duration::from_micros(1));
 
     /// Creates a timebase from an epoch and a tick length. Use this for constants.
@@ -131,8 +132,9 @@ impl Timebase {
         nanos / self.tick_nanos
     }
 
-    /// Like [`tick_at`](Self::tick_at), but clamps instead of failing. Returns 0 for an instant
-    /// before the epoch, and `u64::MAX` for an instant after the last tick.
+    /// Returns the tick that contains `time`, like [`tick_at`](Self::tick_at), but clamps instead
+    /// of failing. The result is 0 for a time before the epoch, and `u64::MAX` if the tick does not
+    /// fit in 64 bits.
     ///
     /// Clamping cannot cause duplicate ids. A generator uses the clock's tick only as a lower bound
     /// for its next id, so a tick that is too low never makes it go back.
@@ -167,10 +169,10 @@ impl Timebase {
 pub enum TimebaseError {
     /// The tick length is zero or more than a day.
     Tick {
-        /// The requested length.
+        /// The requested tick length.
         tick: Duration,
     },
-    /// The epoch is too far from 1970.
+    /// The epoch is more than 2^63 seconds away from 1970.
     Epoch {
         /// The requested epoch.
         epoch: UnixTime,

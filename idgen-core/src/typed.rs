@@ -238,7 +238,7 @@ impl<E: Entity, S: IdScheme> fmt::LowerHex for TypedId<E, S> {
     }
 }
 
-/// The same as `{:x}`, in upper case.
+/// Formats the id like `{:x}`, but in upper case.
 impl<E: Entity, S: IdScheme> fmt::UpperHex for TypedId<E, S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::UpperHex::fmt(&self.id, f)

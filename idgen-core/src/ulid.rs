@@ -37,7 +37,7 @@ impl<S: IdScheme<Word = u128>> From<Id<S>> for Ulid {
     }
 }
 
-/// Converts a ULID if its bits are an id of the scheme.
+/// Converts a ULID to an id. Returns an error if its bits are not a valid id of the scheme.
 impl<S: IdScheme<Word = u128>> TryFrom<Ulid> for Id<S> {
     type Error = WordError;
 

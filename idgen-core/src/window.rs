@@ -58,29 +58,29 @@ impl Window {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum WindowError {
-    /// The window has no ticks.
+    /// The window contains no ticks.
     Empty {
-        /// First tick.
+        /// The first tick of the rejected window.
         start: u64,
-        /// The first tick after the window.
+        /// The first tick after the rejected window.
         end: u64,
     },
     /// The window starts before the end of an earlier window.
     Overlap {
-        /// First tick.
+        /// The first tick of the rejected window.
         start: u64,
-        /// The first tick after the window.
+        /// The first tick after the rejected window.
         end: u64,
-        /// End of the earlier window.
+        /// The first tick after the earlier window.
         granted: u64,
     },
     /// The window starts past the layout's last tick.
     PastEnd {
-        /// First tick.
+        /// The first tick of the rejected window.
         start: u64,
-        /// The first tick after the window.
+        /// The first tick after the rejected window.
         end: u64,
-        /// The layout's last tick.
+        /// The last tick that the layout can represent.
         last: u64,
     },
 }

@@ -7,8 +7,8 @@ use crate::layout::Axis;
 use crate::observer::Observer;
 use crate::{Line, Window, WindowError};
 
-/// The part of a generator's `Line` that a lease needs. The lease uses it to grant windows (ranges
-/// of ticks that may be issued), and to find out how far the generator has got.
+/// The operations that a lease needs from a generator's `Line`. The lease uses them to grant
+/// windows (ranges of ticks that may be issued), and to track the generator's progress.
 ///
 /// All numbers are ticks, unless they are called positions.
 pub trait Windowed: Send + Sync {
@@ -21,7 +21,7 @@ pub trait Windowed: Send + Sync {
     /// Revokes the window, as [`Line::revoke`] does.
     fn revoke(&self);
 
-    /// Returns the current tick, read from the clock itself; 0 for generators without a clock.
+    /// Reads the clock and returns the current tick, or 0 if the generator has no clock.
     fn now(&self) -> u64;
 
     /// Returns the first unused tick: no id with this tick or a later one has been issued. If other
@@ -32,13 +32,14 @@ pub trait Windowed: Send + Sync {
     /// the result holds even if other threads are using the generator: until the next grant, no id
     /// with this tick or a later one is issued. A second call returns the window's end or later.
     ///
-    /// The default only revokes the window, and returns `None`.
+    /// The default implementation only revokes the window, and returns `None`.
     fn seal(&self) -> Option<u64> {
         self.revoke();
         None
     }
 
-    /// Returns `true` if the window has ticks left. The default is `true`.
+    /// Returns `true` if the window has ticks left. The default implementation always returns
+    /// `true`.
     fn has_window(&self) -> bool {
         true
     }
@@ -63,7 +64,7 @@ pub trait Windowed: Send + Sync {
         0
     }
 
-    /// Returns how many ticks ids may run ahead of the clock.
+    /// Returns the maximum number of ticks by which ids may run ahead of the clock.
     fn max_drift(&self) -> u64;
 
     /// Returns the base-2 logarithm of the number of ids in a tick.
@@ -72,24 +73,24 @@ pub trait Windowed: Send + Sync {
     /// Returns the layout's last tick. No later tick is ever issued.
     fn last_tick(&self) -> u64;
 
-    /// Blocks until the tick begins, or about `at_most` has passed. Returns how long it blocked.
+    /// Blocks until `tick` starts, or for at most about `at_most`. Returns the time spent waiting.
     fn wait_for(&self, tick: u64, at_most: Duration) -> Duration;
 
     /// Tells the clock that an earlier process has already issued ids with this tick. If wall time
     /// is far behind, a `Disciplined` clock continues from `tick` instead of from wall time.
     fn go_on_from(&self, tick: u64);
 
-    /// Tells the clock that the store's clock shows this tick. A `Disciplined` clock that is far
-    /// ahead goes back to wall time, if wall time agrees with the store.
+    /// Tells the clock that the store's current time is `tick`. A `Disciplined` clock that is far
+    /// ahead resets to wall time, if wall time agrees with the store.
     fn fall_back_to(&self, tick: u64) {
         let _ = tick;
     }
 
-    /// Makes any later jump of wall time revoke the window, because the process may have been
-    /// restored from a snapshot. The caller must then grant a new window.
+    /// Enables restore detection: any later jump in wall time revokes the window, because the
+    /// process may have been restored from a snapshot. The caller must then grant a new window.
     ///
-    /// Each call also makes the next id look for such a jump. Call it again when the generator
-    /// becomes idle.
+    /// Each call also makes the generator check for such a jump before it issues the next id. Call
+    /// it again when the generator becomes idle.
     fn watch_for_restore(&self) {}
 }
 

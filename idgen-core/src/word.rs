@@ -40,7 +40,7 @@ pub trait Word:
     /// The width of the integer in bits: 64 or 128.
     const BITS: u32;
 
-    /// The bytes of the word: `[u8; 8]` or `[u8; 16]`.
+    /// The byte array that represents the integer: `[u8; 8]` or `[u8; 16]`.
     type Bytes: Copy + Debug + Default + Ord + AsRef<[u8]> + AsMut<[u8]> + Send + Sync + 'static;
 
     /// Returns the integer as big-endian bytes.
@@ -55,11 +55,11 @@ pub trait Word:
     #[must_use]
     fn place(bits: u64, at: u32) -> Self;
 
-    /// Returns the sum, modulo 2^[`BITS`](Self::BITS).
+    /// Returns `self + other`, wrapping modulo 2^[`BITS`](Self::BITS).
     #[must_use]
     fn plus(self, other: Self) -> Self;
 
-    /// Returns the difference, modulo 2^[`BITS`](Self::BITS).
+    /// Returns `self - other`, wrapping modulo 2^[`BITS`](Self::BITS).
     #[must_use]
     fn minus(self, other: Self) -> Self;
 

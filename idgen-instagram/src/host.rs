@@ -46,10 +46,10 @@ pub struct Host<T = CachedTicks> {
 }
 
 impl Host {
-    /// Creates a host that uses the operating system's clock and has no shards yet.
+    /// Creates a host that uses the system clock and has no shards yet.
     ///
     /// # Errors
-    /// Never returns an error, because the host works without a ticker thread.
+    /// This function currently never returns an error.
     pub fn new() -> Result<Self, BuildError> {
         let ticker = BuildError::Ticker { scheme: idgen_core::Name::new(Instagram::NAME) };
         let base = Instagram::TIMEBASE.ok_or(ticker)?;
@@ -179,11 +179,11 @@ impl<T: Ticks + Clone> Host<T> {
         })
     }
 
-    /// Returns the next id of a shard, and waits up to a second for it if necessary.
+    /// Returns the next id for a shard, waiting for up to one second if necessary.
     ///
     /// # Errors
-    /// Returns an error if the shard is not on this server, or no id becomes available within a
-    /// second.
+    /// Returns an error if the shard is not on this server, or its generator cannot issue an id
+    /// within one second.
     pub fn generate(&self, shard: Shard) -> Result<Id<Instagram>, HostError> {
         let generator = self.generator(shard).ok_or(HostError::NotHere { shard })?;
         Ok(generator.generate()?)
@@ -274,17 +274,17 @@ impl Handover {
 pub enum HostError {
     /// The shard is already on this server.
     Here {
-        /// The shard.
+        /// The shard that is already running.
         shard: Shard,
     },
     /// The shard is not on this server.
     NotHere {
-        /// The shard.
+        /// The shard that was requested.
         shard: Shard,
     },
     /// The shard's generator could not be built.
     Build(BuildError),
-    /// No id became available in time.
+    /// The shard's generator failed to issue an id.
     Generate(GenerateError),
 }
 
@@ -328,9 +328,9 @@ impl From<GenerateError> for HostError {
 /// An error from [`Host::accept`]. It contains the handover, so that the caller can try again.
 #[derive(Debug)]
 pub struct AcceptError {
-    /// The handover.
+    /// The handover that was not accepted.
     pub handover: Handover,
-    /// The reason.
+    /// The reason why the handover was not accepted.
     pub source: Box<HostError>,
 }
 

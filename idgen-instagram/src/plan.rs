@@ -6,16 +6,17 @@ use std::sync::Arc;
 
 use crate::Shard;
 
-/// A change to a router: to its list of servers, or to where one shard is placed.
+/// A change to a router's list of servers, or to the placement of one shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// Adds a server.
+    /// Adds a server with the given name.
     Add(String),
-    /// Removes a server. This fails if any shard is pinned to it.
+    /// Removes the server with the given name. This fails if it is the last server, or if any shard
+    /// is pinned to it.
     Remove(String),
     /// Assigns the shard to this server, overriding the hash ring.
     Pin(Shard, String),
-    /// Undoes a `Pin`, so that the hash ring decides the shard's server again.
+    /// Undoes a `Pin`, so that the hash ring determines the shard's server again.
     Unpin(Shard),
 }
 

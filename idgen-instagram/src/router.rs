@@ -75,18 +75,18 @@ impl Router {
         self.physical_of_shard(Shard::of_id(id))
     }
 
-    /// Returns the server that a shard lives on.
+    /// Returns the server that hosts a shard.
     #[must_use]
     pub fn physical_of_shard(&self, shard: Shard) -> &str {
         &self.places[usize::from(shard.number())]
     }
 
-    /// Returns the shards that live on a server, in ascending order.
+    /// Returns the shards that a server hosts, in ascending order.
     pub fn shards_on(&self, server: &str) -> impl Iterator<Item = Shard> {
         Shard::all().filter(move |&shard| self.physical_of_shard(shard) == server)
     }
 
-    /// Returns the servers, in the order of their names.
+    /// Returns the names of the servers, in sorted order.
     pub fn servers(&self) -> impl Iterator<Item = &str> {
         self.servers.iter().map(AsRef::as_ref)
     }
@@ -96,8 +96,8 @@ impl Router {
         self.pins.iter().map(|(shard, server)| (*shard, server.as_ref()))
     }
 
-    /// Returns the number of changes that were applied. Use it to tell which of two copies of a
-    /// router is newer.
+    /// Returns the router's version, which is the number of changes that have been applied. Use it
+    /// to determine which of two copies of a router is newer.
     #[must_use]
     pub fn version(&self) -> u64 {
         self.version
@@ -143,7 +143,7 @@ impl Router {
     /// Applies a planned change.
     ///
     /// # Errors
-    /// Returns an error if the router has changed since the plan was made.
+    /// Returns an error if the router has changed since the plan was created.
     pub fn apply(&mut self, plan: &Plan) -> Result<(), RouterError> {
         if plan.base != self.version || plan.moves != self.moves_to(&plan.places) {
             return Err(RouterError::Outdated { planned: plan.base, version: self.version });
@@ -160,24 +160,24 @@ impl Router {
     /// first, use [`plan`](Self::plan) instead.
     ///
     /// # Errors
-    /// Returns the same errors as [`plan`](Self::plan).
+    /// Returns an error if the name is empty, or the server already exists.
     pub fn add(&mut self, server: impl Into<String>) -> Result<Plan, RouterError> {
         self.change(&Change::Add(server.into()))
     }
 
-    /// Removes a server immediately and returns the moves.
+    /// Removes a server immediately, and returns the shards that moved.
     ///
     /// # Errors
-    /// Returns the same errors as [`plan`](Self::plan).
+    /// Returns an error if the server is unknown, is the last one, or has pinned shards.
     pub fn remove(&mut self, server: impl Into<String>) -> Result<Plan, RouterError> {
         self.change(&Change::Remove(server.into()))
     }
 
-    /// Moves a shard to a server immediately, and pins it there. It stays there, whatever the ring
-    /// says, until you move or unpin it.
+    /// Moves a shard to a server immediately, and pins it there. The pin overrides the hash ring
+    /// until you move or unpin the shard.
     ///
     /// # Errors
-    /// Returns the same errors as [`plan`](Self::plan).
+    /// Returns an error if the server is unknown.
     pub fn move_shard(
         &mut self,
         shard: Shard,
@@ -186,10 +186,10 @@ impl Router {
         self.change(&Change::Pin(shard, server.into()))
     }
 
-    /// Unpins a shard immediately. It then lives on the server that the ring assigns.
+    /// Unpins a shard immediately, so that the hash ring determines its server again.
     ///
     /// # Errors
-    /// Returns the same errors as [`plan`](Self::plan).
+    /// Returns an error if the shard is not pinned.
     pub fn unpin(&mut self, shard: Shard) -> Result<Plan, RouterError> {
         self.change(&Change::Unpin(shard))
     }
@@ -239,56 +239,56 @@ fn insert(servers: &mut BTreeSet<Arc<str>>, name: &str) -> Result<(), RouterErro
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum RouterError {
-    /// There is no server.
+    /// The list of servers is empty.
     NoServer,
     /// A server has an empty name.
     Nameless,
     /// The server already exists.
     Known {
-        /// The server's name.
+        /// The name of the existing server.
         server: String,
     },
-    /// There is no such server.
+    /// The router has no server with this name.
     Unknown {
-        /// The name given.
+        /// The name that was not found.
         server: String,
     },
-    /// The server is the last one.
+    /// The server cannot be removed, because it is the only one left.
     LastServer {
-        /// The server's name.
+        /// The name of the server that was to be removed.
         server: String,
     },
-    /// Shards are pinned to the server.
+    /// The server cannot be removed, because shards are pinned to it.
     Pinned {
-        /// The server's name.
+        /// The name of the server that was to be removed.
         server: String,
-        /// Number of shards.
+        /// The number of shards that are pinned to the server.
         pinned: usize,
     },
-    /// The shard is not pinned.
+    /// The shard cannot be unpinned, because it is not pinned.
     NotPinned {
-        /// The shard.
+        /// The shard that was to be unpinned.
         shard: Shard,
     },
-    /// The router has changed since the plan was made.
+    /// The router has changed since the plan was created.
     Outdated {
-        /// The version that the plan was made for.
+        /// The router's version when the plan was created.
         planned: u64,
         /// The router's current version.
         version: u64,
     },
-    /// A stored mapping contradicts itself.
+    /// A stored mapping is internally inconsistent.
     Stored {
-        /// Number of shard entries in the mapping.
+        /// The number of shard entries in the mapping.
         found: usize,
-        /// Number of servers in the mapping.
+        /// The number of servers in the mapping.
         servers: usize,
     },
-    /// A stored mapping puts a shard on a server that contradicts the shard's pin or the ring.
+    /// A stored mapping assigns a shard to a different server than its pin or the hash ring does.
     Misplaced {
-        /// The shard.
+        /// The shard that is assigned to the wrong server.
         shard: Shard,
-        /// The server in the mapping.
+        /// The server that the stored mapping assigns.
         stored: String,
         /// The server that the pin or the ring assigns.
         expected: String,

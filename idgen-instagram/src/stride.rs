@@ -80,7 +80,8 @@ impl Stride {
     /// Creates a stride that issues the odd numbers: offset 1 of 2.
     ///
     /// # Errors
-    /// Returns the same errors as [`new`](Self::new).
+    /// Returns an error if the window begins after the last round. See [`new`](Self::new) for how
+    /// windows are used.
     pub fn odd(rounds: Window) -> Result<Self, StrideError> {
         Self::new(1, 2, rounds)
     }
@@ -88,7 +89,8 @@ impl Stride {
     /// Creates a stride that issues the even numbers: offset 2 of 2.
     ///
     /// # Errors
-    /// Returns the same errors as [`new`](Self::new).
+    /// Returns an error if the window begins after the last round. See [`new`](Self::new) for how
+    /// windows are used.
     pub fn even(rounds: Window) -> Result<Self, StrideError> {
         Self::new(2, 2, rounds)
     }
@@ -112,7 +114,7 @@ impl Stride {
     ///
     /// # Errors
     /// Returns an error if the stride has used all the rounds that it was granted. Call
-    /// [`grant`](Self::grant) to give it more.
+    /// [`grant`](Self::grant) to add more.
     pub fn try_next(&self) -> Result<u64, Stall> {
         self.line.take().map(|round| self.number(round))
     }
@@ -122,7 +124,7 @@ impl Stride {
     /// least one number, unless `out` is empty.
     ///
     /// # Errors
-    /// Returns an error if the window is used up.
+    /// Returns an error if the stride has used all the rounds that it was granted.
     pub fn try_fill(&self, out: &mut [u64]) -> Result<usize, Stall> {
         if out.is_empty() {
             return Ok(0);
@@ -143,8 +145,8 @@ impl Stride {
         self.offset
     }
 
-    /// Returns the number of strides that interleave. It is also the distance from one number to
-    /// the next.
+    /// Returns the number of interleaved strides, which is also the difference between consecutive
+    /// numbers of this stride.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.count
@@ -157,8 +159,8 @@ impl Stride {
         self.line.next()
     }
 
-    /// Stops the stride permanently and returns where it stopped. No other caller can be using it,
-    /// because this method takes ownership.
+    /// Stops the stride permanently, and returns a record of its final state. No other caller can
+    /// be using it, because this method takes ownership.
     pub fn retire(self) -> Retired {
         let is_endless = self.line.window_end() > self.last_round();
         self.line.revoke();
@@ -178,8 +180,8 @@ impl Stride {
     /// exception is if every old stride had an open-ended window: the new strides then get one too.
     ///
     /// # Errors
-    /// Returns an error if `count` is 0, an old stride is missing or given twice, or no number is
-    /// left above the highest old number.
+    /// Returns an error if `count` is 0, the old strides have different counts, an old stride is
+    /// missing or given twice, or no number is left above the highest old number.
     pub fn regroup(retired: Vec<Retired>, count: u64) -> Result<Vec<Self>, StrideError> {
         let Some(first) = retired.first() else { return Err(StrideError::Nothing) };
         let old_count = first.count;
@@ -259,7 +261,7 @@ pub struct Retired {
     is_endless: bool,
 }
 
-/// Compares where the strides stopped.
+/// Compares the positions at which the strides stopped.
 impl PartialEq for Retired {
     fn eq(&self, other: &Self) -> bool {
         (self.offset, self.count, self.next_round) == (other.offset, other.count, other.next_round)
@@ -287,24 +289,24 @@ fn axis() -> Axis {
     }
 }
 
-/// An error for strides that would repeat each other's numbers, or have no numbers left.
+/// An error returned when a stride cannot be created, granted a window, or regrouped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum StrideError {
-    /// There is no stride with this offset.
+    /// The offset is 0, is greater than the number of strides, or is 2^63 or more.
     Offset {
-        /// Offset given.
+        /// The offset that was rejected.
         offset: u64,
-        /// Number of strides that interleave.
+        /// The number of interleaved strides.
         count: u64,
     },
-    /// No stride was retired.
+    /// The list of retired strides is empty.
     Nothing,
-    /// Not every stride of the old count was given exactly once.
+    /// The retired strides do not include every stride of the old group exactly once.
     Missing {
-        /// Number of strides that interleaved.
+        /// The number of strides in the old group.
         count: u64,
-        /// Offsets given, in ascending order.
+        /// The offsets of the retired strides that were passed, in ascending order.
         offsets: Vec<u64>,
     },
     /// The window is invalid for this stride.

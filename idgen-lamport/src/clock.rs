@@ -41,7 +41,7 @@ pub trait LogicalClock: Generator {
         self.generate()
     }
 
-    /// Tells the clock about a remote id. Every later `tick` returns a greater id.
+    /// Advances the clock past a remote id, so that every later `tick` returns a greater id.
     ///
     /// This guarantee survives a restart only if `tick` has returned an id since the call to
     /// `observe`.
@@ -52,7 +52,8 @@ pub trait LogicalClock: Generator {
     /// [`Line::next`](idgen_core::Line::next).
     ///
     /// # Errors
-    /// Returns an error if the id is implausibly far ahead. The clock is then unchanged.
+    /// Returns an error if the remote id is too far ahead of this clock, or cannot be verified. The
+    /// clock is then unchanged.
     fn observe(&self, remote: Id<Self::Scheme>) -> Result<(), ObserveError>;
 }
 

@@ -8,53 +8,53 @@ use idgen_core::{ErrorKind, Name, WindowError};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ObserveError {
-    /// The id's time is ahead of this clock by more than the allowed difference between clocks.
+    /// The remote id's timestamp is ahead of the local clock by more than the allowed drift.
     Ahead {
-        /// Tick of the id.
+        /// The remote id's timestamp, in ticks.
         remote: u64,
-        /// Tick of this machine's clock.
+        /// The local clock's current time, in ticks.
         now: u64,
-        /// Number of ticks that an id may be ahead.
+        /// The maximum number of ticks by which a remote id may be ahead of the local clock.
         max_drift: u64,
     },
-    /// The id's counter is too far ahead of this Lamport clock. The clock would have to jump there,
-    /// and a few jumps of that size would exhaust its counter.
+    /// The remote id's counter is too far ahead of this Lamport clock. Accepting jumps of that size
+    /// would soon exhaust the clock's counter.
     Leap {
-        /// Counter of the id.
+        /// The counter value of the remote id.
         remote: u64,
         /// This clock's next counter value.
         next: u64,
-        /// The largest jump that the clock accepts.
+        /// The maximum amount by which a remote id may advance the counter.
         max_leap: u64,
     },
-    /// The id is past the end of the layout.
+    /// The remote id is beyond the last position that the layout allows a generator to issue.
     PastEnd(WindowError),
-    /// The id's counter is ahead of the store's clock, and the store has not granted it to any
-    /// node.
+    /// The remote id's counter is ahead of the store's clock, and the store has not granted that
+    /// value to any node.
     NotGranted {
-        /// Counter of the id.
+        /// The counter value of the remote id.
         remote: u64,
-        /// The lowest counter that is currently rejected.
+        /// The lowest counter value that is currently rejected.
         limit: u64,
     },
-    /// The id's counter is ahead of the store's clock, and the store could not tell whether it has
-    /// granted that counter.
+    /// The remote id's counter is ahead of the store's clock, and the store could not confirm that
+    /// it has granted that counter value.
     Unchecked {
-        /// Counter of the id.
+        /// The counter value of the remote id.
         remote: u64,
-        /// A short reason from the store.
+        /// A short explanation of why the store could not confirm it.
         why: &'static str,
     },
     /// The handle's scheme is not a logical clock.
     NoClock {
-        /// The scheme of the handle.
+        /// The name of the handle's scheme.
         scheme: Name,
     },
-    /// The id belongs to a different scheme than the handle.
+    /// The remote id belongs to a different scheme than the handle.
     OtherScheme {
-        /// The scheme of the id.
+        /// The name of the remote id's scheme.
         remote: Name,
-        /// The scheme of the handle.
+        /// The name of the handle's scheme.
         scheme: Name,
     },
 }

@@ -77,7 +77,7 @@ impl Hlc {
 
 #[cfg(feature = "std")]
 impl Hlc {
-    /// Creates a hybrid clock with a random node id and the operating system's time. It needs no
+    /// Creates a hybrid clock that uses a random node id and the system clock. It needs no
     /// coordination, and starts immediately.
     ///
     /// Among a million clocks, the probability that two have the same node id is 2.7e-8. Even two
@@ -94,8 +94,8 @@ impl Hlc {
     }
 
     /// Returns a builder for a clock with a node id that you choose. Finish it with
-    /// [`Builder::shared`]. Nothing guards that node id, so two clocks that share one can issue
-    /// duplicate ids.
+    /// [`Builder::shared`]. Nothing checks that the node id is unique, and two clocks that share
+    /// one can issue duplicate ids.
     ///
     /// If you set no window, the clock starts just over [`MAX_OFFSET`](Self::MAX_OFFSET) in the
     /// future. Its ids are then greater than any that this node id issued before a restart. Call
@@ -104,8 +104,9 @@ impl Hlc {
         Builder::new().max_drift(Self::MAX_OFFSET)
     }
 
-    /// Waits until real time reaches the time of the clock's next id. After that, every machine
-    /// with a correct time accepts this clock's ids.
+    /// Blocks until real time reaches the timestamp of the clock's next id, but for no longer than
+    /// the allowed drift plus one tick. Once real time has caught up, every machine with an
+    /// accurate clock accepts this clock's ids.
     ///
     /// # Example
     /// This example uses a fixed node id. Nothing stops a second generator from using the same one

@@ -62,9 +62,9 @@ impl Lamport {
     /// Returns a builder for a clock. Set a node id and a window, and finish with
     /// [`Builder::shared`].
     ///
-    /// Nothing guards the node id or records the window. Two clocks with the same node id and
-    /// overlapping windows issue duplicate ids, even if one runs after the other. `idgen::Ids`
-    /// manages both for you.
+    /// Nothing checks that the node id is unique, or records the window. Two clocks with the same
+    /// node id and overlapping windows issue duplicate ids, even if one runs after the other.
+    /// `idgen::Ids` manages both for you.
     ///
     /// # Example
     /// ```

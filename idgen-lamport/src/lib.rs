@@ -76,10 +76,9 @@ use idgen_core::catalog::Entry;
 /// The catalog entries for this crate's schemes.
 ///
 /// [`Lamport::builder`] needs a *window*, a range of counter values that you have recorded durably.
-/// The catalog's generator also works without one. Its counter then follows the system's time, in
+/// The catalog's generator also works without one. Its counter then follows the system clock, in
 /// microseconds since 1970. After a restart, a generator with the same node id therefore starts
-/// above all earlier ids, unless the system's time was set back. The same condition applies to a
-/// snowflake with a fixed node id.
+/// above all earlier ids, provided that the system clock was not set back.
 #[cfg(feature = "std")]
 pub const CATALOG: &[Entry] = &[
     Entry::new::<Lamport>(

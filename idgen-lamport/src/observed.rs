@@ -12,23 +12,25 @@ const LEAPS: u64 = 32;
 /// A remote id, without its node id. This type is internal to idgen, and may change in any release.
 #[derive(Clone, Copy, Debug)]
 pub struct Observed {
-    /// The id's tick, which is the counter of a Lamport clock.
+    /// The id's tick: the counter of a Lamport clock, or the timestamp of a hybrid clock such as
+    /// `Hlc`.
     pub tick: u64,
-    /// The id's number within the tick.
+    /// The id's sequence number within the tick.
     pub sequence: u64,
-    /// The bits of the layout's sequence.
+    /// The width of the layout's sequence, in bits.
     pub sequence_bits: u32,
-    /// Whether the ticks stand for real time.
+    /// Whether the tick is a timestamp rather than a logical counter.
     pub has_time: bool,
     /// Whether tick and sequence are too wide for one counter. A line then counts only the ticks.
     is_wide: bool,
 }
 
 impl Observed {
-    /// Call this in a `const` block to make `observe` a compile error for an unsuitable scheme.
+    /// Asserts that the scheme's ids have a causal order. Call this in a `const` block to make
+    /// `observe` a compile error for an unsuitable scheme.
     ///
     /// # Panics
-    /// Unless the scheme's ids have a causal order.
+    /// Panics if the scheme's ids have no causal order.
     pub const fn assert_causal<S: IdScheme>() {
         assert!(
             S::LAYOUT.is_causal(),
@@ -37,7 +39,8 @@ impl Observed {
         );
     }
 
-    /// Takes an id apart. This does not compile unless the scheme's ids have a causal order.
+    /// Extracts the tick and sequence number from an id. This does not compile unless the scheme's
+    /// ids have a causal order.
     #[must_use]
     #[inline]
     pub fn of<S: IdScheme>(remote: Id<S>) -> Self {
@@ -48,7 +51,7 @@ impl Observed {
         Self { tick, sequence, sequence_bits, has_time: S::TIMEBASE.is_some(), is_wide }
     }
 
-    /// The same for a scheme that is known only at run time.
+    /// Extracts the tick and sequence number from an id whose scheme is known only at run time.
     #[must_use]
     pub const fn in_scheme(scheme: &Scheme, word: u128) -> Self {
         let Parts { tick, sequence, .. } = scheme.layout.unpack(word);
@@ -57,7 +60,7 @@ impl Observed {
         Self { tick, sequence, sequence_bits, has_time: scheme.timebase.is_some(), is_wide }
     }
 
-    /// The last position of this line that has the id's tick and sequence number.
+    /// Returns the last position of `line` that has the id's tick and sequence number.
     ///
     /// One sequence number can span several positions. For example, a generator that owns a block of
     /// four node ids has four positions for each sequence number.
@@ -73,11 +76,12 @@ impl Observed {
         self.tick << bits | self.sequence << block_bits | ((1 << block_bits) - 1)
     }
 
-    /// Rejects an id that is too far ahead of the line's clock or, for a Lamport clock, of its
+    /// Checks that the id is not too far ahead of the line's clock or, for a Lamport clock, of its
     /// counter.
     ///
     /// # Errors
-    /// [`ObserveError::Ahead`] or [`ObserveError::Leap`].
+    /// Returns [`ObserveError::Ahead`] if the timestamp is too far ahead, or [`ObserveError::Leap`]
+    /// if the Lamport counter is.
     pub fn check(self, line: &(impl Windowed + ?Sized)) -> Result<(), ObserveError> {
         let remote = self.tick;
         if self.has_time {
@@ -96,10 +100,11 @@ impl Observed {
         Ok(())
     }
 
-    /// Makes a line without a lease continue after the id.
+    /// Advances a line that has no lease, so that it continues after this id.
     ///
     /// # Errors
-    /// Those of [`check`](Self::check), or [`ObserveError::PastEnd`].
+    /// Returns the errors of [`check`](Self::check), or [`ObserveError::PastEnd`] if the id is past
+    /// the end of the layout.
     pub fn raise(self, line: &(impl Windowed + ?Sized)) -> Result<(), ObserveError> {
         self.check(line)?;
         Ok(line.observe(self.position(line))?)

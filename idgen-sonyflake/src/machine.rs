@@ -39,7 +39,7 @@ pub fn machine_id_from_private_ipv4(address: Ipv4Addr) -> Result<u16, PublicAddr
 /// interfaces.
 ///
 /// If a host has several private addresses, the choice is arbitrary, and a restart may change their
-/// order. See [`machine_id_from_private_ipv4`] for the other limits.
+/// order. See [`machine_id_from_private_ipv4`] for other caveats.
 ///
 /// # Errors
 /// Returns an error if the interfaces cannot be listed, or none has a private IPv4 address.

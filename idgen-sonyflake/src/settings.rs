@@ -152,28 +152,28 @@ fn beginning_of_tick(time: UnixTime, tick: Duration) -> UnixTime {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum SettingsError {
-    /// The sequence or the machine id has too few or too many bits.
+    /// The width of the sequence or the machine id is not between 1 and 30 bits.
     Bits {
-        /// `sequence` or `machine id`.
+        /// The name of the invalid field: `sequence` or `machine id`.
         what: &'static str,
         /// The requested width in bits.
         bits: u8,
     },
-    /// Sequence and machine id leave too few bits for the tick.
+    /// The sequence and the machine id leave fewer than 32 bits for the tick.
     TickBits {
-        /// Bits of the sequence.
+        /// The requested width of the sequence, in bits.
         sequence_bits: u8,
-        /// Bits of the machine id.
+        /// The requested width of the machine id, in bits.
         machine_bits: u8,
-        /// Bits that remain for the tick.
+        /// The number of bits that remain for the tick.
         tick_bits: u8,
     },
-    /// The tick is too short.
+    /// The tick length is less than 1 ms.
     Tick {
         /// The requested tick length.
         tick: Duration,
     },
-    /// The tick is too long, or the start time is out of range.
+    /// The tick length is more than 1 day, or the start time is out of range.
     Timebase(TimebaseError),
     /// The fields do not form a valid layout.
     Layout(LayoutError),

@@ -93,13 +93,13 @@ macro_rules! generators {
             /// Creates a generator that uses the system clock, and a new random node for each id.
             ///
             /// # Errors
-            /// Returns an error if the clock shows a time before 1582 or after 5236.
+            /// Returns an error if the system clock is before 1582 or after 5236.
             pub fn generator() -> Result<Tailed<Self>, BuildError> {
                 Self::builder().tailed()
             }
 
-            /// Returns a builder for a generator without a node. Finish it with
-            /// [`Builder::tailed`].
+            /// Returns a builder for a generator that uses a random node for each id. Finish it
+            /// with [`Builder::tailed`].
             pub fn builder() -> Builder<Self> {
                 Builder::new().refined(Self::COUNTED)
             }

@@ -22,7 +22,7 @@ impl UuidV4 {
     /// Generates a random UUID without any setup. After a fork, parent and child get different ids.
     ///
     /// # Panics
-    /// Panics if the operating system provides no random bits.
+    /// Panics if the operating system cannot provide random bytes.
     #[must_use]
     pub fn generate() -> Id<Self> {
         v4()
@@ -37,8 +37,8 @@ impl UuidV7 {
     /// continues with its own random bits.
     ///
     /// # Panics
-    /// Panics if the operating system provides no random bits, if the clock is after 2527, or if it
-    /// is before 1970 on the first call.
+    /// Panics if the operating system cannot provide random bytes, if the clock is after 2527, or
+    /// if it is before 1970 on the first call.
     #[must_use = "generating an id has no effect unless you use it"]
     pub fn generate() -> Id<Self> {
         v7()

@@ -67,7 +67,7 @@ fn first_bits(hash: &[u8]) -> u128 {
     hash.first_chunk().copied().map_or(0, u128::from_be_bytes)
 }
 
-/// Any 128-bit id can be a namespace. Usually it is a UUID.
+/// Converts any 128-bit id, usually a UUID, to a namespace.
 impl<S: IdScheme<Word = u128>> From<Id<S>> for Namespace {
     fn from(id: Id<S>) -> Self {
         Self(id.word())

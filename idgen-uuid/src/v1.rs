@@ -71,8 +71,8 @@ impl UuidV1 {
     /// child uses different random bits from its parent.
     ///
     /// # Panics
-    /// Panics if the operating system cannot provide random bytes, or if the clock shows a time
-    /// before 1582 or after 5236.
+    /// Panics if the operating system cannot provide random bytes, or if the system clock is before
+    /// 1582 or after 5236.
     ///
     /// # Example
     /// ```

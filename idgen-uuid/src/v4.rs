@@ -54,7 +54,7 @@ impl UuidV4 {
     /// After a fork, parent and child get different ids.
     ///
     /// # Panics
-    /// Panics if the operating system provides no random bits.
+    /// Panics if the operating system cannot provide random bytes.
     ///
     /// # Example
     /// ```

@@ -102,12 +102,12 @@ impl UuidV1 {
 impl UuidV6 {
     /// Generates a UUID with a random node. This needs no setup.
     ///
-    /// Each id is greater than all that this function has returned before, on any thread. A forked
-    /// child uses different random bits from its parent.
+    /// Each id is greater than all earlier ids from this function, on any thread. A forked child
+    /// uses different random bits from its parent.
     ///
     /// # Panics
-    /// Panics if the operating system cannot provide random bytes, or if the clock shows a time
-    /// before 1582 or after 5236.
+    /// Panics if the operating system cannot provide random bytes, or if the system clock is before
+    /// 1582 or after 5236.
     ///
     /// # Example
     /// ```

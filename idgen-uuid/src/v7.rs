@@ -64,8 +64,8 @@ impl IdScheme for UuidV7 {
 }
 
 impl UuidV7 {
-    /// The layout as generators fill it: 44 bits of time, a 20-bit counter and 54 random bits. The
-    /// top 4 bits of the RFC's 48-bit time stay 0.
+    /// The layout that the generators use: 44 bits of time, a 20-bit counter and 54 random bits.
+    /// The top 4 bits of the RFC's 48-bit timestamp are always zero.
     pub const COUNTED: Layout = Layout::new(
         128,
         &[
@@ -88,8 +88,8 @@ impl UuidV7 {
     /// continues with its own random bits.
     ///
     /// # Panics
-    /// Panics if the operating system provides no random bits, if the clock is after 2527, or if it
-    /// is before 1970 on the first call.
+    /// Panics if the operating system cannot provide random bytes, if the clock is after 2527, or
+    /// if it is before 1970 on the first call.
     ///
     /// # Example
     /// ```

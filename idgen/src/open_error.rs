@@ -19,7 +19,7 @@ pub enum OpenError {
 }
 
 impl OpenError {
-    /// Returns the kind of error, which tells you whether to retry.
+    /// Returns the kind of error, which tells you whether a retry can help.
     #[must_use]
     pub fn kind(&self) -> ErrorKind {
         match self {
@@ -55,7 +55,7 @@ fn cannot_create_state_folder(error: &StoreError) -> bool {
     error.kind() == ErrorKind::Refused && is_in_state_folder(path)
 }
 
-/// Shows the message, because returning an error from `main` prints it with `Debug`.
+/// Formats the error as its message, because returning an error from `main` prints it with `Debug`.
 impl fmt::Debug for OpenError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)

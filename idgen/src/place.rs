@@ -52,8 +52,8 @@ enum InitialStore {
 }
 
 impl Place {
-    /// Returns whether this is a *lender*: an `idgen serve` process that leases node ids on behalf
-    /// of its clients. A lender does not expose its [records](Self::records).
+    /// Returns `true` if this is a *lender*: an `idgen serve` process that leases node ids on
+    /// behalf of its clients. A lender does not expose its [records](Self::records).
     #[must_use]
     pub const fn is_lender(&self) -> bool {
         #[cfg(feature = "store-idgen")]

@@ -35,8 +35,8 @@ const LEAST_KEY_BYTES: usize = 16;
 const HEAD_DIGITS: usize = 11;
 const TAIL_DIGITS: usize = 22;
 
-/// Encrypts and decrypts the ids of one kind of entity, such as orders. `S` is a scheme, or
-/// [`Numbers`] for plain integers.
+/// An encoder that encrypts and decrypts the ids of one kind of entity, such as orders. `S` is a
+/// scheme, or [`Numbers`] for plain integers.
 ///
 /// # Example
 /// ```
@@ -57,7 +57,7 @@ pub struct PublicIds<S> {
 #[derive(Debug)]
 pub enum Numbers {}
 
-/// An invalid key, prefix or public id. The error never contains the key or the public id.
+/// An error for an invalid key, prefix or public id. It never contains the key or the public id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Error {
@@ -73,7 +73,8 @@ impl<S> PublicIds<S> {
     /// Creates an encoder with the keys in the `IDGEN_PUBLIC_KEYS` environment variable.
     ///
     /// # Errors
-    /// Returns the same errors as [`new`](Self::new).
+    /// Returns an error if the variable is not set, and otherwise the same errors as
+    /// [`new`](Self::new).
     pub fn from_env(prefix: &str) -> Result<Self, Error> {
         Self::new(prefix, &Environment::current().text(KEYS_VARIABLE).unwrap_or_default())
     }
@@ -301,8 +302,8 @@ mod typed {
     pub struct Public<T>(pub T);
 
     impl<S> PublicIds<S> {
-        /// Makes [`Public`] use these keys for the entity with this prefix, replacing any earlier
-        /// ones.
+        /// Installs these keys for [`Public`] to use for the entity with this prefix, replacing any
+        /// earlier ones.
         pub fn install(&self) {
             let mut all = INSTALLED.write().unwrap_or_else(PoisonError::into_inner);
             all.retain(|other| other.prefix != self.prefix);

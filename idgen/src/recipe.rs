@@ -23,12 +23,12 @@ use crate::schemes::built_in;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Recipe {
-    /// The scheme.
+    /// The scheme of the ids to generate.
     pub scheme: Scheme,
     /// The generator's settings. The node id may be unset.
     pub settings: Settings,
-    /// If this scheme replaces another, the two schemes and the time of the change. The recipe's
-    /// generators then issue no ids with an earlier timestamp.
+    /// The old scheme, the new scheme and the changeover time, if this scheme replaces another. The
+    /// recipe's generators then issue no ids with an earlier timestamp.
     pub succession: Option<Succession>,
 }
 
@@ -53,8 +53,8 @@ impl Recipe {
         built_in().filter(|entry| entry.generates()).map(|entry| Self::of(entry.scheme))
     }
 
-    /// Returns whether generators that run at the same time need different node ids. If not, they
-    /// rely on random bits and need no store.
+    /// Returns `true` if generators that run at the same time need different node ids. Otherwise,
+    /// they rely on random bits and need no store.
     #[must_use]
     pub fn needs_node(&self) -> bool {
         if self.settings.node.is_some() {
@@ -81,8 +81,8 @@ impl Recipe {
 
     /// Builds a generator that uses the system clock and no store.
     ///
-    /// **Nothing guards its node id.** Ids can repeat if another generator uses the same one, or if
-    /// the clock is set back between two runs. Prefer `AnyIds`, which leases it.
+    /// **Nothing checks that its node id is unique.** Ids can repeat if another generator uses the
+    /// same one, or if the clock is set back between two runs. Prefer `AnyIds`, which leases it.
     ///
     /// # Errors
     /// Returns an error if the node id is missing, the current time is outside the scheme's
@@ -93,7 +93,7 @@ impl Recipe {
     }
 
     /// Returns the scheme's catalog entry if the scheme needs a special kind of generator, which
-    /// only that entry can build. Returns `None` if the layout decides the generator.
+    /// only that entry can build. Returns `None` if the generator can be derived from the layout.
     #[must_use]
     pub fn entry(&self) -> Option<&'static Entry> {
         let Ok(GeneratorFactory::Catalog(entry)) = GeneratorFactory::new(&self.scheme) else {

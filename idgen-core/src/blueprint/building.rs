@@ -38,7 +38,8 @@ impl Blueprint {
     /// Builds the generator with the ticks and settings of a builder for the same scheme.
     ///
     /// # Errors
-    /// As for [`generator`](Self::generator).
+    /// Returns an error if a setting is invalid for the scheme, or the clock is outside the
+    /// scheme's time range, as [`generator`](Self::generator) does.
     pub fn generator_from<T: Ticks + 'static>(&self, builder: Builder<AtRunTime, T>) -> Built {
         self.finish(builder, |builder| builder.erased().map(Into::into))
     }
@@ -46,7 +47,7 @@ impl Blueprint {
     /// Checks that the generator supports every setting that was given.
     ///
     /// # Errors
-    /// [`BuildError::NoSetting`].
+    /// Returns [`BuildError::NoSetting`] if the generator does not support one of the settings.
     pub fn refuse_unused(&self, settings: &Settings) -> Result<(), BuildError> {
         match self.method {
             Method::Tailed => settings.refuse(self.scheme.name, &[Node, Block]),

@@ -4,20 +4,23 @@ use crate::Scheme;
 use crate::generator::BuildError;
 use crate::layout::{Field, Kind, Layout};
 
-/// The way a layout's ids are generated. The first four methods need a leased node id.
+/// The method by which a layout's ids are generated. The first four methods need a leased node id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Method {
-    /// A timestamp, without random bits or data. One counter holds the tick and the sequence.
+    /// The ids have a timestamp, but no random bits or data. One counter holds the tick and the
+    /// sequence.
     Shared,
-    /// Like `Shared`, but tick and sequence exceed 64 bits, so each call uses a whole tick.
+    /// Like `Shared`, but the tick and the sequence together exceed 64 bits, so each call consumes
+    /// a whole tick.
     Ticked,
-    /// A logical counter instead of a timestamp, without random bits or data.
+    /// The ids have a logical counter instead of a timestamp, and no random bits or data.
     Timeless,
-    /// A timestamp and a node id, plus random bits or data that uniqueness does not depend on.
+    /// The ids have a timestamp and a node id, plus random bits or data that uniqueness does not
+    /// depend on.
     WithPayload,
-    /// Time and random bits, without a node id.
+    /// The ids have a timestamp and random bits, but no node id.
     Tailed,
-    /// Only random bits.
+    /// The ids consist only of random bits, apart from any constant fields.
     Drawn,
 }
 
@@ -25,7 +28,8 @@ impl Method {
     /// Chooses the method for a scheme.
     ///
     /// # Errors
-    /// Returns an error if no method suits the layout. It names the field at fault and a fix.
+    /// Returns an error if no method suits the layout. The message names the offending field and
+    /// suggests a fix.
     pub const fn of(scheme: &Scheme) -> Result<Self, BuildError> {
         let layout = &scheme.layout;
         let has_payload = layout.payload_bits() > 0;

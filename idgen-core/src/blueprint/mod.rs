@@ -24,7 +24,7 @@ const MOST_COUNTER_BITS: u32 = 20;
 /// The recommended minimum of random bits in an id with a timestamp. A counter leaves this many.
 const RANDOM_BITS_WITH_TIME: u32 = 48;
 
-/// A scheme, and how its generator is built.
+/// A scheme, together with the method for building its generator.
 #[derive(Clone, Copy, Debug)]
 pub struct Blueprint {
     scheme: Scheme,
@@ -61,7 +61,8 @@ impl Blueprint {
     /// Creates the blueprint for a compile-time scheme.
     ///
     /// # Errors
-    /// If no method suits the layout, or its tick and sequence do not fit a counter.
+    /// Returns an error if no method suits the layout, or its tick and sequence do not fit in a
+    /// counter.
     pub fn of<S: IdScheme>() -> Result<Self, BuildError> {
         let scheme = Scheme::of::<S>();
         let blueprint = Self::with_line(scheme, Method::of(&scheme)?, S::LINE)?;
@@ -74,7 +75,8 @@ impl Blueprint {
         self.method
     }
 
-    /// The layout as the generator fills it. Some of the scheme's random bits may be a sequence here.
+    /// Returns the layout that the generator fills in. It may use some of the scheme's random bits
+    /// as a sequence.
     #[must_use]
     pub const fn line(&self) -> &Layout {
         &self.line

@@ -14,34 +14,34 @@ use crate::{Id, IdScheme, IntegerError, Name, Word};
 pub enum ColumnError {
     /// The integer is negative.
     Negative {
-        /// What the column holds.
+        /// The negative value that was read from the column.
         number: i64,
-        /// Name of the scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
-    /// The value has too few bytes, or too many.
+    /// The value has the wrong number of bytes.
     Length {
-        /// How many bytes the column holds.
+        /// The length of the value, in bytes.
         bytes: usize,
-        /// Name of the scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
-    /// The value is neither an integer nor bytes.
+    /// The value has the wrong SQL type, such as text instead of an integer.
     Kind {
-        /// What the column holds.
+        /// The type of the value that was read.
         found: &'static str,
-        /// The kind of value that the column must hold for an id.
+        /// The type that an id of this scheme must have.
         expected: &'static str,
-        /// Name of the scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
-    /// The number is not an id of the scheme.
+    /// The integer is not a valid id of the scheme.
     Word {
-        /// What the column holds, as a number.
+        /// The value that was read from the column, as an integer.
         word: u128,
-        /// Name of the scheme.
+        /// The name of the scheme.
         scheme: Name,
-        /// What is wrong with the number.
+        /// The reason why the integer is not a valid id.
         reason: WordError,
     },
 }

@@ -57,7 +57,7 @@ impl<S: IdScheme> FromSql for Id<S> {
     }
 }
 
-/// Returns an error if the id cannot be written.
+/// Returns an error if a 64-bit id is 2^63 or more.
 impl<E: Entity, S: IdScheme> ToSql for TypedId<E, S> {
     #[cfg(feature = "rusqlite")]
     fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {

@@ -48,7 +48,7 @@ impl<S: IdScheme> FromSql<'_> for Id<S> {
     }
 }
 
-/// Returns an error if the id cannot be written.
+/// Returns an error if a 64-bit id is 2^63 or more.
 impl<E: Entity, S: IdScheme> ToSql for TypedId<E, S> {
     fn to_sql(&self, ty: &Type, out: &mut BytesMut) -> Result<IsNull, Failure> {
         self.id.to_sql(ty, out)

@@ -27,8 +27,8 @@ impl<S: IdScheme<Word = u64>> TryFrom<u64> for Id<S> {
     }
 }
 
-/// Converts a `u128`, whether the scheme has 64 or 128 bits. A number that does not fit the
-/// scheme's integer type is not an id.
+/// Converts a `u128` to an id of a 64-bit or 128-bit scheme. Returns an error if the value is not a
+/// valid id of the scheme.
 ///
 /// # Example
 /// ```
@@ -56,7 +56,8 @@ impl<S: IdScheme> TryFrom<u128> for Id<S> {
     }
 }
 
-/// Converts an SQL BIGINT or a Java long. A negative number is not an id.
+/// Converts a signed integer, such as an SQL `BIGINT` or a Java `long`, to an id. Returns an error
+/// if it is negative or is not a valid id of the scheme.
 impl<S: IdScheme<Word = u64>> TryFrom<i64> for Id<S> {
     type Error = IntegerError;
 
@@ -66,7 +67,8 @@ impl<S: IdScheme<Word = u64>> TryFrom<i64> for Id<S> {
     }
 }
 
-/// Converts to an SQL BIGINT or a Java long, if the id does not use the sign bit.
+/// Converts the id to a signed integer, such as an SQL `BIGINT` or a Java `long`. Returns an error
+/// if the id is 2^63 or more.
 impl<S: IdScheme<Word = u64>> TryFrom<Id<S>> for i64 {
     type Error = IntegerError;
 
@@ -81,23 +83,23 @@ impl<S: IdScheme<Word = u64>> TryFrom<Id<S>> for i64 {
 pub enum IntegerError {
     /// The integer is negative.
     Negative {
-        /// The integer.
+        /// The negative integer that was rejected.
         number: i64,
     },
-    /// The id has its highest bit set.
+    /// The id is 2^63 or more, so it does not fit in an `i64`.
     TooLarge {
-        /// The id.
+        /// The id's integer value.
         word: u64,
     },
-    /// The number is not an id of the scheme.
+    /// The integer is not a valid id of the scheme.
     Word(WordError),
-    /// The number, of up to 128 bits, is not an id of the scheme.
+    /// The integer, which may have up to 128 bits, is not a valid id of the named scheme.
     NoId {
-        /// The number.
+        /// The integer that was rejected.
         number: u128,
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
-        /// What is wrong with it.
+        /// The reason why the integer is not a valid id.
         fault: WordError,
     },
 }

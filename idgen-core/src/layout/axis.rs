@@ -7,8 +7,8 @@
 /// So the counter can go a little past the layout's end. Without this margin, it could wrap to 0.
 const MARGIN: u64 = 1 << 32;
 
-/// The mapping from ticks and sequence numbers to positions: `position = tick * 2^sequence_bits +
-/// sequence`.
+/// A mapping from ticks and sequence numbers to positions:
+/// `position = tick * 2^sequence_bits + sequence`.
 ///
 /// # Example
 /// ```
@@ -34,8 +34,8 @@ impl Axis {
         Self { sequence_bits, end_tick: end >> sequence_bits }
     }
 
-    /// Returns the number of bits that count positions within a tick: the layout's sequence bits,
-    /// plus `k` if the generator has a block of 2^`k` node ids.
+    /// Returns the number of bits in a position below the tick. This is the width of the layout's
+    /// sequence, plus `k` if the generator has a block of 2^`k` node ids.
     #[must_use]
     pub const fn sequence_bits(&self) -> u32 {
         self.sequence_bits

@@ -31,23 +31,26 @@ pub struct Capacity {
     /// The number of ids that one node can generate per second without running ahead of the clock,
     /// or `None` if the scheme has no timestamp.
     pub ids_per_second: Option<u128>,
-    /// The rate when ids are generated one at a time. It is lower than `ids_per_second` if tick and
-    /// sequence exceed 64 bits together, because each call then uses a whole tick.
+    /// The number of ids that one node can generate per second without batching, or `None` if the
+    /// scheme has no timestamp. It is lower than `ids_per_second` if the tick and the sequence
+    /// together exceed 64 bits, because each call then consumes a whole tick.
     pub single_ids_per_second: Option<u128>,
     /// The number of nodes that can generate ids at the same time, from 1 to 2^64.
     pub nodes: u128,
-    /// The earliest timestamp that an id can have, which is the epoch.
+    /// The earliest timestamp that an id can have (the epoch), or `None` if the scheme has no
+    /// timestamp.
     pub first: Option<UnixTime>,
-    /// The latest timestamp that an id can have.
+    /// The latest timestamp that an id can have, or `None` if the scheme has no timestamp.
     pub last: Option<UnixTime>,
     /// The start of the last tick whose ids are still non-negative when read as signed integers of
-    /// the same width. This is earlier than `last` if the tick uses the id's highest bit.
+    /// the same width, or `None` if the scheme has no timestamp. This is earlier than `last` if the
+    /// tick uses the id's highest bit.
     pub last_signed: Option<UnixTime>,
     /// The number of random bits in an id, from 0 to 128.
     pub random_bits: u32,
-    /// Whether every id fits a signed 64-bit integer: an SQL BIGINT, a Java long.
+    /// Whether every id fits in a signed 64-bit integer, such as an SQL `BIGINT` or a Java `long`.
     pub fits_i64: bool,
-    /// Whether every id fits the 53 bits that a JavaScript number keeps exactly.
+    /// Whether every id fits in 53 bits, so that a JavaScript number can represent it exactly.
     pub fits_javascript: bool,
 }
 

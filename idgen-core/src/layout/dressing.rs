@@ -256,8 +256,7 @@ wraps!(DressingError: Range(RangeError), Layout(LayoutError));
 
 /// Checks whether a [`Dressing`] alone can produce complete ids of a layout.
 impl Layout {
-    /// Returns `true` if the layout has only tick, node, sequence and constants: no random bits and
-    /// no data.
+    /// Returns `true` if the layout has a tick or a sequence, and no random bits or data fields.
     #[must_use]
     pub fn is_positional(&self) -> bool {
         self.fields().iter().all(|field| !matches!(field.kind(), Kind::Random | Kind::Data))

@@ -11,85 +11,84 @@ use crate::Name;
 pub enum LayoutError {
     /// The id is neither 64 nor 128 bits wide.
     Width {
-        /// Width that was asked for.
+        /// The requested width of the id, in bits.
         width: u8,
     },
-    /// There are no fields, or too many.
+    /// The layout has no fields, or more than 12.
     FieldCount {
-        /// Number of fields.
+        /// The number of fields that were given.
         count: usize,
     },
-    /// A field has no bits, or too many.
+    /// A field's width is not between 1 and 64 bits.
     FieldBits {
-        /// Name of the field.
+        /// The name of the field.
         name: Name,
-        /// Number of bits.
+        /// The requested width of the field, in bits.
         bits: u8,
     },
-    /// The fields do not fill the id exactly.
+    /// The widths of the fields do not add up to the width of the id.
     Sum {
-        /// Bits of all fields.
+        /// The total width of the fields, in bits.
         sum: u32,
-        /// Bits in the id.
+        /// The width of the id, in bits.
         width: u8,
     },
     /// Two fields have the same name.
     DuplicateName {
-        /// The name.
+        /// The name that is used more than once.
         name: Name,
     },
-    /// A constant does not fit its field.
+    /// The value of a constant field does not fit in that field.
     Version {
-        /// Name of the field.
+        /// The name of the field.
         name: Name,
-        /// The constant.
+        /// The value that does not fit.
         value: u64,
-        /// Bits of the field.
+        /// The width of the field, in bits.
         bits: u8,
     },
-    /// A number is split across several fields, and those fields hold some of its bits twice or not
-    /// at all.
+    /// A value is split across several fields, and those fields overlap or leave a gap in its bits.
     Tiling {
-        /// Which number is affected: the tick, node id, sequence or payload.
+        /// The name of the affected part of the id: the tick, node id, sequence or payload.
         what: &'static str,
     },
     /// The tick, node id or sequence has more than 64 bits, summed over its fields.
     TooWide {
-        /// Which number is too wide: the tick, node id or sequence.
+        /// The name of the part that is too wide: the tick, node id or sequence.
         what: &'static str,
-        /// Total bits in the fields of that kind.
+        /// The total width of that part's fields, in bits.
         bits: u32,
     },
     /// A generator's 64-bit counter is too small for this layout. The counter holds the tick and
     /// the sequence. If the generator owns a block of 2^k node ids, the counter holds k more bits.
     PositionBits {
-        /// Number of bits that tick, sequence and block have together.
+        /// The combined width of the tick, the sequence and the block, in bits.
         bits: u32,
     },
     /// The sequence has more than 63 bits, so it would fill a generator's whole 64-bit counter. If
     /// the generator owns a block of 2^k node ids, those k bits count towards the limit too.
     SequenceBits {
-        /// Number of bits that sequence and block have together.
+        /// The combined width of the sequence and the block, in bits.
         bits: u32,
     },
-    /// Tick and sequence lie in more than four separate groups of bits.
+    /// The tick and the sequence are split across more than four separate groups of bits.
     Scattered,
     /// A generator was given an invalid block (a range of consecutive node ids). The block must fit
     /// in the node field, and must start at a multiple of its size. For example, a block of 4 node
     /// ids can start at node id 8, but not at 6.
     Block {
-        /// First node id of the block.
+        /// The first node id in the block.
         node: u64,
-        /// Base-2 logarithm of the block's size.
+        /// The base-2 logarithm of the number of node ids in the block.
         bits: u32,
-        /// Node bits of the layout.
+        /// The width of the layout's node id, in bits.
         node_bits: u32,
     },
     /// The string is not a valid layout description.
     Text {
-        /// Offset of the wrong item, in bytes.
+        /// The byte offset of the invalid item in the string.
         at: usize,
-        /// What the parser expected there.
+        /// A description of what the parser expected at that offset.
         expected: &'static str,
     },
 }
@@ -273,16 +272,16 @@ impl core::error::Error for RangeError {}
 pub enum WordError {
     /// The integer has more bits than the layout.
     Width {
-        /// Bits of the layout.
+        /// The width of the layout, in bits.
         width: u8,
     },
     /// A constant field holds the wrong value.
     Constant {
-        /// Name of the field.
+        /// The name of the field.
         field: Name,
         /// The value that was found.
         found: u64,
-        /// The value that ids of the layout have.
+        /// The value that the layout requires.
         expected: u64,
     },
 }

@@ -9,20 +9,20 @@ use crate::Name;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Kind {
-    /// Always zero: a sign bit, or reserved bits.
+    /// Bits that are always zero, such as a sign bit or reserved bits.
     Unused,
-    /// Time steps since the epoch, or the count of a logical clock.
+    /// The timestamp, in ticks since the epoch, or the counter of a logical clock.
     Tick,
-    /// The node id: worker, machine, datacenter or process.
+    /// The node id or a part of it, such as a worker, machine, datacenter or process id.
     Node,
     /// A node id, or part of one, that identifies the database shard in which the data is stored.
     Shard,
-    /// The counter within a tick.
+    /// The sequence number, which distinguishes the ids that a node generates within one tick.
     Sequence,
-    /// Random bits.
+    /// Bits that are chosen at random.
     Random,
-    /// Bits whose meaning the scheme defines, such as a hash or an embedded id. If the layout also
-    /// has a tick and a node id, the caller supplies the value.
+    /// Scheme-defined data, such as a hash or an embedded id. If the layout also has a tick and a
+    /// node id, the caller supplies the value.
     Data,
     /// A constant that marks the format, such as a UUID's version and variant.
     Version(u64),
@@ -186,7 +186,8 @@ impl Field {
         self
     }
 
-    /// Makes this field hold the bits from `bit` upwards of a number that spans several fields.
+    /// Sets which bits this field holds of a value that is split across several fields. `bit` is
+    /// the position, within that value, of the field's lowest bit.
     ///
     /// All fields of one kind form a single number, by default with the highest bits in the first
     /// field. Use this method for layouts with another order. For example, UUID version 1 has the

@@ -42,7 +42,8 @@ use field::{Role, UNSET};
 /// The maximum number of fields in a layout.
 pub const MAX_FIELDS: usize = 12;
 
-/// How the bits of a 64-bit or 128-bit id are used: 1 to 12 fields that fill the id.
+/// The bit layout of a 64-bit or 128-bit id. It consists of 1 to 12 fields that together cover
+/// every bit.
 ///
 /// # Example
 /// ```
@@ -73,17 +74,16 @@ pub struct Layout {
     width: u8,
 }
 
-/// The numbers that an id consists of. If the layout has no field for a number, that number is
-/// zero.
+/// The components of an id. A component is zero if the layout has no field for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Parts {
-    /// Ticks since the epoch.
+    /// The timestamp, in ticks since the epoch, or the counter of a logical clock.
     pub tick: u64,
     /// The node id of the generator.
     pub node: u64,
-    /// Counter within the tick.
+    /// The sequence number within the tick.
     pub sequence: u64,
-    /// The rest: random bits, a hash, or another id that the id carries.
+    /// The combined value of the random and data fields, such as a hash or an embedded id.
     pub payload: u128,
 }
 
@@ -276,7 +276,8 @@ impl Layout {
         0
     }
 
-    /// Returns `true` if an id with a later tick is always the greater number.
+    /// Returns `true` if ids sort by time, meaning that an id with a later tick is always
+    /// numerically greater.
     ///
     /// This is true if only constant bits lie above the tick. If the tick is split across several
     /// fields, its highest bits must also come first.

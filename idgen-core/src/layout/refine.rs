@@ -5,11 +5,11 @@ use super::{Field, Kind, Layout, Parts, mask};
 use crate::Name;
 
 impl Layout {
-    /// Returns `true` if this layout is a finer version of `coarse`.
+    /// Returns `true` if this layout is a refinement of `coarse`.
     ///
-    /// It is if every id of this layout is also a valid id of `coarse`, and both layouts read the
-    /// same tick from it. The other bits may be divided differently. For example, a finer layout
-    /// can use some of the random bits of `coarse` as a sequence.
+    /// A refinement has the same width, its ids are also valid ids of `coarse`, and both layouts
+    /// read the same tick from them. The other bits may be divided differently. For example, a
+    /// refinement can use some of the random bits of `coarse` as a sequence.
     ///
     /// # Example
     /// ```
@@ -50,7 +50,7 @@ impl Layout {
         bits
     }
 
-    /// Returns the mask of the payload's bits in the id.
+    /// Returns a bit mask that selects the id's payload: its random and data fields.
     #[must_use]
     pub const fn payload_mask(&self) -> u128 {
         let mut bits = 0;
@@ -94,8 +94,10 @@ impl Layout {
     /// Returns the part of the layout that a generator's counter covers, for use with
     /// [`Dressing`](super::Dressing).
     ///
-    /// If tick and sequence exceed 64 bits together, the counter holds only the tick, so the
-    /// sequence is marked as unused.
+    /// If the tick and the sequence together exceed 64 bits, the counter holds only the tick, so
+    /// the sequence is marked as unused. There are two exceptions: a UUID layout (one with a field
+    /// named `ver`) and a layout with a 64-bit sequence are returned unchanged, as are all layouts
+    /// that fit in the counter.
     #[must_use]
     pub fn counted(&self) -> Self {
         let sequence = self.sequence_bits();

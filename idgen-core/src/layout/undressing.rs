@@ -84,7 +84,8 @@ impl<W: Word> Undressing<W> {
         word & self.constant_bits == self.constants
     }
 
-    /// Like [`is_id`](Self::is_id), but returns an error that says what is wrong.
+    /// Validates an id like [`is_id`](Self::is_id), but returns an error that describes the
+    /// problem.
     ///
     /// # Errors
     /// Returns an error if a constant bit has the wrong value.

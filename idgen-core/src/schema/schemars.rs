@@ -9,7 +9,7 @@ use super::Description;
 use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme};
 
-/// A string in the scheme's default text form, with its length and pattern.
+/// Describes the id as a string in the scheme's default text form, with its length and pattern.
 ///
 /// For a field that uses [`serde::number`](crate::serde::number), add `#[schemars(with = "u64")]`.
 ///
@@ -36,7 +36,7 @@ impl<S: IdScheme> JsonSchema for Id<S> {
     }
 }
 
-/// A string with the entity's prefix, exactly as [`TypedId`] writes it.
+/// Describes the id as a string with the entity's prefix, exactly as [`TypedId`] formats it.
 impl<E: Entity, S: IdScheme> JsonSchema for TypedId<E, S> {
     fn schema_name() -> Cow<'static, str> {
         Description::of_typed_id::<E, S>().name.into()

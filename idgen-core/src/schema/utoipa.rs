@@ -10,7 +10,7 @@ use crate::text::Form;
 use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme};
 
-/// A string in the scheme's default text form, with its length and pattern.
+/// Describes the id as a string in the scheme's default text form, with its length and pattern.
 impl<S: IdScheme> PartialSchema for Id<S> {
     fn schema() -> RefOr<Schema> {
         let format = (S::TEXT == Form::Uuid).then(|| SchemaFormat::Custom("uuid".into()));
@@ -26,7 +26,7 @@ impl<S: IdScheme> ToSchema for Id<S> {
     }
 }
 
-/// A string with the entity's prefix, exactly as [`TypedId`] writes it.
+/// Describes the id as a string with the entity's prefix, exactly as [`TypedId`] formats it.
 impl<E: Entity, S: IdScheme> PartialSchema for TypedId<E, S> {
     fn schema() -> RefOr<Schema> {
         schema(Description::of_typed_id::<E, S>()).into()

@@ -33,7 +33,7 @@ pub mod text {
     /// Writes each id of the field as a string.
     ///
     /// # Errors
-    /// Returns an error if the serializer returns an error.
+    /// Returns any error from the serializer.
     pub fn serialize<T: Adaptable, Z: Serializer>(
         field: &T,
         serializer: Z,
@@ -41,7 +41,7 @@ pub mod text {
         field.write::<TEXT, Z>(serializer)
     }
 
-    /// Reads what [`serialize`] writes.
+    /// Reads each id of the field from a string, as written by [`serialize`].
     ///
     /// # Errors
     /// Returns an error if a value is not an id of the scheme.
@@ -63,7 +63,7 @@ pub mod bytes {
     /// Writes each id of the field as bytes, or as a string if the format is human-readable.
     ///
     /// # Errors
-    /// Returns an error if the serializer returns an error.
+    /// Returns any error from the serializer.
     pub fn serialize<T: Adaptable, Z: Serializer>(
         field: &T,
         serializer: Z,
@@ -71,7 +71,7 @@ pub mod bytes {
         field.write::<BYTES, Z>(serializer)
     }
 
-    /// Reads what [`serialize`] writes.
+    /// Reads each id of the field in the format that [`serialize`] writes.
     ///
     /// # Errors
     /// Returns an error if a value is not an id of the scheme.
@@ -82,7 +82,8 @@ pub mod bytes {
     }
 }
 
-/// Serialises ids as `i64` in every format.
+/// Serialises ids as `i64` in every format. Deserialising a negative value is an error, and so is
+/// serialising an id of 2^63 or more.
 ///
 /// Use it, as `#[serde(with = "idgen::serde::signed")]`, for a field that was stored as an `i64`.
 /// postcard and bincode's varint encoding write signed and unsigned integers differently. Without this
@@ -132,7 +133,7 @@ pub mod text_or_number {
     /// Writes each id of the field as a string, or as a number if the format is binary.
     ///
     /// # Errors
-    /// Returns an error if the serializer returns an error.
+    /// Returns any error from the serializer.
     pub fn serialize<T: Adaptable, Z: Serializer>(
         field: &T,
         serializer: Z,
@@ -143,7 +144,8 @@ pub mod text_or_number {
     /// Reads each id of the field from a string or an integer.
     ///
     /// # Errors
-    /// Returns an error if a value is neither, or is not an id of the scheme.
+    /// Returns an error if a value is neither a string nor an integer, or is not a valid id of the
+    /// scheme.
     pub fn deserialize<'de, T: Adaptable, D: Deserializer<'de>>(
         deserializer: D,
     ) -> Result<T, D::Error> {

@@ -4,34 +4,35 @@ use core::fmt;
 
 use crate::{Name, UnixTime};
 
-/// An error returned when one layout cannot succeed another.
+/// An error returned when one scheme cannot be the successor of another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum SuccessionError {
-    /// The scheme does not have 64-bit ids that begin with their time.
+    /// The scheme's ids are not 64-bit integers that sort by time.
     Unordered {
-        /// Name of the scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
-    /// A number is not an id of the old scheme.
+    /// An integer is not a valid id of the old scheme.
     Foreign {
-        /// Name of the old scheme.
+        /// The name of the old scheme.
         scheme: Name,
-        /// The number.
+        /// The integer that was rejected.
         id: u64,
     },
-    /// The first old id has a timestamp at or after the end of the old ids.
+    /// The timestamp of the first old id is not before the time at which the old scheme ends.
     Late {
-        /// The first id.
+        /// The first id of the old scheme.
         id: u64,
-        /// The end of the old ids.
+        /// The time at which the old scheme stops issuing ids.
         end: UnixTime,
     },
-    /// The old ids leave no room for one tick of the successor.
+    /// The old ids leave too little of the 64-bit range for the successor.
     NoRoom,
-    /// The successor has no tick at the change, or its ids from then on can equal old ids.
+    /// The changeover time is outside the successor's time range, or the successor's ids from then
+    /// on could collide with old ids.
     Overlap {
-        /// The time of the change.
+        /// The requested changeover time.
         change: UnixTime,
     },
 }

@@ -141,7 +141,7 @@ impl Succession {
         (low_bits + 1..64).filter_map(block).max_by_key(ticks).ok_or(SuccessionError::NoRoom)
     }
 
-    /// Sets [when the old scheme began](Predecessor::since).
+    /// Sets [the time at which the old scheme began](Predecessor::since).
     #[must_use]
     pub const fn after(mut self, since: Option<UnixTime>) -> Self {
         self.predecessor.since = since;
@@ -154,13 +154,13 @@ impl Succession {
         &self.predecessor
     }
 
-    /// Returns the new scheme.
+    /// Returns the new scheme, which replaces the old one.
     #[must_use]
     pub const fn successor(&self) -> &Scheme {
         &self.successor
     }
 
-    /// Returns the instant from which the successor may issue ids.
+    /// Returns the changeover time, from which the successor may issue ids.
     #[must_use]
     pub const fn change(&self) -> UnixTime {
         self.change

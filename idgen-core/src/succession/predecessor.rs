@@ -6,31 +6,33 @@ use super::{SuccessionError, fields_below_tick, timebase_of};
 use crate::layout::{Field, Kind, Layout, Parts};
 use crate::{Scheme, Timebase, UnixTime};
 
-/// What the generators of a layout do after its last tick.
+/// The behaviour of a scheme's generators after the layout's last tick.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum AfterEnd {
-    /// They stop issuing ids, as idgen's generators do.
+    /// The generators stop issuing ids, as idgen's do.
     Stop,
-    /// The tick grows into the unused bits. Ids become negative when it reaches the sign bit, and
-    /// wrap when all 64 bits are used up.
+    /// The tick overflows into the unused bits. Ids become negative when it reaches the sign bit,
+    /// and wrap around when it exceeds all 64 bits.
     Overflow,
-    /// The tick begins again at 0.
+    /// The tick wraps around to 0.
     Wrap,
 }
 
-/// An old scheme, with the range of the ids that its generators can have issued.
+/// An old scheme, with the range of ids that its generators may have issued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Predecessor {
-    /// The old scheme. If its tick has overflowed, the tick field includes the bits that it took.
+    /// The old scheme. If its tick has overflowed, the tick field includes the formerly unused bits
+    /// that it now occupies.
     pub scheme: Scheme,
-    /// The earliest id.
+    /// The earliest id that the old generators may have issued.
     pub first_id: u64,
-    /// The latest id. If it is less than `first_id`, the tick has wrapped: the ids run from
-    /// `first_id` to the layout's end, and again from its start to `last_id`.
+    /// The latest id that the old generators may have issued. If it is less than `first_id`, the
+    /// tick has wrapped around: the ids run from `first_id` to the layout's end, and again from its
+    /// start to `last_id`.
     pub last_id: u64,
-    /// Whether programs store ids from 2^63 on as negative numbers.
+    /// Whether applications store ids as signed integers, so that ids of 2^63 or more are negative.
     pub is_signed: bool,
     /// The time at which this scheme replaced an even older one, if it did. The range then includes
     /// that older scheme's ids, which this scheme cannot decode.

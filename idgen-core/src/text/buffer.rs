@@ -74,7 +74,7 @@ impl TextBuf {
         Self(bytes)
     }
 
-    /// Returns the string as ASCII bytes. This is the fastest way to access it.
+    /// Returns the string as ASCII bytes. This is the fastest way to access the contents.
     ///
     /// # Example
     /// ```

@@ -27,7 +27,7 @@ use crate::Word;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Form {
-    /// Decimal digits without leading zeros, so the width varies.
+    /// Decimal digits without leading zeros. This is the only form whose length varies.
     Decimal,
     /// Fixed-width hexadecimal. Output is lower case, and input may be in either case.
     Hex,
@@ -43,7 +43,7 @@ pub enum Form {
 }
 
 impl Form {
-    /// All forms, in the order of their declaration.
+    /// All text forms, in declaration order.
     pub const ALL: [Self; 6] =
         [Self::Decimal, Self::Hex, Self::Base32, Self::Base58, Self::Base62, Self::Uuid];
 

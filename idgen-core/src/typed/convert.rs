@@ -34,7 +34,8 @@ impl<E: Entity, S: IdScheme> From<TypedId<E, S>> for u128 {
     }
 }
 
-/// Converts to an SQL BIGINT or a Java long, if the id does not use the sign bit.
+/// Converts the id to a signed integer, such as an SQL `BIGINT` or a Java `long`. Returns an error
+/// if the id is 2^63 or more.
 impl<E: Entity, S: IdScheme<Word = u64>> TryFrom<TypedId<E, S>> for i64 {
     type Error = IntegerError;
 
@@ -59,7 +60,8 @@ impl<E: Entity, S: IdScheme> TryFrom<u128> for TypedId<E, S> {
     }
 }
 
-/// Converts an SQL BIGINT or a Java long. A negative number is not an id.
+/// Converts a signed integer, such as an SQL `BIGINT` or a Java `long`, to an id. Returns an error
+/// if it is negative or is not a valid id of the scheme.
 impl<E: Entity, S: IdScheme<Word = u64>> TryFrom<i64> for TypedId<E, S> {
     type Error = IntegerError;
 

@@ -237,15 +237,15 @@ pub enum TypedIdError {
     /// The part after the prefix has an upper-case letter, or one of i, l, o and u. Typed ids do
     /// not allow these.
     Alphabet {
-        /// The character's offset, in bytes from the start of the text.
+        /// The byte offset of the invalid character in the string.
         at: usize,
-        /// The character.
+        /// The character that is not allowed.
         found: char,
     },
     /// The part after the underscore is not a base 32 number of the right width. The offset in the
     /// inner error counts from the start of the whole text.
     Suffix(ParseError),
-    /// The number is not an id of the scheme.
+    /// The integer is not a valid id of the scheme.
     Word(WordError),
 }
 

@@ -9,11 +9,12 @@ use serde::Serialize;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Fault {
-    /// The key with its table, such as `scheme.layout`. Empty if the error concerns the whole file.
+    /// The full path of the key, such as `scheme.layout`. It is empty if the error concerns the
+    /// whole file.
     pub path: String,
     /// A description of the error, including the invalid value and the allowed range.
     pub message: String,
-    /// An example of correct lines.
+    /// An example of valid configuration lines.
     pub example: &'static str,
 }
 

@@ -95,7 +95,7 @@ pub fn validate_config(text: &str) -> Result<Validated, ConfigError> {
 /// whose epoch is in the future.
 ///
 /// # Errors
-/// Otherwise returns the same errors as `validate_config`.
+/// Returns the same errors as `validate_config`, except for an expired layout or a future epoch.
 ///
 /// # Example
 /// ```

@@ -92,8 +92,8 @@ impl AnyIds {
     /// Returns `count` ids.
     ///
     /// # Errors
-    /// Fails for the same reasons as [`generate`](Self::generate). `max_wait` limits each wait for
-    /// more ids, so a large batch may take longer in total.
+    /// Returns an error in the same cases as [`generate`](Self::generate). `max_wait` limits each
+    /// wait for more ids, so a large batch may take longer in total.
     pub fn generate_batch(&self, count: usize) -> Result<Vec<AnyId>, FillError> {
         let mut words = vec![0; count];
         self.fill_words(&mut words).map(|()| self.ids(&words))
@@ -199,13 +199,15 @@ impl AnyIds {
         self.backend.node()
     }
 
-    /// Returns whether the lease is being renewed and the timestamps in new ids are correct.
+    /// Returns the handle's health: whether the lease is being renewed, and whether the timestamps
+    /// in new ids are correct.
     #[must_use]
     pub fn health(&self) -> Health {
         self.backend.health()
     }
 
-    /// Returns whether [`generate`](Self::generate) would get an id. Use it for a readiness probe.
+    /// Returns `true` if [`generate`](Self::generate) is expected to succeed. Use it for a
+    /// readiness probe.
     ///
     /// This can be true even while [`health`](Self::health) reports a problem. After an idle
     /// period, [`try_generate`](Self::try_generate) can still fail.

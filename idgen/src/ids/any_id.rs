@@ -106,7 +106,8 @@ impl Hash for AnyId {
     }
 }
 
-/// Ids of different schemes are not comparable.
+/// Compares ids of the same scheme by their integer values. Ids of different schemes are not
+/// comparable.
 impl PartialOrd for AnyId {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         let is_alike = std::ptr::eq(self.scheme, other.scheme) || self.scheme == other.scheme;

@@ -64,7 +64,8 @@ impl AnyIds {
     ///
     /// # Errors
     /// Returns the same errors as `Ids::observe`. Also fails if the handle's scheme is not a
-    /// logical clock, or the id has a different layout.
+    /// logical clock, or the id has a different layout. Ids from before a change of the fleet's
+    /// layout are accepted.
     pub fn observe(&self, remote: AnyId) -> Result<(), ObserveError> {
         let scheme = self.scheme();
         if !scheme.layout.is_causal() {
@@ -81,8 +82,8 @@ impl AnyIds {
         observe(&self.backend, Observed::in_scheme(scheme, remote.word()), Some(scheme))
     }
 
-    /// Returns whether [`observe`](Self::observe) can handle this id without contacting the store.
-    /// If not, an async program should call it on a thread that may block.
+    /// Returns `true` if [`observe`](Self::observe) can handle this id without contacting the
+    /// store. Otherwise, an async program should call `observe` on a thread that may block.
     #[must_use]
     pub fn observes_in_memory(&self, remote: AnyId) -> bool {
         match &self.backend {

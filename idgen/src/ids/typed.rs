@@ -241,8 +241,8 @@ impl<S: IdScheme> Ids<S> {
     /// Returns `count` ids. This is faster than calling [`generate`](Self::generate) in a loop.
     ///
     /// # Errors
-    /// Fails for the same reasons as [`generate`](Self::generate). `max_wait` limits each wait for
-    /// more ids, so a large batch may take longer in total.
+    /// Returns an error in the same cases as [`generate`](Self::generate). `max_wait` limits each
+    /// wait for more ids, so a large batch may take longer in total.
     ///
     /// # Example
     /// ```
@@ -351,7 +351,8 @@ impl<S: IdScheme> Ids<S> {
         self.backend.node()
     }
 
-    /// Returns whether the lease is being renewed and the timestamps in new ids are correct.
+    /// Returns the handle's health: whether the lease is being renewed, and whether the timestamps
+    /// in new ids are correct.
     ///
     /// It reports problems before generation stops, so use it for alerts. For a readiness probe,
     /// use [`can_generate`](Self::can_generate).
@@ -374,7 +375,8 @@ impl<S: IdScheme> Ids<S> {
         self.backend.health()
     }
 
-    /// Returns whether [`generate`](Self::generate) would get an id. Use it for a readiness probe.
+    /// Returns `true` if [`generate`](Self::generate) is expected to succeed. Use it for a
+    /// readiness probe.
     ///
     /// This can be true even while [`health`](Self::health) reports a problem. After an idle
     /// period, [`try_generate`](Self::try_generate) can still fail.

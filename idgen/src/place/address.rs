@@ -73,14 +73,14 @@ impl Place {
         }
     }
 
-    /// Returns the place for a folder. A new folder hands out node ids from a random starting
+    /// Creates a place for the given folder. A new folder assigns node ids from a random starting
     /// point.
     #[must_use]
     pub fn in_folder(path: impl Into<PathBuf>) -> Self {
         FileStore::new(path.into()).random_first_node().into()
     }
 
-    /// Returns the place for the server at this address.
+    /// Creates a place for the server at the given address.
     ///
     /// An `http://` or `https://` address refers to a [lender](Self::is_lender), whose token is
     /// read from `IDGEN_TOKEN` or `IDGEN_TOKEN_FILE`.
@@ -119,11 +119,11 @@ impl Place {
     }
 }
 
-/// Rejects a state folder that is named like a store's address. If that folder exists, its records are
-/// still needed, so this only warns, once per process.
+/// Checks that the state folder's path is not actually a store address. If a folder with such a
+/// name already exists, its records are still needed, so this only warns, once per process.
 ///
 /// # Errors
-/// If the path is an address, and no such folder exists.
+/// Returns an error if the path is an address and no such folder exists.
 pub fn check_state_folder(folder: &Path) -> Result<(), OpenError> {
     // It guards no other memory.
     static HAS_WARNED: AtomicBool = AtomicBool::new(false);

@@ -12,7 +12,8 @@ use crate::node_variable::{NODE_VARIABLE, assigned_node};
 use crate::warning::warn;
 
 impl Place {
-    /// Makes this place's leases announce their node ids by gossip, to detect duplicates.
+    /// Returns this place with gossip enabled, so that its leases announce their node ids to detect
+    /// duplicates.
     #[cfg(feature = "gossip")]
     #[must_use]
     pub fn with_gossip(self, gossip: idgen_gossip::Gossip) -> Self {

@@ -7,7 +7,7 @@ use idgen_store::{Following, RemoteStore};
 use super::Place;
 
 impl Place {
-    /// Makes this place switch to the server in `IDGEN_NEXT_STORE` when an operator runs
+    /// Configures this place to switch to the server in `IDGEN_NEXT_STORE` when an operator runs
     /// `idgen store move`.
     ///
     /// This does nothing if the variable is not set, or no `store-*` feature is enabled. A lender

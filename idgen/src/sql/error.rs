@@ -13,7 +13,7 @@ pub enum SqlError {
     /// The scheme has no timestamp.
     #[error("{scheme} ids have no timestamp; use a plain database sequence instead")]
     NoTime {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
     /// The layout has fields other than tick, node and sequence, or more than 64 bits.
@@ -22,34 +22,34 @@ pub enum SqlError {
          choose one that is, such as snowflake"
     )]
     NotPositional {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
-    /// The tick or the sequence has several fields, or there is no tick.
+    /// The layout has no tick, or its tick or sequence is split across several fields.
     #[error(
         "the {scheme} layout must have one tick field and at most one sequence field; merge fields \
          of the same kind"
     )]
     Scattered {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
     /// The node id would set the sign bit.
     #[error("{scheme} ids with this node id would be negative as BIGINT; choose a lower node id")]
     Negative {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
     /// The epoch or the tick is finer than a microsecond, which is PostgreSQL's resolution.
     #[error("the {scheme} scheme has an epoch or a tick finer than PostgreSQL's microseconds")]
     TooFine {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
     /// PostgreSQL would reject or truncate a name.
     #[error("'{}' is not a valid SQL name; use 1 to 63 bytes without NUL", name.escape_debug())]
     Identifier {
-        /// The invalid name.
+        /// The name that is invalid.
         name: String,
     },
     /// The scheme does not support spreading.
@@ -61,7 +61,7 @@ pub enum SqlError {
          snowflake, uuid-v7 or ulid"
     )]
     Unsorted {
-        /// The scheme.
+        /// The name of the scheme.
         scheme: Name,
     },
 }

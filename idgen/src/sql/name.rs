@@ -1,6 +1,6 @@
 //! Parses the names of tables and columns as they are written in SQL.
 
-/// One part of a dotted name.
+/// One component of a dot-separated SQL name, such as `shop` in `shop.orders`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct NamePart {

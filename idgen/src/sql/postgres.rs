@@ -27,7 +27,7 @@ const SAMPLES_TEMPLATE: &str = include_str!("samples.sql");
 /// sequence that stores the last position.
 const LOCK_CLASS: u32 = u32::from_be_bytes(*b"idgn");
 
-/// Builds a script that creates a PostgreSQL function for generating a scheme's ids.
+/// A builder for a script that creates a PostgreSQL function for generating a scheme's ids.
 ///
 /// The function returns BIGINT and takes no argument, so it can be the default of a column. Its ids
 /// are distinct and increasing across all sessions, regardless of transactions, rollbacks and
@@ -112,7 +112,7 @@ impl Postgres {
         self
     }
 
-    /// Makes the function the default value of this column, which should be a BIGINT.
+    /// Sets the column whose default value will call the function. The column should be a BIGINT.
     ///
     /// The script fails if the column's type would reject or change today's ids, and warns if only
     /// future ids are affected. Read a new row's id with `RETURNING`, because `lastval()` does not

@@ -10,7 +10,7 @@ use super::text::{fill, identifier, unquoted};
 /// A 128-bit id must have its tick in the 48 bits above this one, as UUIDv7 and ULID do.
 const WIDE_SHIFT: u32 = 80;
 
-/// Builds a script with two SQL functions, for a scheme whose ids sort by time:
+/// A builder for a script that creates two SQL functions, for a scheme whose ids sort by time:
 ///
 /// - `idgen_NAME_time(id)` returns an id's timestamp, like [`Scheme::time`].
 /// - `idgen_NAME_first(time)` returns the smallest id whose timestamp is at or after `time`, like
@@ -35,7 +35,7 @@ pub struct Times {
 }
 
 impl Times {
-    /// Prepares the functions for this scheme.
+    /// Creates a script builder for the given scheme.
     ///
     /// # Errors
     /// Returns an error if the ids do not sort by time, or if they have 128 bits but do not start

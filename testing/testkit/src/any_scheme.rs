@@ -66,7 +66,7 @@ pub fn any_layout(scheme: Scheme) {
     erased_generator(scheme, &blueprint);
 }
 
-/// An alias for [`any_scheme`].
+/// Checks a scheme and its generators. This is an alias for [`any_scheme`].
 ///
 /// # Panics
 /// Panics in the same cases as [`any_scheme`].

@@ -70,7 +70,7 @@ impl Suite<'_> {
         Ok(report)
     }
 
-    /// Plays the schedule of a seed, and pauses the calls that this seed chooses.
+    /// Replays the schedule for `seed`, pausing the calls that the seed selects.
     ///
     /// # Panics
     /// Panics if the generator breaks a promise.
@@ -78,7 +78,7 @@ impl Suite<'_> {
         self.expect_kept(self.try_replay(seed, &mut Report::new(self.scheme.name)));
     }
 
-    /// Plays a schedule.
+    /// Runs a schedule against the generator.
     ///
     /// # Panics
     /// Panics if the generator breaks a promise. The message shows the violation and the schedule

@@ -8,7 +8,7 @@ use idgen_core::{Id, IdScheme, Scheme, Stall};
 
 use crate::{Promise, Setup, Suite};
 
-/// Checks a generator by playing fixed and random schedules against it, and by calling it from many
+/// Checks a generator by running fixed and random schedules against it, and by calling it from many
 /// threads.
 ///
 /// A schedule is a list of calls, clock faults and restarts. To provoke races, the check pauses
@@ -125,7 +125,7 @@ where
     Suite::of_erased(scheme, promise, make).run();
 }
 
-/// Plays the schedule and the paused calls of one seed again, to reproduce a reported violation.
+/// Replays the schedule and the paused calls of one seed, to reproduce a reported violation.
 ///
 /// # Panics
 /// Panics in the same cases as [`generator`].

@@ -5,7 +5,7 @@ use std::collections::hash_map::Entry;
 
 use crate::Violation;
 
-/// A checker that remembers every id it is shown, and reports duplicates and ordering violations.
+/// A checker that records ids, and reports duplicates and ordering violations.
 ///
 /// It takes ids as plain integers, so one oracle can watch all generators in a simulation, whatever
 /// their scheme.
@@ -38,28 +38,29 @@ impl Oracle {
         Self::default()
     }
 
-    /// Creates an oracle that requires distinct ids, in any order. Use this oracle for layouts with
-    /// ids that do not grow with time, and for random ids.
+    /// Creates an oracle that requires distinct ids, in any order. Use it for random ids, and for
+    /// layouts that do not sort by time.
     #[must_use]
     pub fn unordered() -> Self {
         Self { unordered: true, ..Self::default() }
     }
 
-    /// Records an id that this generator issued.
+    /// Records that `generator` issued the id `word`.
     ///
     /// # Panics
-    /// Panics if the id was recorded before, or is not greater than the generator's last id.
+    /// Panics if the id was recorded before. Unless the oracle is unordered, also panics if the id
+    /// is not greater than the generator's previous id.
     pub fn see(&mut self, generator: u64, word: u128) {
         if let Err(violation) = self.try_see(generator, word) {
             panic!("{violation}");
         }
     }
 
-    /// Records an id that this generator issued.
+    /// Records that `generator` issued the id `word`.
     ///
     /// # Errors
-    /// Returns an error if the id was recorded before, or is not greater than the generator's last
-    /// id.
+    /// Returns an error if the id was recorded before. Unless the oracle is unordered, it is also
+    /// an error if the id is not greater than the generator's previous id.
     pub fn try_see(&mut self, generator: u64, word: u128) -> Result<(), Violation> {
         match self.makers.entry(word) {
             Entry::Occupied(first) => {

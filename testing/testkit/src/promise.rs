@@ -10,9 +10,9 @@ use idgen_core::{IdScheme, Window};
 
 use crate::ScriptedTicks;
 
-/// What a generator promises in addition to distinct ids. The suite checks these promises.
+/// The guarantees that a generator makes in addition to uniqueness. The suite checks each of them.
 ///
-/// Start from a constant and change what differs:
+/// Start from one of the constants, and override the fields that differ:
 ///
 /// ```
 /// use idgen_testkit::{Order, Promise};
@@ -22,10 +22,10 @@ use crate::ScriptedTicks;
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Promise {
-    /// The order of ids across threads.
+    /// The ordering that the generator guarantees across threads.
     pub order: Order,
-    /// How many possible ids (positions) the generator may skip between two ids that it issues.
-    /// Skips that the clock or the window causes do not count.
+    /// The maximum number of possible ids (positions) that the generator may skip between two ids
+    /// that it issues. Skips caused by the clock or the window do not count.
     ///
     /// Skips have several causes. For example, a `Lane` reserves positions in advance, and discards
     /// the unused ones when it is asked for a batch. Other generators start each tick at a random
@@ -34,18 +34,21 @@ pub struct Promise {
     /// Whether the generator may run ahead of the clock, up to the allowed drift. If not, the suite
     /// expects a drift of 0.
     pub borrows: bool,
-    /// The generator owns a block of `2^block_bits` node ids. 0 means a single node id.
+    /// The base-2 logarithm of the number of node ids that the generator owns. It is 0 for a single
+    /// node id.
     pub block_bits: u32,
 }
 
 impl Promise {
-    /// No skipped positions, and strict order. [`Shared`](idgen_core::generator::Shared) keeps this
-    /// promise, and so does any generator behind a lock.
+    /// The promise that ids are strictly ordered and no positions are skipped.
+    /// [`Shared`](idgen_core::generator::Shared) keeps this promise, and so does any generator
+    /// behind a lock.
     pub const STRICT: Self =
         Self { order: Order::Strict, max_skip: 0, borrows: true, block_bits: 0 };
 
-    /// Order within each thread only. Each thread reserves up to 1,024 positions at a time, as in
-    /// [`Laned`](idgen_core::generator::Laned) and [`Lane`](idgen_core::generator::Lane).
+    /// The promise that ids are ordered only within each thread. Each thread reserves up to 1,024
+    /// positions at a time, as in [`Laned`](idgen_core::generator::Laned) and
+    /// [`Lane`](idgen_core::generator::Lane).
     pub const PER_THREAD: Self = Self { order: Order::PerThread, max_skip: 1_024, ..Self::STRICT };
 }
 
@@ -70,13 +73,14 @@ pub struct Setup {
     /// The range of ticks that the generator may use. Ticks outside it could belong to other
     /// generators.
     pub window: Window,
-    /// The node id, or the first one of the block.
+    /// The generator's node id, or the first node id of its block.
     pub node: u64,
-    /// The generator owns `2^block_bits` node ids. The value comes from [`Promise::block_bits`].
+    /// The base-2 logarithm of the number of node ids that the generator owns. The value comes from
+    /// [`Promise::block_bits`].
     pub block_bits: u32,
-    /// Number of ticks that ids may run ahead of the clock.
+    /// The maximum number of ticks by which ids may run ahead of the clock.
     pub max_drift_ticks: u64,
-    /// How long a call may wait for an id.
+    /// The maximum time that a call may wait for an id.
     pub max_wait: Duration,
 }
 
@@ -123,7 +127,7 @@ impl Setup {
             .window(self.window)
     }
 
-    /// Returns how far ids may run ahead of the clock.
+    /// Returns the maximum time by which ids may run ahead of the clock.
     #[must_use]
     pub fn max_drift(&self) -> Duration {
         let nanos = u128::from(self.max_drift_ticks) * self.ticks.tick_length().as_nanos();

@@ -37,8 +37,8 @@ impl Report {
         }
     }
 
-    /// Returns what the check could not cover, each with its reason. For example, a tick may have
-    /// too many ids to exhaust.
+    /// Returns the cases that the check could not cover, each with its reason. For example, a tick
+    /// may have too many ids to exhaust.
     #[must_use]
     pub fn gaps(&self) -> Vec<String> {
         let mut gaps = self.gaps.clone();

@@ -14,49 +14,50 @@ const MAX_IDS_TO_EXHAUST: u128 = 1 << 17;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Event {
-    /// This many ticks pass.
+    /// Advances the clock by the given number of ticks.
     Advance(u64),
-    /// The clock steps back by this many ticks.
+    /// Moves the clock back by the given number of ticks.
     Back(u64),
-    /// The clock is set to this tick.
+    /// Sets the clock to the given tick.
     Jump(u64),
-    /// The clock is set to the window's first tick.
+    /// Sets the clock to the first tick of the window.
     Settle,
-    /// Waiting no longer moves the clock.
+    /// Freezes the clock, so that waits no longer advance it.
     Freeze,
-    /// Waiting moves the clock again.
+    /// Unfreezes the clock, so that waits advance it again.
     Thaw,
-    /// Asks for this many ids. A method that returns one id is called that many times. A batch
-    /// method is called once, for all the ids.
+    /// Requests the given number of ids. A method that returns one id is called that many times. A
+    /// batch method is called once, for all the ids.
     Call(Call, usize),
-    /// Takes ids until the generator stalls, but at most about 2^17 ids.
+    /// Generates ids until the generator stalls, up to a limit of about 2^17 ids.
     Exhaust,
-    /// Makes this many calls that do not wait, alternating `try_generate` and `try_fill`. It
-    /// continues even if the generator stalls.
+    /// Makes the given number of non-blocking calls, alternating between `try_generate` and
+    /// `try_fill`. It continues even if the generator stalls.
     Poll(usize),
-    /// The process ends. A new generator gets the next window, of this length. The window starts at
-    /// the end of the previous window or at the clock's tick, whichever is later.
+    /// Simulates a process restart. A new generator gets the next window, whose length is the given
+    /// number of ticks. The window starts at the end of the previous window or at the clock's
+    /// current tick, whichever is later.
     Restart(u64),
 }
 
-/// A way to ask a generator for ids.
+/// The generator method that a schedule calls to request ids.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Call {
-    /// `try_generate`.
+    /// A call to `try_generate`, which returns one id without waiting.
     TryGenerate,
-    /// `generate`.
+    /// A call to `generate`, which returns one id and may wait.
     Generate,
-    /// `try_fill`.
+    /// A call to `try_fill`, which writes ids to a slice without waiting.
     TryFill,
-    /// `fill`.
+    /// A call to `fill`, which fills a slice with ids and may wait.
     Fill,
-    /// `generate_batch`.
+    /// A call to `generate_batch`, which returns a vector of ids and may wait.
     Batch,
 }
 
 impl Call {
-    /// All kinds of calls.
+    /// All variants, in declaration order.
     pub const ALL: [Self; 5] =
         [Self::TryGenerate, Self::Generate, Self::TryFill, Self::Fill, Self::Batch];
 
@@ -109,17 +110,17 @@ impl Call {
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Schedule {
-    /// A short description of the schedule, or the seed that generated the schedule.
+    /// A short description of the schedule, or the seed that it was generated from.
     pub name: String,
-    /// First tick of the clock and of the first window.
+    /// The tick at which the clock and the first window start.
     pub start_tick: u64,
-    /// Length of the first window.
+    /// The length of the first window, in ticks.
     pub window_ticks: u64,
-    /// Number of ticks that ids may run ahead of the clock.
+    /// The maximum number of ticks by which ids may run ahead of the clock.
     pub max_drift_ticks: u64,
-    /// The node id, or the first one of the block.
+    /// The generator's node id, or the first node id of its block.
     pub node: u64,
-    /// The events, in order.
+    /// The events to run, in order.
     pub events: Vec<Event>,
 }
 

@@ -11,7 +11,7 @@ use crate::SplitMix64;
 /// A deterministic generator, whose ids depend only on a seed and a start time.
 ///
 /// The seed determines the node id. Time stands still unless you move the [`clock`](Self::clock).
-/// The one exception is when the ids of a tick are used up: [`generate`](Generator::generate) then
+/// The one exception is when a tick's sequence is exhausted: [`generate`](Generator::generate) then
 /// waits, which advances the clock.
 #[derive(Debug)]
 pub struct TestGenerator<S: IdScheme> {

@@ -64,11 +64,11 @@ struct Trap {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Wait {
-    /// The tick that was waited for.
+    /// The tick that the generator waited for.
     pub tick: u64,
-    /// The wait's time limit.
+    /// The maximum time that the generator was prepared to wait.
     pub at_most: Duration,
-    /// The simulated length of the wait.
+    /// The simulated duration of the wait.
     pub waited: Duration,
 }
 
@@ -90,7 +90,7 @@ impl ScriptedTicks {
         self.change(|now| now.saturating_add(count));
     }
 
-    /// Steps back by `count` ticks, at most to tick 0.
+    /// Moves the clock back by `count` ticks, stopping at tick 0.
     pub fn back(&self, count: u64) {
         self.change(|now| now.saturating_sub(count));
     }
@@ -110,7 +110,7 @@ impl ScriptedTicks {
         self.script().frozen = false;
     }
 
-    /// Returns the highest tick that the clock has shown.
+    /// Returns the highest tick that the clock has reached.
     #[must_use]
     pub fn highest(&self) -> u64 {
         self.highest.load(Ordering::Relaxed)
@@ -181,7 +181,8 @@ impl Ticks for ScriptedTicks {
         now
     }
 
-    /// Returns immediately. See [`ScriptedTicks`] for how it moves the ticks.
+    /// Simulates a wait and returns immediately. See [`ScriptedTicks`] for how this advances the
+    /// clock.
     ///
     /// # Panics
     /// Panics after a million waits without a call to `take_waits`, because the generator is then

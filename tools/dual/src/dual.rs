@@ -12,8 +12,8 @@ use crate::{
     Known, Lookup, Moment, New, Old, Phase, PhaseError, ShadowReads, Source, Untimely, Writes,
 };
 
-/// Generates an app's old and new ids during a migration, according to its current [`Phase`]. `O`
-/// is the type of the old ids, and `N` is the type of the new ids.
+/// A generator for an app's old and new ids during a migration, which follows the app's current
+/// [`Phase`]. `O` is the type of the old ids, and `N` is the type of the new ids.
 ///
 /// Call [`mint`](Self::mint) when you insert a record, and [`lookup`](Self::lookup) when you read
 /// one. All methods take `&self`, so threads and tasks can share a `Dual` in an `Arc`. The
@@ -319,9 +319,9 @@ impl<O, N> fmt::Debug for Dual<O, N> {
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum MintError {
-    /// The generator of old ids failed.
+    /// The source of old ids failed to generate an id.
     Old(Cause),
-    /// The generator of new ids failed.
+    /// The source of new ids failed to generate an id.
     New(Cause),
 }
 

@@ -28,9 +28,9 @@ pub struct New<T>(pub T);
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Either<O, N> {
-    /// An old id.
+    /// An id of the old scheme.
     Old(Old<O>),
-    /// A new id.
+    /// An id of the new scheme.
     New(New<N>),
 }
 
@@ -94,9 +94,9 @@ impl std::error::Error for ParseEitherError {}
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Known<O, N> {
-    /// Its old id, if that is known.
+    /// The entity's old id, if it is known.
     pub old: Option<Old<O>>,
-    /// Its new id, if that is known.
+    /// The entity's new id, if it is known.
     pub new: Option<New<N>>,
 }
 

@@ -18,7 +18,7 @@ impl Moment {
         Self { phase }
     }
 
-    /// Returns the phase.
+    /// Returns the phase that this snapshot captured.
     #[must_use]
     pub fn phase(self) -> Phase {
         self.phase
@@ -151,24 +151,24 @@ impl Moment {
     }
 }
 
-/// The error for a request that has only one of an entity's ids, when the current phase does not
+/// An error returned when a request has only one of an entity's ids, and the current phase does not
 /// allow using that id alone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Untimely {
     /// An old id was used in a phase that no longer uses old ids.
     Retired {
-        /// The phase.
+        /// The phase in which the request ran.
         phase: Phase,
     },
     /// A new id was used before new ids are complete and indexed.
     Early {
-        /// The phase.
+        /// The phase in which the request ran.
         phase: Phase,
     },
-    /// A reference needs one of its target's ids that was not passed.
+    /// Setting a reference requires an id of the target that the caller did not pass.
     Incomplete {
-        /// The phase.
+        /// The phase in which the request ran.
         phase: Phase,
     },
 }

@@ -31,7 +31,7 @@ pub enum Phase {
     Expanded,
     /// The app writes both ids of every new row.
     DualWrite,
-    /// Each old row's new id is decided, and the backfill writes these ids.
+    /// Each existing row's new id has been determined, and the backfill is writing these ids.
     Backfilling,
     /// Every row and every reference has its new id.
     Backfilled,
@@ -39,34 +39,34 @@ pub enum Phase {
     Constrained,
     /// The count, order and references of the new ids have been checked, and the report is stored.
     Verified,
-    /// The app finds rows by their new ids.
+    /// The app looks up rows by their new ids.
     ReadingNew,
-    /// The new id is the primary key, and the old one is merely unique.
+    /// The new id is the primary key, and the old id has only a unique constraint.
     Swapped,
     /// The app writes only the new id. Triggers still generate old ids, so that the migration can
     /// be rolled back.
     OldWritesStopped,
-    /// The old ids are gone, and the migration can no longer be rolled back.
+    /// The old ids have been dropped, and the migration can no longer be rolled back.
     Contracted,
 }
 
 /// The ids that an app writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Writes {
-    /// The old id alone.
+    /// The app writes only the old id.
     Old,
-    /// Both ids.
+    /// The app writes both the old and the new id.
     Both,
-    /// The new id alone.
+    /// The app writes only the new id.
     New,
 }
 
 /// The id that an app uses to find a row when it knows both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reads {
-    /// The old id.
+    /// The app looks up rows by their old ids.
     Old,
-    /// The new id.
+    /// The app looks up rows by their new ids.
     New,
 }
 
@@ -135,22 +135,22 @@ impl Phase {
         if self < Self::ReadingNew { Reads::Old } else { Reads::New }
     }
 
-    /// Returns whether an app can look up a row by its old id. This ends at `old-writes-stopped`,
-    /// because the old columns could then be dropped at any moment.
+    /// Returns `true` if an app can look up a row by its old id. This is `false` from
+    /// `old-writes-stopped` on, because the old columns could then be dropped at any moment.
     #[must_use]
     pub fn knows_old(self) -> bool {
         self < Self::OldWritesStopped
     }
 
-    /// Returns whether an app can look up a row by its new id. This starts at `constrained`, when
-    /// every row has a new id and the column has an index.
+    /// Returns `true` if an app can look up a row by its new id. This holds from `constrained` on,
+    /// when every row has a new id and the column has an index.
     #[must_use]
     pub fn knows_new(self) -> bool {
         self >= Self::Constrained
     }
 
-    /// Returns whether a store without triggers needs a clean [`Backfill`](crate::Backfill) pass in
-    /// this phase, before any instance changes to the adjacent phase `to`.
+    /// Returns `true` if a store without triggers needs a clean [`Backfill`](crate::Backfill) pass
+    /// in this phase, before any instance changes to the adjacent phase `to`.
     #[must_use]
     pub fn needs_clean_pass(self, to: Self) -> bool {
         matches!(
@@ -172,7 +172,7 @@ impl Phase {
         }
     }
 
-    /// Returns whether entering this phase destroys data permanently.
+    /// Returns `true` if entering this phase destroys data permanently.
     #[must_use]
     pub fn is_destructive(self) -> bool {
         self == Self::Contracted
@@ -194,7 +194,7 @@ impl FromStr for Phase {
     }
 }
 
-/// The error for a string that is not the name of a phase.
+/// An error for a string that is not the name of a phase.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownPhase {
     name: String,
@@ -227,7 +227,7 @@ impl fmt::Display for UnknownPhase {
 
 impl std::error::Error for UnknownPhase {}
 
-/// The reason why the phase must not change, or a backfill pass cannot continue.
+/// An error returned when a phase change is not allowed, or a backfill pass cannot continue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PhaseError {
@@ -240,7 +240,7 @@ pub enum PhaseError {
     },
     /// The backfill does not run in this phase.
     NoBackfill {
-        /// The phase.
+        /// The phase in which the backfill was attempted.
         phase: Phase,
     },
     /// The phase has changed since the pass began.

@@ -6,11 +6,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ShadowReads {
-    /// Reads in which both ids gave the same result.
+    /// The number of reads in which both ids gave the same result.
     pub agreed: u64,
-    /// Reads in which the results differed, or the second lookup failed.
+    /// The number of reads in which the results differed, or the second lookup failed.
     pub disagreed: u64,
-    /// Reads that compared nothing, because only one id was known or allowed in the phase.
+    /// The number of reads that made no comparison, because only one id was known or allowed in the
+    /// phase.
     pub unpaired: u64,
 }
 

@@ -20,13 +20,13 @@ pub(crate) type IdFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, Cause>> 
     note = "use a generator such as `Ids`, a closure that returns an id, or `Fallible(closure)`"
 )]
 pub trait Source<Kind>: Send + Sync + 'static {
-    /// The type of the ids.
+    /// The type of id that this source generates.
     type Id;
 
     /// Generates an id.
     ///
     /// # Errors
-    /// Returns an error if the source cannot generate an id at the moment.
+    /// Returns an error if the source fails to generate an id.
     fn make(&self) -> Result<Self::Id, Cause>;
 
     /// Generates an id for an async caller. The default implementation calls [`make`](Self::make).
@@ -35,7 +35,7 @@ pub trait Source<Kind>: Send + Sync + 'static {
     }
 }
 
-/// Wraps a function that returns a `Result`, so that its error becomes a
+/// A wrapper for a function that returns a `Result`, so that its error becomes a
 /// [`MintError`](crate::MintError).
 ///
 /// # Example

@@ -5,9 +5,9 @@ use crate::{Known, New, Old};
 /// A write that changes or clears a reference. Apply both changes atomically.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Update<O, N> {
-    /// The change to the old id's field.
+    /// The change to apply to the field that holds the old id.
     pub old: Change<O>,
-    /// The change to the new id's field.
+    /// The change to apply to the field that holds the new id.
     pub new: Change<N>,
 }
 
@@ -31,14 +31,14 @@ impl<O, N> Update<O, N> {
     }
 }
 
-/// What a write does to one field of a reference.
+/// The change that a write makes to one field of a reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change<T> {
-    /// Store this id.
+    /// Sets the field to the given id.
     Set(T),
-    /// Remove the field, or set it to null.
+    /// Removes the field, or sets it to null.
     Erase,
-    /// Omit the field from the write, because the store may not have it in this phase.
+    /// Omits the field from the write, because the store may not have it in this phase.
     Keep,
 }
 

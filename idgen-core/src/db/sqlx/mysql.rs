@@ -68,7 +68,7 @@ impl<'r, S: IdScheme> Decode<'r, MySql> for Id<S> {
     }
 }
 
-/// The column type of the id.
+/// Uses the same SQL type as the underlying `Id`.
 impl<E: Entity, S: IdScheme> Type<MySql> for TypedId<E, S> {
     fn type_info() -> MySqlTypeInfo {
         <Id<S> as Type<MySql>>::type_info()

@@ -10,7 +10,7 @@ use crate::db::column;
 use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme};
 
-/// BIGINT for a 64-bit id, UUID for a 128-bit one.
+/// Maps a 64-bit id to `BIGINT`, and a 128-bit id to `UUID`.
 impl<S: IdScheme> Type<Postgres> for Id<S> {
     fn type_info() -> PgTypeInfo {
         if column::is_integer::<S>() {
@@ -21,7 +21,7 @@ impl<S: IdScheme> Type<Postgres> for Id<S> {
     }
 }
 
-/// BIGINT[] or UUID[].
+/// Maps an array of 64-bit ids to `BIGINT[]`, and an array of 128-bit ids to `UUID[]`.
 impl<S: IdScheme> PgHasArrayType for Id<S> {
     fn array_type_info() -> PgTypeInfo {
         if column::is_integer::<S>() { i64::array_type_info() } else { Uuid::array_type_info() }
@@ -54,21 +54,21 @@ impl<'r, S: IdScheme> Decode<'r, Postgres> for Id<S> {
     }
 }
 
-/// The column type of the id.
+/// Uses the same SQL type as the underlying `Id`.
 impl<E: Entity, S: IdScheme> Type<Postgres> for TypedId<E, S> {
     fn type_info() -> PgTypeInfo {
         <Id<S> as Type<Postgres>>::type_info()
     }
 }
 
-/// The array type of the id.
+/// Uses the same SQL array type as the underlying `Id`.
 impl<E: Entity, S: IdScheme> PgHasArrayType for TypedId<E, S> {
     fn array_type_info() -> PgTypeInfo {
         Id::<S>::array_type_info()
     }
 }
 
-/// Returns an error if the id cannot be written.
+/// Returns an error if a 64-bit id is 2^63 or more.
 impl<E: Entity, S: IdScheme> Encode<'_, Postgres> for TypedId<E, S> {
     fn encode_by_ref(&self, buffer: &mut PgArgumentBuffer) -> Result<IsNull, BoxDynError> {
         Encode::<Postgres>::encode_by_ref(&self.id, buffer)

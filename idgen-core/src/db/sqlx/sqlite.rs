@@ -14,7 +14,7 @@ use crate::db::{ColumnError, column};
 use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme, Name};
 
-/// INTEGER for a 64-bit id, BLOB for a 128-bit one.
+/// Maps a 64-bit id to `INTEGER`, and a 128-bit id to `BLOB`.
 impl<S: IdScheme> Type<Sqlite> for Id<S> {
     fn type_info() -> SqliteTypeInfo {
         if column::is_integer::<S>() {
@@ -59,7 +59,7 @@ impl<'r, S: IdScheme> Decode<'r, Sqlite> for Id<S> {
     }
 }
 
-/// The column type of the id.
+/// Uses the same SQL type as the underlying `Id`.
 impl<E: Entity, S: IdScheme> Type<Sqlite> for TypedId<E, S> {
     fn type_info() -> SqliteTypeInfo {
         <Id<S> as Type<Sqlite>>::type_info()
@@ -70,7 +70,7 @@ impl<E: Entity, S: IdScheme> Type<Sqlite> for TypedId<E, S> {
     }
 }
 
-/// Returns an error if the id cannot be written.
+/// Returns an error if a 64-bit id is 2^63 or more.
 impl<'q, E: Entity, S: IdScheme> Encode<'q, Sqlite> for TypedId<E, S> {
     fn encode_by_ref(&self, arguments: &mut SqliteArguments<'q>) -> Result<IsNull, BoxDynError> {
         Encode::<Sqlite>::encode_by_ref(&self.id, arguments)

@@ -62,7 +62,9 @@ impl AnyIds {
     /// environment variables select the store, as in [`from_env`](Self::from_env).
     ///
     /// # Errors
-    /// Returns the same errors as [`open`](Self::open).
+    /// Returns an error if the recipe's scheme or settings are invalid, the store is unreachable,
+    /// or no node id is available. If `place` is `None`, an invalid environment variable is also an
+    /// error.
     pub async fn open_recipe(recipe: Recipe, place: Option<Place>) -> Result<Self, OpenError> {
         Self::open_adjusted(recipe, place, |lease| lease).await
     }
@@ -97,7 +99,8 @@ impl AnyIds {
     /// id](Recipe::needs_node), the lease is not used.
     ///
     /// # Errors
-    /// Returns the same errors as [`Lease::start`].
+    /// Returns an error if no generator can be built from the recipe, and otherwise the same errors
+    /// as [`Lease::start`].
     pub fn start(recipe: Recipe, lease: Lease) -> Result<Self, LeaseError> {
         if !recipe.needs_node() {
             return Self::without_lease(recipe);
@@ -117,8 +120,8 @@ impl AnyIds {
 
     /// Opens a handle that uses no store.
     ///
-    /// **If the scheme needs a node id, nothing guards it.** Ids can repeat if another generator
-    /// uses the recipe's node id, or if the clock is set back between two runs.
+    /// **If the scheme needs a node id, nothing checks that it is unique.** Ids can repeat if
+    /// another generator uses the recipe's node id, or if the clock is set back between two runs.
     ///
     /// # Errors
     /// Returns [`LeaseError::Build`] if the recipe's node id is missing or a setting does not fit

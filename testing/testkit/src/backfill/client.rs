@@ -14,7 +14,7 @@ use idgen_dual::{AsyncBackfillStore, BackfillStore, Either, Known, New, Old, Pag
 
 use crate::{Violation, block_on};
 
-/// A record that [`backfill_store`](crate::backfill_store) asks your test to put or delete.
+/// A record that [`backfill_store`](crate::backfill_store) asks your test to write or delete.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Sample<O, N> {
@@ -22,8 +22,8 @@ pub struct Sample<O, N> {
     pub old: O,
     /// The record's new id, if it has one.
     pub new: Option<N>,
-    /// `None` for a record that references can lead to, such as a customer. Otherwise the record
-    /// holds a reference with these ids, as an order does. The reference's target need not exist.
+    /// The ids of the record that this record refers to, as an order refers to a customer. The
+    /// target need not exist. This is `None` for a record that is itself a possible target.
     pub reference: Option<Known<O, N>>,
 }
 

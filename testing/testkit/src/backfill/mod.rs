@@ -62,7 +62,7 @@ pub fn backfill_store<S, O, N>(
     report(block_on(check(Threads(clients), mint)));
 }
 
-/// Like [`backfill_store`], for an [`AsyncBackfillStore`] on any runtime.
+/// Checks an [`AsyncBackfillStore`] on any runtime, like [`backfill_store`].
 ///
 /// # Panics
 /// Panics if the store breaks a rule or returns an error. The message names the rule.

@@ -9,7 +9,7 @@ use crate::{MintError, Phase, PhaseError};
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum BackfillError<E> {
-    /// The store failed.
+    /// An operation on the store failed.
     Store(E),
     /// A generator failed to produce an id.
     Mint(MintError),
@@ -18,43 +18,43 @@ pub enum BackfillError<E> {
     /// In `verified` or later, a reference's old and new ids do not belong to the same record. Only
     /// the app knows which one is right.
     Conflict {
-        /// The reference's location, as `Debug` prints it.
+        /// The reference's location, formatted with `Debug`.
         reference: String,
     },
     /// The store's `find` returned a record that does not have the requested id.
     WrongRecord {
-        /// The record's location, as `Debug` prints it.
+        /// The record's location, formatted with `Debug`.
         record: String,
     },
     /// The phase recorded in the store differs from the pass's phase. Nothing on this page was
     /// changed.
     OtherPhase {
-        /// The phase of the pass.
+        /// The phase in which the pass started.
         phase: Phase,
-        /// The phase in the store.
+        /// The phase that is recorded in the store.
         recorded: Phase,
     },
     /// The pass is in a phase before `verified`, but found a record with only a new id. The app
     /// must have reached `old-writes-stopped`, so the pass's phase is stale. Nothing on this page
     /// was changed.
     LaterRecord {
-        /// The phase of the pass.
+        /// The phase in which the pass started.
         phase: Phase,
-        /// The record's location, as `Debug` prints it.
+        /// The record's location, formatted with `Debug`.
         record: String,
     },
     /// The store's `find_many` did not return one answer for each lookup.
     WrongCount {
-        /// The number of lookups.
+        /// The number of lookups that were requested.
         lookups: usize,
-        /// The number of answers.
+        /// The number of results that the store returned.
         answers: usize,
     },
     /// Each of the [allowed passes](crate::Backfill::max_passes) found something to repair.
     NoCleanPass {
-        /// The number of these passes.
+        /// The number of passes that found something to repair.
         passes: u32,
-        /// The location of an entry that the last pass found, as `Debug` prints it.
+        /// The location of an entry that needed repair in the last pass, formatted with `Debug`.
         entry: String,
     },
     /// The caller stopped [`run`](crate::Backfill::run) before a pass was clean.

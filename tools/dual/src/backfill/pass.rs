@@ -133,7 +133,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         Ok(())
     }
 
-    /// Reads and repairs one page. Returns whether there are more pages.
+    /// Reads and repairs one page. Returns `true` if there are more pages.
     ///
     /// # Errors
     /// Returns an error if the store or a generator fails, or a reference cannot be repaired. The
@@ -172,13 +172,13 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         self.cursor.as_deref()
     }
 
-    /// Returns what this pass has done so far. A retried page is counted again.
+    /// Returns the progress of this pass so far. A retried page is counted again.
     #[must_use]
     pub fn progress(&self) -> Progress {
         self.tally.progress
     }
 
-    /// Checks whether the app's instances may now advance or roll back to the phase `to`.
+    /// Checks that the app's instances can now advance or roll back to the phase `to`.
     ///
     /// # Errors
     /// Returns an error if `to` is more than one step away, if the phase has changed since the pass

@@ -11,10 +11,11 @@ const NAMED_DANGLING: usize = 5;
 pub struct Progress {
     /// The number of records and references that were read.
     pub checked: u64,
-    /// How many of them had a missing or stale id. In a clean pass, this is 0.
+    /// The number of records and references that had a missing or stale id. In a clean pass, this
+    /// is 0.
     pub found: u64,
-    /// How many of those the pass repaired. The others had changed since they were read, or their
-    /// batch failed.
+    /// The number of records and references that the pass repaired. This is less than `found` if
+    /// some had changed since they were read, or their batch failed.
     pub repaired: u64,
     /// The number of references whose target does not exist. They are left unchanged, and a clean
     /// pass may have some.

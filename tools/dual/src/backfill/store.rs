@@ -7,16 +7,16 @@ use crate::{Either, Known, Phase};
 /// The old and new id fields of a record or reference, read together in one atomic operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stored<L, O, N> {
-    /// Where the fields are stored.
+    /// The location of the fields in the store.
     pub location: L,
-    /// The values of the fields.
+    /// The old and new ids that the fields held when they were read.
     pub ids: Known<O, N>,
 }
 
 /// One page of id fields, as returned by [`BackfillStore::page`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Page<L, O, N> {
-    /// The records' own ids. Omit records whose own ids are not being migrated.
+    /// The ids of the records on this page. Omit records whose own ids are not being migrated.
     pub records: Vec<Stored<L, O, N>>,
     /// The references that these records contain. Include every reference that has at least one id.
     pub references: Vec<Stored<L, O, N>>,
@@ -31,9 +31,10 @@ pub struct Page<L, O, N> {
 /// from a lagging replica or index. Otherwise a pass can appear clean while ids are missing.
 #[allow(clippy::type_complexity, reason = "an alias would hide what the app must return")]
 pub trait BackfillStore<O, N> {
-    /// Identifies one pair of id fields, for example by a record's key and the name of a reference.
+    /// The type that identifies one pair of id fields, for example by a record's key and the name
+    /// of a reference.
     type Location: Debug;
-    /// The store's error.
+    /// The type of error that the store's operations return.
     type Error;
 
     /// Reads the page at `cursor`, or the first page if it is `None`. A page may be empty.
@@ -135,37 +136,38 @@ pub trait BackfillStore<O, N> {
 /// If their futures are `Send`, so is the backfill's.
 #[allow(clippy::type_complexity, reason = "an alias would hide what the app must return")]
 pub trait AsyncBackfillStore<O, N> {
-    /// See [`BackfillStore::Location`].
+    /// The type that identifies one pair of id fields. See [`BackfillStore::Location`].
     type Location: Debug;
-    /// The store's error.
+    /// The type of error that the store's operations return.
     type Error;
 
-    /// See [`BackfillStore::page`].
+    /// Reads the page at `cursor`, or the first page if it is `None`. See [`BackfillStore::page`].
     fn page(
         &mut self,
         cursor: Option<&str>,
     ) -> impl Future<Output = Result<Page<Self::Location, O, N>, Self::Error>>;
 
-    /// See [`BackfillStore::find`].
+    /// Finds the record with the given id. See [`BackfillStore::find`].
     fn find(
         &mut self,
         reference: &Self::Location,
         id: Either<O, N>,
     ) -> impl Future<Output = Result<Option<Stored<Self::Location, O, N>>, Self::Error>>;
 
-    /// See [`BackfillStore::replace`].
+    /// Replaces an entry's ids with an atomic compare-and-set. See [`BackfillStore::replace`].
     fn replace(
         &mut self,
         read: &Stored<Self::Location, O, N>,
         ids: &Known<O, N>,
     ) -> impl Future<Output = Result<bool, Self::Error>>;
 
-    /// See [`BackfillStore::recorded_phase`].
+    /// Reads the phase that is recorded in the store, if any. See
+    /// [`BackfillStore::recorded_phase`].
     fn recorded_phase(&mut self) -> impl Future<Output = Result<Option<Phase>, Self::Error>> {
         async { Ok(None) }
     }
 
-    /// See [`BackfillStore::find_many`].
+    /// Finds the targets of many references. See [`BackfillStore::find_many`].
     fn find_many(
         &mut self,
         lookups: Vec<(&Self::Location, Either<O, N>)>,
@@ -179,7 +181,7 @@ pub trait AsyncBackfillStore<O, N> {
         }
     }
 
-    /// See [`BackfillStore::replace_many`].
+    /// Replaces the ids of many entries. See [`BackfillStore::replace_many`].
     fn replace_many(
         &mut self,
         writes: &[(&Stored<Self::Location, O, N>, Known<O, N>)],
@@ -193,7 +195,7 @@ pub trait AsyncBackfillStore<O, N> {
         }
     }
 
-    /// See [`BackfillStore::new_id_for`].
+    /// Generates the new id for a record that lacks one. See [`BackfillStore::new_id_for`].
     fn new_id_for(
         &mut self,
         record: &Stored<Self::Location, O, N>,

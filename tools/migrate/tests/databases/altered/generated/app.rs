@@ -26,7 +26,7 @@ pub(super) fn options(accepted: &[&str]) -> Options {
 
 impl App {
     pub(super) async fn new(scenario: &Scenario) -> Self {
-        let Scenario { engine, target, tables, special_tables, .. } = scenario;
+        let Scenario { engine, target, tables, oddities, .. } = scenario;
         let schema = tables.iter().map(Table::create).chain(oddities.iter().map(|it| (*it).into()));
         let trial =
             Trial::of(*engine, &Vec::from_iter(schema).join("; "), "users", target.clone()).await;

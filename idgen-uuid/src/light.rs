@@ -37,7 +37,7 @@ impl UuidV7 {
     /// continues with its own random bits.
     ///
     /// # Panics
-    /// Panics if the operating system cannot provide random bytes, if the clock is after 2527, or
+    /// Panics if the operating system cannot provide random bytes, if the clock is past mid-2527, or
     /// if it is before 1970 on the first call.
     #[must_use = "generating an id has no effect unless you use it"]
     pub fn generate() -> Id<Self> {
@@ -77,7 +77,7 @@ fn next_v7(last: &AtomicU64, millis: Option<u128>, bits: u128) -> Id<UuidV7> {
 
     let before = last.fetch_update(Ordering::Relaxed, Ordering::Relaxed, step);
     let Some(position) = before.ok().and_then(step) else {
-        panic!("uuid-v7: the clock is after 2527, the last supported year; set the clock");
+        panic!("uuid-v7: the clock is past mid-2527, the last supported year; set the clock");
     };
 
     let parts = Parts {
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic = "after 2527"]
+    #[should_panic = "past mid-2527"]
     fn a_time_past_the_last_tick_is_refused() {
         next_v7(&AtomicU64::new(0), Some(1 << TICK_BITS), 0);
     }

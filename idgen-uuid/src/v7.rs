@@ -88,7 +88,7 @@ impl UuidV7 {
     /// continues with its own random bits.
     ///
     /// # Panics
-    /// Panics if the operating system cannot provide random bytes, if the clock is after 2527, or
+    /// Panics if the operating system cannot provide random bytes, if the clock is past mid-2527, or
     /// if it is before 1970 on the first call.
     ///
     /// # Example
@@ -109,7 +109,7 @@ impl UuidV7 {
     /// Creates a generator that uses the system clock and the secure random source.
     ///
     /// # Errors
-    /// Returns an error if the clock is before 1970 or after 2527.
+    /// Returns an error if the clock is before 1970 or past mid-2527.
     pub fn generator() -> Result<Tailed<Self>, BuildError> {
         Self::builder().tailed()
     }

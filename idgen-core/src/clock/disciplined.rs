@@ -250,7 +250,7 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
         }
     }
 
-    /// Returns the observer of the events.
+    /// Returns the observer that receives this clock's events.
     pub const fn observer(&self) -> &O {
         &self.observer
     }

@@ -36,6 +36,11 @@ use crate::{IdScheme, Scheme, UnixTime, Window};
 /// | [`clock`], [`ticks`] | the operating system's clock, via the shared ticker thread |
 /// | [`observer`](Self::observer) | none |
 ///
+/// Generators with a random tail (`tailed` and `tailed_from`) have different defaults, because
+/// random bits keep their ids unique. If you set no window, they start immediately, and their drift
+/// is unlimited unless you set `max_drift`. A scheme without a timestamp has no default window, so
+/// you must call [`window`] or [`no_window`].
+///
 /// [`window`]: Self::window
 /// [`no_window`]: Self::no_window
 /// [`clock`]: Self::clock

@@ -30,7 +30,7 @@ impl<T: Sealed> Adaptable for T {}
 pub mod text {
     use super::{Adaptable, Deserializer, Serializer, TEXT};
 
-    /// Writes each id of the field as a string.
+    /// Writes the field's id or ids as strings.
     ///
     /// # Errors
     /// Returns any error from the serializer.
@@ -41,7 +41,7 @@ pub mod text {
         field.write::<TEXT, Z>(serializer)
     }
 
-    /// Reads each id of the field from a string, as written by [`serialize`].
+    /// Reads the field's id or ids from strings, as written by [`serialize`].
     ///
     /// # Errors
     /// Returns an error if a value is not an id of the scheme.
@@ -60,7 +60,7 @@ pub mod text {
 pub mod bytes {
     use super::{Adaptable, BYTES, Deserializer, Serializer};
 
-    /// Writes each id of the field as bytes, or as a string if the format is human-readable.
+    /// Writes the field's id or ids as bytes, or as strings if the format is human-readable.
     ///
     /// # Errors
     /// Returns any error from the serializer.
@@ -71,7 +71,7 @@ pub mod bytes {
         field.write::<BYTES, Z>(serializer)
     }
 
-    /// Reads each id of the field in the format that [`serialize`] writes.
+    /// Reads the field's id or ids in the format that [`serialize`] writes.
     ///
     /// # Errors
     /// Returns an error if a value is not an id of the scheme.
@@ -91,7 +91,7 @@ pub mod bytes {
 pub mod signed {
     use super::{Adaptable, Deserializer, SIGNED, Serializer};
 
-    /// Writes each id of the field as an `i64`.
+    /// Writes the field's id or ids as `i64`.
     ///
     /// # Errors
     /// Returns an error if an id is 2^63 or greater, or the serializer returns an error.
@@ -102,7 +102,7 @@ pub mod signed {
         field.write::<SIGNED, Z>(serializer)
     }
 
-    /// Reads each id of the field from an `i64`.
+    /// Reads the field's id or ids from `i64`.
     ///
     /// # Errors
     /// Returns an error if a value is negative, or is not an id of the scheme.
@@ -130,7 +130,7 @@ pub mod signed {
 pub mod text_or_number {
     use super::{Adaptable, Deserializer, Serializer, TEXT_OR_NUMBER};
 
-    /// Writes each id of the field as a string, or as a number if the format is binary.
+    /// Writes the field's id or ids as strings, or as numbers if the format is binary.
     ///
     /// # Errors
     /// Returns any error from the serializer.
@@ -141,7 +141,7 @@ pub mod text_or_number {
         field.write::<TEXT_OR_NUMBER, Z>(serializer)
     }
 
-    /// Reads each id of the field from a string or an integer.
+    /// Reads the field's id or ids from strings or integers.
     ///
     /// # Errors
     /// Returns an error if a value is neither a string nor an integer, or is not a valid id of the

@@ -155,7 +155,7 @@ impl Discipline {
         Gap::of_nanos(self.track.gap)
     }
 
-    /// Returns the time to show at the given monotonic time.
+    /// Returns the time that the disciplined clock reports at the given monotonic time.
     #[must_use]
     pub fn time(&self, monotonic: Duration) -> UnixTime {
         UnixTime::from_nanos(self.time_at(nanos(monotonic)))

@@ -23,7 +23,7 @@ pub fn explained(address: &Address, error: sqlx::Error) -> sqlx::Error {
     }
 }
 
-/// Names the server if nothing listens there. The kind of the error stays.
+/// Adds the server's name to the error if nothing listens there. Preserves the error kind.
 pub(crate) fn naming(server: &str, error: sqlx::Error) -> sqlx::Error {
     match error {
         sqlx::Error::Io(cause)
@@ -35,7 +35,7 @@ pub(crate) fn naming(server: &str, error: sqlx::Error) -> sqlx::Error {
     }
 }
 
-/// The way out, if the error says that idgen has rejected the server's certificate.
+/// Returns a suggested fix, if the error says that idgen rejected the server's certificate.
 pub(crate) fn certificate_advice(error: &sqlx::Error) -> Option<&'static str> {
     #[cfg(feature = "tls")]
     if let sqlx::Error::Io(error) = error

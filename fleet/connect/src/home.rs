@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 
 use idgen_core::environment::Environment;
 
-/// A variable that is not empty. sqlx reads those of the process even if a package passes its own.
+/// Returns an environment variable, unless it is empty. Falls back to the process's environment,
+/// because sqlx reads that even if a language package supplies its own variables.
 pub(crate) fn variable(environment: &Environment, name: &str) -> Option<String> {
     environment.text(name).or_else(|| std::env::var(name).ok()).filter(|value| !value.is_empty())
 }

@@ -73,7 +73,8 @@ pub fn options(address: &Address) -> Result<MySqlConnectOptions, Fault> {
         };
     }
 
-    // Logins by IAM, LDAP or PAM send the password itself. Only a verified server may get it.
+    // IAM, LDAP and PAM authentication send the password in clear text, so allow them only if the
+    // server is verified.
     Ok(options.enable_cleartext_plugin(protection.level >= Level::VerifiedAuthority))
 }
 

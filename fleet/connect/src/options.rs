@@ -1,4 +1,5 @@
-//! The options at the end of an address: ours, the client library's, and mistakes.
+//! Parses the query string of an address, and separates idgen's options ("ours") from those of the
+//! client library ("theirs") and from mistakes.
 //!
 //! Client libraries ignore the options that they do not know. A misspelt option would then select
 //! another fleet, or leave a connection unverified, and nothing would show it.
@@ -28,7 +29,8 @@ pub(crate) const OURS: [&str; 10] = [
     "password-file",
 ];
 
-/// An unknown option that contains one of these is taken for a mistaken one of ours.
+/// Pairs of a word stem and one of our options. An unknown option whose name contains the stem is
+/// treated as a misspelling of that option.
 const STEMS: [(&str, &str); 8] = [
     ("idgen", "idgen"),
     ("prefix", "idgen"),
@@ -40,7 +42,7 @@ const STEMS: [(&str, &str); 8] = [
     ("passfile", "password-file"),
 ];
 
-/// The options of an address, sorted by what reads them.
+/// The options of an address, grouped by whether idgen or the client library reads them.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Options {
@@ -63,9 +65,9 @@ pub struct Options {
 /// The options of an address that are not ours.
 #[derive(Default)]
 pub(crate) struct Foreign<'a> {
-    /// Those that idgen follows or judges.
+    /// The options in the option table (`crate::table`) that idgen applies or validates.
     pub(crate) settings: Vec<Setting>,
-    /// Those that the table lacks.
+    /// The options that are not in the table, as they were written.
     pub(crate) unknown: Vec<&'a str>,
 }
 
@@ -145,9 +147,13 @@ impl Options {
     /// Classifies an option that the table knows. Returns its setting, unless idgen ignores it.
     fn sort(&mut self, scheme: &str, row: &'static Row, option: &str) -> Option<Setting> {
         let (name, value) = name_and_value(option);
+
+        // `Row::find` ignores case and punctuation, so `name` may not be a listed spelling.
         let is_exact = row.has_name(name);
         let usual = row.names().next().unwrap_or(name);
 
+        // The first matching arm wins. An arm that returns `None` ignores the option. An empty arm
+        // keeps the setting but omits it from the URL, and the others also add it to `theirs`.
         match row.effect {
             Effect::Harmless => return None,
             Effect::Role(values) if values.split(' ').any(|allowed| allowed == value) => {
@@ -157,7 +163,7 @@ impl Options {
                 self.ignored.push(name.into());
                 return None;
             }
-            // The mode in the printed address stands for these.
+            // These only affect the TLS level, which `raise_mode` writes to the URL as a mode.
             Effect::Switch | Effect::Demands(_) | Effect::ChannelBinding => {}
             Effect::Mode if !is_exact => {}
             Effect::Verification if !is_exact || !accepts_any_certificate(name, value) => {}
@@ -171,11 +177,11 @@ impl Options {
                 });
             }
             Effect::Mode => self.theirs.push(option.into()),
-            // A `#` would end the address for a released program.
+            // For compatibility, escape `#`: earlier releases stop parsing the address there.
             effect if effect.protects() || matches!(effect, Effect::Passfile | Effect::Service) => {
                 self.theirs.push(format!("{usual}={}", value.replace('#', "%23")));
             }
-            // Released programs followed only these spellings.
+            // For compatibility, honour only the exact spellings, as earlier releases did.
             effect if is_exact && (effect != Effect::OfSocket || scheme.ends_with("unix")) => {
                 self.theirs.push(option.into());
             }
@@ -204,6 +210,8 @@ impl Options {
     pub(crate) fn check_spelling(&self) -> Result<(), String> {
         for name in &self.ignored {
             let letters = letters(name);
+
+            // Allow one typo, plus one for every seven characters of the option's name.
             let is_near = |ours: &&str| strsim::osa_distance(&letters, ours) <= 1 + ours.len() / 7;
             let by_stem =
                 || STEMS.iter().find(|(stem, _)| letters.contains(stem)).map(|(_, ours)| *ours);
@@ -231,6 +239,7 @@ fn duration(option: &str) -> Result<Duration, String> {
     })
 }
 
+/// Stores an option's value. Fails if the address has already set a different one.
 fn set_once<T: PartialEq>(place: &mut Option<T>, value: T, what: &str) -> Result<(), String> {
     if place.as_ref().is_some_and(|earlier| *earlier != value) {
         return Err(format!("the address names more than one {what}; keep the right one"));

@@ -4,6 +4,7 @@ use idgen_lease::saved;
 
 use crate::Fault;
 
+/// Returns the PEM data that `text` contains or names. `what` names the option in errors.
 #[cfg_attr(not(any(feature = "mysql", feature = "postgres")), expect(dead_code))]
 pub(crate) fn read(what: &str, text: &str) -> Result<Vec<u8>, Fault> {
     if is_inline(text) {

@@ -1,7 +1,27 @@
-//! Works out what the TLS options require. Each client library has its own names for them.
+//! Decides how a connection is protected: whether it uses TLS, and how the server is verified.
 //!
-//! Invariant: a setting that asks for protection is honoured or refused. The one exception is a
-//! detail of TLS, such as an authority, if the mode itself accepts plain text. libpq does the same.
+//! Users paste addresses that were written for other client libraries, and each library has its own
+//! names for the TLS options. This module reduces them all to one `Level`. From the weakest to the
+//! strongest:
+//!
+//! - `Off`: plain text.
+//! - `Preferred`: TLS if the server offers it. This is the default for SQL servers.
+//! - `Encrypted`: TLS is required, but any certificate is accepted.
+//! - `VerifiedAuthority`: a trusted certificate authority (CA) must have signed the certificate.
+//! - `VerifiedName`: the certificate must also match the host name.
+//!
+//! The level starts at the *mode*, which is an option such as `sslmode`, or the URL scheme for
+//! servers other than SQL. A mode can have three origins:
+//!
+//! 1. A mode in the address takes precedence.
+//! 2. Otherwise, an environment variable such as `PGSSLMODE` applies, or else the default.
+//! 3. A mode in libpq's service file can raise the result of step 2, but cannot lower it.
+//!
+//! Other settings, such as `useSSL=true` or a CA file, can then raise the level, but never lower
+//! it.
+//!
+//! Invariant: a setting that asks for protection is honoured or rejected. The one exception is a
+//! TLS detail, such as a CA file, if the mode itself accepts plain text. libpq does the same.
 
 use std::path::{Path, PathBuf};
 
@@ -16,7 +36,7 @@ use crate::settings::{Origin, Setting, Settings};
 use crate::table::{Effect, Level};
 use crate::warning::Warning;
 
-/// An unknown option that contains one of these asks for protection.
+/// An unknown option whose name contains one of these is assumed to ask for protection.
 const STEMS: [&str; 12] = [
     "ssl",
     "tls",
@@ -35,40 +55,46 @@ const STEMS: [&str; 12] = [
 /// The digits in the names of TLS 1.2 and its predecessors. Python has numbers for them.
 const BEFORE_TLS_1_3: [&str; 7] = ["1", "10", "11", "12", "769", "770", "771"];
 
-/// How the name of the factory ends with which pgJDBC accepts any certificate.
+/// The suffix, in lower case, of the `sslfactory` class that makes pgJDBC accept any certificate.
 const LENIENT_FACTORY: &str = "nonvalidatingfactory";
 
-/// The protection of one address. Each text is the path of a PEM file, or its content.
+/// The resolved TLS settings of one address. `authority`, `certificate` and `key` each hold the
+/// path of a PEM file, or its content.
 #[derive(Clone, Default)]
 #[cfg_attr(not(all(feature = "postgres", feature = "tls")), allow(dead_code))]
 pub(crate) struct Protection {
     pub(crate) level: Level,
     /// The level that the address's own options demand, if its mode is weaker.
     pub(crate) raised_to: Option<Level>,
-    /// `None` stands for the system's authorities.
+    /// The CA certificates to trust. `None` selects those of the operating system.
     pub(crate) authority: Option<String>,
     pub(crate) certificate: Option<String>,
     pub(crate) key: Option<String>,
-    /// Files and folders with lists of revoked certificates.
+    /// Files and folders that contain certificate revocation lists.
     pub(crate) revocations: Vec<PathBuf>,
     pub(crate) needs_tls_1_3: bool,
-    /// Names a setting that cannot be honoured on a socket.
+    /// The description of a setting that cannot be honoured on a Unix socket, for the error
+    /// message.
     pub(crate) needs_tcp: Option<String>,
     /// Whether `sslfactory` makes pgJDBC accept any certificate. It does not lower the level.
     pub(crate) has_lenient_factory: bool,
     pub(crate) warnings: Vec<Warning>,
 }
 
-/// What the protection of an address follows from.
+/// The inputs from which a `Protection` is computed.
 pub(crate) struct Request<'a> {
     pub(crate) scheme: &'a str,
     pub(crate) settings: &'a Settings,
     pub(crate) environment: &'a Environment,
-    /// Released migrations accepted an authority beside any mode, and released stores did not.
+    /// Whether the address names a store, as opposed to an app's data. For compatibility, a CA file
+    /// combined with a mode that allows plain text is an error only for a store: earlier releases
+    /// accepted it in migrations.
     pub(crate) is_store: bool,
 }
 
 impl Request<'_> {
+    /// Chooses the level, then the TLS files, and then checks the remaining settings against the
+    /// final level. The order matters, because a CA file can still raise the level.
     pub(crate) fn protection(&self) -> Result<Protection, String> {
         let path = |effect| self.settings.get(effect).map(Setting::path);
         let mut protection = Protection {
@@ -91,7 +117,8 @@ impl Request<'_> {
         Ok(protection)
     }
 
-    /// Refuses an option outside the table if it seems to ask for more than `level` gives.
+    /// Rejects an option that is not in the option table, if its name suggests that it asks for
+    /// protection and `level` does not already verify the server.
     pub(crate) fn check_unknown(
         &self,
         option: &str,
@@ -113,11 +140,15 @@ impl Request<'_> {
         Ok(())
     }
 
+    /// Sets the level from the mode, and raises it to the highest level that any setting demands.
     fn choose_level(&self, protection: &mut Protection) -> Result<(), String> {
+        // `own` is the mode in the address itself, if it has one.
         let own = self.mode(Origin::Address)?;
         protection.level = match own {
             Some(level) => level,
-            // A service only raises the level, because released programs did not read it.
+            // For compatibility, the service file can only raise the level. Earlier releases did
+            // not read it, so with `PGSSLMODE=require` and a service that says `sslmode=disable`,
+            // an upgrade would otherwise turn TLS off.
             None => {
                 let of_variable = self.mode(Origin::Variable)?.unwrap_or_default();
                 of_variable.max(self.mode(Origin::Service)?.unwrap_or(Level::Off))
@@ -151,7 +182,8 @@ impl Request<'_> {
         Ok(())
     }
 
-    /// The mode from one origin. The last one counts. Other servers have it in their scheme.
+    /// Returns the last mode that `origin` sets. For servers other than SQL, the URL scheme (such
+    /// as `rediss`) sets the mode, whatever `origin` is.
     fn mode(&self, origin: Origin) -> Result<Option<Level>, String> {
         if !self.is_sql() {
             let accepts_any = self.settings.with(Effect::Verification).any(is_lenient);
@@ -168,17 +200,27 @@ impl Request<'_> {
             .transpose()
     }
 
-    /// The level that a setting demands. Where libraries differ, the strictest reading counts.
+    /// Returns the minimum level that a setting demands, or `Off` if it demands nothing. Where
+    /// client libraries interpret a setting differently, the strictest interpretation applies.
+    ///
+    /// `own` is the mode in the address. In comparisons, `None` is less than every level.
     fn demand(&self, setting: &Setting, own: Option<Level>) -> Result<Level, String> {
         let value = letters(&setting.url_value);
+
+        // Parses the value as the name of a mode. An unknown name is tolerated only if the
+        // address's own mode already verifies the server.
         let named = || match Level::of_mode(&value) {
             Some(level) => Ok(level),
             None if own >= Some(Level::VerifiedAuthority) => Ok(Level::Off),
             None => Err(self.unknown(setting)),
         };
 
+        // The first matching arm wins. The arms above `is_off` apply even if the value looks like
+        // "off". The arms below `(_, "")` need a value, whereas those above it treat a bare option
+        // such as `?ssl` as true.
         Ok(match (setting.row.effect, &*value) {
             (Effect::Verification, _) if is_lenient(setting) => Level::Off,
+            // The system's CAs sign certificates for any domain owner, so the name must match too.
             (Effect::Authority, "system") if self.kind() == Some(Kind::Postgres) => {
                 let is_weak = own.is_some_and(|own| own < Level::VerifiedName);
                 if is_weak && self.is_store && setting.origin == Origin::Address {
@@ -186,13 +228,17 @@ impl Request<'_> {
                 }
                 Level::VerifiedName
             }
+            // On Redis, a CA file overrides `ssl_cert_reqs=none`.
             (Effect::Authority, _) if own == Some(Level::Encrypted) && !self.is_sql() => {
                 Level::VerifiedName
             }
             _ if is_off(&value) => Level::Off,
             (Effect::Mode, _) if is_foreign_mode(setting) => named()?,
+            // `ssl=true` alone verifies the server. Next to a mode, it only requires TLS.
             (Effect::Switch, "true" | "1" | "") if own.is_none() => Level::VerifiedName,
             (Effect::Switch, "true" | "1" | "" | "rejectunauthorizedfalse") => Level::Encrypted,
+            // This is `ssl={"rejectUnauthorized":true}`, after `letters` has removed the
+            // punctuation.
             (Effect::Switch, "rejectunauthorizedtrue") => Level::VerifiedName,
             (Effect::Switch, _) => named()?,
             // The default of `sslnegotiation`.
@@ -200,15 +246,18 @@ impl Request<'_> {
             (Effect::Demands(level), _) => level,
             (Effect::Verification, _) => Level::VerifiedName,
             (_, "") => Level::Off,
-            // sqlx cannot bind the login to the channel. A verified name defeats the same attack.
+            // sqlx does not support channel binding. Verifying the host name prevents the same
+            // man-in-the-middle attack.
             (Effect::ChannelBinding, _) => Level::VerifiedName,
             (Effect::Ciphers, _) => Level::Encrypted,
             _ => Level::Off,
         })
     }
 
-    /// As in libpq, a missing certificate is not an error unless the address itself names it.
-    /// Container images often set the variable for a file that may be mounted.
+    /// Chooses the client certificate and its key for PostgreSQL.
+    ///
+    /// As in libpq, a missing certificate file is not an error unless the address itself names it.
+    /// Container images often set the variable for a file that may or may not be mounted.
     fn choose_certificate(&self, protection: &mut Protection) {
         let is_wanted = |setting: &&Setting| {
             let path = setting.path();
@@ -228,10 +277,14 @@ impl Request<'_> {
         }
     }
 
-    /// As in libpq and MySQL's client, a mode that requires TLS verifies an authority that is given.
+    /// Chooses the CA file. As in libpq and MySQL's client, a mode that only requires TLS also
+    /// verifies the certificate if a CA file is configured.
     fn choose_authority(&self, protection: &mut Protection) -> Result<(), String> {
         let setting = self.settings.get(Effect::Authority);
         let own = setting.filter(|setting| setting.origin == Origin::Address);
+
+        // The address names a CA file, but the level allows plain text. A store rejects this. An
+        // app's address gets a warning if a mode is set, and otherwise requires TLS.
         if let Some(own) = own
             && protection.level < Level::Encrypted
         {
@@ -263,6 +316,8 @@ impl Request<'_> {
         Ok(())
     }
 
+    /// Chooses the certificate revocation lists. They apply only if the certificate is verified, so
+    /// at a lower level, a list in the address causes an error or a warning.
     fn choose_revocations(&self, protection: &mut Protection) -> Result<(), String> {
         let effects = [Effect::RevocationFile, Effect::RevocationFolder];
         let mut lists = effects.into_iter().filter_map(|effect| self.settings.get(effect));
@@ -325,7 +380,9 @@ impl Request<'_> {
         Ok(())
     }
 
-    /// Whether idgen would trust others than the authorities that `value` names in a foreign form.
+    /// Returns whether to reject an option that names CAs in a form that idgen cannot read, such as
+    /// a Java trust store. It is accepted if the server is verified against an equivalent that
+    /// idgen can read, or if the option asks for no verification.
     fn lacks_authority(&self, value: &str, level: Level) -> bool {
         // pgJDBC's own factories trust any server, the system, or the file in `sslrootcert`.
         let is_replaced =
@@ -349,7 +406,8 @@ impl Request<'_> {
         matches!(self.kind(), Some(Kind::Postgres | Kind::MySql))
     }
 
-    /// The value is not shown, because a missing `&` can put a password there.
+    /// Returns the error for an unknown value. It omits the value, because a missing `&` can put a
+    /// password there.
     fn unknown(&self, setting: &Setting) -> String {
         format!("{} has an unknown value; {}", setting.subject(), self.advice())
     }
@@ -391,8 +449,8 @@ pub(crate) fn is_off(value: &str) -> bool {
         || Level::of_mode(value).is_some_and(|level| level < Level::Encrypted)
 }
 
-/// Whether this is the mode in another library's spelling, such as `sslMode`. It never lowers the
-/// level, because released programs did not read it.
+/// Returns whether the address spells the mode option as another library does, such as `sslMode`.
+/// For compatibility, such an option can only raise the level: earlier releases did not read it.
 fn is_foreign_mode(setting: &Setting) -> bool {
     setting.origin == Origin::Address && !setting.row.has_name(&setting.name)
 }
@@ -402,6 +460,7 @@ pub(crate) fn accepts_any_certificate(name: &str, value: &str) -> bool {
     name == "ssl_cert_reqs" && ["none", "certnone"].contains(&&*letters(value))
 }
 
+/// Returns whether the setting turns off certificate verification on Redis.
 fn is_lenient(setting: &Setting) -> bool {
     accepts_any_certificate(&setting.name, &setting.value)
 }

@@ -36,8 +36,8 @@ pub(crate) fn shown_name<'a>(name: &'a str, passwords: &[&str]) -> &'a str {
     if has_value || is_rest { "…" } else { name }
 }
 
-/// Replaces a password in `text`. A short one stays where it is only a part of a word: the gaps
-/// would garble the text, and spell the password out.
+/// Replaces a password in `text` with an ellipsis. A short password is left alone inside a longer
+/// word, because gaps in familiar words would garble the text and reveal the password.
 pub(crate) fn without(text: &str, password: &str) -> String {
     const SHORT: usize = 5;
     let mut hidden = String::new();

@@ -1,8 +1,9 @@
 //! The options with which an app selects its schema or database, such as Prisma's `schema=`.
 //!
-//! A takeover or a migration changes the app's own data, so it must follow these options. A store
-//! must not: released programs ignore them, and a fleet whose records were in two places would
-//! repeat ids.
+//! A takeover or a migration changes the app's own data, so it must honour these options. For
+//! compatibility, a store must ignore them, as earlier releases do. Otherwise, old and new
+//! processes with the same address would keep their records in two places, and generate duplicate
+//! ids.
 
 use idgen_lease::shell::with_options;
 
@@ -39,7 +40,7 @@ pub(crate) fn followed(url: &str) -> Result<String, String> {
             (Some(Kind::Redis), "db" | "database") if !place.contains("unix://") => {
                 place = with_database(&place, value)?;
             }
-            // Prisma's templates leave this in the addresses of MySQL, where Prisma ignores it.
+            // Prisma's templates leave `schema=` in MySQL addresses, where Prisma ignores it.
             (Some(Kind::MySql), "schema") => {}
             (_, word) if repeats(url, word, value) && !is_followed(kind, &name) => {}
             _ if is_followed(kind, &name) => options.push(format!("{name}={value}")),

@@ -1,4 +1,5 @@
-//! The values that apply to a connection: from the address, from its service, and from variables.
+//! Collects the settings of a connection from their three origins: environment variables, libpq's
+//! service file, and the address.
 
 use std::path::Path;
 
@@ -10,7 +11,8 @@ use crate::kind::Kind;
 use crate::service;
 use crate::table::{Effect, Row};
 
-/// Where a value comes from. A later origin overrides an earlier one.
+/// Where a value comes from. The variants are in order of precedence: a later one overrides an
+/// earlier one. The TLS mode is an exception; see `crate::protection`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Origin {
     Variable,
@@ -23,11 +25,11 @@ pub(crate) enum Origin {
 pub(crate) struct Setting {
     pub(crate) row: &'static Row,
     pub(crate) origin: Origin,
-    /// As it was written.
+    /// The name of the option or variable, as it was written.
     pub(crate) name: String,
-    /// As libpq reads it.
+    /// The value as libpq decodes it.
     pub(crate) value: String,
-    /// As a parser of URLs reads it, for which `+` is a space and `#` is the end.
+    /// The value as a URL parser decodes it: `+` is a space, and `#` ends the value.
     pub(crate) url_value: String,
 }
 
@@ -81,7 +83,8 @@ impl Settings {
         let Some(service) = settings.get(Effect::Service).cloned() else { return settings };
         match service::options(&service.value, environment) {
             None => settings.missing_service = Some(service),
-            // In a service, the first value of an option counts.
+            // In a service file, the first value of an option wins. In `all` the last one wins, so
+            // reverse the order.
             Some(options) => {
                 settings.all.extend(options.into_iter().rev().filter_map(|(name, value)| {
                     Some(Setting::literal(Row::find(kind, &name)?, Origin::Service, &name, value))

@@ -1,7 +1,7 @@
 //! Turns the addresses of libpq, JDBC and ORMs into URLs with one of our schemes.
 //!
-//! Invariant: the scheme, the hosts and the path of a URL that a released program accepted stay as
-//! they are written, because `place=` is a checksum of that text.
+//! Invariant: if an earlier release accepted a URL, its scheme, hosts and path are kept exactly as
+//! written, because the `place=` option is a checksum of that text.
 
 use idgen_core::environment::Environment;
 use idgen_lease::shell::with_options;
@@ -14,7 +14,7 @@ use crate::service;
 use crate::table::Row;
 use crate::warning::Warning;
 
-/// Released programs accepted libpq's form only if it began with one of these.
+/// Earlier releases accepted libpq's `keyword=value` form only if it began with one of these.
 const FIRST_KEYWORDS: [&str; 7] =
     ["host", "hostaddr", "port", "dbname", "user", "password", "sslmode"];
 
@@ -61,9 +61,9 @@ pub(crate) fn url(address: &str) -> Result<String, String> {
     Ok(format!("{scheme}://{rest}"))
 }
 
-/// Removes the mode from a form such as `jdbc:mariadb:sequential://`. A mode only chooses among
-/// several hosts. A store's address keeps it, because released programs took no login from the options
-/// of such a form.
+/// Removes the failover mode from a JDBC URL such as `jdbc:mariadb:sequential://`. The mode only
+/// chooses among several hosts. For compatibility, this is not applied to a store's address:
+/// earlier releases did not take the login from the options of such a URL.
 pub(crate) fn without_jdbc_mode(address: &str) -> String {
     let parts = scheme_and_rest(address).and_then(|(scheme, rest)| {
         let (mode, place) = rest.split_once("://")?;
@@ -133,6 +133,7 @@ fn of_mysql(rest: &str) -> String {
     with_options(&format!("{user}{password}{at}{host}"), options.iter().map(String::as_str))
 }
 
+/// Returns whether the address is in libpq's `keyword=value` form.
 fn has_keywords(address: &str) -> bool {
     let is_keyword = |word: &str| {
         let is_word = word.chars().all(|c| c.is_ascii_lowercase() || "_-".contains(c));
@@ -141,8 +142,11 @@ fn has_keywords(address: &str) -> bool {
     address.split_once('=').is_some_and(|(first, _)| is_keyword(first.trim()))
 }
 
-/// Adds where the service leads, unless a released program has accepted these keywords without that.
-/// The printed address then names the store itself, and means the same to every release.
+/// Fills in the host, port, database, user and `options` from libpq's service file. The printed
+/// address then names the store directly, and means the same to every release.
+///
+/// For compatibility, adds nothing if the first keyword is one that earlier releases accepted,
+/// because they connected without reading the service file.
 fn with_service(mut pairs: Vec<(&str, String)>) -> Vec<(&str, String)> {
     if pairs.first().is_some_and(|(first, _)| FIRST_KEYWORDS.contains(first)) {
         return pairs;
@@ -201,6 +205,7 @@ fn keywords(address: &str) -> Result<Vec<(&str, String)>, String> {
     Ok(pairs)
 }
 
+/// Builds a `postgres://` URL from libpq's keywords and values.
 fn of_keywords(pairs: &[(&str, String)]) -> String {
     let value =
         |name| pairs.iter().rfind(|(keyword, _)| *keyword == name).map_or("", |(_, value)| value);

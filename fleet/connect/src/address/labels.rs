@@ -7,7 +7,7 @@ use crate::kind::{Kind, SYNONYMS};
 use crate::parts::with_port;
 
 impl Address {
-    /// Like `shown`, and with the prefix unless it is the default.
+    /// Returns `shown`, plus the `idgen=` option unless the prefix is the default.
     #[must_use]
     pub fn place(&self) -> String {
         with_options(&self.shown, self.prefix_option().as_deref())
@@ -22,7 +22,8 @@ impl Address {
         with_options(&self.bare, theirs.chain(self.prefix_option().as_deref()))
     }
 
-    /// The [label](Self::label), and then the labels of the other spellings of the same place.
+    /// Returns the [label](Self::label), followed by the labels of equivalent addresses. For
+    /// example, `valkey://cache` and `redis://cache:6379/0` name the same store.
     #[must_use]
     pub fn labels(&self) -> Vec<String> {
         let label = self.label();

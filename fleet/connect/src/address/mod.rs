@@ -1,4 +1,15 @@
-//! The parsed address of a server. It keeps its password out of messages.
+//! Parses a server's address (its connection string), and keeps the password out of messages.
+//!
+//! An address mixes idgen's options with those of the client library, and may contain a password.
+//! `Address` therefore keeps several forms of it. For
+//! `postgres://me:secret@db/shop?sslmode=require&idgen=ids`:
+//!
+//! - `text` is the whole URL;
+//! - `url`, for the client library, is `postgres://me:secret@db/shop?sslmode=require`;
+//! - `shown`, for messages, is `postgres://me@db/shop?sslmode=require`;
+//! - `bare`, for labels, is `postgres://db/shop`.
+//!
+//! "Our" options are those that idgen reads itself, and `theirs` are the client library's.
 
 mod labels;
 
@@ -35,21 +46,27 @@ pub struct Address {
     text: String,
     /// The address for the client library: without our options.
     url: String,
+    /// `url` without passwords, for messages.
     shown: String,
     /// `shown` without its user and its options.
     bare: String,
     /// Each password, both as it is written and decoded.
     passwords: Vec<String>,
+    /// The prefix of idgen's table and key names, from the `idgen=` option.
     prefix: String,
-    /// The options, sorted by what reads them.
+    /// The options, grouped by whether idgen or the client library reads them.
     pub options: Options,
-    /// The variables that applied when the address was read. Other threads connect later.
+    /// The environment variables at the time of parsing. They are saved because the connection is
+    /// opened later, on other threads.
     pub environment: Environment,
-    /// Whether it names idgen's own records, and not an app's data.
+    /// Whether this is the address of a store (idgen's own records), as opposed to an app's data.
     is_store: bool,
+    /// The client library's settings, from the address, the service file and the environment.
     pub(crate) settings: Settings,
+    /// The resolved TLS settings.
     pub(crate) protection: Protection,
-    /// Empty unless the server is PostgreSQL, MariaDB or MySQL.
+    /// The servers, database and login to connect with. Empty unless the server is PostgreSQL,
+    /// MariaDB or MySQL.
     pub(crate) target: Target,
     warnings: Vec<Warning>,
 }
@@ -67,8 +84,8 @@ impl Address {
         Ok(address)
     }
 
-    /// Parses the address of an app's own data, for a takeover or a migration. It follows the
-    /// options with which the app selects a schema or a database.
+    /// Parses the address of an app's own data, for a takeover or a migration. Unlike `read`, it
+    /// honours the options with which the app selects a schema or a database, such as `schema=`.
     ///
     /// # Errors
     /// If an option is invalid, would leave the connection less protected than it says, or selects
@@ -92,6 +109,7 @@ impl Address {
         Ok(address)
     }
 
+    /// Parses an address that `spelling::url` has already converted to a URL.
     fn of_url(text: &str, is_store: bool) -> Result<Self, String> {
         let (path, query) = text.split_once('?').unwrap_or((text, ""));
         let scheme = path.split(':').next().unwrap_or_default();
@@ -100,6 +118,8 @@ impl Address {
 
         let mut passwords = passwords(text);
         let (mut options, foreign) = Options::read(scheme, query, &passwords)?;
+
+        // Resolve the TLS settings, which also depend on the environment and the service file.
         let environment = Environment::current();
         let settings = Settings::gather(kind, foreign.settings, &environment);
 
@@ -112,11 +132,13 @@ impl Address {
             options.raise_mode(kind, level);
         }
 
+        // Insert the password from `password-file`, and add it to those that messages must hide.
         let with_password =
             options.password_file.as_deref().map(|file| with_password(path, file)).transpose()?;
         let path = with_password.as_deref().unwrap_or(path);
         passwords.extend(with_password.iter().flat_map(|path| self::passwords(path)));
 
+        // Build the forms that are safe to display.
         let with_user = without_password(path);
         let bare = match (with_user.split_once("://"), with_user.rsplit_once('@')) {
             (Some((scheme, _)), Some((_, host))) if scheme != "sqlite" => {
@@ -149,6 +171,8 @@ impl Address {
         address.prefixed(address.options.prefix.as_deref().unwrap_or(PREFIX))
     }
 
+    /// Sets `target` for PostgreSQL and MySQL, and validates the ports for Redis. Adds warnings
+    /// about parts of the address that may not select the server or database that the user expects.
     fn find_target(&mut self) -> Result<(), String> {
         match self.kind() {
             Some(kind @ (Kind::Postgres | Kind::MySql)) if self.url.contains("://") => {
@@ -181,14 +205,14 @@ impl Address {
         Ok(())
     }
 
-    /// What the owner of the address should know: parts that have no effect, and parts that other
-    /// clients read differently. No warning shows a value.
+    /// Returns warnings about parts of the address that have no effect, or that other clients
+    /// interpret differently. No warning includes an option's value.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
         self.all_warnings().map(|warning| warning.to_string()).collect()
     }
 
-    /// Like [`warnings`](Self::warnings), with the fact and the advice of each warning apart.
+    /// Like [`warnings`](Self::warnings), but returns each problem and its advice separately.
     #[doc(hidden)]
     #[must_use]
     pub fn warnings_with_advice(&self) -> Vec<(String, Option<String>)> {
@@ -236,8 +260,8 @@ impl Address {
         Ok(Self { prefix: prefix.into(), ..self.clone() })
     }
 
-    /// The same address with the password that its file has now. If the file cannot be read, as
-    /// while it is replaced, the password stays.
+    /// Returns a copy with the current password from `password-file`. If the file cannot be read,
+    /// for example while it is being replaced, the copy keeps the old password.
     #[must_use]
     pub fn reread(&self) -> Self {
         if self.options.password_file.is_none() {
@@ -248,7 +272,8 @@ impl Address {
         self.environment.apply(read).unwrap_or_else(|_| self.clone())
     }
 
-    /// The password and the present contents of the certificates' files, to compare them later.
+    /// Returns the current contents of the TLS files, and the URL with its password. A caller can
+    /// compare two results to detect that credentials were rotated.
     #[must_use]
     pub fn secrets(&self) -> Vec<Vec<u8>> {
         let paths =
@@ -278,8 +303,8 @@ impl Address {
             .or_else(|| search_path::split(&self.target.arguments).0)
     }
 
-    /// Whether the [search path](Self::search_path) follows a `#`, at which the earliest releases
-    /// stopped reading.
+    /// Returns whether the [search path](Self::search_path) comes after a `#` in the address. The
+    /// earliest releases of idgen stopped parsing at the `#`, so they did not see it.
     #[doc(hidden)]
     #[must_use]
     pub fn is_schema_cut_off(&self) -> bool {
@@ -309,7 +334,7 @@ impl Address {
         address
     }
 
-    /// The same address, whose connections send no [search path](Self::search_path).
+    /// Returns a copy whose connections send no [search path](Self::search_path).
     #[must_use]
     pub fn without_schema(&self) -> Self {
         let (_, theirs) = search_path::split(&self.options.theirs);
@@ -385,12 +410,12 @@ impl fmt::Debug for Address {
     }
 }
 
-/// Puts the password from a file into an address without options.
+/// Inserts the password from `file` into `address`, which is the part of a URL before the `?`.
 fn with_password(address: &str, file: &str) -> Result<String, String> {
     let file = decoded(file);
     let text = saved::read_text(&file)
         .map_err(|error| format!("password-file is {file}, which cannot be read: {error}"))?;
-    // Editors and `echo` add these.
+    // Editors and `echo` add a trailing newline, which is not part of the password.
     let password = text.trim_end_matches(['\r', '\n']);
     if password.is_empty() {
         return Err(format!("password-file is {file}, which is empty"));

@@ -41,12 +41,14 @@ fn verifier(protection: &Protection) -> Result<Verifier, Fault> {
         lists.extend(revocations(path)?);
     }
 
-    // The system's authorities sign a certificate for any owner of a domain.
+    // The system's CAs sign a certificate for any domain owner, so with them the chain alone proves
+    // nothing, and the host name must be checked too.
     let checks_name = protection.level == Level::VerifiedName || protection.authority.is_none();
     Verifier::new(authorities, lists, checks_name)
 }
 
-/// The lists in a file, or in those files of a folder that `openssl rehash` has named, as `1a2b.r0`.
+/// Reads the certificate revocation lists from a file or a folder. In a folder, reads only the
+/// files that `openssl rehash` has named, such as `1a2b.r0`.
 fn revocations(path: &Path) -> Result<Vec<CertificateRevocationListDer<'static>>, Fault> {
     let is_list = |file: &PathBuf| {
         let number = file.extension().and_then(|suffix| suffix.to_str()?.strip_prefix('r'));

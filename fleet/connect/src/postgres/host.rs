@@ -18,14 +18,15 @@ use crate::{Fault, failure, pem};
 /// The codes with which PostgreSQL and PgBouncer reject a password.
 const WRONG_PASSWORD: [&str; 2] = ["28P01", "08P01"];
 
+/// The connection settings for one PostgreSQL server.
 pub(super) struct Host {
-    /// All but the password and the files for TLS.
+    /// All settings except the password and the TLS files.
     options: PgConnectOptions,
     /// The name that the certificate must have.
     name: String,
     protection: Protection,
     passwords: Vec<String>,
-    /// Each new connection reads these, if the address has no password.
+    /// The password files. If the address has no password, each new connection reads them.
     passfiles: Vec<PathBuf>,
 }
 
@@ -82,7 +83,8 @@ impl Host {
         format!("{}:{}", self.options.get_host(), self.options.get_port())
     }
 
-    /// Tries each reading of the password. Nearly every address has only one.
+    /// Connects, trying each candidate password in turn. Usually there is only one, but a password
+    /// with a character such as `#` or a backslash can be parsed in two ways.
     pub(super) async fn connect(
         &self,
         application_name: Option<&str>,
@@ -133,15 +135,17 @@ impl Host {
         passwords
     }
 
-    /// Whether sqlx has no setting for a part of the protection.
+    /// Returns whether the TLS settings need something that sqlx cannot be configured to do.
     fn exceeds_driver(&self, options: &PgConnectOptions) -> bool {
         let Protection { level, revocations, needs_tls_1_3, .. } = &self.protection;
         let has_other_name = *level >= Level::VerifiedAuthority && self.name != options.get_host();
         has_other_name || *needs_tls_1_3 || !revocations.is_empty()
     }
 
-    /// sqlx reads fewer forms of a client's files than libpq. It also fails on the files that the
-    /// process's variables name, even where libpq ignores them.
+    /// Returns whether a client certificate is configured for a connection that starts with TLS.
+    ///
+    /// Such a connection needs the tunnel, because sqlx reads fewer certificate and key formats
+    /// than libpq. sqlx also fails on files named by environment variables that libpq would ignore.
     #[cfg(feature = "tls")]
     fn involves_own_certificate(&self) -> bool {
         let is_set = |name| std::env::var_os(name).is_some();
@@ -153,7 +157,7 @@ impl Host {
     #[cfg(feature = "tls")]
     async fn open(&self, options: PgConnectOptions) -> sqlx::Result<PgConnection> {
         let relayed = || super::tunnel::connect(&options, &self.name, &self.protection);
-        // sqlx trusts the system's authorities beside a named one.
+        // Given a CA file, sqlx would trust the system's CAs too, so that case needs the tunnel.
         if self.exceeds_driver(&options)
             || self.protection.authority.is_some()
             || self.involves_own_certificate()

@@ -79,7 +79,8 @@ impl Connector {
 
         let mut failure = sqlx::Error::Protocol("each host is read-only".into());
         for _ in &self.hosts {
-            // Move on first, because the caller may give up on a host that hangs.
+            // Advance the index before connecting. If this host hangs and the caller cancels the
+            // attempt, the next attempt then starts with another host.
             let index = self.first.fetch_add(1, Ordering::Relaxed);
             let host = &self.hosts[index % self.hosts.len()];
             match tokio::time::timeout(NEXT_HOST_AFTER, connect_if_writable(host, name)).await {

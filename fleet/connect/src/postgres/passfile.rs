@@ -13,8 +13,8 @@ pub(super) struct Login<'a> {
     pub(super) user: &'a str,
 }
 
-/// The password of each file that has one. If it has a backslash, the first reading keeps that, as
-/// released programs did, and the second is libpq's.
+/// Returns two candidate passwords from each file that has a matching line. For compatibility, the
+/// first keeps any backslashes, as earlier releases did. The second is unescaped as in libpq.
 pub(super) fn passwords(files: &[PathBuf], login: &Login<'_>) -> Vec<String> {
     let texts =
         files.iter().filter(|file| is_private(file)).filter_map(|file| saved::read(file).ok());
@@ -55,7 +55,8 @@ fn field(text: &str) -> (String, Option<&str>) {
     (field, None)
 }
 
-/// libpq ignores a file that other users may access. Released programs did so only on Linux.
+/// Returns whether a password file may be used. libpq ignores a file that other users can access.
+/// For compatibility, idgen checks the permissions only on Linux, as earlier releases did.
 fn is_private(path: &Path) -> bool {
     std::fs::metadata(path).is_ok_and(|metadata| {
         #[cfg(target_os = "linux")]

@@ -23,7 +23,8 @@ const ASK_FOR_TLS: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 /// The longest startup message that the server accepts, in bytes.
 const LONGEST_STARTUP: u32 = 10_000;
 
-/// `name` is the one that the certificate must have. Each new connection reads the files for TLS.
+/// Connects through a loopback relay that handles TLS. `name` is the host name that the certificate
+/// must match. Each new connection reads the TLS files again.
 pub(super) async fn connect(
     options: &PgConnectOptions,
     name: &str,
@@ -44,8 +45,9 @@ pub(super) async fn connect(
     let name = ServerName::try_from(name.to_owned()).map_err(|error| Error::Tls(error.into()))?;
     let mut server = connector.connect(name, server).await?;
 
-    // Another user of this machine could connect first, and would have our client certificate.
-    // So sqlx shows a secret in its first message.
+    // Another local user could connect to the relay first, and would then be authenticated by our
+    // client certificate. To prevent that, sqlx sends a random secret in its startup message, as a
+    // prefix of the application name. The relay checks and removes it.
     let secret = format!("{:016x}", getrandom::u64().map_err(|error| Error::Tls(error.into()))?);
     let name = format!("{secret}{}", options.get_application_name().unwrap_or_default());
     let listener = TcpListener::bind("127.0.0.1:0").await?;

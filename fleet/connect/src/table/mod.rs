@@ -32,14 +32,17 @@ pub(crate) enum Effect {
     Arguments,
     /// A setting of the driver, which neither selects nor protects anything.
     Driver,
-    /// A part of the address of Redis' socket.
+    /// The database or login in the address of a Redis Unix socket.
     OfSocket,
     /// A login, which counts only if the address has none before its host.
     Login,
     /// Where an app keeps its own data.
     AppData,
+    /// The path of libpq's password file.
     Passfile,
+    /// The name of a section in libpq's service file.
     Service,
+    /// The TLS mode, such as `sslmode`.
     Mode,
     /// Turns TLS on, or names a mode.
     Switch,
@@ -48,13 +51,15 @@ pub(crate) enum Effect {
     ChannelBinding,
     /// Whether Redis' clients check the certificate.
     Verification,
+    /// The file with the trusted CA certificates.
     Authority,
-    /// Authorities in a form that idgen cannot read.
+    /// CA certificates in a form that idgen cannot read, such as a Java trust store.
     OtherAuthority,
     Certificate,
     Key,
     RevocationFile,
     RevocationFolder,
+    /// The minimum TLS version, or a list of the accepted versions.
     OldestVersion,
     Ciphers,
     /// The key with which MySQL's clients encrypt a password on a connection without TLS.
@@ -65,19 +70,26 @@ pub(crate) enum Effect {
     Unsupported(&'static str),
     /// idgen always needs a server that accepts writes. The listed values agree with that.
     Role(&'static str),
-    /// idgen does not follow it, although it can select another server or other data.
+    /// Ignored with a warning, because in other clients it can select another server or other data.
     Unread,
+    /// Ignored without a warning.
     Harmless,
 }
 
-/// How well a connection is protected, from the least to the most.
+/// How well a connection is protected. Levels are compared, so the variants must stay in order from
+/// the weakest to the strongest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Level {
+    /// Plain text.
     Off,
+    /// TLS is optional.
     #[default]
     Preferred,
+    /// TLS is required, but any certificate is accepted.
     Encrypted,
+    /// A trusted CA must have signed the server's certificate.
     VerifiedAuthority,
+    /// The certificate must also match the host name.
     VerifiedName,
 }
 
@@ -93,7 +105,7 @@ impl Row {
         }
     }
 
-    /// The row of an option. Case and punctuation count only where they tell two rows apart.
+    /// Finds the row of an option. An exact match wins; otherwise case and punctuation are ignored.
     pub(crate) fn find(kind: Option<Kind>, name: &str) -> Option<&'static Self> {
         let word = letters(&decoded(name));
         let is_similar = |row: &&Self| row.names().any(|known| letters(known) == word);

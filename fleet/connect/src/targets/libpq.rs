@@ -22,7 +22,7 @@ pub(super) fn target(reader: &Reader<'_>, escapes: Escapes) -> Result<Target, St
     let Parts { login, hosts, path } = Parts::of(&place);
     let path = if escapes == Escapes::Url { path.trim_start_matches('/') } else { path };
 
-    // With a login, a missing host has always meant TCP.
+    // For compatibility, a URL with a login but no host connects to localhost over TCP.
     let default_host = login.is_some().then(|| "localhost".to_owned());
     let (user, password) = login.unwrap_or_default();
     let (hosts, ports): (Vec<_>, Vec<_>) = hosts.split(',').map(host_and_port).unzip();

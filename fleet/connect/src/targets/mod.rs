@@ -1,9 +1,10 @@
-//! Where the address of a SQL server leads: to which server and database, and as which user.
+//! Resolves the address of a SQL server to its *target*: the server, the database and the user.
 //!
-//! libpq and the parser of released programs read some addresses differently. A fleet whose old and
-//! new processes used two stores would repeat ids.
+//! libpq and earlier releases of idgen parse some addresses differently, such as those with a `#`.
+//! If an upgrade changed a store's target, the old and new processes of a fleet would use two
+//! stores, and generate duplicate ids.
 //!
-//! Invariant: if a released program could use the address of a store, it leads where it led then.
+//! Invariant: if an earlier release could connect with a store's address, the target is unchanged.
 
 mod libpq;
 mod released;
@@ -27,7 +28,7 @@ pub(crate) struct Target {
     pub(crate) socket: Option<String>,
     pub(crate) database: Option<String>,
     pub(crate) user: Option<String>,
-    /// The readings of the password, in the order in which to try them.
+    /// The candidate passwords, one for each way to parse the address, in the order to try them.
     pub(crate) passwords: Vec<String>,
     /// The options that hold the server's arguments, as they stand in a URL.
     pub(crate) arguments: Vec<String>,
@@ -38,7 +39,7 @@ pub(crate) struct Target {
 pub(crate) struct Server {
     /// The name that the certificate must have.
     pub(crate) host: Option<String>,
-    /// Replaces the search for the host's address.
+    /// The IP address from `hostaddr`, which replaces the DNS lookup of `host`.
     pub(crate) address: Option<IpAddr>,
     pub(crate) port: u16,
 }
@@ -60,8 +61,11 @@ pub(crate) struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    /// Returns the target, and a warning if the server's own client or a release would go elsewhere.
+    /// Returns the target, and a warning if the server's own client or an earlier release of idgen
+    /// would connect to a different one.
     pub(crate) fn target(&self, is_store: bool) -> Result<(Target, Option<Warning>), String> {
+        // Use the target of earlier releases if they could connect, and otherwise libpq's. An app's
+        // PostgreSQL address prefers libpq's. MySQL has no fallback.
         let released = released::target(self);
         let mut target = match (&released, libpq::target(self, Escapes::Url)) {
             (None, _) if self.kind == Kind::MySql => {
@@ -75,6 +79,7 @@ impl Reader<'_> {
             (None, target) => target?,
         };
 
+        // Compare with what libpq itself would do. It takes `#` and `+` literally.
         let Ok(theirs) = libpq::target(self, Escapes::Libpq) else { return Ok((target, None)) };
         if let Some(part) = target.difference(&theirs) {
             let fact = format!(
@@ -89,6 +94,8 @@ impl Reader<'_> {
         target.passwords.extend(theirs.passwords);
         target.passwords.dedup();
 
+        // Warn if earlier releases used another target, unless the address names a service, which
+        // they did not support.
         let names_service =
             self.settings.with(Effect::Service).any(|setting| setting.origin == Origin::Address);
         let moved = match released {

@@ -1,7 +1,7 @@
-//! Reads a target as released programs did, which gave the URL's text to sqlx 0.8.
+//! Resolves a target exactly as earlier releases of idgen did, which passed the URL to sqlx 0.8.
 //!
-//! They stop at the first `#`, and know no service. The last of `host` and `hostaddr` counts, and a
-//! socket beats both.
+//! Those releases stop parsing at the first `#`, and do not read the service file. Of `host` and
+//! `hostaddr`, the last one wins, and a socket overrides both.
 
 use url::Url;
 
@@ -11,7 +11,7 @@ use crate::home::variable;
 use crate::kind::Kind;
 use crate::parts::{Parts, host_and_port};
 
-/// Returns `None` if no released program could connect with this address.
+/// Returns `None` if no earlier release could connect with this address.
 pub(super) fn target(reader: &Reader<'_>) -> Option<Target> {
     let (place, query) = reader.url.split_once('?').unwrap_or((reader.url, ""));
     let (_, rest) = place.split_once("://")?;
@@ -66,10 +66,12 @@ fn without_server(reader: &Reader<'_>, url: &Url) -> Target {
     }
 }
 
-/// `has_stand_in` says that the address itself has no host before its path.
+/// Resolves one PostgreSQL server. `has_stand_in` means that the address has no host, and that
+/// `url` contains `localhost` only as a placeholder.
 fn postgres_server(reader: &Reader<'_>, url: &Url, has_stand_in: bool) -> Option<Server> {
     let of_variable = variable(reader.environment, "PGHOST");
-    // A package's own PGHOST replaced the stand-in, and that of the process did not.
+    // In earlier releases, a PGHOST supplied by a language package replaced the placeholder, but
+    // one from the process's environment did not.
     let of_package =
         of_variable.clone().filter(|host| std::env::var("PGHOST").as_ref() != Ok(host));
 

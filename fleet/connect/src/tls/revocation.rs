@@ -1,6 +1,7 @@
 //! Prepares certificate revocation lists, so that rustls comes to the same verdict as OpenSSL.
 //!
-//! rustls reads only the first list of an issuer, and holds no trusted certificate against any list.
+//! rustls reads only the first list of each issuer, and never checks whether a trusted certificate
+//! is itself revoked.
 
 use rustls::CertificateError;
 use rustls::crypto::WebPkiSupportedAlgorithms;
@@ -32,11 +33,14 @@ pub(super) fn newest(
             None => extension(&list, rfc5280::ID_CE_AUTHORITY_KEY_IDENTIFIER),
         };
         let part = extension(&list, rfc5280::ID_CE_ISSUING_DISTRIBUTION_POINT);
-        // In DER, a greater number has greater bytes.
+        // The DER encodings of these numbers sort in numeric order, so they need no decoding.
         let number = extension(&list, rfc5280::ID_CE_CRL_NUMBER);
 
         let list = list.tbs_cert_list;
         let period = seconds(list.this_update)..list.next_update.map_or(u64::MAX, seconds);
+
+        // Lists with the same scope replace each other. They are ranked by whether they are valid
+        // now, then by their issue date, and then by their number.
         let scope = (list.issuer, signer, key, part);
         Some((scope, (period.contains(&now.as_secs()), period.start, number)))
     };
@@ -66,6 +70,7 @@ pub(super) fn revoked_authorities(
     };
     let mut revoked: Vec<_> = (0..all.len()).filter(|&at| is_named(&all[at])).collect();
 
+    // Propagate each revocation down the chain, until no more certificates are affected.
     while let Some(orphan) = (0..all.len()).filter(|at| !revoked.contains(at)).find(|&at| {
         let mut issuers =
             (0..all.len()).filter(|&issuer| all[at].is_issued_by(&all[issuer])).peekable();

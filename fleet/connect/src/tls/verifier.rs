@@ -35,8 +35,8 @@ pub struct Authorities {
 /// Decides whether a server may be trusted.
 #[derive(Debug)]
 pub struct Verifier {
-    /// Without it, any server is accepted. A signature would then prove nothing, because any key
-    /// would do.
+    /// `None` accepts any server. Handshake signatures are then not checked either, because any key
+    /// would be accepted.
     trust: Option<Trust>,
     algorithms: WebPkiSupportedAlgorithms,
 }
@@ -130,7 +130,8 @@ impl Verifier {
 }
 
 impl Trust {
-    /// Checks all but the name of a server's certificate that is an authority itself.
+    /// Checks a server certificate that is itself a CA certificate. The caller checks the host
+    /// name.
     fn check_listed(
         &self,
         (der, own): (&CertificateDer<'_>, &Certificate),
@@ -158,8 +159,10 @@ impl Trust {
         Ok(())
     }
 
-    /// Public authorities do not vouch for a common name, and rustls holds none against the
-    /// constraints of an authority.
+    /// Returns whether the host name may be matched against a certificate's common name (CN).
+    ///
+    /// This needs the user's own CA file, because public CAs do not vouch for the CN. No CA may
+    /// have name constraints either, because rustls does not apply them to the CN.
     fn trusts_common_names(&self, others: &[CertificateDer<'_>]) -> bool {
         let is_free = |der: &CertificateDer<'_>| {
             Certificate::parse(der).is_some_and(|certificate| !certificate.constrains_names())
@@ -189,7 +192,8 @@ impl ServerCertVerifier for Verifier {
         let offered = [others, &trust.revoked].concat();
         let parsed = Certificate::parse(der);
         let verdict = match &parsed {
-            // Any server could show such a certificate, so it is no reason to skip the check.
+            // A version 1 certificate cannot be verified. Reject it, because otherwise any server
+            // could bypass verification by presenting one.
             Some(own) if own.has_version_1() => Err(refusal(format!(
                 "the server's certificate has X.509 version 1, so idgen cannot check it against \
                  {}; issue one with a subjectAltName, or encrypt without verification and without \
@@ -206,7 +210,8 @@ impl ServerCertVerifier for Verifier {
             .is_some_and(|certificate| certificate.has_only_common_name(name))
             && trust.trusts_common_names(others);
         match verdict {
-            // Both ways check the name last.
+            // Both verification paths check the name last, so this error means that all other
+            // checks have passed.
             Err(Error::InvalidCertificate(
                 CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
             )) if !trust.checks_name || has_common_name => Ok(ServerCertVerified::assertion()),

@@ -1,4 +1,5 @@
-//! What runs in each process that holds a node id. It knows stores only by their traits.
+//! The client side of a lease: acquires a node id, and renews its windows while the process runs.
+//! This code uses stores only through the `Store` and `Hold` traits.
 
 mod counter_limit;
 mod exit;

@@ -1,7 +1,7 @@
-//! The locks of a lease.
+//! Mutex helpers for a lease's state.
 //!
-//! Architecture invariant: all data behind these locks belongs to one process, and so lies in a
-//! [`PerProcess`].
+//! Architecture invariant: all data behind these locks is stored in a [`PerProcess`]. A forked
+//! child could otherwise inherit a mutex that another thread had locked, and block on it forever.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -3,9 +3,10 @@
 //! A Lamport clock has a counter instead of a time. When it *observes* another process's id, its own
 //! counter jumps past that id's.
 //!
-//! A store that has lost its records goes on at the microseconds since 1970, plus the longest window.
-//! A counter far beyond that would be unsafe in a folder, and would stall the clock on a server. So the
-//! clock accepts such a counter only if the store has granted it already.
+//! If a store loses its records, it restarts such counters at the number of microseconds since
+//! 1970, plus the longest window. That is safe only if no counter was ever higher. Observing a huge
+//! counter from a faulty peer would break that rule in a folder, and would stall the clock on a
+//! server. So the clock accepts a higher counter only if the store has already granted it.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -36,7 +37,7 @@ impl CounterLimit {
         }
     }
 
-    /// The first counter that needs a request to the store.
+    /// Returns the limit below which counters can be accepted without asking the store.
     pub(crate) fn known(&self) -> u64 {
         let by_clock = match self.limit_offset.load(Ordering::Relaxed) {
             0 => 0,

@@ -31,7 +31,8 @@ impl ExitFlag {
         IS_EXITING.set(true);
         restart_grace_period();
 
-        // With the fence in `delay_failure`: a call that has seen the lease closed also sees the flag.
+        // This pairs with the fence in `delay_failure`, so that a call that has seen the lease
+        // closed also sees the flag.
         self.0.store(true, Ordering::Release);
         fence(Ordering::Release);
         close();

@@ -178,8 +178,8 @@ impl<G: ErasedGenerator> Generators<G> {
 
 /// Adds advice to an error, if a vote has brought a layout that the lease's settings do not fit.
 ///
-/// A vote that opens today checks that. But an earlier release has committed such votes while no process
-/// ran, and afterwards every start with the old settings fails.
+/// `Vote::open` rejects such a layout. But earlier releases could commit one while no process was
+/// running to object, and every process with the old settings then fails to start.
 fn with_advice_after_vote(lease: &Lease, error: LeaseError) -> LeaseError {
     let has_followed_vote = lease.changes_followed > 0;
     if !has_followed_vote {

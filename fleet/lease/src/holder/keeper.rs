@@ -152,6 +152,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
             Phase::Awake | Phase::Waking => node.renew(lease, &self.generators),
         };
 
+        // The order of the error arms matters: `is_lost` is also true for `Reassigned`, which must
+        // not be reported as a loss.
         match outcome.map_err(Arc::new) {
             Ok(None) => self.report_healthy(),
             Ok(Some(window)) => {

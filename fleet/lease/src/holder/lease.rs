@@ -85,12 +85,13 @@ pub struct Lease {
     pub(crate) is_quiet: bool,
     /// How many changes of configuration the lease has followed.
     pub(crate) changes_followed: u32,
-    /// Whether the generator's layout is compiled in, so that it can follow to no other.
+    /// Whether the generator's layout is compiled in, so that it cannot switch to a voted one.
     pub(crate) has_static_layout: bool,
 }
 
 impl Lease {
-    /// A start that waits longer says so. With the default window, a new server waits 12 s.
+    /// If starting a lease has to wait longer than this, the lease prints a warning. The limit is
+    /// above the 12 s that a new server waits with the default window.
     #[doc(hidden)]
     pub const LONG_WAIT: Duration = Duration::from_secs(15);
 
@@ -197,8 +198,9 @@ impl Lease {
         self
     }
 
-    /// Takes no node id of the store's reserve, so ids stop with the usual window if the store is
-    /// away. Use this in a batch job: a killed process blocks that node id as long as the reserve lasts.
+    /// Takes no node id from the store's reserve. If the store becomes unreachable, id generation
+    /// then stops when the current window ends. Use this in a batch job, because a killed process
+    /// blocks its reserve node id until the reserve's long window has ended.
     pub fn without_reserve(mut self) -> Self {
         self.takes_reserve = false;
         self
@@ -304,7 +306,8 @@ impl Lease {
         }
     }
 
-    /// The lease in a new configuration, or why the process cannot have it.
+    /// Returns a copy of the lease for the configuration `new`, or the reason why this process
+    /// cannot switch to it.
     pub(crate) fn for_configuration(&self, new: &Configuration) -> Result<Self, String> {
         let mut lease = Self {
             realm: new.realm(&self.realm),

@@ -70,6 +70,7 @@ pub(crate) struct LeasedNode {
     jumped_to: AtomicU64,
     /// How often an idle lease must contact the store: see [`rest_period`](Hold::rest_period).
     pub(crate) rest_period: Option<Duration>,
+    /// How long the keeper thread may wait between two calls of `Hold::keep`.
     pub(crate) keep_period: Duration,
     /// The number of ticks to reserve at a time. Synchronised like `end`.
     interval: AtomicU64,

@@ -23,7 +23,8 @@ use crate::{Block, Hold, Lease, LeaseError, ReserveHealth, ReserveStore, StoreEr
 /// A usual window is as long as this many slices.
 const SLICES_PER_WINDOW: u64 = 100;
 
-/// The order of the locks is `renewal`, the switch, `long_window`.
+/// One process's use of the reserve. Locks are taken in this order: `renewal`, the switch,
+/// `long_window`.
 #[derive(Default)]
 pub(crate) struct Reserve {
     /// Held during calls to the store, so callers never lock it.
@@ -55,6 +56,7 @@ pub(crate) enum FirstAttempt {
     Delayed,
 }
 
+/// The state that the keeper thread needs to extend the long window.
 #[derive(Default)]
 struct Renewal {
     hold: Option<Box<dyn Hold>>,

@@ -5,8 +5,8 @@
 //! its window and to note its first unused tick. The *era* is a number that changes in a fork and
 //! in a restored snapshot. A *position* is a tick and a sequence number, packed into one integer.
 //!
-//! A fork, a restored snapshot, a lost node id, the reserve and a vote all end in
-//! [`SwitchGuard::open`].
+//! A lease changes generators after a fork, a restored snapshot, a lost node id or a vote, and when
+//! it falls back to its reserve. All these cases go through [`SwitchGuard::open`].
 //!
 //! **Invariant:** only the current line has a window. It is sealed before the next one opens, at a
 //! tick that no line of the configuration has used. So ids stay in order.

@@ -263,7 +263,10 @@ impl Configuration {
     }
 }
 
-/// How far a [`Change`] has come.
+/// The progress of a [`Change`].
+///
+/// The order of the variants matters. If two copies of a proposal differ, as after a failover, the
+/// one with the later variant wins. So an abort overrides a commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
@@ -272,7 +275,7 @@ pub enum Stage {
     Voting,
     /// The old namespace grants nothing past the fence. An operator can still abort.
     Committed,
-    /// The old namespace goes on.
+    /// The change was cancelled, and the old namespace stays in use.
     Aborted,
     /// The new namespace grants windows, so the change cannot be aborted.
     Final,
@@ -309,8 +312,9 @@ impl Change {
         self.restored != 0
     }
 
-    /// Orders the states of a namespace's changes in time. A final change outranks all others: if
-    /// a store has forgotten it, its windows are still in use.
+    /// Returns a sort key that decides which of two records of a namespace's change is newer. It
+    /// compares the proposals' serial numbers, and then their stages. A final change outranks all
+    /// others, because its windows are in use even if a store has forgotten it.
     pub(crate) fn rank(&self) -> (bool, u64, Stage) {
         (self.stage == Stage::Final, self.serial, self.stage)
     }

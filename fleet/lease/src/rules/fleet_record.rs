@@ -22,7 +22,7 @@ use super::nodes::Nodes;
 use super::reserve::{Recorded, Reserve, Stage};
 use crate::{Remedy, StoreError};
 
-/// The format number of a namespace that every released program can use.
+/// The format number of a namespace that every release of idgen can use.
 pub(crate) const PLAIN: u64 = 1;
 
 /// The format number of a namespace whose users must obey the [`Fleet`] record. Releases that do

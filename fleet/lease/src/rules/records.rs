@@ -31,8 +31,8 @@ pub(crate) const TRIES: u32 = 20;
 
 /// The records of a store, for operations on the whole fleet. A folder and a server have them.
 ///
-/// Beside its namespaces a store keeps *notes*: lines of up to 255 bytes under a short key of
-/// lower-case letters, digits and `-`. Released programs that know no notes never see them.
+/// Besides its namespaces, a store keeps *notes*: lines of up to 255 bytes under a short key of
+/// lower-case letters, digits and `-`. Earlier releases that do not support notes never see them.
 pub trait Records: Store + Changes {
     /// The folder's path, or the server's address without its password.
     fn place(&self) -> String;
@@ -99,7 +99,7 @@ pub trait Records: Store + Changes {
     /// The wall time of this machine.
     fn wall(&self) -> UnixTime;
 
-    /// A text that changes whenever the store may have lost writes.
+    /// Returns a string that changes whenever the store may have lost writes.
     ///
     /// # Errors
     /// If the store cannot be reached.
@@ -287,9 +287,10 @@ pub(crate) fn is_address_for_other_place(store: &dyn Records) -> bool {
 
 /// Fails if the store is not that of the fleet in its address.
 ///
-/// A store without an identity was either emptied, or the address has a wrong host or database. In
-/// the second case, a second set of records would grant the same node ids. The store cannot tell
-/// which it is, so the address's checksum decides.
+/// If the store has no fleet id, either it was emptied, or the address has the wrong host or
+/// database. In the second case, using it would create a second set of records that grants the same
+/// node ids. The store looks the same in both cases, so the `place=` checksum in the address
+/// decides.
 pub(crate) fn check_id(store: &dyn Records, fleet: &Fleet) -> Result<(), StoreError> {
     match (fleet.id, store.pinned()) {
         (None, Some(id)) if is_address_for_other_place(store) => {

@@ -1,4 +1,4 @@
-//! What can be done about an error, as values.
+//! The fixes that errors suggest, as values that a program can match on or format as a command.
 
 use super::nodes::Nodes;
 use super::reserve::Reserve;

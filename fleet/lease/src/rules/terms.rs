@@ -1,5 +1,16 @@
-//! The settings on which a fleet must agree, its *terms*, and how those of an address differ from
-//! those of its store.
+//! Compares the fleet-wide settings in a store's address with those that the store has recorded.
+//!
+//! All processes that share a store must agree on a few settings, which the code calls *terms*.
+//! (They are unrelated to a holder's term, which counts the holders of a node id.) Each is an
+//! option in the address:
+//!
+//! - `fleet=`: the fleet's random id;
+//! - `nodes=` or `datacenter=`: the range of node ids that the store grants;
+//! - `outage=` and `reserve=`: the node ids that are set aside for outages of the store;
+//! - `window=`: how far ahead of the clock a process may reserve ticks.
+//!
+//! The address repeats them because the store can lose its data. For example, an emptied store that
+//! had forgotten `nodes=0-511` would grant node ids that belong to another store.
 
 use core::time::Duration;
 
@@ -10,20 +21,22 @@ use super::reserve::Reserve;
 use crate::Remedy;
 use crate::text::shell::with_options;
 
-/// What all processes of a fleet must agree on. The store has a copy, and so has each address,
-/// because an emptied store learns the terms back from its clients. `None` is a term left unnamed.
+/// The settings on which all processes of a fleet must agree. The store records them, and each
+/// address repeats them, so that they can be restored if the store loses its data. A field is
+/// `None` if the setting is not specified.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FleetTerms {
-    /// The identity.
+    /// The fleet's random id.
     pub id: Option<FleetId>,
-    /// The range of node ids.
+    /// The range of node ids that the store grants.
     pub nodes: Option<Nodes>,
-    /// The reserve.
+    /// The node ids that are set aside for outages of the store.
     pub reserve: Option<Reserve>,
-    /// No namespace has a longer window.
+    /// An upper bound on the window length of every namespace.
     pub window: Option<Duration>,
-    /// The checksum of the place for which the address was printed.
+    /// A checksum of the store's location (host, database and prefix) when the address was printed.
+    /// It distinguishes a store that was emptied from an address that points to the wrong server.
     pub place: Option<u32>,
 }
 
@@ -38,24 +51,25 @@ pub enum Term {
     Window,
 }
 
-/// A term in which an address differs from its store.
+/// A setting in which an address differs from its store.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Difference {
-    /// The term.
+    /// The setting that differs.
     pub term: Term,
-    /// Whether the address contradicts the store. Otherwise it only leaves the term out.
+    /// `true` if the address specifies a different value, and `false` if it just omits the setting.
     pub is_conflict: bool,
-    /// What differs, in a sentence that goes on from the store's name.
+    /// A description of the difference, to be printed after the store's name. For example:
+    /// `has nodes=0-511, but the address says nodes=0-255`.
     pub fact: String,
-    /// What to do, in words.
+    /// The suggested fix, as text for the operator.
     pub advice: String,
-    /// What to do if the address is the fleet's present one.
+    /// The fix as a value. If a command can adapt the store to the address, this is that command.
     pub remedy: Remedy,
 }
 
 impl FleetTerms {
-    /// Adds the terms to an address that has none of them.
+    /// Appends these settings as options to `bare`, an address that has none of them.
     #[must_use]
     pub fn address(&self, bare: &str) -> String {
         // A reserve without a range implies `nodes=all`.
@@ -70,7 +84,8 @@ impl FleetTerms {
         with_options(bare, options.iter().flatten().map(String::as_str))
     }
 
-    /// Compares the terms of an address with those of its store. `flag` selects the store in commands.
+    /// Compares the settings of an address (`self`) with those of its store. `flag` is the
+    /// command-line flag that selects the store, such as `--store ADDRESS`, for suggested commands.
     #[must_use]
     pub fn differences(&self, store: &Self, flag: &str) -> Vec<Difference> {
         // A store without a range grants all node ids.
@@ -82,8 +97,9 @@ impl FleetTerms {
                 continue;
             }
 
-            // The store can lack only a reserve or an identity here. For a missing identity,
-            // `conflict` does not use this text.
+            // The store's range has a default, and a missing window never counts as a difference.
+            // So only its reserve or its fleet id can be missing here. For a missing fleet id,
+            // `conflict` writes its own message, and ignores this text.
             let stored = store.option(term).unwrap_or_else(|| "no reserve".into());
             differences.push(match self.option(term) {
                 Some(in_address) => self.conflict(&store, term, &in_address, &stored, flag),
@@ -99,13 +115,15 @@ impl FleetTerms {
         differences
     }
 
+    /// Returns whether the address (`self`) and the store disagree on one setting.
     fn differs_in(&self, term: Term, store: &Self) -> bool {
         match term {
             Term::Id => self.id != store.id,
             Term::Nodes => self.nodes.or(Some(Nodes::All)) != store.nodes,
             Term::Reserve => self.reserve != store.reserve,
-            // An emptied store takes the length of its wait from the address. So a longer window
-            // there is safe, and only a shorter one counts.
+            // After losing its data, a store waits for the window length in the address before it
+            // grants new windows. If that is shorter than the real windows, the wait ends too
+            // early, and ids can repeat. A longer one is safe, so it is no difference.
             Term::Window => {
                 let in_address = self.window.unwrap_or(Margins::default().longest_window);
                 store.window.is_some_and(|stored| in_address < stored)
@@ -128,7 +146,8 @@ impl FleetTerms {
             _ => format!("has {stored}, but the address says {in_address}"),
         };
 
-        // The command that adapts the store to the address, if there is one, with its introduction.
+        // The command that would change the store to match the address, if there is one, and the
+        // words that precede it in the advice.
         let command = match term {
             Term::Id if store.id.is_none() => {
                 Some((Remedy::Recover, "if the store has lost its data, run"))

@@ -1,9 +1,9 @@
 //! Decides whether a store may have lost writes. Leases, the reserve and sequences all act on this
 //! verdict, and `idgen store check` and `idgen store recover` report it.
 //!
-//! A server cannot tell a crash from a restore of its files. So the operator chooses with
-//! `durable=true` what a change of the server means. Only three things overrule that choice: a
-//! process that proves a loss, a recognised restore, and settings that are no longer safe.
+//! To a server, a crash and a restore of its files look the same. With `durable=true`, the operator
+//! declares that such a change loses no writes. Only three things override that: a process that
+//! proves a loss, a recognised restore, and server settings that are no longer safe.
 
 /// What a server shows about the time since a record was written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

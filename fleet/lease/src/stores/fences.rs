@@ -1,4 +1,5 @@
-//! Keeps the windows of a hold within the time of their configuration.
+//! Truncates a holder's windows at a configuration change, so that the old namespace issues ids
+//! only before the change, and the new namespace only from then on.
 //!
 //! A *fence* is the time at which a voted [change](crate::change) takes effect. A namespace can
 //! have two: one where it begins, and one where it ends. The store keeps them in *notes*, short

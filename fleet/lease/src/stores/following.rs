@@ -18,9 +18,9 @@ use crate::{Ask, Event, Hold, NodeState, Realm, Remedy, ReserveStore, Store, Sto
 
 /// A store that uses one store until the fleet has moved to the next, and follows it back too.
 ///
-/// It changes only if the next store has recorded the end of a move from the first. So a wrong next
-/// store does no harm. A holder keeps its node id through the move if it can, and finishes the
-/// window that it has.
+/// It switches only if the next store has recorded a completed move from the first, so configuring
+/// the wrong next store does no harm. A holder keeps its node id through the move if it can, and
+/// finishes its current window.
 #[derive(Clone, Debug)]
 pub struct Following(Arc<Stores>);
 
@@ -112,6 +112,8 @@ impl Following {
         let current_store = self.store(seen.in_use);
         let other_store = self.store(seen.in_use.other());
 
+        // The first matching arm wins. The last two apply only if the first store is in use and
+        // sealed.
         match self.has_arrived(seen) {
             Ok(true) => {
                 self.0.has_ever_moved.store(true, Ordering::Relaxed);

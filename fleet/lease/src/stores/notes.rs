@@ -1,4 +1,4 @@
-//! Reads and writes the notes of a change, and writes back those that the store has forgotten.
+//! Stores voted configuration changes, and writes them back if the store has lost them.
 //!
 //! A *note* is a short text that a store keeps under a key. A voted [change](crate::change) ends
 //! one namespace, and begins another. It is *recalled* if a process has rebuilt it from its
@@ -259,7 +259,7 @@ fn are_conflicting(one: &Change, other: &Change) -> bool {
     is_final_vote(one) && is_final_vote(other) && one.configuration != other.configuration
 }
 
-/// Reads the change that has begun this namespace, so that the process knows its configuration.
+/// Reads the change that created this namespace, so that the process knows its configuration.
 pub(crate) fn learn_origin(store: &dyn Records, namespace: Name) -> Result<(), StoreError> {
     if let Some(origin) = configuration(store, namespace)? {
         sync_change(store, origin.replaces)?;

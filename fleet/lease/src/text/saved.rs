@@ -1,10 +1,11 @@
-//! Reads the files with tokens, passwords and certificates as editors and shells save them.
+//! Reads token, password and certificate files in the encodings that editors and shells produce.
 //!
 //! Windows' editors begin a file with a byte-order mark, and its PowerShell writes UTF-16.
 
 use std::io;
 use std::path::Path;
 
+/// The Unicode byte-order mark.
 const MARK: char = '\u{feff}';
 
 /// Returns the content of a file. A text comes in UTF-8 and without byte-order marks. Other bytes,

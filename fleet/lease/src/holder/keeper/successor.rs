@@ -75,8 +75,8 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         period
     }
 
-    /// Whether more ids can come although the namespace ends at a fence. That is so if the lease can
-    /// switch to the new configuration, or if the fence is still ahead.
+    /// Returns whether id generation can continue although a voted change ends the namespace. It
+    /// can if the lease is able to switch to the new configuration, or if the fence is still ahead.
     pub(super) fn can_continue_despite_change(&self, lease: &Lease) -> bool {
         lease.ending_change().is_some_and(|Change { configuration, .. }| {
             lease.for_configuration(&configuration).is_ok()
@@ -148,7 +148,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         Ok(())
     }
 
-    /// Whether the lease can follow to this configuration, with the reason in either case.
+    /// Returns whether the lease can switch to the configuration `new`, with a reason either way.
     fn can_follow(
         &self,
         old: &Lease,

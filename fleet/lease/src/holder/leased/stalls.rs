@@ -284,6 +284,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
             ended.because(cause.in_short()).caused_by(kind, cause.as_static_source()).into()
         };
 
+        // The first matching arm gives the reason, so a closed lease takes precedence over any
+        // earlier store error.
         match self.state().health().error() {
             _ if self.is_closed() => {
                 ended.because(CLOSED).caused_by(ErrorKind::Invalid, None).into()

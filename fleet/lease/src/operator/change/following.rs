@@ -1,7 +1,7 @@
-//! Decides whether a process that starts with the old settings can follow to a new layout or tick.
+//! Checks that a process that starts with the old settings can switch to a new layout or tick.
 //!
-//! Running holders vote on that. But if no process runs, nothing objects, and the commit would lock
-//! every process out.
+//! Running processes vote against a change that they cannot switch to. But if none is running, the
+//! change would be committed unopposed, and afterwards no process could start.
 
 use core::time::Duration;
 

@@ -84,7 +84,8 @@ fn effects_of(
         }
     }
 
-    // A setup prepares many namespaces that stay unused. They matter only if no other remains.
+    // `idgen store setup` creates namespaces that may never be used. If the range does not suit
+    // such a namespace, report that only if there is no other namespace to report on.
     Ok(if effects.is_empty() { unused } else { effects })
 }
 

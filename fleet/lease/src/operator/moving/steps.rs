@@ -380,7 +380,8 @@ fn check_reserve_is_unused(to: &Client, namespaces: &[Name]) -> Result<(), Store
     Ok(())
 }
 
-/// Finds what would fail later, while the source still grants.
+/// Detects problems that would make the copy fail. This runs before the source is sealed, so that a
+/// failure does not stop id generation.
 fn check_copyable(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
     // Two addresses can lead to one store, which the move would seal for good.
     let probe = to.server().random()?.to_string();

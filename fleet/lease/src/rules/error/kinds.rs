@@ -16,7 +16,8 @@ use crate::{ErrorKind, PerProcess, Remedy};
 /// memory.
 static REMEDIES: PerProcess<Mutex<[BTreeMap<u64, Remedy>; 2]>> = PerProcess::new();
 
-/// An error keeps its remedy while the process makes at least this many different ones.
+/// The capacity of each map. An error's remedy is kept until at least this many other errors have
+/// been created.
 const KEPT: usize = 4_096;
 
 // Parsed text: an error whose message is changed after its creation loses its remedy.

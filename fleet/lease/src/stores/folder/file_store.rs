@@ -1,8 +1,17 @@
-//! `FileStore` and its settings: leases node ids from a folder, without a server.
+//! `FileStore`: lets processes lease node ids from a shared folder, without a server.
 //!
-//! A *window* is a range of ticks in which a holder may issue ids. A node id's *high-water mark* is the
-//! end of its last window. To *fence* a namespace is to take away its holders' locks, so that they
-//! read the fleet's record again. A *fenced* namespace also refuses older releases of idgen.
+//! A file lock ensures that only one process, the *holder*, uses a node id at a time. A record file
+//! ensures that the next holder does not repeat its ids, even after a crash. This module picks and
+//! locks a *block* (one node id, or an aligned range of them), and computes the tick at which the
+//! holder may start. `FileHold` then handles the renewals.
+//!
+//! - A *window* is a range of ticks in which a holder may issue ids. A node id's *high-water mark*,
+//!   or `mark`, is the end of its last window.
+//! - The *fleet record* has the settings that all users of the folder must obey: the allowed range
+//!   of node ids, and whether the fleet has moved to another store.
+//! - To *fence* a namespace is to revoke its holders' locks, so that they read the fleet record
+//!   again. If that record restricts the folder, the namespace is also marked as *fenced*. Earlier
+//!   releases of idgen, which would ignore the record, refuse such a namespace.
 
 use core::time::Duration;
 use std::path::{Path, PathBuf};
@@ -30,7 +39,7 @@ use crate::stores::notes::check_format_has_reason;
 use crate::text::shell::quoted;
 use crate::{Block, Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
 
-/// The longest window by default.
+/// The default for `FileStore::longest_window`.
 const LONGEST: Duration = Duration::from_secs(2);
 
 /// How far ahead of the clock a window may start by default.
@@ -88,8 +97,11 @@ const OLD_RECORD_AGE: Duration = Duration::from_secs(24 * 60 * 60);
 /// ```
 pub struct FileStore<D = SystemDisk> {
     folder: PathBuf,
+    /// The optional folder that gets a copy of every record.
     second: Option<PathBuf>,
+    /// How far ahead of the clock a window may end.
     longest: Duration,
+    /// How far ahead of the clock a window may start.
     pub(super) max_ahead: Duration,
     /// The node id that is tried first in a new folder. If too large, only its low bits are used.
     pub(super) first_node: u64,
@@ -105,8 +117,8 @@ impl FileStore {
         Self::on(folder, SystemDisk, SystemClock)
     }
 
-    /// The store as a trait object. Unlike a cast in the caller, this does not compile the store's
-    /// code again in the caller's crate.
+    /// Converts the store to a trait object. A cast in the caller would compile the store's generic
+    /// code again in the caller's crate; this method avoids that.
     #[must_use]
     #[inline(never)]
     pub fn into_shared(self) -> Arc<dyn Store> {
@@ -223,18 +235,22 @@ impl<D: Disk> FileStore<D> {
         std::iter::once(&self.folder).chain(&self.second)
     }
 
-    /// Reads the fleet's record, and checks that the namespace may be used. If the namespace was
-    /// created after the folder got a range or was moved, keeps older releases out of it too.
+    /// Reads and returns the fleet record. Fails if the fleet is moving or has moved, or if the
+    /// folder has lost that record.
     fn admit(&self, realm: &Realm, namespace: &NamespaceRecord) -> Result<Fleet, StoreError> {
         let fleet = self.fleet()?;
+
+        // Setting a range or moving the fleet fences only the namespaces that exist at that time.
+        // Fence one that was created later now, so that earlier releases cannot use it either.
         if fleet.restricts() && !namespace.is_fenced() {
             self.fence(realm.namespace(), &fleet)?;
         }
 
         fleet.check_not_moving(&self.place())?;
 
-        // A namespace is fenced only for a range, a move or a vote. If the folder shows none of
-        // them, it has lost that record.
+        // A namespace is fenced only because of a node id range, a move or a vote. If the folder
+        // records none of them, that record was lost. Continuing could grant node ids that belong
+        // to another store.
         if namespace.is_fenced() {
             check_format_has_reason(self, &fleet, realm.namespace(), FENCED)?;
         }
@@ -254,7 +270,7 @@ impl<D: Disk> FileStore<D> {
     }
 }
 
-/// A node id without a record, if there is one.
+/// Finds a node id that no record covers. The search starts at `first`.
 fn find_unused_node(folders: &Folders, first: u64) -> Result<Option<Block>, StoreError> {
     let recorded = folders.recorded_blocks()?;
     let is_unused = |block: &Block| !recorded.iter().any(|other| other.overlaps(*block));
@@ -281,6 +297,7 @@ struct EarlierUse {
 }
 
 impl EarlierUse {
+    /// Reads all records that overlap `block`, and reports an event if its own record is old.
     fn read(
         folders: &Folders,
         block: Block,
@@ -305,7 +322,7 @@ impl EarlierUse {
 }
 
 impl<D: Disk> FileStore<D> {
-    /// Locks a block, and works out where its first window may begin.
+    /// Locks a block of node ids, and computes the tick at which its first window may begin.
     fn take(
         &self,
         realm: &Realm,
@@ -317,14 +334,16 @@ impl<D: Disk> FileStore<D> {
         let (namespace, is_new) =
             folders.read_or_create_namespace(clock, self.first_node, events)?;
 
-        // The folder's range and a vote can both restrict the node ids.
+        // Find out which node ids may be granted. Both the folder's range and a voted configuration
+        // change can restrict them.
         let fleet = self.admit(realm, &namespace)?;
         let voted =
             self.known.change_beginning(realm.namespace()).map(|change| change.configuration);
         let granted = GrantedNodes::new(fleet.nodes, &realm.scheme().layout, &self.place())?;
         let granted = granted.within(voted.as_ref())?;
 
-        // The folder may replace a removed one, so no window begins before the tick `earliest_start`.
+        // The folder may replace a deleted one, whose holders can still be using their windows. So
+        // no window begins before `earliest_start`: the creation time plus the longest window.
         let configured_window = voted.map_or(self.longest, |voted| voted.window);
         let longest = namespace.longest_window().max(configured_window);
         let now = clock.wall();
@@ -334,6 +353,7 @@ impl<D: Disk> FileStore<D> {
             events(Event::NewStore { begins: realm.dated(earliest_start).time });
         }
 
+        // Lock the requested block, or search for a free one.
         let (block, locks) = match wanted {
             Wanted::This(block) => {
                 granted.check(block)?;
@@ -348,9 +368,10 @@ impl<D: Disk> FileStore<D> {
             }
         };
 
-        // An operator who changes the fleet's record then revokes all existing locks. If that
-        // happened since the record was read above, our locks may have come too late to be revoked.
-        // So start again with the new record.
+        // An operator's command first changes the fleet record, and then revokes all existing
+        // locks. If it did both after `admit` read the record, but before we took our locks, those
+        // locks were not revoked, and we would keep using the old range. So read the record again,
+        // and start over if it has changed.
         if self.fleet()? != fleet {
             drop(locks);
             return self.take(realm, wanted, events);
@@ -369,9 +390,9 @@ impl<D: Disk> FileStore<D> {
         // - The clock was right when the folder was created, and has been set back since.
         // - The clock was wrongly ahead when the folder was created.
         //
-        // The creation time cannot tell the two causes apart. But if the record of any other node
-        // id reaches `mark`, a holder's clock really came that far. Then treat `mark` as if it came
-        // from a record.
+        // The creation time alone does not show which happened. But if the record of any other node
+        // id reaches `mark`, a holder's clock really got that far. In that case, treat `mark` as
+        // recorded. The lease may then move its clock forward instead of waiting.
         let is_far_ahead = realm.tick_at(now).is_some_and(|now| mark > reach.end(now));
         let is_created_in_future = is_far_ahead && recorded_mark != Some(mark);
         let mut future_creation = None;
@@ -457,8 +478,9 @@ impl<D: Disk> Store for FileStore<D> {
     }
 
     fn on_jump(&self) -> OnJump {
-        // A folder has no clock of its own that could confirm a forward jump of wall time, so
-        // generators follow one after a delay. They do not if the program has lowered `max_ahead`.
+        // If wall time jumps forward, a server's clock can confirm the jump, but a folder has no
+        // clock of its own. So by default, generators accept the jump after a delay. If the program
+        // has lowered `max_ahead`, they still require confirmation.
         if self.max_ahead >= MAX_AHEAD { OnJump::Delayed } else { OnJump::Confirmed }
     }
 
@@ -480,7 +502,8 @@ impl<D> Clone for FileStore<D> {
     }
 }
 
-/// The state of a block with this holder, without what its record says.
+/// Creates a block's state with only the details of its holder. `holder` is the locked block that
+/// overlaps `block`, if any. The caller fills in the fields from the record.
 fn state_of(folders: &Folders, block: Block, holder: Option<Block>) -> NodeState {
     let mut state = NodeState { holder, ..NodeState::new(block) };
     if let Some(process) = holder.and_then(|holder| folders.holder(holder)) {

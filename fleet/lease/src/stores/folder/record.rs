@@ -16,7 +16,7 @@ const FORMAT: u32 = 1;
 /// so they must not read this record.
 const FENCED: u32 = 2;
 
-/// The contents of a file.
+/// A value that is stored as the contents of a file.
 pub(super) trait Stored: for<'a> Deserialize<'a> {
     /// The newest format that this program reads.
     const NEWEST: u32 = FORMAT;

@@ -1,11 +1,22 @@
-//! Chooses a free block of node ids on a server.
+//! Chooses a free block of node ids on a server, for a process that accepts any node id.
 //!
-//! Holders stay close together, so that large blocks remain free. They gather in an aligned
-//! *stretch* of node ids, which grows with their number.
+//! A *block* is one node id, or an aligned range of them. The choice has three goals:
 //!
-//! A start in a large namespace does not read all records. It *probes*: it reads a small group of
-//! node ids at the *home*, a node id on which all clients agree, and if none of them is free, a
-//! random group in a wider stretch.
+//! - Processes that start at the same time should rarely pick the same block, so it is random.
+//! - Large blocks should stay available, so the node ids in use should stay close together.
+//! - A starting process should not have to read the records of all node ids.
+//!
+//! So the random choice is limited to an aligned range of node ids, called the *stretch*. The
+//! stretch grows with the number of holders, and doubles whenever another client takes the chosen
+//! block first (a *lost race*).
+//!
+//! In a large namespace, the client first *probes*: it reads the records of one *group* of 32 node
+//! ids. The first group contains the *home*, a node id that all clients of the store derive from
+//! the same seed. For example, with 1,024 node ids and the home 700, the client reads 672..=703. If
+//! none of those is free, it reads a random group in 512..=767, and then in 512..=1023. If all
+//! probes fail, the caller reads all records, and calls `choose_any`.
+//!
+//! In this file, `opened` is what the client has read of the namespace so far.
 
 use core::ops::RangeInclusive;
 
@@ -15,43 +26,47 @@ use crate::rules::choice::{Order, comes_last};
 use crate::rules::fleet_record::Fleet;
 use crate::{Block, Realm, StoreError, Wanted};
 
-/// Holders are spread over at least this many blocks.
+/// The minimum size of the stretch in `first_to_try`, in blocks.
 const SMALLEST_STRETCH: u64 = 32;
 
-/// A probe reads 2^5 node ids, and serves blocks of up to 2^3.
+/// A probe reads the records of 2^5 node ids.
 const GROUP_BITS: u32 = 5;
+/// Probing is used only for blocks of up to 2^3 node ids.
 const MOST_PROBED_BITS: u32 = 3;
 
-/// A start reads all records of a layout with at most this many node ids.
+/// If a layout has at most this many node ids, the client reads all records instead of probing.
 const FEW_NODES: u64 = 64;
 
-/// After this many probes, the namespace is probably nearly full, and a start reads all records.
+/// After this many failed probes, the namespace is probably nearly full, so the client gives up
+/// probing and reads all records.
 const MOST_PROBES: u32 = 16;
 
-/// A stretch that covers half of the node ids stays so for this many doublings.
+/// Once the stretch covers half of the node ids, it ignores this many further doublings before it
+/// covers them all. That keeps the other half free for large blocks as long as possible.
 const DOUBLINGS_IN_HALF: u32 = 6;
 
 /// A request for any free block.
 #[derive(Clone, Copy)]
 pub(super) struct BlockRequest {
+    /// Who the block is for: an ordinary process, a lender, or one of a lender's borrowers.
     pub(super) taker: Taker,
     /// The block has 2^`bits` node ids.
     pub(super) bits: u32,
-    /// How many earlier attempts other clients have won. Each doubles the stretch.
+    /// How many times another client took the chosen block first. Each time doubles the stretch.
     pub(super) lost_races: u32,
-    /// Decides where in the stretch the search begins.
+    /// A random number that selects where in the stretch the search begins.
     pub(super) random: u64,
 }
 
-/// Whether a start finds its block by probes.
+/// Returns whether to probe for a free block, instead of reading all records.
 pub(super) fn should_probe(realm: &Realm, wanted: Wanted) -> bool {
     matches!(wanted, Wanted::Any { bits } if bits <= MOST_PROBED_BITS)
         && realm.last_node() >= FEW_NODES
 }
 
 impl Client {
-    /// The group of the first probe, if the address tells it. Opening the namespace can then read
-    /// that group, which saves a round trip.
+    /// Predicts the group of the first probe from the fleet id in the address, if it has one. The
+    /// caller can then read that group together with the namespace's record, saving a round trip.
     pub(super) fn guess_first_probe(&self, realm: &Realm) -> Option<Block> {
         let id = self.terms.fleet?;
         if self.server().has_one_block_size() {
@@ -65,8 +80,8 @@ impl Client {
         Some(Block::containing(node_from_seed(id.0, &granted.nodes), GROUP_BITS))
     }
 
-    /// Looks for a block that can be used at once, after `lost_races` attempts that other clients
-    /// have won. If it finds one, `opened` gets the records that overlap it.
+    /// Probes for a free block of 2^`bits` node ids that needs no wait. Returns `None` if all
+    /// probes fail. On success, `opened` contains the records that overlap the block.
     pub(super) fn probe(
         &self,
         realm: &Realm,
@@ -74,8 +89,9 @@ impl Client {
         bits: u32,
         lost_races: u32,
     ) -> Result<Option<Block>, StoreError> {
-        // A server with one block size reads only the record of exactly the block that a request
-        // names. Such a probe says less, so the stretch grows more slowly.
+        // Some servers allow only one block size per namespace, and return only the record of the
+        // exact block that is requested. Finding one block taken says little about how full the
+        // stretch is, so the stretch then grows by a factor of 2 per probe, instead of 8.
         let reads_single_blocks = self.server().has_one_block_size();
         let group_bits = if reads_single_blocks { bits } else { GROUP_BITS };
         let doublings_per_probe = if reads_single_blocks { 1 } else { 3 };
@@ -90,6 +106,8 @@ impl Client {
             let first = low + self.server().random()? % (high - low + 1);
             let group = Block::containing(first, group_bits);
 
+            // Read the group's records, unless `guess_first_probe` let the caller read them
+            // already.
             let is_already_read = probes == 0 && opened.block == Some(group);
             if !is_already_read {
                 let reading = self.read(realm, Some(group))?.reading;
@@ -106,7 +124,8 @@ impl Client {
                 Wait::Forbidden,
             );
 
-            // The two greatest node ids are a last resort, which only the full search may take.
+            // `idgen migrate` gives the two greatest node ids to a database by default, without a
+            // lease. So they are a last resort, which only `choose_any` may take.
             if let Some(block) = free
                 && !comes_last(realm, block)
             {
@@ -116,11 +135,13 @@ impl Client {
         Ok(None)
     }
 
+    /// Indexes the records that were read, for the search for a free block.
     pub(super) fn occupancy(&self, opened: &OpenNamespace) -> Occupancy {
         Occupancy::new(opened.nodes.clone(), opened.now, self.terms.time_to_live)
     }
 
-    /// Chooses among all blocks.
+    /// Chooses a block after all records were read. If no block is free, falls back to one whose
+    /// holder has let its window expire, and has probably exited.
     pub(super) fn choose_any(
         &self,
         realm: &Realm,
@@ -145,9 +166,9 @@ impl Client {
 
     /// The node id at which the search for a free block begins.
     ///
-    /// It is random, so that clients that start together rarely choose the same block. But it lies
-    /// in a stretch around the present holders. That has room for twice as many holders, with
-    /// 2^`bits_each` node ids for each.
+    /// The node id is random, so that clients that start together rarely choose the same block. It
+    /// lies in the stretch that contains the lowest held node id. That stretch has room for twice
+    /// the current number of holders, with 2^`bits_each` node ids for each.
     fn first_to_try(
         &self,
         opened: &OpenNamespace,
@@ -169,15 +190,17 @@ impl Client {
         stretch_start + random % stretch
     }
 
-    /// A node id on which all clients of a store agree, and two stores rarely do.
+    /// Returns the node id around which holders cluster. All clients of a store compute the same
+    /// one, because the seed is the fleet id, or else the namespace's random token. Two stores
+    /// rarely get the same one.
     fn home(&self, opened: &OpenNamespace) -> u64 {
         let seed = self.memory().fleet.id.map_or(opened.incarnation.token, |id| id.0);
         node_from_seed(seed, &opened.granted.nodes)
     }
 }
 
-/// The stretch of a probe: the group at `home`, doubled this many times. It stops at half of the node
-/// ids for a while, so that the other half remains free for large blocks.
+/// Returns the range from which a probe picks its group: the group that contains `home`, doubled
+/// `doublings` times. Growth pauses at half of the node ids; see `DOUBLINGS_IN_HALF`.
 fn stretch_around(home: u64, doublings: u32, realm: &Realm) -> Block {
     let all_bits = realm.last_node().count_ones();
     let half_bits = all_bits - 1;
@@ -187,6 +210,7 @@ fn stretch_around(home: u64, doublings: u32, realm: &Realm) -> Block {
     Block::containing(home, if needs_all { all_bits } else { wanted_bits.min(half_bits) })
 }
 
+/// Maps a random number to a node id in `nodes`.
 fn node_from_seed(seed: u64, nodes: &RangeInclusive<u64>) -> u64 {
     nodes.start() + seed % (nodes.end() - nodes.start()).max(1)
 }

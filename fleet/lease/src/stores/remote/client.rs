@@ -1,4 +1,5 @@
-//! The client of a server: its settings, and how it opens a namespace and obeys the fleet's record.
+//! The client for all store servers. Before it leases node ids, it *opens* the namespace: it reads
+//! the namespace's record, checks it against the fleet's record, and repairs any data loss.
 //!
 //! A *loss* means that the server may have forgotten writes, as after a failover or a restore. The
 //! client then records a new *incarnation* of the namespace, whose windows begin after all
@@ -145,9 +146,9 @@ pub(crate) struct Memory {
     pub(crate) evicted_from: Vec<Name>,
     /// The server's time without its jumps, once an answer has shown it.
     pub(crate) time: Option<SteadyTime>,
-    /// The namespaces that this process has opened.
+    /// The namespaces for which this process has already run `extend_wait_for_lost_vote`.
     pub(crate) opened: Vec<Name>,
-    /// The server's identity at the last visit that this process has recorded.
+    /// The server identity that this process last recorded as the fleet's own; see `visits.rs`.
     pub(crate) visited: Option<String>,
 }
 

@@ -4,12 +4,14 @@
 //! windows then wait for the forgotten ones. The wait counts from `first_seen` in the namespace's
 //! record, and lasts for the sum of its *margins*.
 //!
-//! A backup can be older than a vote for a longer window. Such windows may still be in use, and only
-//! the addresses tell of them. The margins never change, and all clients compute the wait from the
-//! record. So a client raises the incarnation's `first_seen` by the difference of the windows.
+//! Suppose that a fleet votes to lengthen its windows from 10 s to 60 s, and the server is then
+//! restored from a backup that predates the vote. The record says 10 s, but windows of 60 s may
+//! still be in use, and only the `window=` option in the addresses shows that. A namespace's
+//! margins never change, and all clients compute the wait from the record. So a client postpones
+//! `first_seen` by the difference, here 50 s.
 //!
-//! A raise counts from the [time of the loss](super::namespaces::Namespaces::lost_at), so repeating
-//! it changes nothing.
+//! The new value is computed from the [time of the loss](super::namespaces::Namespaces::lost_at),
+//! so it does not matter how many clients do this.
 
 use core::time::Duration;
 

@@ -37,6 +37,7 @@ pub(super) enum Taker {
     Process,
     /// The own lease of a lender.
     Lender,
+    /// A process that gets its node id from a lender.
     Borrower,
 }
 

@@ -1,9 +1,12 @@
-//! Records *visits*, by which a copy of a store is told from the original. A visit is a note that
-//! the server with a given identity is the fleet's own store. The identity changes whenever the
-//! server may have lost writes.
+//! Records which server is the fleet's real store, so that a copy of it can be detected.
 //!
-//! Only an operator may record a visit, or a process whose address `idgen store setup` printed for
-//! this very host and database. Any process with `durable=true` can judge its settings.
+//! If a dump of the store is loaded into another server, both have the same records and would grant
+//! the same node ids. A *visit* is a record that the server with a given identity is the fleet's
+//! own store. The identity changes whenever the server may have lost writes.
+//!
+//! A visit may be recorded only by an operator, or by a process whose address `idgen store setup`
+//! printed for this exact host and database. Any process with `durable=true` may check whether the
+//! server's durability settings are safe.
 
 use super::client::Client;
 use super::server::Reading;
@@ -11,7 +14,7 @@ use crate::StoreError;
 use crate::rules::records::Records;
 
 impl Client {
-    /// Records an operator's word that this server is the fleet's store now.
+    /// Records the operator's declaration that this server is now the fleet's store.
     ///
     /// # Errors
     /// If the server cannot be reached.

@@ -2,9 +2,9 @@
 //!
 //! A *lender* is a server that leases node ids on behalf of other processes, its *borrowers*.
 //!
-//! A server that is short of connections refuses the spare ones, while the first one works. So no
-//! request waits for a spare connection to open. If all open connections are busy, the request queues
-//! on one of them, and a thread opens another for the later requests.
+//! A store that is near its connection limit may refuse additional connections while the first one
+//! still works. So no request waits for a spare connection to open. If all open connections are
+//! busy, the request queues on one of them, and a thread opens another for later requests.
 
 use core::time::Duration;
 use std::sync::{Arc, Mutex};

@@ -7,8 +7,8 @@
 //! suggests a node id: the write still names the records that it expects, so the store refuses an
 //! outdated suggestion.
 //!
-//! A longer list costs more to read, and is kept for longer. So a borrower's start costs the same in a
-//! fleet of any size.
+//! A longer list costs more to read, so it is cached for longer. That keeps the cost of each new
+//! borrower independent of the size of the fleet.
 
 use core::time::Duration;
 use std::collections::BTreeMap;
@@ -22,7 +22,7 @@ use crate::stores::remote::holding::holder_bits;
 use crate::stores::remote::occupancy::Occupancy;
 use crate::{Block, Realm};
 
-/// Reading this many records costs no more than reading one, so a shorter list is not used twice.
+/// Reading up to this many records costs no more than reading one, so such a list is never reused.
 const FEW_RECORDS: u32 = 8;
 
 /// Each record beyond `FEW_RECORDS` lets the list suggest node ids for this much longer.

@@ -1,4 +1,4 @@
-//! The ways out of an error, as values and as commands that an operator can paste.
+//! Suggests fixes for errors, both as values and as commands that an operator can paste.
 
 use idgen_lease::shell::quoted;
 use idgen_lease::{ErrorKind, Remedy, StoreError};
@@ -22,7 +22,7 @@ impl Error {
         }
     }
 
-    /// The steps that the message advises, the one that is always safe first.
+    /// Returns the fixes that the message suggests. The one that is always safe comes first.
     #[must_use]
     pub fn ways_out(&self) -> Vec<Remedy> {
         match self.clone() {

@@ -1,8 +1,11 @@
-//! Turns the store's time into the date of a period.
+//! Finds the current day, month or year for a dated sequence, whose count restarts in each period.
 //!
 //! A *date* is a number such as 20261231. A month has the day 00, and a year also the month 00. The
 //! record of a dated sequence counts *positions*, which only grow: `date * POSITIONS_PER_DATE +
 //! count`.
+//!
+//! For example, the 7th number of 31 December 2026 has the position `20261231_0000000007`. So the
+//! stored position keeps growing, although the count restarts at 1.
 
 use core::fmt;
 use core::str::FromStr;
@@ -11,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 
-/// The positions of one date.
+/// The number of positions that each date has.
 pub(crate) const POSITIONS_PER_DATE: u64 = 10_000_000_000;
 
 /// The greatest count of a period. The position after it still has the same date.
@@ -107,7 +110,7 @@ impl Zones {
             "UTC" => Some(jiff::tz::TimeZone::UTC),
             _ => match database.get(zone) {
                 Ok(found) if !found.is_unknown() && zone.len() <= MAX_ZONE_BYTES => Some(found),
-                // The message below replaces jiff's, and names the way out.
+                // Discard jiff's error. The message below also suggests a fix.
                 _ => None,
             },
         };

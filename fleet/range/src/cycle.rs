@@ -1,10 +1,13 @@
-//! Decides which numbers of a cycle are free.
+//! Makes sure that a cyclic sequence does not reuse a number too soon.
 //!
 //! A *cycle* is a sequence that begins again after its greatest number. One pass through its numbers
 //! is a *lap*. A *grant* reserves numbers for a process, and they must then wait before their reuse.
 //!
 //! A record counts *positions*, which only grow: `lap * size + (number - low)`. The numbers are
 //! divided into [`SLICES`] slices, and the record has the store's time of each slice's last grant.
+//!
+//! For example, the cycle 0..1599 has slices of 100 numbers. If the slice 0..99 was last granted at
+//! 12:00, and `reuse_after` is one hour, the next lap cannot begin until just after 13:00.
 //!
 //! **Invariant:** a lap enters a slice only after the slice's wait is over. The lap then grants
 //! each number of the slice at most once, so its own grants need no further check.
@@ -85,7 +88,8 @@ impl Cycle {
         lap.saturating_mul(self.size).saturating_add(number - self.low)
     }
 
-    /// The first position from `next` on that begins `count` neighbouring numbers.
+    /// Returns the first position from `next` on at which `count` consecutive numbers fit into one
+    /// lap.
     pub(crate) const fn start(self, next: u64, count: u64) -> u64 {
         let fits_in_lap = next % self.size + count <= self.size;
         if fits_in_lap { next } else { next.next_multiple_of(self.size) }

@@ -126,11 +126,12 @@ pub enum Error {
         /// How long that is from now.
         wait: Duration,
     },
-    /// The store is an idgen server, and the call needs the real store, or a right that the token
-    /// lacks. The server's other refusals have this form too, if no other variant fits.
+    /// The store is an idgen server, and the call needs direct access to the server's own store, or
+    /// a permission that the token lacks. Also used for any other refusal by the server that fits
+    /// no other variant.
     #[error("{why}")]
     Refused {
-        /// The cause, and the way out.
+        /// The cause, and a suggested fix.
         why: String,
     },
 }

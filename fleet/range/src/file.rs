@@ -48,8 +48,10 @@ struct FolderError {
 impl FileSequences {
     /// The store in this state folder. The first write creates the folder.
     pub fn new(state_folder: impl AsRef<Path>) -> Self {
-        // The process may change its working directory, and sequences would begin again in another
-        // folder. But only a relative path works if the user may not enter that directory's parents.
+        // Resolve the path now. If the process later changed its working directory, a relative path
+        // would lead to an empty folder, where sequences would restart at 1. The exception is a
+        // user who may not enter the working directory's parents: for them, only the relative path
+        // works.
         let given = state_folder.as_ref().join(SUBFOLDER);
         let can_resolve =
             given.is_relative() && std::env::current_dir().is_ok_and(|current| current.exists());
@@ -77,7 +79,8 @@ impl FileSequences {
         &self.given
     }
 
-    /// Judges a failed read of a folder that is not in use, but may have held sequences earlier.
+    /// Decides whether to ignore a failed read of a folder that is not the current store, but may
+    /// have held sequences earlier.
     ///
     /// Many services cannot read their home directory, and have never had a state folder. So a permission
     /// error only causes one warning per process, and only if the state folder is seen to exist.

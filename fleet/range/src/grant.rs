@@ -1,4 +1,5 @@
-//! The numbers that the store has granted, and the buffer for grants that expire.
+//! Defines a *grant*, the numbers that one request has reserved, and a buffer for grants that
+//! expire.
 //!
 //! Cycles and dated sequences depend on the time, so a process may issue their reserved numbers only
 //! for a few seconds.

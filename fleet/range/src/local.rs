@@ -32,8 +32,9 @@ pub(crate) enum Due {
 /// The state of a sequence in one process.
 pub(crate) struct Local {
     pub(crate) buffer: Buffer,
-    /// The era in which the buffered numbers were requested.
+    /// The era in which the buffered numbers were requested; see `refresh_era`.
     era: u64,
+    /// The rate of use, which determines the size of the next range.
     pub(crate) pace: Pace,
     /// The record as this process last saw it.
     pub(crate) record: Record,
@@ -164,7 +165,7 @@ impl Local {
         refusal.is_some_and(|refusal| self.has_error_like(&refusal))
     }
 
-    /// Whether the last refill failed with the same variant of error, so that `new` is no news.
+    /// Returns whether the last refill failed with the same error variant as `new`.
     fn has_error_like(&self, new: &Error) -> bool {
         self.error.as_ref().is_some_and(|old| discriminant(old) == discriminant(new))
     }

@@ -1,5 +1,9 @@
 //! Remembers what a process has issued from sequences for which it has no buffer, so that it can
 //! still detect lost writes.
+//!
+//! This applies after an unbuffered request, and after a sequence was evicted because too many were
+//! open. For example, if the process has issued 500 and the store later says that the next number
+//! is 400, the store has lost data.
 
 use std::collections::HashMap;
 

@@ -106,6 +106,7 @@ pub fn prepare(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<(), E
 
     update(to, STORE_KEY, TIMEOUT, |entry| {
         // Decide whether the target may have lost whole sequences that this move does not bring.
+        // The first matching arm wins, so the exceptions come before the general check for a loss.
         let stopped = match (History::from_entry(entry)?, &source_store_record) {
             // An earlier run has finished this move.
             (Some(old), Some(source)) if source.is_sealed() && was_copied_from(&old, source) => {
@@ -305,6 +306,8 @@ fn copy_record(sealed: &Entry, to: &dyn SequenceStore) -> Result<CopiedRecord, E
         let mut new = Record { history, ..source.clone() };
         let mut is_merged = false;
 
+        // What happens depends on the target's existing record. The first matching arm wins, and
+        // merging is the last resort.
         match intact_record(entry)? {
             // An earlier run has copied this record.
             Some(old) if was_copied_from(&old.history, &source.history) => {

@@ -173,7 +173,7 @@ impl Recovery {
         self.apply(&scratch_copy(&self.store, self.is_emptied)?, answers)
     }
 
-    /// Lets the sequences go on, and returns them. After a failure, examine the store again.
+    /// Restarts the sequences, and returns their status. After a failure, examine the store again.
     ///
     /// # Errors
     /// As for [`rehearse`](Self::rehearse), and if a running process disproves an answer.

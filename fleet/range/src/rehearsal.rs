@@ -8,7 +8,7 @@ use idgen_core::UnixTime;
 use crate::error::Error;
 use crate::store::{Entry, SequenceStore};
 
-/// It serves one thread, so no write conflicts with another.
+/// An in-memory overlay on a real store. Only one thread uses it, so writes never conflict.
 #[derive(Debug)]
 pub(crate) struct Rehearsal {
     real: Arc<dyn SequenceStore>,

@@ -1,4 +1,4 @@
-//! Neighbouring numbers of a sequence.
+//! Defines `Run`, a series of consecutive numbers of a sequence.
 
 /// The greatest number of any sequence, 2^63 - 1, so that every number fits an SQL `bigint`.
 pub const MAX_NUMBER: u64 = i64::MAX.cast_unsigned();

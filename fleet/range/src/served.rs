@@ -1,4 +1,4 @@
-//! The interface to a server that keeps the records to itself, and hands out numbers.
+//! The interface to an idgen server, which hands out numbers without exposing its store's records.
 //!
 //! `idgen_client::Lender` implements it over HTTP. It is not part of this crate's API.
 
@@ -53,7 +53,7 @@ pub enum Change<'a> {
     Set(u64, Option<&'a Kind>),
 }
 
-/// What a server tells of a sequence. Most fields are those of [`Status`](crate::Status).
+/// A server's description of a sequence. Most fields match those of [`Status`](crate::Status).
 #[derive(Clone, Debug)]
 pub struct Description {
     /// The name, or the key of an unreadable record.

@@ -93,8 +93,9 @@ pub fn stop_outdated(store: &dyn SequenceStore) -> Result<(), Error> {
     })
 }
 
-/// Keeps the sequences stopped that have stopped for [unsafe settings](Entry::is_unsafe). Otherwise
-/// they would go on as soon as an operator corrects the settings.
+/// Records a stop in each sequence that is stopped because of [unsafe settings](Entry::is_unsafe).
+/// Otherwise they would continue as soon as an operator corrects the settings, although writes may
+/// have been lost.
 ///
 /// # Errors
 /// As for [`stop_all`].
@@ -191,6 +192,7 @@ pub(crate) fn intact_record(entry: &Entry) -> Result<Option<Record>, Error> {
     })
 }
 
+/// Returns whether the store has a record under this key, or knows that one was removed.
 pub(crate) const fn has_existed(entry: &Entry) -> bool {
     entry.text.is_some() || entry.was_removed
 }

@@ -80,7 +80,7 @@ pub struct Entry {
     pub key: String,
     /// The record, if there is one.
     pub text: Option<String>,
-    /// A text that changes whenever the store may have lost writes; at most 100 bytes.
+    /// A string that changes whenever the store may have lost writes; at most 100 bytes.
     pub incarnation: String,
     /// The record's version, for stores that compare versions instead of strings.
     pub version: String,

@@ -13,7 +13,7 @@ const MAX_FORMAT_BYTES: usize = 64;
 /// The fields for the parts of a date, in the order of [`Period::parts`].
 const PARTS: [&str; 3] = ["{year}", "{month}", "{day}"];
 
-/// Neighbouring numbers of a sequence, as strings. A sequence without a format has decimal numbers.
+/// Consecutive numbers of a sequence, as strings. Without a format, they are plain decimal numbers.
 ///
 /// # Example
 /// ```

@@ -52,6 +52,8 @@ pub(crate) fn update<T>(
             let why = format!("other processes kept the record {key} busy for {timeout:?}");
             return Err(Error::unavailable(why));
         }
+
+        // Another writer won. Retry with randomised exponential backoff.
         SystemClock.wait(Duration::from_micros(random()? % pause_micros));
         pause_micros = MAX_PAUSE_MICROS.min(2 * pause_micros);
     }

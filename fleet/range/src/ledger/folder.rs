@@ -32,8 +32,8 @@ impl Ledger {
 
         let old = match decoded {
             Ok(Decoded::Intact(old)) if !old.kind.reuses_numbers() => old,
-            // The record is removed or unreadable, or its numbers come round again. It does not
-            // show which numbers are unused, so the operator must choose one.
+            // The record was removed or is unreadable, or the sequence reuses its numbers. There is
+            // no way to know which numbers are unused, so the operator must choose one.
             _ => return if first.is_some() { Ok(()) } else { Err(in_folder(None)) },
         };
 

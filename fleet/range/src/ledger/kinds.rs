@@ -1,11 +1,11 @@
 //! The rules that differ between the kinds of sequences: where a record begins, and what it grants.
 //!
-//! **Invariant:** `next` is a position that only grows, also where numbers come round again. So the
-//! rules for losses and moves are those of plain sequences.
+//! **Invariant:** `next` is a position that only grows, even if the sequence reuses its numbers. So
+//! all kinds detect data loss and move between stores as plain sequences do.
 //!
-//! A cycle's position is `lap * size + (number - low)`, and a dated sequence's is `date * SPAN +
-//! count`. A *lap* is one pass through a cycle's numbers, which become free again in *slices*. A
-//! record's *term* changes whenever an operator sets the sequence.
+//! A cycle's position is `lap * size + (number - low)`, and a dated sequence's is
+//! `date * POSITIONS_PER_DATE + count`. A *lap* is one pass through a cycle's numbers, which become
+//! free again in *slices*. A record's *term* changes whenever an operator sets the sequence.
 
 use core::time::Duration;
 
@@ -90,8 +90,9 @@ impl Ledger {
         let Request { needed, size, .. } = *request;
         let only_checks = needed == 0;
         let was_set_meanwhile = record.history.term != request.last_seen.history.term;
-        // After an operator's jump, a prefetch would buffer numbers far above all issued ones. A
-        // recovery from a later loss would not expect them there, and could repeat them.
+        // If an operator has just set the sequence much higher, a prefetch would buffer numbers far
+        // above all issued ones. If the store then lost that change, a recovery would not expect
+        // buffered numbers there, and could repeat them.
         let is_prefetch_after_set = request.is_prefetch && was_set_meanwhile;
         if only_checks || is_prefetch_after_set {
             return Ok(empty_grant);

@@ -1,5 +1,5 @@
-//! The rules for changing the stored record of a sequence. They are the same for every kind of
-//! store.
+//! Creates and updates the stored records of sequences, so that no number is reserved twice. These
+//! rules are the same for every kind of store.
 //!
 //! **Invariant:** a write succeeds only if neither the record nor the store's incarnation has
 //! changed since the record was read. (The incarnation is a string that changes whenever the store
@@ -177,6 +177,8 @@ impl Ledger {
         };
 
         let loss = record.history.loss(&*self.store, entry);
+
+        // A move takes precedence over a loss, and a loss over a mismatched stride.
         let refusal = if let Some(seal) = record.history.seal {
             Some(seal.refusal())
         } else if let Some(loss) = loss {

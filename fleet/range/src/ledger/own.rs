@@ -1,4 +1,5 @@
-//! The rules for the store's own record, which tells whether whole sequences may be missing.
+//! Detects that a store has lost whole sequences. For that, each store has one extra record about
+//! itself, called its *own record*.
 //!
 //! **Invariant:** only [`Ledger::confirm`] clears a loss that a process has recorded here.
 //!
@@ -142,8 +143,8 @@ impl Ledger {
         self.rewrite_store_record(Loss::is_unproven, Completeness::MayBeMissing)
     }
 
-    /// Lets programs create sequences on first use again, if `accepts_loss` the loss that the store's
-    /// record shows.
+    /// Lets programs create sequences on first use again, unless the store's own record shows a
+    /// loss for which `accepts_loss` returns `false`.
     pub(crate) fn resume_store(&self, accepts_loss: fn(Loss) -> bool) -> Result<(), Error> {
         self.sync_store_record()?;
         self.rewrite_store_record(accepts_loss, Completeness::NoneMissing)

@@ -87,6 +87,8 @@ impl Step {
 
         let store_looks_healthy =
             matches!(record.history.verdict(entry, is_durable), Verdict::Kept | Verdict::Trusted);
+
+        // The first matching case decides how many records stop; see `LossScope`.
         Self::Stop(if entry.was_removed {
             LossScope::ThisRecord
         } else if entry.text.is_none() {

@@ -1,4 +1,5 @@
-//! The rules for sequences that a [`Server`] hands out. They replace those for a store's records.
+//! Takes the numbers of a sequence from an idgen [`Server`], for a process that has no direct
+//! access to the store. The server manages the records, so the rest of the ledger does not apply.
 //!
 //! The server never hands out a number twice, and takes none back. It records losses itself. A
 //! process only compares the answers with what it has issued, and stops on its own.
@@ -83,7 +84,8 @@ impl Served<'_> {
         // On first use, 1 is only the default, and says nothing about the folder's numbers.
         let explicit_first = if is_first_use { None } else { first };
         self.ledger.check_folder(name, explicit_first)?;
-        // A server cannot set a limit. If the options have one, go on to the error below.
+        // A server cannot set a limit. If the options have one, `check_stride_and_limit` fails
+        // below.
         if is_first_use && self.ledger.options.limit.is_none() {
             return self.create_on_first_use(name);
         }
@@ -129,7 +131,8 @@ impl Served<'_> {
         };
         self.check_stride_and_limit(old.as_ref().map(|old| &old.record))?;
 
-        // Numbers that come round again have no order, so only the server can judge those.
+        // If the sequence reuses its numbers, a lower number need not be a step back, so only the
+        // server can check it.
         if let Some(Examined { record: old, refusal }) = old
             && !old.kind.reuses_numbers()
         {
@@ -263,8 +266,9 @@ impl Served<'_> {
 
     /// Takes a range above all numbers of this process.
     ///
-    /// Each replica has its own buffer, so another replica than before may have lower numbers. The
-    /// function drops those, in ranges that double, so that the process's numbers increase.
+    /// Each server replica has its own buffer, so a request that reaches a different replica can
+    /// get lower numbers than the previous one. To keep this process's numbers increasing, the
+    /// function discards such a range, and asks again for twice as many.
     fn take_range(self, record: &Record, request: &Request) -> Result<Run, Error> {
         let Request { floor, tail, needed, .. } = *request;
         let name = &record.name;

@@ -1,4 +1,5 @@
-//! What an operator does to one sequence: sets it, resumes it, or takes such a step back.
+//! The operator's commands on one sequence: set its next number, resume it after a possible loss,
+//! or undo such a step.
 //!
 //! After a possible loss of writes, a cycle cannot know which of its numbers are in use. So it
 //! *waits*: it treats all numbers as issued just now, until they may be reused. The record's field
@@ -160,8 +161,9 @@ impl Ledger {
         }
     }
 
-    /// Lets a stopped sequence continue at its stored number, if `accepts_loss` its kind of loss. The
-    /// record keeps its term, so a process that remembers a lost write still detects the loss.
+    /// Lets a stopped sequence continue at its stored number, if `accepts_loss` returns `true` for
+    /// the reason why it stopped. The record keeps its `term`, so a process that remembers a lost
+    /// write still detects the loss.
     ///
     /// A cycle waits as after a loss, unless the operator has declared that even a restore lost
     /// nothing.

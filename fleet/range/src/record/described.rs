@@ -1,4 +1,5 @@
-//! Turns a server's description of a sequence into a record.
+//! Converts an idgen server's description of a sequence into a `Record`, so that the same code can
+//! handle sequences from a server and from a store.
 
 use core::num::NonZeroU64;
 
@@ -11,7 +12,7 @@ use crate::error::Error;
 use crate::kind::Kind;
 use crate::served::Description;
 
-/// What a server tells beyond the fields of a stored record.
+/// The information from a server that a stored record does not have.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ServerReport {
     /// How many numbers below `next` the server can still hand out.
@@ -22,8 +23,8 @@ pub(crate) struct ServerReport {
 impl Description {
     /// A record that stands in for the stored one, and the reason not to reserve from it.
     ///
-    /// The server tells neither the history nor a cycle's lap. So all such records have one term,
-    /// and all positions of a cycle are in its first lap.
+    /// The server reports neither the record's history nor a cycle's lap. So all such records have
+    /// the same `term`, and all positions of a cycle are in its first lap.
     pub(crate) fn into_record(self) -> Result<Examined, Error> {
         let Self { name, error, next, limit, stride, buffered, kind, period, free_at } = self;
         let is_record_unreadable = limit == 0;

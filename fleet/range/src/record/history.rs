@@ -1,4 +1,4 @@
-//! The part of a record that reveals lost writes.
+//! Detects that a store may have lost writes to a record, in which case numbers could repeat.
 //!
 //! A store's *incarnation* is a string that changes whenever the store may have lost writes, as in a
 //! restart or a failover. Each record notes the incarnation of its last write, so a difference shows
@@ -11,9 +11,9 @@ use super::{Decoded, decode, random};
 use crate::error::{Error, Loss};
 use crate::store::{Entry, SequenceStore};
 
-/// Stands in for the incarnation of a record that was stopped as a precaution, because the server
-/// has [unsafe settings](Entry::is_unsafe). This tells the stop from a proven loss, which sets the
-/// same flag but writes the real incarnation. Earlier versions of idgen see only the flag.
+/// The placeholder incarnation of a record that was stopped as a precaution, because the server has
+/// [unsafe settings](Entry::is_unsafe). It distinguishes this stop from a proven loss, which also
+/// sets `stopped` but writes the real incarnation. Earlier releases see only `stopped`.
 const UNSAFE: &str = "unsafe";
 
 /// The fields that reveal lost writes. They are part of each sequence's record. The store also has
@@ -29,12 +29,14 @@ pub(crate) struct History {
     pub(crate) stopped: bool,
     /// The store's incarnation at the last write.
     pub(crate) incarnation: String,
-    /// The store's [last restore](Entry::restore) at the last write. Earlier programs drop it.
+    /// The store's [last restore](Entry::restore) at the last write. Earlier releases of idgen drop
+    /// this field when they rewrite the record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) restore: Option<u64>,
     /// A new random number for each write. It makes the record's text change with every write, even
     /// if all other fields return to earlier values.
     pub(crate) stamp: u64,
+    /// Set if the record takes part in a move to another store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) seal: Option<Seal>,
     /// The `stamp` of the sealed record that a move has copied into this record. A repeated move
@@ -150,6 +152,7 @@ impl History {
 
     /// What the store has kept of this record, which was read as `entry`.
     pub(crate) fn verdict(&self, entry: &Entry, is_durable: bool) -> Verdict {
+        // If the incarnation has changed, pick the most serious explanation that applies.
         let sign = if !self.is_outdated(entry) {
             Sign::None
         } else if entry.restore.is_some() && entry.restore != self.restore {

@@ -237,8 +237,9 @@ impl Sequence {
     /// Buffers the number that a server has handed out when it created the sequence.
     pub(crate) fn buffer_first_grant(&self, Grant { run, era, .. }: Grant) {
         let mut local = self.lock();
-        // Drop the number if a snapshot may contain it, or if another thread has already issued
-        // later ones.
+        // Drop the number if the process may have been restored from a snapshot since the request,
+        // because other copies would have it too. Also drop it if another thread has already issued
+        // later numbers.
         if local.refresh_era() == era && local.pace.issued == 0 {
             local.buffer.push(run);
             // `last` came from the record, which counts this number although it is not issued yet.
@@ -391,7 +392,8 @@ impl Sequence {
             }
         };
 
-        // If the era has changed, a snapshot may contain the answer, so the numbers are dropped.
+        // If the era has changed, the process may have been restored from a snapshot during the
+        // request. Other copies could have the same numbers, so they are dropped.
         if run.count > 0 && local.refresh_era() == era {
             local.buffer.push(run);
             // If a server limits its ranges, the next refill is due at half of what it has sent.

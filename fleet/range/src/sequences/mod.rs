@@ -1,4 +1,4 @@
-//! The sequences of one store, by name.
+//! Opens, creates and caches the sequences of one store, by name.
 //!
 //! An *open* sequence has a buffer in this process. For other sequences that the process has used,
 //! the [`Memory`] keeps enough to notice if the store loses their writes. The [`Ledger`] makes all

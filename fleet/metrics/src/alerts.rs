@@ -82,6 +82,8 @@ struct Rule {
     check: fn(&Snapshot) -> Firing,
 }
 
+/// The rules in order of severity, which is also the order of `Snapshot::alerts`. A test checks
+/// that `alerts.yml` has the same order.
 const RULES: &[Rule] = &[
     Rule {
         name: "IdgenCollisionDetected",

@@ -1,4 +1,5 @@
-//! The clock of the metrics, and the measurement of its skew.
+//! Times calls for the metrics, and samples the clock skew: how far the system clock is from the
+//! time in ids, or from true time.
 
 use core::fmt;
 use core::sync::atomic::{AtomicU64, Ordering};

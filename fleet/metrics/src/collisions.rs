@@ -60,6 +60,9 @@ impl Detector {
                 None if is_small => &mut self.others[index % (1 << SLOT_BITS)],
                 None => continue,
             };
+
+            // The inverse of `u128::MAX` is 0, which looks like an empty slot, so that id is never
+            // reported.
             if core::mem::replace(slot, !word) == !word && word != u128::MAX {
                 repeated(word);
             }

@@ -8,7 +8,7 @@ use crate::histogram::Histogram;
 /// Rates are averages over this many seconds.
 const RATE_SECONDS: u64 = 5;
 
-/// What happened in a stretch of time.
+/// Counts and latencies for a period of time.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Activity {

@@ -1,7 +1,8 @@
-//! What a meter knows about its lease.
+//! Tracks the state of a generator's lease for its meter.
 //!
-//! A scrape normally reads the lease through its probe. The meter falls back on events while the lease
-//! is starting, and if the program forwards events from its own `Watch`.
+//! A scrape normally reads the lease through its *probe*, a weak reference that reports the lease's
+//! current state. There is no probe yet while the lease is starting, and none at all if the program
+//! forwards events from its own `Watch`. The meter then reconstructs the state from events.
 
 use core::time::Duration;
 use std::sync::{Arc, Weak};
@@ -37,6 +38,7 @@ pub(crate) struct LeaseSetup {
     pub(crate) namespace: Option<Name>,
     /// The scheme after a change of configuration.
     pub(crate) voted_scheme: Option<Box<Scheme>>,
+    /// Whether the process's own settings still lack that change.
     pub(crate) is_unsettled: bool,
 }
 

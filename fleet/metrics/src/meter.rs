@@ -1,4 +1,14 @@
-//! Measures the generators of one namespace.
+//! Collects the metrics of generators: id counts, latency, collisions and the state of the lease.
+//!
+//! There are two kinds of meter:
+//!
+//! - A *named* meter comes from `Metrics::meter`. All callers that pass the same name share it, and
+//!   it is never removed. It learns about a lease by being registered as the lease's `Watch`.
+//! - An *opened* meter comes from `Metrics::open_meter`, which `Ids::measured` and the language
+//!   packages call. It belongs to one generator, and is removed when it or its lease is closed, or
+//!   when it is dropped. If its name is taken, its label gets a suffix, as in `orders#2`. It
+//!   receives no lease events, but reads the lease through a *probe*: a weak reference that reports
+//!   the lease's current state.
 //!
 //! One lock guards all measurements, which is cheaper than an atomic operation for each. Calls that
 //! return a single id are [buffered](pending) first.
@@ -61,7 +71,7 @@ pub struct GeneratorSnapshot {
     pub lease: Option<LeaseSnapshot>,
     /// Whether the lease follows a configuration change that is missing from the process's settings.
     pub is_unsettled: bool,
-    /// Whether the series about calls are exported.
+    /// Whether to export the per-call metrics, such as id counts and latency.
     pub(crate) counts_calls: bool,
 }
 
@@ -73,35 +83,45 @@ impl GeneratorSnapshot {
     }
 }
 
-/// The generator that a meter belongs to. This serves idgen's own crates.
+/// Describes the generator for which `Metrics::open_meter` creates a meter. For use by idgen's own
+/// crates.
 #[derive(Debug)]
 pub struct OpenedGenerator<'a> {
     /// The label, which gets a suffix if it is in use.
     pub name: &'a str,
     /// The scheme of the ids.
     pub scheme: Scheme,
-    /// The lease, if the generator has one.
+    /// Reads the state of the generator's lease, if it has one.
     pub probe: Option<Weak<dyn LeaseProbe>>,
-    /// Whether the generator reports its calls. Otherwise the series about calls are omitted.
+    /// Whether the generator reports its calls. Otherwise the per-call metrics are omitted.
     pub counts_calls: bool,
 }
 
+/// The state that all clones of a meter share.
 #[derive(Debug)]
 struct Inner {
+    /// The value of the Prometheus label `generator`.
     label: Label,
+    /// The scheme at creation. If the fleet has since voted for a change, `setup` has the current
+    /// one.
     scheme: Scheme,
     clock: Arc<SampledClock>,
+    /// `false` if the generator does not report its calls, so that there are no per-call metrics.
     counts_calls: bool,
-    /// If the meter belongs to one generator, the registry that it leaves when that is closed.
+    /// The registry from which an opened meter removes itself. `None` for a named meter.
     registry: Option<Weak<Meters>>,
+    /// The measurements of calls. A forked child starts from zero.
     calls: PerProcess<Calls>,
+    /// The lease's probe, namespace and voted scheme. A forked child inherits them.
     setup: Inherited<LeaseSetup>,
+    /// The lease's state as reconstructed from its events. Used if no probe can be read.
     events: PerProcess<Mutex<LeaseView>>,
 }
 
 /// The calls of one process.
 #[derive(Default)]
 struct Calls {
+    /// Single-id calls that are not yet recorded in `state`.
     pending: PendingCalls,
     state: Mutex<State>,
 }
@@ -110,9 +130,11 @@ struct Calls {
 #[derive(Debug, Default)]
 struct State {
     history: History,
+    /// Finds repeated ids.
     detector: Detector,
     collisions: u64,
     last_collision: Option<u128>,
+    /// A sample of the latest ids, newest first.
     recent: VecDeque<u128>,
     /// The latest tick that was counted as an overflow.
     overflowed: Option<u64>,
@@ -184,6 +206,8 @@ impl Meter {
         let Stall::SequenceExhausted { last, .. } = *stall else { return };
         let second = self.0.clock.second();
         let mut state = self.state();
+
+        // `None` is less than every tick, so the first overflow always counts.
         if state.overflowed < Some(last) {
             state.overflowed = Some(last);
             state.history.at(second).overflows += 1;
@@ -247,7 +271,8 @@ impl Meter {
         snapshot
     }
 
-    /// Removes the meter of an opened generator from its metrics, and frees its label.
+    /// Removes a meter that `Metrics::open_meter` created from the metrics, and frees its label.
+    /// Does nothing for any other meter.
     #[doc(hidden)]
     pub fn close(&self) {
         self.0.unregister();
@@ -267,7 +292,8 @@ impl Meter {
     /// Returns the namespace in which ids are currently generated.
     pub(crate) fn leased_in(&self) -> String {
         let setup = self.0.setup.get();
-        // The meter of an opened generator gets no events.
+        // Events keep a named meter's namespace up to date. An opened meter gets no events, so it
+        // has to ask the probe.
         let report = if self.0.registry.is_some() { setup.report() } else { None };
         match report.map(|report| report.namespace).or(setup.namespace) {
             Some(namespace) => namespace.to_string(),
@@ -316,6 +342,7 @@ impl Meter {
     fn record_one(&self, id: u128, time: CallTime) {
         let is_full = self.0.calls.here().pending.push((id, time));
         if is_full {
+            // Locking the state drains the buffers.
             drop(self.state());
         }
     }
@@ -334,6 +361,8 @@ impl Meter {
         state
     }
 
+    /// Returns the lease's state from its probe, or else from the events received so far. Also
+    /// adopts a voted scheme if the probe reports one.
     fn read_lease(&self) -> LeaseView {
         let Some(report) = self.0.setup.get().report() else {
             return lock(self.0.events.here()).clone();
@@ -353,7 +382,7 @@ impl Meter {
             setup.is_unsettled = is_unsettled;
         });
 
-        // Earlier ids and ticks would be decoded with the wrong layout.
+        // Forget the ids and the tick from the old scheme, which the new layout would misinterpret.
         if is_new && self.0.counts_calls {
             let mut state = self.state();
             state.recent.clear();

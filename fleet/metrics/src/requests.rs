@@ -65,7 +65,7 @@ pub struct Requests {
 #[derive(Default)]
 struct State {
     history: History,
-    /// In the order of `OUTCOMES`.
+    /// Indexed by `Outcome as usize`, so `OUTCOMES` must list the variants in declaration order.
     outcomes: [u64; OUTCOMES.len()],
 }
 

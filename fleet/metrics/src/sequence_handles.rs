@@ -1,4 +1,5 @@
-//! The sequences of the language packages, in which each handle has its own buffer.
+//! Merges the metrics of sequence handles in the language packages. There, each handle has its own
+//! buffer and counts, even if several handles use the same sequence.
 //!
 //! The handles of one sequence in one store form a *group*, and are exported as one sequence.
 

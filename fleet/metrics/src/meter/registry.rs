@@ -46,6 +46,7 @@ impl Meters {
         meter
     }
 
+    /// Creates a meter for one generator, with the lowest free label for its name.
     pub(crate) fn open(
         self: &Arc<Self>,
         generator: &OpenedGenerator<'_>,

@@ -216,8 +216,8 @@ impl Request<'_> {
         };
 
         // The first matching arm wins. The arms above `is_off` apply even if the value looks like
-        // "off". The arms below `(_, "")` need a value, whereas those above it treat a bare option
-        // such as `?ssl` as true.
+        // "off". `Switch`, `Demands` and `Verification` come before `(_, "")`, so a bare option
+        // such as `?ssl` counts as true. For the effects below it, an empty value demands nothing.
         Ok(match (setting.row.effect, &*value) {
             (Effect::Verification, _) if is_lenient(setting) => Level::Off,
             // The system's CAs sign certificates for any domain owner, so the name must match too.

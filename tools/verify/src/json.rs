@@ -14,6 +14,7 @@ pub(crate) fn time<S: Serializer>(
     }
 }
 
+/// Writes a number, as a string if it has more than the 53 bits that JavaScript preserves.
 pub(crate) fn number<S: Serializer>(number: &u64, serializer: S) -> Result<S::Ok, S::Error> {
     if u64::BITS - number.leading_zeros() <= f64::MANTISSA_DIGITS {
         serializer.serialize_u64(*number)

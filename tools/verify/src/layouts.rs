@@ -30,6 +30,7 @@ pub(crate) struct Layouts {
     listed: usize,
 }
 
+/// Recognises the ids of one layout, by their numeric range and their constant bits.
 struct Part {
     ids: RangeInclusive<u128>,
     undressing: Undressing<u64>,
@@ -125,6 +126,7 @@ struct Split<'a> {
     readings: Vec<Reading<'a, u64>>,
     watch: Watch<'a>,
     name: &'a str,
+    /// The previous valid id of the file, in any layout.
     last: u64,
     inversions: u64,
 }

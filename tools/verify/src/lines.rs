@@ -8,6 +8,7 @@ use idgen_input::{Options, Reader, Value, decimal, prefixed};
 #[inline]
 pub(crate) fn plain_word<W: Word>(text: &str, form: Form, prefix: &str) -> Option<W> {
     if !prefix.is_empty() {
+        // Base 32 decoding tolerates upper case and look-alike letters. Reject them here.
         let is_alias = |byte| matches!(byte, b'A'..=b'Z' | b'i' | b'l' | b'o');
         let digits = text.strip_prefix(prefix).filter(|digits| !digits.bytes().any(is_alias))?;
         return Form::Base32.decode(digits).ok();

@@ -37,8 +37,9 @@ impl Lists {
         self.listed.min(self.bytes / (2 * TEXT_BYTES))
     }
 
-    /// Truncates all lists to the greatest common length at which they fit in memory. `duplicates`
-    /// has each id with its count.
+    /// Truncates all lists to the greatest common length at which they fit in three quarters of the
+    /// memory limit. `duplicates` has each id with its count, `steps` the out-of-order ids, and
+    /// `bad` the invalid records.
     pub(crate) fn shorten<W, S, B>(
         &self,
         duplicates: &mut Vec<(W, u64)>,

@@ -25,14 +25,17 @@ const MAX_SHARE: usize = 1_024;
 #[derive(Debug)]
 pub(crate) struct Spill {
     pub(crate) file: File,
+    /// The number of ids that have not been read back yet.
     pub(crate) words: u64,
 }
 
 /// A cursor over one sorted list of ids, in memory or on disk.
 #[derive(Debug)]
 pub(crate) struct Run<W> {
+    /// The ids that are in memory. Those before index `at` have been consumed.
     words: Vec<W>,
     at: usize,
+    /// For a piece on disk: its file, and the folder's name for error messages.
     rest: Option<(Spill, String)>,
 }
 
@@ -108,6 +111,7 @@ impl<W: Record> Merge<W> {
         let mut shares = Shares::default();
         while let Some(&(_, least)) = self.heap.first() {
             let run = &mut self.runs[least];
+            // The second smallest entry of a binary heap is one of the root's two children.
             let others = self.heap.get(1..3.min(self.heap.len())).unwrap_or(&[]);
             let words = match others.iter().min() {
                 Some(&(bound, _)) => self.order.up_to(run.left(), bound),
@@ -154,7 +158,7 @@ impl<W: Record> Merge<W> {
         Ok(())
     }
 
-    /// Moves the first entry of the heap to its place.
+    /// Restores the heap order after the root has changed, by sifting it down.
     fn sift(&mut self) {
         let heap = &mut self.heap;
         let mut at = 0;

@@ -25,6 +25,7 @@ pub(crate) struct Node<W> {
     pub(crate) scanned: W,
     /// How many sequence numbers are missing between ids of the same tick.
     pub(crate) left_out: u64,
+    /// The number of distinct ids whose sequence number is 0.
     pub(crate) zeros: u64,
 }
 

@@ -64,6 +64,7 @@ impl<W: Record> Order<W> {
         let has_ticks = layout.tick_bits() > 0;
         let undressing = Undressing::new(layout)?;
 
+        // Discover where each field is stored, by decoding words that have a single bit set.
         let bits = || (0..W::BITS).map(|at| W::place(1, at));
         let mask = |number: fn(&Undressing<W>, W) -> u64| {
             let own = bits().filter(|&bit| number(&undressing, bit) != 0);

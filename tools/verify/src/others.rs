@@ -12,6 +12,7 @@ use crate::report::Report;
 use crate::source::Source;
 use crate::work::{Typed, Watch, Work};
 
+/// Adds the duplicates among the invalid records to `report`.
 pub(crate) fn add_duplicates(
     report: &mut Report,
     scheme: Scheme,

@@ -113,6 +113,7 @@ impl<W: Word> Batch<W> {
         self.next = number + 1;
     }
 
+    /// Passes the collected records to the visitor, and empties the batch.
     fn hand_over<S>(&mut self, visitor: &mut dyn Visitor<W, Stop = S>) -> Result<(), S> {
         for (i, &(start, first)) in self.runs.iter().enumerate() {
             let end = self.runs.get(i + 1).map_or(self.ids.len(), |&(next, _)| next);
@@ -183,6 +184,7 @@ impl<W: Word> Texts<'_, W> {
         self.take(number, prefixed(text).and_then(|(_, id, form)| form.decode(id).ok()), text)
     }
 
+    /// Adds `word` to the batch if it is a valid id of the scheme. Returns whether it was added.
     #[inline]
     fn take(&mut self, number: u64, word: Option<W>, text: &str) -> bool {
         let id = word.filter(|&word| self.expected.undressing.is_id(word));
@@ -286,6 +288,7 @@ pub(crate) fn each<W: Word, S>(
     Ok(Summary { unit: format.record(), ..Summary::default() })
 }
 
+/// Reads a binary file of `N`-byte integers. `read` returns `None` for an invalid id.
 fn each_word<W: Word, S, const N: usize>(
     reader: &mut dyn Read,
     read: impl Fn([u8; N]) -> Option<W>,

@@ -28,6 +28,7 @@ pub(crate) struct Evidence {
     causes: [Signs; 2],
 }
 
+/// The evidence for one cause of rounding.
 #[derive(Clone, Copy, Debug, Default)]
 struct Signs {
     /// Number of ids that could be the result of this rounding.
@@ -49,6 +50,8 @@ impl Evidence {
         Self { natural_zeros, ids: 0, causes: Default::default() }
     }
 
+    /// Records an id. Ids with fewer than 16 digits are ignored, because neither cause changes
+    /// them.
     pub(crate) fn see(&mut self, word: u128) {
         let Ok(word @ 1_000_000_000_000_000..) = u64::try_from(word) else { return };
         self.ids += 1;
@@ -117,6 +120,8 @@ pub(crate) fn rounded(mut words: Vec<u128>, duplicates: &Evidence) -> Option<Rou
     let mut sample = Evidence { ids: 0, causes: Default::default(), ..*duplicates };
     words.into_iter().for_each(|word| sample.see(word));
 
+    // Without statistical proof, a cause is still suspected if it fits every sampled id, or if it
+    // fits every duplicate and the probability of that by chance is below 1 %.
     let explain = |i: usize| {
         let all = sample.causes[i];
         let repeated = duplicates.causes[i];

@@ -87,8 +87,9 @@ impl<'a, W: Record> Scan<'a, W> {
         }
     }
 
-    /// The fast path for most ids of a table. Records ids while each is the first that a known node
-    /// has in its tick, and returns how many they are. No such id can repeat an earlier one.
+    /// The fast path for the common case of one id per tick and node. Records ids for as long as
+    /// each is the first id of a known node in its tick, and returns how many it recorded. Such an
+    /// id cannot be a duplicate of an earlier one.
     #[inline(never)]
     fn see_firsts_of_ticks(&mut self, words: &[W]) -> usize {
         let Some(fields) = self.order.plain_fields else { return 0 };
@@ -152,6 +153,7 @@ impl<'a, W: Record> Scan<'a, W> {
         len
     }
 
+    /// Records that the last id occurred more than once.
     #[cold]
     fn repeat(&mut self) {
         self.repeated += 1;

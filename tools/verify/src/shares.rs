@@ -60,7 +60,8 @@ fn merge_pair<W: Copy, K: Ord>(
     key: impl Fn(W) -> K,
 ) {
     while !left.is_empty() && !right.is_empty() {
-        // Within so many steps, no list runs out at either end, and the two ends take different ids.
+        // Within this many steps, neither list runs out, and the front and the back never take the
+        // same id.
         let steps = left.len().min(right.len());
         let (front, rest) = out.split_at_mut(steps);
         let (middle, back) = rest.split_at_mut(rest.len() - steps);

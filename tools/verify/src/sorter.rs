@@ -44,6 +44,7 @@ pub(crate) struct Sorter<W> {
     /// Pieces on disk, grouped by level. When a level has `FAN_IN` pieces, they are merged into one
     /// piece of the next level.
     levels: Vec<Vec<Spill>>,
+    /// The number of ids in all completed pieces. `spilled` counts those of them that are on disk.
     pub(crate) words: u64,
     pub(crate) spilled: u64,
 }
@@ -149,6 +150,7 @@ impl<W: Record> Sorter<W> {
         self.sorted.push(piece);
     }
 
+    /// Blocks until all pieces are sorted.
     fn wait(&mut self) {
         while self.sorting > 0 {
             match self.finished.1.recv() {
@@ -169,6 +171,7 @@ impl<W: Record> Sorter<W> {
         self.keep(spill, 0)
     }
 
+    /// Adds a piece on disk to a level. If that fills the level, merges it into the next one.
     fn keep(&mut self, spill: Spill, level: usize) -> Result<(), Error> {
         if self.levels.len() == level {
             self.levels.push(Vec::new());

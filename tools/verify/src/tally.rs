@@ -58,6 +58,7 @@ pub(crate) struct Tally<W> {
     pub(crate) nodes: Nodes<W>,
     pub(crate) files: Vec<Counts>,
     pub(crate) bad: Vec<Refusal>,
+    /// The first few ids that are out of order within their node.
     pub(crate) steps: Vec<Step<W>>,
     /// A sample of the ids, each with its file's number, and a sample of the texts that are not
     /// ids.
@@ -155,6 +156,8 @@ impl<'a, W: Record> Reading<'a, W> {
         len
     }
 
+    /// Records an out-of-order id. `before` is its node's previous id, if that is greater.
+    /// `is_step` says whether the file's previous id, of any node, is greater.
     #[cold]
     fn step(&mut self, record: u64, before: Option<W>, word: W, is_step: bool) {
         self.counts.inversions += u64::from(is_step);

@@ -89,6 +89,7 @@ impl<W: Record> Typed<W> {
         Reading::new(&mut self.tally, &mut self.sorter, watch, name, file)
     }
 
+    /// Creates a profiler, if the caller wants a profile and the ids have ticks.
     fn profiler(&self) -> Option<Profiler<W>> {
         let Self { expected: Expected { scheme, .. }, tally, .. } = self;
         if !self.wants_profile {

@@ -1,4 +1,4 @@
-//! Writes the parts of a report.
+//! Converts a check's raw counts into the public report types, with formatted ids and file names.
 
 use idgen_core::Scheme;
 use idgen_core::text::Form;

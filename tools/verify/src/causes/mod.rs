@@ -18,7 +18,7 @@ use self::runs::Suspect;
 use crate::locate::{Bounds, Found, History, StepBack};
 use crate::order::Record;
 
-/// With this many random bits, ids do not collide by chance.
+/// Ids with at least this many random bits are assumed not to collide by chance.
 const MANY_RANDOM_BITS: u32 = 40;
 
 /// If the input has no other columns to compare, duplicates are blamed on two generators only if
@@ -111,18 +111,32 @@ impl Cause {
     }
 }
 
-/// The kind of evidence that explains one duplicate.
+/// The kind of evidence that explains one duplicated id. Several signs can point to one cause.
+///
+/// The order of the variants matters: if a cause has several signs, the report describes only the
+/// one that is declared first. `Case::sign` tests for them in a different order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Sign {
+    /// The table rows that contain the id are equal in all columns.
     EqualRows,
+    /// The id belongs to a run (consecutive ids that all repeat equally often) that a second
+    /// generator would not have produced.
     CopiedRun,
+    /// All duplicates form a single long run, which one file contains more than once.
     OneStretch,
+    /// The id has too many random bits to collide by chance.
     RandomBits,
+    /// The rows that contain the id differ, but a collision of two generators is implausible.
     OtherRows,
+    /// The id repeats after its node's timestamps have jumped backwards.
     StepBack,
+    /// The node's sequence number never counts up, even for several ids in one tick.
     StuckSequence,
+    /// Nothing more specific fits, so two generators presumably used the same node id in one tick.
     SameTick,
+    /// The id is a UUIDv6 from Go's google/uuid 1.6.0, which overwrites four bits of the timestamp.
     LostTimeBits,
+    /// There are too few duplicates to distinguish a copied line from a collision.
     TooFew,
 }
 
@@ -142,8 +156,11 @@ impl Sign {
     }
 }
 
-/// Returns the causes. `counts` has the numbers of duplicates, of distinct ids, and of duplicates
-/// that rounding explains.
+/// Returns the probable causes, starting with the one that explains the most duplicates.
+///
+/// `suspects` is a sample of the duplicated ids, and `found` says where they occur. The array holds
+/// three counts for the whole input: duplicated ids, distinct ids, and duplicated ids that rounding
+/// explains.
 pub(crate) fn diagnose<W: Record>(
     scheme: &Scheme,
     suspects: &[Suspect<W>],
@@ -157,7 +174,8 @@ pub(crate) fn diagnose<W: Record>(
         remedy: cause.remedy(),
     };
 
-    // Rounding gives the same id to different rows, so it is not the cause if most rows are equal.
+    // Report only rounding if it explains more than half of the duplicates. Rounding gives the same
+    // id to different rows, though, so it is not the cause if most rows are equal.
     let equal =
         suspects.iter().filter(|suspect| found.of(suspect.word).has_equal_rows == Some(true));
     if 2 * rounded > duplicates && 2 * equal.count() <= suspects.len() {
@@ -168,6 +186,7 @@ pub(crate) fn diagnose<W: Record>(
         )];
     }
 
+    // Group the sampled duplicates by cause.
     let most_times = suspects.iter().map(|suspect| suspect.times).max().unwrap_or(0);
     let case = Case { scheme, found, duplicates, distinct, most_times };
     let mut groups: BTreeMap<Cause, Vec<(Sign, &Suspect<W>)>> = BTreeMap::new();
@@ -176,10 +195,12 @@ pub(crate) fn diagnose<W: Record>(
         groups.entry(sign.cause()).or_default().push((sign, suspect));
     }
 
-    // A few duplicates always resemble another cause by chance, so drop the small groups.
+    // A few duplicates always resemble another cause by chance, so drop each group that is less
+    // than a fifth of the size of the largest.
     let most = groups.values().map(Vec::len).max().unwrap_or(0);
     let groups = groups.into_iter().filter(|(_, group)| 5 * group.len() >= most);
 
+    // Extrapolate from each group's share of the sample to all duplicates.
     let describe = |(cause, group): (Cause, Vec<_>)| {
         let share = duplicates.saturating_mul(group.len() as u64) / suspects.len() as u64;
         diagnosis(cause, share, case.evidence(&group))
@@ -189,12 +210,14 @@ pub(crate) fn diagnose<W: Record>(
     causes
 }
 
-/// What is known about all duplicates.
+/// The facts about the whole input that are needed to diagnose a single duplicate.
 struct Case<'a, W> {
     scheme: &'a Scheme,
     found: &'a Found<W>,
+    /// The number of ids that occur more than once.
     duplicates: u64,
     distinct: u64,
+    /// The highest number of occurrences of any sampled id.
     most_times: u64,
 }
 
@@ -206,28 +229,39 @@ impl<W: Record> Case<'_, W> {
         let node = self.history(suspect);
 
         let is_one_file = copies.places.iter().all(|place| place.0 == copies.places[0].0);
+        // One run covers the whole input, and this id comes back in another file or after later ids
+        // of its node. That is what a repeated export looks like.
         let is_all_repeated = suspect.run == self.distinct && (copies.is_late || !is_one_file);
-        // The sequence of MyBatis-Plus starts at 1 or 2.
+        // A newly created generator always returns its first sequence number. In the Java library
+        // MyBatis-Plus, that number is 1 or 2.
         let is_sequence_stuck =
             node.sequences.min == node.sequences.max || node.sequences == Bounds { min: 1, max: 2 };
-        // ObjectIds draw their node id and the start of their counter at random.
+        // MongoDB's ObjectIds choose their node id and their counter's initial value at random. A
+        // sequence that is never below 2^16 suggests such a counter.
         let has_random_node =
             layout.node_bits() >= MANY_RANDOM_BITS && node.sequences.min >> 16 > 0;
         let is_random = layout.payload_bits() >= MANY_RANDOM_BITS || has_random_node;
         let is_google = is_google_v6(self.scheme, suspect.word.into());
-        // Ids that collide by chance do not repeat in long stretches, all equally often.
+        // Ids that collide by chance do not form long runs in which all repeat equally often.
         let is_block = (suspect.run >= 10 || is_all_repeated) && suspect.times == self.most_times;
 
+        // The first matching arm wins. Equal rows are direct evidence, so they come first. Then
+        // come the explanations that do not depend on ticks and sequence numbers, then the specific
+        // generator faults, and last the default: two generators with one node id.
+        // `None` means that there were no rows to compare, as in a plain list of ids.
         Some(match copies.has_equal_rows {
             Some(true) => Sign::EqualRows,
+            // These UUIDs do collide despite their random bits, so test them before `is_random`.
             _ if is_google && is_block => Sign::CopiedRun,
             _ if is_google => Sign::LostTimeBits,
-            // Only for single ids: the rows of a repeated stretch may differ in a line number.
+            // Differing rows count only for a run of one id. In a longer copied run, the rows may
+            // differ merely in a column such as a line number.
             Some(false) if suspect.is_copied && suspect.run == 1 => Sign::OtherRows,
             _ if suspect.is_copied => Sign::CopiedRun,
             None if is_all_repeated => Sign::CopiedRun,
             Some(false) if is_random => Sign::OtherRows,
             _ if is_random => Sign::RandomBits,
+            // The remaining signs need both a tick and a sequence number.
             _ if layout.tick_bits() == 0 || layout.sequence_bits() == 0 => return None,
             _ if copies.is_late && has_clock_steps(node) => Sign::StepBack,
             _ if is_sequence_stuck && is_one_file && self.suggests_many_generators() => {
@@ -239,26 +273,31 @@ impl<W: Record> Case<'_, W> {
         })
     }
 
-    /// Whether all duplicates are one long stretch, which the input repeats as a block.
+    /// Returns whether all duplicates form one run of at least 10 ids, and the copies of this id
+    /// are at least a run's length apart, as they are if the input repeats the run as a block.
     fn is_one_stretch(&self, suspect: &Suspect<W>) -> bool {
         let places = &self.found.of(suspect.word).places;
         let is_block = places.windows(2).all(|pair| pair[1].1 - pair[0].1 >= suspect.run);
         suspect.run == self.duplicates && suspect.run >= 10 && is_block
     }
 
-    /// Whether there are too many duplicates for a sequence that never counts up. Two generators
-    /// that collide so often would also make two ids in one tick, unless something paces them.
+    /// Returns whether a sequence that never counts up is better explained by a new generator for
+    /// each call than by two generators that each produce at most one id per tick.
+    ///
+    /// Two generators cannot produce an id three times, so a third copy settles the question.
     fn suggests_many_generators(&self) -> bool {
-        // If calls come at random, about this many ticks have three of them. Without any such tick,
-        // two paced generators are the better explanation.
+        // Estimate how many ids would occur three times if calls arrived at random. If we expect
+        // four or more and saw none, two rate-limited generators are the better explanation.
         let triples = (self.duplicates as f64).powi(2) / self.distinct as f64 * 2.0 / 3.0;
         self.most_times >= 3 || (self.duplicates >= 8 && triples < 4.0)
     }
 
+    /// Returns the history of the node that generated the id.
     fn history(&self, suspect: &Suspect<W>) -> &History {
         &self.found.nodes[&self.scheme.layout.unpack(suspect.word.into()).node]
     }
 
+    /// Returns the report's explanation for a non-empty group of duplicates with the same cause.
     fn evidence(&self, group: &[(Sign, &Suspect<W>)]) -> String {
         let (sign, first) = group.iter().copied().min_by_key(|&(sign, _)| sign).unwrap_or(group[0]);
         let node = self.history(first);
@@ -338,6 +377,7 @@ impl<W: Record> Case<'_, W> {
         }
     }
 
+    /// Lists up to five of the group's node ids, such as `nodes 3, 7`.
     fn nodes(&self, group: &[(Sign, &Suspect<W>)]) -> String {
         let node = |(_, suspect): &(Sign, &Suspect<W>)| {
             self.scheme.layout.unpack(suspect.word.into()).node
@@ -350,6 +390,8 @@ impl<W: Record> Case<'_, W> {
         format!("node{plural} {}{ellipsis}", listed.join(", "))
     }
 
+    /// Formats the group's time range as `, from … to …`. Returns an empty string if the ids have
+    /// no time, or all have the same time.
     fn period(&self, group: &[(Sign, &Suspect<W>)]) -> String {
         let time = |at: usize| self.scheme.time(group[at].1.word.into());
         match time(0).zip(time(group.len() - 1)) {
@@ -359,8 +401,11 @@ impl<W: Record> Case<'_, W> {
     }
 }
 
-/// Whether a node's steps back look like those of one clock: they are few, and repeat only a part
-/// of its time. The logs of two generators, mixed or one after the other, repeat nearly all of it.
+/// Returns whether a node's backward jumps in time look like a single clock that was set back.
+///
+/// The jumps must be rare (at most 3, or 1 per 100 ids), at least one must exceed a tick, and
+/// together they must cover less than 7/8 of the node's time span. If the logs of two generators
+/// are interleaved or concatenated, the jumps cover nearly all of it.
 fn has_clock_steps(node: &History) -> bool {
     let span = node.ticks.max - node.ticks.min;
     let has_few_steps = node.steps_back <= (node.ids / 100).max(3);
@@ -368,8 +413,9 @@ fn has_clock_steps(node: &History) -> bool {
     has_few_steps && node.longest_step.ticks > 1 && repeats_only_part
 }
 
-/// Whether an id is a UUIDv6 that begins with a whole 64-bit count of 100 ns, from 2023 to 2100. In
-/// the layout of RFC 9562, its time would be before 1620.
+/// Returns whether an id is a UUIDv6 as Go's google/uuid 1.6.0 writes it: the first 64 bits are an
+/// unshifted count of 100 ns intervals, for a time from 2023 to 2100. Read according to RFC 9562,
+/// such an id would date from before 1620, so a correct UUIDv6 is not mistaken for one.
 fn is_google_v6(scheme: &Scheme, word: u128) -> bool {
     let is_version_6 = (word >> 76) & 0xf == 6 && (word >> 62) & 0b11 == 0b10;
     scheme.text == Form::Uuid && is_version_6 && (0x01ed..0x0245).contains(&(word >> 112))

@@ -1,15 +1,16 @@
-//! Recognises stretches of ids that were copied, in one pass over the sorted duplicates.
+//! Distinguishes ids that an export copied from ids that two generators both produced.
 //!
 //! Two generators collide by chance, so unique ids lie between their duplicates. An export that
-//! repeats rows repeats every id of a stretch. A *run* is a series of neighbouring ids that all occur
-//! equally often.
+//! repeats a range of rows repeats every id in that range. This module therefore looks for *runs*
+//! in the sorted ids: series of consecutive ids that all occur equally often.
 
 use crate::order::{Order, Record};
 use crate::sample::Sampler;
 use crate::scan::Repeated;
 
-/// A run was copied if it has this many coincidences: ticks in which two generators would have had
-/// to do the same irregular thing.
+/// A run counts as copied once it has this many coincidences. A coincidence is an irregularity that
+/// two independent generators would both have had to show: a skipped tick, a change of node, or a
+/// change in the number of ids per tick.
 const COINCIDENCES: u64 = 5;
 
 /// Libraries start a tick at a sequence number below this.
@@ -19,7 +20,9 @@ const FIRST_SEQUENCES: u64 = 3;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Suspect<W> {
     pub(crate) word: W,
+    /// How often the id occurs.
     pub(crate) times: u64,
+    /// The id's position among the sorted distinct ids.
     rank: u64,
     /// The length of the run that contains this id.
     pub(crate) run: u64,
@@ -27,6 +30,7 @@ pub(crate) struct Suspect<W> {
     pub(crate) is_copied: bool,
 }
 
+/// Measures the runs in one pass over the sorted duplicates, and samples the duplicates.
 #[derive(Debug)]
 pub(crate) struct Runs<W> {
     order: Order<W>,
@@ -51,6 +55,7 @@ impl<W: Record> Runs<W> {
         }
     }
 
+    /// Records the next duplicated id. Ids must arrive in ascending order.
     pub(crate) fn see(&mut self, found: Repeated<W>) {
         let Repeated { word, times, rank, before } = found;
         let undressing = self.order.undressing;
@@ -58,9 +63,11 @@ impl<W: Record> Runs<W> {
         let (tick, node) = place(word);
 
         match self.last.filter(|last| last.rank + 1 == rank) {
+            // The run continues within the same tick and node.
             Some(last) if last.times == times && place(last.word) == (tick, node) => {
                 self.counts[1] += 1;
             }
+            // The run continues into another tick or node.
             Some(last) if last.times == times => {
                 let (last_tick, last_node) = place(last.word);
                 let is_steady = tick.abs_diff(last_tick) == 1
@@ -69,6 +76,7 @@ impl<W: Record> Runs<W> {
                 self.coincidences += u64::from(!is_steady);
                 self.counts = [self.counts[1], 1];
             }
+            // A unique id lies in between, or the number of copies has changed: a new run begins.
             neighbour => {
                 self.end_run();
 
@@ -93,6 +101,7 @@ impl<W: Record> Runs<W> {
         self.sample.kept
     }
 
+    /// Stores the current run's length and verdict in those of its ids that were sampled.
     fn end_run(&mut self) {
         let Some(last) = self.last else { return };
         let newest_first = self.sample.kept.iter_mut().rev();

@@ -27,6 +27,7 @@ pub(super) struct Verdict {
 /// Collects evidence of wrong clocks: ids whose time is earlier than that of the id before them.
 #[derive(Debug)]
 pub(crate) struct Clocks {
+    /// The longest backward jumps in time within a node. `jump_count` counts all of them.
     jumps: Greatest,
     jump_count: u64,
     listed: usize,
@@ -94,7 +95,8 @@ impl Clocks {
         nodes.sort_unstable();
         if nodes.windows(2).any(|pair| pair[0] == pair[1]) {
             let restarts = nodes.len() as u64;
-            // Many shorter steps come from customers that cover only a part of the span.
+            // If there are also many shorter jumps, assume that they come from customers whose ids
+            // cover only a part of the span, and report no jump at all.
             if self.jump_count - restarts > restarts.div_ceil(4) {
                 return Some(Verdict { events: Vec::new(), restarts: self.jump_count });
             }

@@ -44,11 +44,14 @@ struct Counts {
     /// or has a payload such as random bits.
     capacity: Option<u64>,
     most_in_a_tick: u64,
+    /// The first id, the last id and the number of ids, excluding outliers.
     all: Extent,
+    /// The number of ticks with ids, not counting the first.
     ticks: u64,
     gaps: Greatest,
     index: NodeIndex,
     nodes: Vec<Activity>,
+    /// The histograms of the busiest nodes.
     drawn: Vec<NodeColumns>,
 }
 
@@ -59,8 +62,11 @@ struct Activity {
     /// The node's index among the nodes that get their own histogram.
     drawn: Option<usize>,
     ids: Extent,
+    /// The number of ticks in which the node has ids, not counting the first.
     ticks: u64,
+    /// The number of the node's ids in its most recent tick.
     in_last_tick: u64,
+    /// The ticks in which the node used every sequence number.
     full_ticks: Extent,
     widest_gap: Extent,
 }
@@ -223,6 +229,7 @@ impl Counts {
         }
     }
 
+    /// Returns the largest events of each kind, except for clock faults.
     fn events(&self) -> Vec<Found> {
         let mut kinds = [(); 5].map(|()| Greatest::new(self.listed));
         let [outliers, bursts, full, hot, gaps] = &mut kinds;

@@ -68,6 +68,8 @@ impl Timeline {
         Some(self.current.2)
     }
 
+    /// Points `current` at the slot that contains `tick`. Returns `None` if the tick is outside the
+    /// histogram.
     fn enter(&mut self, tick: u64) -> Option<()> {
         // Decide where the histogram starts. Until then, `first_tick` is only an estimate from the
         // sample. Skip ticks that lie far before the estimate, because they are outliers. The
@@ -102,12 +104,15 @@ impl Timeline {
         u128::from(ticks) * u128::from(gap.size) / u128::from(self.column_ticks)
     }
 
+    /// Finds the periods with an unusually high rate, and adds them to `bursts`.
     pub(super) fn bursts(&self, bursts: &mut Greatest) {
         let columns = self.columns();
         let usual_column = median(columns.iter().copied());
         let usual_slot = median(self.slots.iter().map(|slot| slot.size));
         let is_high = |slot: &Extent| stands_out(slot.size, BURST_FACTOR, usual_slot);
 
+        // In each column, take the slots that stand out, or else the whole column if its total
+        // stands out. Join ranges that are less than a column apart.
         let mut ranges: Vec<Range<usize>> = Vec::new();
         let len = self.slots_per_column;
         for (i, (slots, &ids)) in self.slots.chunks(len).zip(&columns).enumerate() {

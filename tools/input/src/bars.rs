@@ -1,7 +1,8 @@
-//! Repairs the rows of a table with vertical bars, if a cell contains a bar or a line break.
+//! Finds the cell borders in tables that SQL clients print with vertical bars.
 //!
-//! SQL clients pad each cell, so the header tells where the borders of the columns are. Any other
-//! bar belongs to a cell.
+//! A cell may itself contain a bar or a line break, so splitting each line at every bar would shift
+//! the columns. But clients pad each cell, so the real borders line up with those of the header.
+//! Any other bar belongs to a cell.
 
 use std::borrow::Cow;
 
@@ -66,7 +67,7 @@ pub(crate) fn is_continued(row: &str) -> bool {
     ["+|", "↵│", "+│"].iter().any(|mark| row.contains(mark)) || row.ends_with(['+', '↵'])
 }
 
-/// The offset of each bar in this measure, and in bytes.
+/// Returns the position of each bar twice: as measured by `width`, and as a byte offset.
 fn bars(row: &str, width: fn(char) -> usize) -> impl Iterator<Item = (usize, usize)> {
     let mut offset = 0;
     row.char_indices().filter_map(move |(at, part)| {

@@ -122,6 +122,7 @@ fn push_cell(cell: &[u8], csv: &mut Vec<u8>) {
     csv.push(b',');
 }
 
+/// Splits a row of CSV or TSV, and calls `cell` with each unquoted cell.
 fn delimited(mut rest: &[u8], separator: u8, cell: &mut dyn FnMut(&[u8])) -> Quotes {
     let mut quotes = Quotes::Closed;
     loop {
@@ -164,6 +165,7 @@ pub(crate) fn closing_quote(bytes: &[u8]) -> Option<usize> {
     }
 }
 
+/// Replaces each doubled quote with a single one.
 fn undoubled(text: &[u8]) -> Cow<'_, [u8]> {
     if !text.contains(&b'"') {
         return text.into();

@@ -1,4 +1,4 @@
-//! Describes the selected column of a table, and tells its rows from other lines.
+//! Describes the selected column of a table, and distinguishes data rows from other lines.
 
 use crate::cells::Separator;
 use crate::encoding::lenient;
@@ -83,6 +83,8 @@ impl Column {
         let is_spaced = |line: &str| {
             line.split(char::from(separator)).skip(1).all(|cell| cell.starts_with(' '))
         };
+        // If the first line has a separator without a space after it, the table itself is not
+        // written with spaces. A line that has them is then probably prose inside a cell.
         let may_be_prose = !is_tabbed && !row.lines().next().is_some_and(is_spaced);
 
         let is_row = |line: &&str| {

@@ -89,6 +89,7 @@ fn greatest_window_kib() -> u32 {
     bytes.filter_map(|bytes| u32::try_from(bytes >> 10).ok()).fold(MAX_WINDOW_KIB, u32::min)
 }
 
+/// Counts the compressed bytes that are read, for progress reports.
 struct Counted<'a> {
     source: Source<'a>,
     count: Rc<Cell<u64>>,

@@ -59,6 +59,7 @@ pub(crate) enum Structure {
     Dump(Box<Dump>),
 }
 
+/// Detects the structure, and rejects it if the caller wants rows but the input is not a table.
 pub(crate) fn structure(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> {
     match detected(text, options)? {
         Structure::Lines(lines) if options.has_rows && !lines.has_rows => Err(Error::NoTable),
@@ -67,6 +68,8 @@ pub(crate) fn structure(text: &mut Text<'_>, options: &Options) -> Result<Struct
     }
 }
 
+/// Tries the possible structures in order, and returns the first that fits: an SQL dump, a
+/// timestamped log, JSON, plain lines, and finally a table or a log of key-value pairs.
 fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> {
     let content = options.content;
     let selection = options.selection();
@@ -127,6 +130,7 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
         return Ok(plain());
     }
 
+    // A line is prose if it has more than two words per cell on average.
     let is_sentence =
         first.split_whitespace().count() > 2 * first.split([',', ';', '\t', '|']).count();
     if selection.is_none() && options.is_searching && is_sentence && only_id(&first).is_some() {
@@ -176,7 +180,7 @@ fn table(column: Column, head: &[Line], options: &Options) -> Structure {
     Structure::Table(Box::new(Table::new(column, options, &after_rules(head))))
 }
 
-/// The number and the text of each line that directly follows a rule.
+/// Returns the number and the text of each line that directly follows a horizontal border.
 fn after_rules(head: &[Line]) -> Vec<(u64, &str)> {
     let pairs = head
         .windows(2)
@@ -222,7 +226,8 @@ fn assignment_length(line: &[u8]) -> usize {
     length.filter(|&at| matches!(line[at..].trim_ascii_start(), [b'[' | b'{', ..])).unwrap_or(0)
 }
 
-/// Whether the line is only the title of a listing's record, and not a row that contains such a text.
+/// Returns whether the whole line is a record heading from `psql -x` or MySQL's `\G`, and not a row
+/// that merely contains such text.
 fn is_record_title(line: &str) -> bool {
     let title = line.trim();
     match title.strip_prefix("-[ RECORD ").and_then(|rest| rest.split_once(" ]")) {
@@ -251,6 +256,7 @@ fn is_braced(start: &str) -> bool {
     !start.contains(':') && is_single(&start[1..])
 }
 
+/// Chooses the path of the values, and decides between JSON lines and a single JSON stream.
 fn json(head: &mut Head<'_, '_>, first: &str, options: &Options) -> Result<Structure, Error> {
     let wanted = options.selection().unwrap_or(options.content.usual_name());
     // `USUAL_PATHS` applies only to ids, so times always use `wanted`.

@@ -42,6 +42,7 @@ impl Line {
             || (self.content == Content::Times && looks_like_time(self.content.bare(&self.text)))
     }
 
+    /// Returns whether the cell is a typical column name, such as `order_id`.
     fn is_column_name(&self, cell: &str) -> bool {
         self.content.is_column_name(bare(cell).text)
     }
@@ -79,7 +80,8 @@ impl Line {
         self.separators().into_iter().max_by_key(score).unwrap_or(Separator::NONE)
     }
 
-    /// The column at `index`, if this line is the header. `lines` are all first lines.
+    /// Returns the column at `index`, assuming that this line is the header. `lines` holds all
+    /// previewed lines.
     fn as_header(&self, separator: Separator, index: usize, lines: &[Self]) -> Column {
         let count = separator.cells(&self.text).len();
         let rows = lines.iter().filter(|row| row.number > self.number && row.text != self.text);
@@ -143,6 +145,7 @@ pub(crate) fn only_column(lines: &[Line]) -> Result<Option<Column>, Error> {
         let cells = separator.cells(&line.text).into_iter().enumerate();
         cells.filter(|(_, cell)| !cell.is_empty()).collect::<Vec<_>>()
     };
+    // If most rows have several values, the caller must select a column.
     let wide = rows.iter().filter(|row| !row.is_single() && filled(row).len() > 1).count();
     if 2 * wide > rows.len() {
         return Err(no_column(lines, None));
@@ -231,6 +234,7 @@ fn is_wordy(cell: &str) -> bool {
         && runs.map(str::len).sum::<usize>() <= 6
 }
 
+/// Builds the error for a missing column, with the cells of the header or of the first row.
 fn no_column(lines: &[Line], wanted: Option<&str>) -> Error {
     let mut found = Vec::new();
     let mut has_header = false;
@@ -252,6 +256,7 @@ struct Outline<'a> {
 
 impl<'a> Outline<'a> {
     fn from_lines(lines: &'a [Line]) -> Option<Self> {
+        // A title is a line above the table, such as the name of a report.
         let titles = count_of_titles(lines);
         let start = if titles == 0 { 0 } else { lines[titles].number };
         let lines = &lines[titles..];
@@ -313,7 +318,7 @@ fn usual_row(rows: &[Line]) -> Option<&Line> {
     unquoted.filter(|row| width(row) > width(first)).or(Some(first))
 }
 
-/// The number of lines at the start that lack the separator of the rows below them.
+/// Returns the number of title lines above the table: leading lines that lack its separator.
 fn count_of_titles(lines: &[Line]) -> usize {
     // The last lines may be a footer.
     let (upper, lower) = lines.split_at(2 * lines.len() / 3);
@@ -331,5 +336,7 @@ fn count_of_titles(lines: &[Line]) -> usize {
     };
     let titles = lines.iter().take_while(is_title).count();
     let rows = lines.iter().filter(|line| line.text.contains(separator)).count();
+    // Accept the titles only if the rest looks like a table: at least three quarters of its lines
+    // have the separator, and the titles do not outnumber them.
     if 4 * rows >= 3 * (lines.len() - titles) && rows >= titles { titles } else { 0 }
 }

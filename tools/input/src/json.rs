@@ -55,6 +55,7 @@ struct Container {
     lines: u64,
 }
 
+/// What the JSON grammar allows next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Expected {
     #[default]

@@ -60,7 +60,7 @@ struct Frame {
 pub(crate) enum Kind {
     /// Ids, alone or in JSON objects.
     Ids,
-    /// Names, as they are.
+    /// Names, which are passed on unchanged.
     Names,
     /// JSON objects.
     Objects,
@@ -152,6 +152,7 @@ impl Lines {
             Kind::Ids => self.id(number, line, &text),
         }
 
+        // Remember the text around the id, so that `likely_id` can skip parsing on later lines.
         if self.parsed_lines.is_multiple_of(LINES_PER_FRAME) {
             self.frame = self.frame_of(&text);
         }
@@ -172,6 +173,7 @@ impl Lines {
         }
     }
 
+    /// Reads a line that should contain a single id. Refuses it if it has several values.
     fn id(&mut self, number: u64, line: &[u8], text: &str) {
         let id = bare(text);
         let is_verbatim = self.content == Content::Texts;

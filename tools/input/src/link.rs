@@ -3,7 +3,7 @@
 use crate::number::is_digits;
 use crate::words::looks_like_id;
 
-/// A site: its domains, the format of its ids, and the parts of a path that come before an id.
+/// A known site: its domains, the name of its id format, and the path segments that precede an id.
 type Site = (&'static [&'static str], &'static str, &'static [&'static str]);
 
 const SITES: [Site; 8] = [

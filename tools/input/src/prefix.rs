@@ -1,4 +1,4 @@
-//! Finds the id behind a prefix, as in Medusa's `prod_01H4…` and OpenStack's `req-018f94d4-…`.
+//! Finds the id after a prefix, as in Medusa's `prod_01H4…` and OpenStack's `req-018f94d4-…`.
 
 use idgen_core::text::Form;
 

@@ -28,8 +28,9 @@ pub(crate) struct Table {
     content: Content,
     /// See [`Options::with_rows`].
     has_rows: bool,
-    /// The cells of the titles and of an uncertain header, each with its line's number. A row that
-    /// repeats one of them is refused, because the guess may have hidden a duplicate.
+    /// The selected cells of the lines that were skipped on a guess (titles and an uncertain
+    /// header), each with its line number. A row that repeats one of them is refused, because the
+    /// skipped line may have been a row, and so a duplicate.
     guessed: Vec<(u64, String)>,
     /// Whether a count such as `(3 rows)` has ended the table. Empty lines after it are not rows.
     has_ended: bool,
@@ -40,7 +41,7 @@ pub(crate) struct Table {
     borders: Option<Borders>,
     /// Whether the current line may be the rest of the row above, as psql and SQLite print it.
     may_continue: bool,
-    /// Whether a rule stands between any two rows. SQLite prints those if a cell has a line break.
+    /// Whether horizontal borders separate the rows. SQLite prints them if a cell has a line break.
     has_row_rules: bool,
     pub(crate) warnings: Warnings,
 }
@@ -54,7 +55,8 @@ struct OpenRow {
 }
 
 impl Table {
-    /// `ruled` has the number and the text of each of the first lines that follow a rule.
+    /// Creates a table reader. `ruled` has the number and the text of each previewed line that
+    /// follows a horizontal border.
     pub(crate) fn new(column: Column, options: &Options, ruled: &[(u64, &str)]) -> Self {
         let has_bars = matches!(column.separator, Separator::Bars { .. });
         let header = if has_bars { column.header.as_ref() } else { None };
@@ -123,6 +125,7 @@ impl Table {
         self.may_continue = self.has_row_rules || is_continued(&text);
     }
 
+    /// Reads the next line. If it leaves a quoted cell open, it is buffered until the row ends.
     pub(crate) fn line(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) {
         if self.borders.is_some() {
             return self.bordered_line(number, line, sink);
@@ -166,7 +169,8 @@ impl Table {
         }
     }
 
-    /// Refuses the line with a stray quote, and reads the lines that it has joined as rows.
+    /// Recovers from a stray quote that made several lines look like one row. Reports the first
+    /// line as invalid, and reads the others as separate rows.
     fn read_separately(&mut self, open: &OpenRow, sink: &mut dyn Sink) {
         let last = open.number + memchr::memchr_iter(b'\n', &open.text).count() as u64;
         for (line, number) in open.text.split(|&byte| byte == b'\n').zip(open.number..) {
@@ -183,7 +187,7 @@ impl Table {
         }
     }
 
-    /// Passes on the text of a row, if the caller wants it.
+    /// Passes the row's text to `Sink::row_start`, if the caller asked for rows.
     fn pass_on(&self, row: &[u8], sink: &mut dyn Sink) {
         if self.has_rows {
             sink.row_start(&self.column.separator.row_start(row, self.column.count));
@@ -225,6 +229,7 @@ impl Table {
         true
     }
 
+    /// Returns why the line is not a data row, or `None` if it is one.
     fn skip(&self, number: u64, line: &str) -> Option<Skip> {
         let Column { separator, count, header, start, .. } = &self.column;
         let is_names = self.content == Content::Names;

@@ -155,6 +155,8 @@ impl<'a> Text<'a> {
         }
 
         for byte in self.held.split_off(start) {
+            // Match `ESC [`, numeric parameters, and a final `m` or `K`. `code` holds the part that
+            // has matched so far. If the match fails, that part goes back into the text.
             match (code.len(), byte) {
                 (2.., b'm' | b'K') => code.clear(),
                 (1, b'[') | (2..64, b'0'..=b'9' | b';' | b':') => code.push(byte),

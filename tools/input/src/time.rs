@@ -1,7 +1,7 @@
 //! Guesses whether a piece of text is a time, or the name of a column of times.
 //!
-//! This module knows only the shape of times, which is enough to find headers and the end of a value
-//! in a log. The caller of the reader parses them.
+//! This module knows only the shape of times, which is enough to find headers and the end of a
+//! value in a log. Parsing them is left to the caller.
 
 /// The names of months and days, and other words within times.
 const WORDS: &str = "january february march april may june july august september october november \

@@ -47,7 +47,7 @@ impl Values {
         self.texts.is_empty()
     }
 
-    /// Whether the values are long ids or numbers, among which a word cannot be a value.
+    /// Returns whether the values are long ids or mostly numbers, so that a word cannot be one.
     pub(crate) fn exclude_words(&self) -> bool {
         self.are_ids() || 2 * self.count(Shape::Number) > self.texts.len()
     }
@@ -82,6 +82,7 @@ impl Values {
         2 * alike.count() >= peers.count() && kinds_of_characters(cell) & !kinds == 0
     }
 
+    /// Returns whether at least a third of the values are long ids or times.
     fn are_ids(&self) -> bool {
         !self.is_empty() && 3 * self.count(Shape::Id) >= self.texts.len()
     }

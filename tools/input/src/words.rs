@@ -76,7 +76,7 @@ pub(crate) fn only_id(line: &str) -> Option<&str> {
     ids.next().filter(|first| is_sentence && ids.all(|other| other == *first))
 }
 
-/// Whether the line is a horizontal border of a table, such as `+----+`.
+/// Whether the line is a *rule*: a horizontal border of a table, such as `+----+`.
 pub(crate) fn is_rule(line: &str) -> bool {
     let is_part = |part| matches!(part, '-' | '=' | '+' | '|' | ':' | ' ' | ',' | '─'..='╿');
     line.chars().all(is_part) && ["--", "==", "─", "═"].iter().any(|run| line.contains(run))
@@ -108,8 +108,8 @@ pub(crate) fn is_decoration(line: &str) -> bool {
         || line.trim_end() == r"\."
 }
 
-/// Tells an empty row from the other lines for which [`is_decoration`] is true. People write `--` for
-/// a missing value.
+/// Classifies a line for which [`is_decoration`] is true, as an empty row or as decoration. `--`
+/// counts as empty, because people write it for a missing value.
 pub(crate) fn kind_of_decoration(line: &str) -> Skip {
     let is_missing = |cell: &str| matches!(cell.trim(), "" | "-" | "--" | "---");
     if line.split([',', ';']).all(is_missing) { Skip::Empty } else { Skip::Decoration }

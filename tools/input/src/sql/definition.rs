@@ -1,4 +1,8 @@
-//! Tells whether an item of `CREATE TABLE` has a value in the rows of a dump.
+//! Classifies the items in the parentheses of `CREATE TABLE`.
+//!
+//! If an `INSERT` names no columns, its values are matched to these items by position. Indexes and
+//! constraints have no value, and neither do SQLite's generated columns, so they must be
+//! recognised.
 
 use super::lexer::{Dialect, Lexer, Token};
 
@@ -11,10 +15,13 @@ const INDEXES: [&str; 4] = ["key", "index", "fulltext", "spatial"];
 /// What is known so far about the current item: a column, an index or a constraint.
 #[derive(Debug, Default)]
 pub(super) struct Definition {
+    /// The number of tokens of this item so far.
     tokens: usize,
+    /// Whether the first word could either begin an index or be a column name, such as `key`.
     may_be_index: bool,
     is_after_as: bool,
     pub(super) is_constraint: bool,
+    /// Whether the item has `AS (…)`, which defines a generated column.
     pub(super) is_generated: bool,
 }
 
@@ -24,6 +31,8 @@ impl Definition {
         let is = |keyword: &str| token == Token::Word && lexer.is(keyword);
         let opens = token == Token::Symbol(b'(');
 
+        // The arms are the token's position in the item. If the first word is ambiguous, the next
+        // three tokens decide.
         self.is_constraint |= match self.tokens {
             0 => {
                 let is_index = INDEXES.into_iter().any(is);

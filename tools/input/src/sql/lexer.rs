@@ -14,15 +14,15 @@ pub(super) enum Token {
     Symbol(u8),
 }
 
-/// Whether a backslash in a string escapes the next character.
+/// The SQL dialect, which determines whether a backslash in a string is an escape character.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Dialect {
-    /// It does, except before a quote that seems to end a value.
+    /// A backslash is an escape, except in `\'` before `,` or `)`, where the quote ends the string.
     #[default]
     Unknown,
-    /// It does.
+    /// A backslash is always an escape.
     MySql,
-    /// It does not, as in PostgreSQL and SQLite.
+    /// A backslash is an ordinary character, as in PostgreSQL and SQLite.
     Standard,
 }
 
@@ -59,6 +59,7 @@ pub(super) struct Lexer {
     pub(super) text: Vec<u8>,
     /// Whether a backslash is an escape in the current string.
     has_escapes: bool,
+    /// The delimiter of the current dollar-quoted string, such as `$body$`.
     tag: Vec<u8>,
     /// The database of the last `USE` or `\connect`; empty before the first.
     pub(super) database: String,
@@ -80,6 +81,7 @@ impl Lexer {
         let is_word = byte.is_ascii_alphanumeric() || byte == b'_' || byte >= 0x80;
         self.state = match (self.state, byte) {
             (State::Between, _) => return (self.begin(byte, is_word), true),
+            // The prefix of a string literal: PostgreSQL's `E'…'`, or `N'…'`.
             (State::Word, b'\'') if self.is("e") || self.is("n") => {
                 self.has_escapes = self.is("e") || self.dialect != Dialect::Standard;
                 self.text.clear();
@@ -173,6 +175,7 @@ impl Lexer {
         }
     }
 
+    /// Ends a comment or a psql command, which may reveal the dialect or select a database.
     fn end_comment(&mut self) -> State {
         if self.text.starts_with(b" PostgreSQL database") {
             self.learn(Dialect::Standard);
@@ -189,6 +192,7 @@ impl Lexer {
         State::Between
     }
 
+    /// Appends a byte to the token's text, unless that is too long already. Returns `next`.
     fn keep(&mut self, byte: u8, next: State) -> State {
         if self.text.len() <= MAX_LINE_BYTES {
             self.text.push(byte);
@@ -196,6 +200,7 @@ impl Lexer {
         next
     }
 
+    /// Ends the token. `is_used` is false if the current byte is not part of it.
     fn end(&mut self, token: Token, is_used: bool) -> (Option<Token>, bool) {
         self.state = State::Between;
         (Some(token), is_used)

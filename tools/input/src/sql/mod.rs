@@ -67,6 +67,7 @@ pub(crate) fn is_statement(line: &str) -> bool {
     let line = line.trim().chars().take(4_096).collect::<String>().to_ascii_lowercase();
     let line = line.replace('\u{a0}', " ");
 
+    // A pasted session may have a prompt before the statement, such as `mysql>` or `shop=#`.
     let prompt = line.split_once(['>', '#']).filter(|(name, _)| {
         name.starts_with("mariadb [")
             || !(name.is_empty() || name.contains([' ', ',', '\t', '"', '<']))

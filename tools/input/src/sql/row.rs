@@ -1,4 +1,8 @@
-//! Collects the selected cell of one row of a dump.
+//! Extracts the selected column's value from one row of an SQL dump.
+//!
+//! A row arrives in pieces: as tokens for `INSERT … VALUES (1, 'a')`, or as tab-separated bytes for
+//! PostgreSQL's `COPY`. Only the selected cell is kept. All cells are hashed, so that the caller
+//! can check whether two rows with the same id are equal.
 
 use std::hash::{DefaultHasher, Hasher};
 
@@ -8,14 +12,16 @@ use crate::options::Content;
 use crate::record::{MIN_ROW_COLUMNS, Record, Sink, deliver};
 use crate::warning::{Warning, Warnings};
 
-/// Where the values are in the rows of a statement.
+/// The position of the selected column in the rows of one statement.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Place {
+    /// The index of the selected column, from 0.
     pub(super) index: usize,
-    /// The number of columns; `None` until a row or a list of names tells it.
+    /// The number of columns. `None` until a column list or the first row has determined it.
     pub(super) count: Option<usize>,
 }
 
+/// The state of the row that is being read. One `Row` is reused for the whole dump.
 #[derive(Debug, Default)]
 pub(super) struct Row {
     /// `None` if the statement is about another table.
@@ -26,17 +32,20 @@ pub(super) struct Row {
     index: usize,
     /// The selected cell as SQL, or the content of its string if it is only a string.
     cell: Vec<u8>,
+    /// Whether `cell` holds the content of a string. This distinguishes `'NULL'` from `NULL`.
     is_string: bool,
     /// A hash of all cells.
     hash: DefaultHasher,
-    /// In a row of `COPY`: its first bytes, and whether the last byte began an escape.
+    /// For `COPY`: the first two bytes of the line, to recognise the end-of-data marker `\.`.
     start: Vec<u8>,
+    /// For `COPY`: whether the previous byte was a backslash that begins an escape sequence.
     is_escaped: bool,
     /// The warnings about all rows so far.
     pub(super) warnings: Warnings,
 }
 
 impl Row {
+    /// Starts a new row at line `number`.
     pub(super) fn begin(&mut self, number: u64) {
         self.number = number;
         self.index = 0;
@@ -49,6 +58,7 @@ impl Row {
 
     pub(super) fn next_cell(&mut self) {
         self.index += 1;
+        // Hash a separator, so that the rows `('ab', 'c')` and `('a', 'bc')` differ.
         self.hash.write_u8(0xFF);
     }
 
@@ -60,30 +70,35 @@ impl Row {
             return;
         }
 
+        // A further token after a string makes the cell an expression, such as `'…'::uuid`. Restore
+        // the quotes, so that the cell reads as SQL again.
         if std::mem::take(&mut self.is_string) {
             self.cell = [b"'", &*self.cell, b"'"].concat();
         }
         match token {
             Token::Word => self.cell.extend_from_slice(text),
             Token::Symbol(symbol) => self.cell.push(symbol),
-            // mysqldump writes the bytes of BINARY(16) as they are.
+            // The remaining arms handle quoted tokens. mysqldump writes a BINARY(16) value, usually
+            // a UUID, as raw bytes in `_binary '…'`. Convert those to hexadecimal.
             _ if self.cell == b"_binary" && text.len() == 16 => self.cell = hexadecimal(text),
-            // The name of a character set may come before a string.
+            // A plain string. Drop a character set before it, as in `_utf8mb4'…'`.
             _ if self.cell.is_empty() || self.cell.starts_with(b"_") => {
                 self.cell = text.into();
                 self.is_string = true;
             }
+            // A string inside an expression, such as `UUID_TO_BIN('…')`.
             _ => self.cell.extend([b"'", text, b"'"].concat()),
         }
     }
 
-    /// Adds a byte of a line of `COPY`, other than its end.
+    /// Adds one byte of a `COPY` data line. The caller handles the newline.
     pub(super) fn copied(&mut self, byte: u8) {
         if self.start.len() < 2 {
             self.start.push(byte);
         }
         let Some(place) = self.place else { return };
         let is_selected = place.index == self.index && self.cell.len() <= MAX_LINE_BYTES;
+        // The first element says whether a backslash precedes this byte. `\N` stands for null.
         match (std::mem::take(&mut self.is_escaped), byte) {
             (false, b'\t') => self.next_cell(),
             (false, b'\\') => self.is_escaped = true,
@@ -98,16 +113,18 @@ impl Row {
         }
     }
 
-    /// Whether the line of `COPY` is the mark that ends its rows. No value begins like that mark,
-    /// so blanks after it do not matter.
+    /// Returns whether this line is the end-of-data marker of `COPY`, `\.`. No value begins with
+    /// those two bytes, so the rest of the line is ignored.
     pub(super) fn ends_copy(&self) -> bool {
         self.start == b"\\."
     }
 
-    /// Passes the selected cell to the sink.
+    /// Ends the row, and passes the selected cell to the sink. Reports an invalid record instead if
+    /// the cell is null or the row has the wrong number of cells.
     pub(super) fn end(&mut self, content: Content, sink: &mut dyn Sink) {
         let Some(place) = &mut self.place else { return };
         let found = self.index + 1;
+        // Without a column list, the statement's first row sets the expected number of cells.
         let expected = *place.count.get_or_insert(found.max(place.index + 1));
         if found != expected {
             return self.refuse(Fault::Cells { found, expected }, sink);
@@ -120,17 +137,20 @@ impl Row {
             sink.row(&self.hash.finish().to_le_bytes());
         }
 
-        // MariaDB's dumps do not mark the bytes of BINARY(16).
+        // MariaDB dumps BINARY(16) values without the `_binary` prefix. So treat any 16 bytes that
+        // are not valid UTF-8 as a binary id.
         if content != Content::Names && self.cell.len() == 16 && str::from_utf8(&self.cell).is_err()
         {
             self.cell = hexadecimal(&self.cell);
         }
+        // A name such as `replace('a', …)` is passed on as SQL text, without being evaluated.
         if content == Content::Names && !self.is_string && self.cell.contains(&b'(') {
             self.warnings.add(self.number, Warning::Expression);
         }
         deliver(self.number, &self.cell, content, sink);
     }
 
+    /// Reports this row as an invalid record.
     pub(super) fn refuse(&self, fault: Fault, sink: &mut dyn Sink) {
         sink.record(Record::invalid(self.number, &self.cell, fault));
     }

@@ -7,12 +7,13 @@ use crate::error::{Error, listed};
 use crate::escape::excerpt;
 use crate::words::is_same_name;
 
-/// The greatest number of names of columns that are remembered.
+/// The maximum number of column names to remember, over all tables.
 const MAX_NAMES: usize = 100_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Selection {
-    /// The parts of `orders.id`. A `*` at the end of a table's or database's name stands for any characters.
+    /// The two parts of a selection such as `orders.id`. A `*` at the end of a table or database
+    /// name is a wildcard.
     table: Option<String>,
     column: Option<String>,
     /// The columns of each `CREATE TABLE` so far, and the number of all their names.
@@ -62,8 +63,8 @@ impl Selection {
         fits((wanted, &written)) || ends.any(|end| wanted.split('.').zip(end).all(fits))
     }
 
-    /// Returns where the values are in the rows of a statement, or `None` if it has none. `columns`
-    /// is empty if the statement names no columns.
+    /// Returns the position of the selected column in a statement's rows, or `None` if the
+    /// statement does not have that column. `columns` is empty if the statement has no column list.
     pub(super) fn place(
         &mut self,
         table: &str,

@@ -1,4 +1,4 @@
-//! Follows the statements of a dump, and passes on the selected cell of each row.
+//! Parses the statements of a dump with a state machine, and passes on each row's selected cell.
 
 use std::mem;
 
@@ -35,8 +35,9 @@ enum State {
     Use,
     /// After `CREATE`.
     Create,
-    /// In a trigger or a function, before and after its `BEGIN`. Its statements are not data.
+    /// In a trigger, function or procedure, before its `BEGIN`. Its statements are not data.
     Routine,
+    /// In the body of such a routine.
     Body {
         is_after_semicolon: bool,
     },
@@ -44,16 +45,20 @@ enum State {
     Delimiter(usize),
     /// Before, in or after the table's name.
     Head(Statement),
+    /// In the parenthesised column list. `is_at_name` is true at the start of an item.
     Columns {
         of: Statement,
         is_at_name: bool,
     },
-    /// Between the rows of `VALUES`, and inside one.
+    /// After `VALUES`, between two rows.
     Rows,
+    /// Inside the parentheses of a row.
     Row,
-    /// Between `FROM` and the `;` of `COPY`, in the rest of that line, and in its rows.
+    /// In `COPY`, between `stdin` and the semicolon.
     CopyHead,
+    /// In the rest of the line after that semicolon.
     CopyStart,
+    /// In the data lines of `COPY`, which bypass the lexer.
     CopyRows,
 }
 
@@ -195,11 +200,14 @@ impl Dump {
     fn after(&mut self, token: Token, sink: &mut dyn Sink) -> Result<State, Error> {
         let is = |keyword: &str| token == Token::Word && self.lexer.is(keyword);
         let is_end = token == Token::Symbol(b';');
-        // SQL Server's scripts have no semicolons.
+        // SQL Server's scripts have no semicolons. So a keyword at the start of a line, or after a
+        // client's prompt, can also begin a new statement.
         let is_after_prompt = matches!(self.last_token, Some(Token::Symbol(b'>' | b'#')));
         let begins = (self.begins_line || is_after_prompt)
             && ["insert", "create", "copy", "delimiter", "use"].into_iter().any(is);
 
+        // The order of the arms matters. Routine bodies and rows treat a semicolon specially, so
+        // they come before the general `is_end` arm.
         Ok(match self.state {
             State::Delimiter(seen) if !self.begins_line => {
                 self.has_other_delimiter = seen > 0 || !is_end;
@@ -265,6 +273,7 @@ impl Dump {
         }
     }
 
+    /// Handles a token of a statement's head: the table name, up to a column list or the data.
     fn in_head(
         &mut self,
         of: Statement,
@@ -304,6 +313,7 @@ impl Dump {
         Ok(State::Head(of))
     }
 
+    /// Handles a token of a column list, and collects the column names.
     fn in_columns(&mut self, of: Statement, is_at_name: bool, token: Token) -> State {
         if self.depth == 1 && matches!(token, Token::Symbol(b',' | b')')) {
             let item = mem::take(&mut self.definition);

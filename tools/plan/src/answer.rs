@@ -176,12 +176,14 @@ fn reason(judged: &Judged, load: &Load) -> String {
 /// "Better if …".
 ///
 /// Usually that sentence names a requirement that only the runner-up meets. This function is the
-/// fallback for when there is no such requirement.
+/// fallback for when there is no such requirement. The first advantage that applies is returned.
 fn advantage(best: &Judged, other: &Judged, load: &Load) -> String {
     let ours = &best.candidate;
     let theirs = &other.candidate;
     let lasts_longer = |one: &Judged, rival: &Judged| {
         let years_left =
+            // `None` means that the ids contain no time, and compares below any `Some`. So the
+            // result is true only if both have a time field.
             |judged: &Judged| judged.capacity.time.map(|room| room.available - room.needed);
         rival.capacity.time.is_some() && years_left(one) > years_left(rival)
     };

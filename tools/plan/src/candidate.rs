@@ -41,6 +41,7 @@ pub(crate) enum Basis {
     Ranges,
 }
 
+/// One way to generate ids: a scheme with its settings, or plain numbers from a counter.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Candidate {
     pub(crate) basis: Basis,
@@ -58,6 +59,7 @@ impl Candidate {
     pub(crate) fn of_entry(entry: &Entry) -> Self {
         let own = Self::of_scheme(entry.scheme);
         let layout = &entry.scheme.layout;
+        // The catalog entry says more about uniqueness than the layout does. The first match wins.
         let basis = match entry.scheme.name.as_str() {
             _ if layout.data_fields().next().is_some() => Basis::NodeIds,
             _ if !entry.generates() => Basis::Names(layout.payload_bits()),
@@ -176,8 +178,8 @@ impl Candidate {
         self.basis == Basis::NodeIds && self.timebase().is_none()
     }
 
-    /// Whether a generator can observe the ids of others, even if their clocks disagree. With a time,
-    /// that needs the drift of a hybrid clock.
+    /// Whether a generator can observe the ids of others and issue greater ones, even if their
+    /// clocks disagree. If ids contain a timestamp, that needs the large drift of a hybrid clock.
     pub(crate) fn is_logical_clock(&self) -> bool {
         let has_own_line = matches!(self.basis, Basis::NodeIds | Basis::RandomNode(_));
         let has_drift = self.is_one_of(&["hlc"]) || self.drift() >= HLC_DRIFT;
@@ -192,6 +194,7 @@ impl Candidate {
         !must_observe && self.shards(load).is_none()
     }
 
+    /// Whether the ids have 128 bits.
     pub(crate) fn is_wide(&self) -> bool {
         self.layout().is_some_and(|layout| layout.width() > 64)
     }

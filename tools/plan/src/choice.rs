@@ -1,5 +1,9 @@
-//! Ranks the candidates for a load. They are compared first by the requirements ([`Wish`]) that
-//! they fail to meet. Ties are broken by a fixed order of preference.
+//! Decides which way of generating ids to recommend for a workload (a [`Load`]).
+//!
+//! 1. `candidates` lists the options in a fixed order of preference.
+//! 2. `Judged::new` checks each against the user's requirements, which the code calls *wishes*.
+//! 3. `ranking` sorts them by the wishes that they miss. The sort is stable, so the order of
+//!    preference breaks ties.
 
 use std::cmp::Reverse;
 
@@ -45,9 +49,9 @@ pub(crate) struct Judged {
     pub(crate) collisions: Option<Collisions>,
     /// The wishes that the candidate does not meet, the most important first.
     ///
-    /// Candidates are ranked by sorting these lists. An empty list sorts first. A minor `Wish` is
-    /// less than a major one, so a candidate that misses only minor wishes comes before one that
-    /// misses a major wish.
+    /// Candidates are ranked by comparing these lists lexicographically, and a minor `Wish` is less
+    /// than a major one. So an empty list ranks first, and missing any number of minor wishes is
+    /// better than missing one major wish.
     pub(crate) unmet: Vec<Wish>,
 }
 
@@ -61,8 +65,10 @@ impl Judged {
         judged
     }
 
+    /// Returns whether the candidate meets one requirement.
     fn meets(&self, wish: Wish, load: &Load) -> bool {
         let Self { candidate, capacity, collisions, .. } = self;
+        // `None` means that the candidate has no such field, so there is nothing to overflow.
         let fits = |room: Option<Room>| room.is_none_or(|room| room.fits());
         let basis = candidate.basis;
         match wish {
@@ -73,15 +79,21 @@ impl Judged {
             }
             Wish::Sequential => candidate.scheme.is_none(),
             Wish::Bits => {
+                // If the tick includes the sign bit, do not count that bit here. Instead it
+                // shortens the lifetime, which `Wish::Years` checks.
                 candidate.bits - u32::from(candidate.has_tick_in_sign_bit()) <= load.column_bits()
             }
             Wish::Sharded => {
+                // A load with this wish always has `shards`. A candidate without a shard field
+                // yields `None`, which is less than any `Some`, and so fails.
                 candidate.has_shard()
                     || candidate.shards_as_data() >= load.shards.map(|shards| shards as f64)
             }
             Wish::Risk => {
                 collisions.as_ref().is_none_or(|chances| chances.lifetime_in_peaks <= load.risk)
             }
+            // `collisions` is set exactly if uniqueness relies on random bits or a hash, which
+            // needs no store. A single machine has nobody to coordinate with.
             Wish::NoCoordination => collisions.is_some() || load.machines == 1,
             Wish::Causal => basis == Basis::Sequence || candidate.is_logical_clock(),
             Wish::Private => matches!(basis, Basis::Random(_)) && candidate.timebase().is_none(),
@@ -103,7 +115,8 @@ impl Judged {
         }
     }
 
-    /// Whether the candidate would meet every wish if the store could renew all its leases.
+    /// Returns whether the candidate's only problem is that its fleet would renew leases faster
+    /// than one store can handle. The layout itself has enough node ids.
     pub(crate) fn only_overloads_store(&self) -> bool {
         self.unmet == [Wish::Machines] && self.capacity.node.is_some_and(|room| room.fits())
     }
@@ -116,7 +129,8 @@ pub(crate) fn ranking(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Ju
     let mut ranking: Vec<_> =
         candidates.map(|candidate| Judged::new(candidate, load, today)).collect();
 
-    // If two candidates both run out of ids too early, prefer the one that lasts longer.
+    // If two candidates miss the same wishes and both run out of ids too early, prefer the one that
+    // lasts longer. The dates are ISO strings, so they compare chronologically.
     let early_end = |judged: &Judged| {
         let ends_early = judged.unmet.contains(&Wish::Years);
         if ends_early { judged.capacity.last_day.clone() } else { None }
@@ -177,9 +191,12 @@ fn candidates(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Candidate>
         let find = |name: &&str| catalog.iter().find(|entry| entry.scheme.name.as_str() == *name);
         names.iter().filter_map(find).map(Candidate::of_entry).collect()
     };
+    // The integer widths to try, narrowest first: one that meets all width requirements, one that
+    // gives up JavaScript's 53 bits, and one that also gives up the requested column size.
     let mut widths = vec![load.integer_bits(), load.column_bits().min(63), 63];
     widths.dedup();
 
+    // The integer schemes: those from the catalog, and layouts designed for this load.
     let designed = widths.iter().filter_map(|&bits| design(load, today, bits));
     let designed = designed.map(Candidate::of_scheme);
     let integers: Vec<_> = if load.shards.is_some() {
@@ -201,6 +218,7 @@ fn candidates(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Candidate>
         usual.chain(named(&["sonyflake-v2"])).chain(designed).collect()
     };
 
+    // Order the three groups: the usual UUID, the integer schemes, and other 128-bit schemes.
     let uuid = named(&[if load.wants(Wish::Unguessable) { "uuid-v4" } else { "uuid-v7" }]);
     let wide = named(&["uuid-v7", "nano128", "uuid-v4", "hlc"]);
     let groups = match load.bits {
@@ -210,6 +228,7 @@ fn candidates(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Candidate>
     };
     let mut all = groups.concat();
 
+    // Append the rest of the catalog, as far as it is relevant to this load.
     let is_new = |candidate: &Candidate| !all.iter().any(|known| known.scheme == candidate.scheme);
     let others = catalog.iter().map(Candidate::of_entry).filter(is_new);
     let mut others: Vec<_> = others.filter(|candidate| is_worth_judging(candidate, load)).collect();
@@ -217,15 +236,18 @@ fn candidates(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Candidate>
     others.sort_by_key(|candidate| !candidate.is_logical_clock());
     all.extend(others);
 
+    // Plain numbers come last.
     for bits in widths {
         all.extend([Basis::Sequence, Basis::Ranges].map(|basis| Candidate::numbers(basis, bits)));
     }
+    // A scheme whose epoch is in the future cannot generate ids yet.
     all.retain(|candidate| candidate.timebase().is_none_or(|base| base.epoch() <= today));
     all
 }
 
-/// Whether to judge an entry of the catalog that has no place in the order of preference. A scheme for
-/// a special purpose counts only if the load has that purpose.
+/// Returns whether to consider a catalog entry that `candidates` does not list by name. A
+/// special-purpose scheme, such as a name-based or sharded one, counts only if the load asks for
+/// that purpose.
 fn is_worth_judging(candidate: &Candidate, load: &Load) -> bool {
     let holds_shard = candidate.has_shard() || candidate.shards_as_data().is_some();
     let is_plain_integer = !candidate.is_wide() && !holds_shard;

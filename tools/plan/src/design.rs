@@ -41,7 +41,8 @@ pub(crate) fn design(load: &Load, today: UnixTime, bits: u32) -> Option<Scheme> 
 
         if time_bits(load.years) <= left {
             let ample = time_bits(AMPLE_YEARS.max(2.0 * load.years));
-            // A row's logical shard never changes, so the number of shards never grows.
+            // The maximum widths of time, node and sequence. A row's logical shard never changes,
+            // so the number of shards never grows, and a shard field gets no spare bits.
             let most = [ample, if load.shards.is_some() { node } else { bits }, bits];
             let fields = with_spare_bits([time_bits(load.years), node, sequence], bits, most);
             return scheme(load, fields, timebase);

@@ -40,7 +40,8 @@ pub struct Fleet {
 }
 
 impl Fleet {
-    /// Whether the processes have enough of the `available` node ids if a reserve takes half.
+    /// Returns whether the fleet still has enough node ids if half of the `available` ones are set
+    /// aside as a reserve for store outages.
     pub(crate) fn has_room_for_reserve(&self, available: f64) -> bool {
         self.node_ids <= available - (available / 2.0).floor()
     }

@@ -1,4 +1,4 @@
-//! Puts a plan together.
+//! The crate's entry point: ranks the candidates for a load, and computes the best one's figures.
 
 use std::time::Duration;
 
@@ -116,12 +116,15 @@ impl<'a> Planner<'a> {
         Ok(Plan { checked: true, ..self.assemble(&judged, &ranking, load) })
     }
 
+    /// Computes the full plan for `best`. The runner-up is chosen from `ranking`.
     fn assemble(&self, best: &Judged, ranking: &[Judged], load: Load) -> Plan {
         let candidate = &best.candidate;
         let answer = Answer::new(best, &load);
         let fleet = Fleet::compute(candidate, &load);
 
-        // A shard has a fixed node id, which a reserve could set aside.
+        // A reserve sets half of the node ids aside for store outages. Do not recommend one if
+        // shards have fixed node ids, which could lie in that half, or if the other half is too
+        // small.
         let has_reserve = candidate.shards(&load).is_none()
             && best.capacity.node.is_none_or(|room| fleet.has_room_for_reserve(room.available));
         let deployment = |architecture| {

@@ -12,7 +12,7 @@ use idgen_core::{Name, Scheme};
 use crate::load::Database;
 use crate::spelling::{grouped, year};
 
-/// How many ids show the properties of a scheme with data.
+/// The number of ids to sample from a scheme with data fields.
 const SAMPLED: usize = 100;
 
 /// Returns a Markdown table with a row for each scheme. It shows the text form, the order, the

@@ -1,4 +1,4 @@
-//! The lines of Rust that a plan prints.
+//! Generates the Rust example code that a plan prints.
 
 use std::time::Duration;
 

@@ -123,8 +123,8 @@ impl Setup {
             _ => None,
         };
 
-        // A copy of a successor's file would lack the predecessor, so nothing would keep its
-        // generators from starting too early.
+        // A successor layout's configuration also describes its predecessor. A file written here
+        // would lack that part, so nothing would keep the new generators from starting too early.
         let has_file = !from_names && candidate.settings.not_before.is_none();
         let configuration = has_file.then(|| configuration(candidate, scheme));
         let own = format!(" --for {}", quoted(selected.trim_start()));
@@ -178,7 +178,7 @@ pub(crate) fn scheme_keys(scheme: &Scheme) -> String {
     let Scheme { name, layout, timebase, text } = scheme;
     let time = match timebase {
         Some(base) => format!("epoch = \"{}\"\ntick = \"{:?}\"\n", base.epoch(), base.tick()),
-        // That is how a file says that its ticks count events.
+        // A configuration file declares ticks without a time by inheriting from `lamport`.
         None if layout.tick_bits() > 0 => "like = \"lamport\"\n".into(),
         None => String::new(),
     };

@@ -1,4 +1,4 @@
-//! Writes figures for people.
+//! Formats numbers, rates, prices and dates for reports.
 
 use idgen_core::UnixTime;
 use idgen_input::prose;
@@ -84,6 +84,7 @@ fn digits(number: f64) -> String {
 
 /// The number in the greatest unit that it reaches. `units` are in ascending order.
 fn in_units(number: f64, units: &[(f64, &str)]) -> String {
+    // The factor allows for rounding to three digits: 999.7 kB is shown as 1 MB.
     let (size, name) = units.iter().rfind(|unit| number >= unit.0 * 0.9995).unwrap_or(&units[0]);
     format!("{} {name}", amount(number / size))
 }

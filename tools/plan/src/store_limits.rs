@@ -1,4 +1,4 @@
-//! Finds a load that fits the layout, but is too much for the store of the printed setup.
+//! Checks whether the store can handle a load that the layout itself has room for.
 
 use crate::architecture::{architecture_for, needs_store};
 use crate::candidate::{Basis, Candidate};

@@ -1,4 +1,7 @@
-//! Chooses the successor of a layout. `idgen_core::succession` does the arithmetic.
+//! Chooses a *successor*: a new layout to replace an old one, such that their ids cannot overlap.
+//!
+//! The new ids lie either above all old ids, which keeps the order, or below the first old id.
+//! `idgen_core::succession` does the arithmetic.
 
 use std::time::Duration;
 
@@ -140,7 +143,8 @@ impl Change {
         })
     }
 
-    /// One succession for each side and tick length that has room, the preferred ones first.
+    /// Returns one succession for each side (above or below the old ids) and each tick length that
+    /// has room. The preferred ones come first: above before below, then shorter ticks.
     fn candidates(
         &self,
         old: Predecessor,
@@ -170,7 +174,8 @@ impl Change {
                         Err(error) => return Err(failure(error)),
                     }
                 }
-                // Give node and sequence as many spare bits as leave an ample lifetime.
+                // Choose the widest node and sequence fields that still leave an ample lifetime. If
+                // none does, choose the narrowest, which leave the most bits for the time.
                 found.extend(fitting.iter().rfind(|both| years(both) >= ample).or(fitting.first()));
             }
         }
@@ -228,9 +233,11 @@ pub(crate) fn years(both: &Succession) -> f64 {
     seconds_between(both.change(), last) / YEAR_SECONDS
 }
 
-/// Whether a configuration can spell the epoch, and new ids stay positive beside signed old ones.
+/// Returns whether the epoch is late enough to be written in a configuration file, and whether the
+/// new ids stay positive if the old ones are signed.
 fn is_usable(both: &Succession) -> bool {
     let capacity = both.successor().capacity();
+    // `first` is `None` without a timebase, and `None` is less than any `Some`.
     capacity.first >= Some(EARLIEST_EPOCH) && (capacity.fits_i64 || !both.predecessor().is_signed)
 }
 

@@ -188,8 +188,10 @@ fn uuid_counter(plan: &Plan) -> Option<(String, String)> {
     Some(fact("counter", text))
 }
 
+/// Returns the id's fields for the bit diagram, each with the number of bits that the load needs.
 fn spans(plan: &Plan) -> Vec<Span> {
     let capacity = &plan.capacity;
+    // 128 exceeds the width of any field, so a field without a known need is drawn as fully used.
     let needed = |room: Option<Room>| room.map_or(128, |room| room.bits_needed as usize);
     let Some(scheme) = &plan.answer.scheme else {
         let bits = plan.answer.bits as usize;

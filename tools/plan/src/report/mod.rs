@@ -1,4 +1,4 @@
-//! A plan in words and pictures.
+//! Presents a plan to people, as terminal text or as an HTML page.
 
 mod advice;
 mod document;

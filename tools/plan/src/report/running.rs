@@ -1,4 +1,4 @@
-//! The sections about running a plan: architectures and money.
+//! Writes the report's sections that compare architectures and costs.
 
 use super::document::{Block, Section, fact, row};
 use crate::architecture::Deployment;

@@ -100,7 +100,7 @@ pub(super) fn conditions(plan: &SuccessorPlan) -> Section {
     Section::new(heading, vec![Block::Facts(facts)])
 }
 
-/// The section for new ids that no lease keeps apart.
+/// Returns a warning section if the new ids rely on random bits instead of leased node ids.
 pub(super) fn risk(plan: &SuccessorPlan) -> Option<Section> {
     let pair = plan.repeat_chance?;
     // Each tick adds one pair, and the odds are even when the pairs' chances add up to ln 2.

@@ -25,6 +25,7 @@ pub(super) fn render(sections: &[Section], columns: usize, colored: bool) -> Str
     parts.join("\n")
 }
 
+/// Renders blocks at a given line width, with or without colours.
 struct Pen {
     width: usize,
     colored: bool,

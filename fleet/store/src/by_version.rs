@@ -374,8 +374,8 @@ impl<R: Records> Client for ByVersion<R> {
             let stored: Option<NamespaceRecord> = read.namespace.as_ref().map(parse).transpose()?;
 
             let present = stored.as_ref().map(NamespaceRecord::namespace);
-            // The wait after a loss counts from this time. An upper bound keeps it from ending too
-            // early.
+            // After data loss, the safety wait is measured from this time. An upper bound keeps it
+            // from ending too early.
             let now = self.0.latest_possible_time(&read).await?;
             let Some(new) = rewrite.decide(now, present.as_ref()) else { return Ok(false) };
 

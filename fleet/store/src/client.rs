@@ -1,8 +1,11 @@
-//! The traits that the client for each kind of server implements.
+//! The interface between the store and its backends, such as PostgreSQL, Redis and etcd.
 //!
-//! A server keeps node ids in namespaces, and other records on two *key spaces*: the sequences, and the
-//! *notes* about the fleet. Its *incarnation* is a string that changes whenever it may have lost
-//! writes.
+//! Each backend implements [`Client`], for node ids and health checks, and [`KeySpaces`], for
+//! everything else. A *key space* is a set of key-value records. There are two: one for the named
+//! sequences, and one for *notes*, which are small records of fleet-wide metadata.
+//!
+//! Each entry is read together with the server's *incarnation*, a string that changes whenever the
+//! server may have lost writes, as after a crash or a failover.
 
 use core::any::Any;
 use std::collections::BTreeMap;
@@ -20,7 +23,8 @@ use crate::check::Finding;
 use crate::check::hosts::Hosts;
 pub(crate) use crate::key_space::KeySpace;
 
-/// A fault whose text names the way to go on. The server and the network work.
+/// An error whose message already says how to fix the problem. Other errors get generic advice
+/// appended, such as "check the server and the network", which would be misleading here.
 #[derive(Debug)]
 pub(crate) struct Refusal(pub(crate) String);
 
@@ -39,29 +43,31 @@ impl core::fmt::Display for Refusal {
 
 impl std::error::Error for Refusal {}
 
-/// The client of a server, in one process.
+/// A backend's client for one server. It is used only within the process that created it.
 ///
 /// This is the asynchronous form of [`idgen_lease::remote::Server`], with the same contract.
 pub(crate) trait Client: Any + Send + Sync {
     /// Drops the cached facts about the server, so that the next request reads them again.
     fn clear_cache(&self) {}
 
-    /// Takes over the abandoned connections and unconfirmed writes of the client that this one
-    /// replaces, as after a change of the password.
+    /// Takes over state from the client that this one replaces, for example after a password
+    /// change: its abandoned connections, and the writes that the server has not confirmed.
     fn inherit(&self, _old: &dyn Any) {}
 
-    /// The SQL that makes the tables, if the server needs any.
+    /// Returns the SQL that creates the tables, or `None` if the backend has no tables.
     fn schema(&self) -> Option<String> {
         None
     }
 
-    /// Asks the server for what an operator should know at the start of a process.
+    /// Returns warnings about the server, for a process to show when it starts.
     fn warnings(self: Arc<Self>) -> Answer<Vec<String>> {
         Box::pin(async { Ok(Vec::new()) })
     }
 
-    /// Examines the server's settings and the user's permissions. `is_durable` is the address's claim, and
-    /// `rights_remedy` the remedy for missing permissions.
+    /// Examines the server's settings and the user's permissions, for `idgen store check`.
+    ///
+    /// `is_durable` says whether the address has `durable=true`. `rights_remedy` is the advice to
+    /// show if permissions are missing.
     fn check(self: Arc<Self>, is_durable: bool, rights_remedy: String) -> Answer<Vec<Finding>>;
 
     /// Reports SQL tables that lack their primary keys, and so may have two records for one key.
@@ -69,22 +75,29 @@ pub(crate) trait Client: Any + Send + Sync {
         Box::pin(async { Ok(None) })
     }
 
-    /// Asks a server that accepts writes whether it also receives records from another. The default
-    /// suits a server whose [check](Self::check) reports every replica as a fault.
+    /// Returns the server's replication status. A server can accept writes and still replicate
+    /// another one, which makes it unsafe as the target of a move.
+    ///
+    /// The default reports no replication. That is enough for a backend whose [check](Self::check)
+    /// already rejects every replica.
     fn replication(self: Arc<Self>) -> Answer<Replication> {
         Box::pin(async { Ok(Replication::NONE) })
     }
 
-    /// Asks each host of the client's address, which has several. Changes no record.
+    /// Probes each host of a multi-host address, to find out whether they all lead to the same
+    /// store. Changes no record.
     fn hosts(self: Arc<Self>, address: Address) -> Answer<Hosts>;
 
-    /// Closes the present connection if its server is a replica or read-only, and returns whether it
-    /// has. The default suits a cluster in which every member shows the same records.
+    /// Closes the current connection if its server is a replica or read-only, as after a failover.
+    /// Returns whether it was closed.
+    ///
+    /// The default does nothing, which suits a cluster whose members all show the same records.
     fn disconnect_if_replica(self: Arc<Self>) -> Answer<bool> {
         Box::pin(async { Ok(false) })
     }
 
-    /// Fails if the server has records that this client cannot see, and so only looks empty.
+    /// Fails if the store only looks empty, because its records are hidden from this client, for
+    /// example in another PostgreSQL schema. The caller would otherwise treat it as new or as lost.
     fn refuse_hidden_records(self: Arc<Self>, _: SecondSet) -> Answer<()> {
         Box::pin(async { Ok(()) })
     }
@@ -94,14 +107,15 @@ pub(crate) trait Client: Any + Send + Sync {
         false
     }
 
-    /// Whether the server's settings keep every confirmed write through a crash. It is `None` if the
-    /// server hides one of them, and the others are safe. Replicas do not count.
+    /// Returns whether the server is configured to keep every confirmed write through a crash.
+    /// Returns `None` if the visible settings are safe but others cannot be read. Replication lag
+    /// is not considered.
     fn has_safe_settings(self: Arc<Self>) -> Answer<Option<bool>> {
         Box::pin(async { Ok(None) })
     }
 
-    /// What speaks against `durable=true`. It may come from earlier answers, so that a usual start
-    /// needs no request for it.
+    /// Returns the reasons to doubt the address's `durable=true`. A backend may answer from cached
+    /// responses, so that starting a process usually costs no extra request.
     fn durability_warnings(self: Arc<Self>) -> Answer<DurabilityWarnings> {
         Box::pin(async move {
             let has_unsafe_settings = self.has_safe_settings().await? == Some(false);
@@ -109,16 +123,18 @@ pub(crate) trait Client: Any + Send + Sync {
         })
     }
 
-    /// Whether the store is known to have a [note](crate::visit) that the fleet has used the server
-    /// since its last crash. That note tells the store from a copy.
+    /// Returns whether the store is known to contain a [visit note](crate::visit) for the server's
+    /// current run, which means that the fleet has used it since its last crash. That note
+    /// distinguishes the real store from a copy of its files.
     ///
-    /// The result comes from earlier answers, so the call sends nothing. The default suits a server
-    /// that keeps no such note.
+    /// The result comes from cached responses, so the call sends nothing. A backend that keeps no
+    /// such note uses the default, so that callers never try to write one.
     fn is_visit_recorded(&self) -> bool {
         true
     }
 
-    /// Reads a namespace's record, with those of all blocks or of the blocks that overlap `block`.
+    /// Reads a namespace's record and the records of its blocks of node ids. With `block`, reads
+    /// only the blocks that overlap it.
     fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading>;
 
     /// Creates what the server needs before its first record, such as tables.
@@ -129,9 +145,10 @@ pub(crate) trait Client: Any + Send + Sync {
     /// Creates or replaces a namespace's record. Returns `false` if it has changed since the read.
     fn rewrite(self: Arc<Self>, namespace: Name, rewrite: Rewrite) -> Answer<bool>;
 
+    /// Lists the namespaces that have a record.
     fn namespaces(self: Arc<Self>, search: Search) -> Answer<Vec<Name>>;
 
-    /// See `Records::used_namespaces`.
+    /// Lists the namespaces that may be in use. See `Records::used_namespaces` in `idgen-lease`.
     fn used_namespaces(self: Arc<Self>) -> Answer<Vec<Name>> {
         self.namespaces(Search::Quick)
     }
@@ -148,34 +165,42 @@ pub(crate) trait Client: Any + Send + Sync {
     /// Updates a holder's record, and returns the server's time; `None` if the update is refused.
     fn update(self: Arc<Self>, namespace: Name, update: Update) -> Answer<Option<UnixTime>>;
 
-    /// The sequences and the notes, on the same connection.
+    /// Returns the interface to the sequences and the notes. It uses the same connection.
     fn key_spaces(&self) -> &dyn KeySpaces;
 }
 
-/// The signs that deserve a warning with `durable=true`, but stop no sequence.
+/// Reasons to doubt `durable=true` that are too weak to stop sequences, and so only cause a
+/// warning.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct DurabilityWarnings {
+    /// Whether the server's current settings can lose confirmed writes.
     pub(crate) has_unsafe_settings: bool,
     /// Whether the server [may have been recovered from a backup](crate::suspicion), and no
     /// operator has dealt with that yet.
     pub(crate) suspects_recovery: bool,
 }
 
-/// What a server shows of its replication. A stream has the same name at both of its ends.
+/// A server's replication status.
+///
+/// A replication stream has the same name on its sender and on its receiver. So server B replicates
+/// server A if a name in B's `receives` also occurs in A's `sends`.
 pub(crate) struct Replication {
-    /// Whether it is set up to receive records, even if that is paused; `None` if it does not say.
+    /// Whether the server is configured as a replica, even a paused one. `None` if it is unknown.
     pub(crate) is_replica: Option<bool>,
-    /// The active streams that write to idgen's tables.
+    /// The active incoming streams that write to idgen's tables.
     pub(crate) receives: Vec<String>,
-    /// The streams that begin here.
+    /// The outgoing streams.
     pub(crate) sends: Vec<String>,
-    /// The number of the last transaction from each origin in its log. Only MariaDB shows this.
+    /// For each origin, the number of its last transaction in this server's log. Only MariaDB
+    /// reports this.
     pub(crate) logged: BTreeMap<String, u64>,
-    /// The same for the transactions that it has applied as a replica.
+    /// For each origin, the number of the last transaction that this server has applied as a
+    /// replica.
     pub(crate) applied: BTreeMap<String, u64>,
 }
 
 impl Replication {
+    /// The status of a server without replication.
     pub(crate) const NONE: Self = Self {
         is_replica: Some(false),
         receives: Vec::new(),
@@ -185,30 +210,37 @@ impl Replication {
     };
 }
 
-/// Whether a client may begin tables in a schema of its own, although another schema has them.
+/// Whether a client may create a second set of idgen's tables in its own PostgreSQL schema, if
+/// another schema already has a set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SecondSet {
     Allowed,
     Refused,
 }
 
-/// How hard to look for namespaces: see `Records::likely_namespaces`.
+/// How thoroughly to search for namespaces. See `Records::likely_namespaces` in `idgen-lease`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Search {
+    /// A cheap search, which may miss some namespaces.
     Quick,
+    /// An exhaustive search. On Redis, it scans all keys.
     Complete,
 }
 
-/// The future of an answer that borrows from the client.
+/// Like `Answer`, but the future may borrow from the client.
 pub(crate) type Pending<'a, T> = BoxFuture<'a, Result<T, Fault>>;
 
 /// The asynchronous form of [`idgen_range::SequenceStore`], with the same contract, for each key space.
 ///
-/// Reads write nothing. If the server is not prepared for a key space, its entries have an empty
-/// incarnation. A write of such an entry prepares the server, and returns `false`.
+/// Reads never write. If the server is not prepared yet, for example because a table is missing, a
+/// read returns an entry with an empty incarnation. Replacing that entry prepares the server and
+/// returns `false`, so that the caller reads again.
 pub(crate) trait KeySpaces: Send + Sync {
+    /// Reads one entry. If the key does not exist, the entry has no text.
     fn entry<'a>(&'a self, key_space: KeySpace, key: &'a str) -> Pending<'a, Entry>;
 
+    /// Compare-and-swap: stores `text` if the entry has not changed since `read` was read. Returns
+    /// whether it succeeded.
     fn replace<'a>(
         &'a self,
         key_space: KeySpace,
@@ -216,6 +248,6 @@ pub(crate) trait KeySpaces: Send + Sync {
         text: &'a str,
     ) -> Pending<'a, bool>;
 
-    /// All entries on the key space of sequences.
+    /// Returns the entries of all sequences.
     fn sequences(&self) -> Pending<'_, Vec<Entry>>;
 }

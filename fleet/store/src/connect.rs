@@ -269,9 +269,9 @@ mod databases {
                 // the schema goes into the tables' names instead.
                 let plain_login = host(&address.without_schema())?;
 
-                // An earlier release did send the schema at login, unless it stood behind a `#` in
-                // the address. That release may have put its tables elsewhere, so `Location`
-                // repeats its login to find them.
+                // For compatibility: earlier releases sent the schema at login, unless it came
+                // after a `#` in the address. Their tables may therefore be in another schema, so
+                // `Location` repeats that login to find them.
                 let earlier_login =
                     if address.is_schema_cut_off() { plain_login.clone() } else { host(address)? };
                 let location = Location::with_fallback(&prefix, earlier_login);

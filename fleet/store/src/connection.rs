@@ -1,4 +1,4 @@
-//! One process's connection to a server: runs the asynchronous client of its kind, and waits.
+//! A blocking interface to a backend's asynchronous client, with timeouts and retries.
 //!
 //! Besides node ids, a server has two *key spaces* of records: the sequences, and the *notes* about the
 //! fleet. In this module, `doing` names a request in its error message, as in "cannot read
@@ -53,7 +53,7 @@ impl Connection {
         Self { place: address.place(), address, connect, shared: PerProcess::new() }
     }
 
-    /// A further connection to the same server, which no other handle shares.
+    /// Creates a second connection to the same server, which no other handle shares.
     pub(crate) fn spare(&self) -> Self {
         let spare = Self::new(self.address.clone(), Arc::clone(&self.connect));
         Self { shared: PerProcess::of(Arc::default()), ..spare }
@@ -305,8 +305,8 @@ impl Server for Connection {
         const DOING: &str = "read the fleet's record";
         let text = self.entry(DOING, KeySpace::Notes, key)?.text;
 
-        // The address names a fleet, so the caller would take a missing record for a loss, and advise
-        // a recovery. First make sure that the record is not just hidden from this user.
+        // The address names a fleet, so the caller would treat a missing record as data loss, and
+        // advise a recovery. First make sure that the record is not just hidden from this user.
         let is_expected = key == FLEET && self.address.options.terms.id.is_some();
         if is_expected && text.is_none() {
             self.query(DOING, |client| client.refuse_hidden_records(SecondSet::Allowed))?;

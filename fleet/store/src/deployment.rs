@@ -1,4 +1,4 @@
-//! The address that a fleet deploys, and the setup that prints it first.
+//! Sets up a store for a fleet, and builds the address that all its processes should use.
 //!
 //! The address repeats the fleet's *terms*: its id, its range of node ids, its reserve for outages,
 //! its longest window, and the server's location (`place`). A *realm* is a scheme with its namespace.
@@ -45,7 +45,8 @@ impl RemoteStore {
         let mut terms = fleet::terms(&self.client)?;
         let in_address = self.client.named_terms();
 
-        // Print a window if the address has one, or the server's is longer than the default.
+        // Include the window if the address has one, or the server's is longer than the default. In
+        // these `Option` comparisons, `None` is less than any `Some`.
         let needs_window =
             in_address.window.is_some() || terms.window > Some(Margins::default().longest_window);
         terms.window = if needs_window { terms.window.max(in_address.window) } else { None };
@@ -159,7 +160,7 @@ impl RemoteStore {
     fn is_unused(&self, found: &Fleet) -> Result<bool, StoreError> {
         let sequences =
             survey(self).map_err(|error| self.failed("prepare sequences", error.into()))?;
-        // A complete search can be forbidden, as on Redis without `SCAN`. The quick one then serves.
+        // A complete search can be forbidden, as on Redis without `SCAN`. Fall back to a quick one.
         let names = self.client.namespaces().or_else(|_| self.client.likely_namespaces())?;
 
         let never_had_sequences = sequences.is_blank && sequences.loss.is_none();
@@ -184,7 +185,8 @@ impl RemoteStore {
         Ok(())
     }
 
-    /// All `realms`, and those `spares` that [fit](Self::check_fits).
+    /// Returns all `realms`, which are required, and the optional `spares` that
+    /// [fit](Self::check_fits).
     fn realms_to_prepare(
         &self,
         realms: &[Realm],

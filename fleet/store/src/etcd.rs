@@ -117,8 +117,9 @@ impl Etcd {
         self.call(path, &json!({})).await.map_or(Value::Null, |reply| reply.body)
     }
 
-    /// etcd keeps every old value until it compacts, and refuses writes when its quota is full. It
-    /// shows neither setting, but a read of an old revision shows whether that is gone.
+    /// Checks whether etcd compacts its history. etcd keeps every old value until it compacts, and
+    /// refuses writes when its quota is full. It reports neither setting, so this reads an old
+    /// revision to see whether it still exists.
     ///
     /// Returns `None` if a read fails for another reason, such as missing permissions. Those have their own
     /// finding.
@@ -229,9 +230,9 @@ impl Records for Etcd {
         let mut denied = Vec::new();
         let mut alarm = None;
 
-        // Test each right without using it: put the request into the `failure` branch of a
-        // transaction that has no condition. etcd checks the permissions for that branch, but never runs
-        // it.
+        // Test each permission without using it: put the request into the `failure` branch of a
+        // transaction that has no condition. etcd checks the permissions for that branch, but never
+        // runs it.
         for (right, request) in [("read", "request_range"), ("write", "request_put")] {
             let transaction = json!({ "failure": [{ request: { "key": key } }] });
             match self.call("/v3/kv/txn", &transaction).await {
@@ -266,7 +267,8 @@ impl Records for Etcd {
         })
     }
 
-    /// Each host grants a lease without keys. A host of the same cluster can revoke it.
+    /// Tests whether the hosts form one cluster. Each host grants an etcd lease without keys, which
+    /// another host can revoke only if it belongs to the same cluster.
     async fn hosts(&self) -> Hosts {
         let mut questions = Vec::new();
         for (name, http) in self.http.per_server() {

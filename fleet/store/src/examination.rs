@@ -148,7 +148,8 @@ impl RemoteStore {
         report(fleet::findings(self.records(), Some(address)), "")
     }
 
-    /// Says that the server may be a copy of the store. A certain copy is refused instead.
+    /// Returns a warning if the server may be a copy of the store. If it is certainly a copy, there
+    /// is no warning, because the store is refused instead.
     pub(crate) fn copy_warning(&self) -> Result<Option<String>, StoreError> {
         let is_in_doubt = self.is_away_from_printed_place()
             && copies::may_be_copy(&self.connection)?
@@ -195,8 +196,8 @@ impl RemoteStore {
         // Reading any namespace returns the server's time, even if the namespace does not exist.
         let reading = self.connection.read(Name::new("check"), None)?;
 
-        // etcd, ZooKeeper and Kubernetes, the servers with one block size, have no request for their
-        // time. It comes in whole seconds with an answer, or with a write.
+        // etcd, ZooKeeper and Kubernetes, the servers with one block size, cannot be asked for
+        // their time. It is known only to about a second, from a response header or from a write.
         let is_coarse = self.connection.has_one_block_size();
         if is_coarse && reading.server.is_none() {
             let fact = "the server shows its time only to a write";

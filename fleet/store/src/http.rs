@@ -144,8 +144,11 @@ impl Http {
     }
 }
 
-/// Only 307 and 308 repeat a request; other redirects turn a write into a GET, whose success says
-/// nothing. The request may carry a password, so it must keep its host and its encryption.
+/// Returns whether a redirect is safe to follow.
+///
+/// Only 307 and 308 repeat the request. Other redirects turn a write into a GET, which would
+/// succeed without writing. The request may carry a password, so it must keep its host and its
+/// encryption.
 fn may_follow(status: StatusCode, previous: &[Url], to: &Url) -> bool {
     let repeats_request =
         matches!(status, StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT);
@@ -156,7 +159,7 @@ fn may_follow(status: StatusCode, previous: &[Url], to: &Url) -> bool {
     repeats_request && keeps_host && keeps_encryption && previous.len() <= MOST_REDIRECTS
 }
 
-/// reqwest's own configuration would need a provider of ciphers for the whole process.
+/// Builds the TLS configuration. reqwest's own would need a process-wide crypto provider.
 #[cfg(feature = "tls")]
 fn tls_config(
     servers: &[String],

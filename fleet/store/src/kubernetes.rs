@@ -1,7 +1,7 @@
 //! The client for Kubernetes. It keeps one `Lease` object for each block of node ids, and one for
 //! each idgen namespace.
 //!
-//! idgen's record is stored in an annotation of the object, and `kubectl get leases_path` shows the
+//! idgen's record is stored in an annotation of the object, and `kubectl get leases` shows the
 //! holders. Each write is a compare-and-swap: the client sends the version that it read, and the
 //! API server refuses the write if the object has changed since.
 //!
@@ -47,7 +47,8 @@ pub(crate) struct Kubernetes {
     http: Http,
     /// The Kubernetes namespace.
     kube_namespace: String,
-    /// Whether the Kubernetes namespace was seen, or is hidden from us. It only saves requests.
+    /// Whether the Kubernetes namespace is known to exist, or cannot be checked with our
+    /// permissions. This only avoids repeating the request.
     is_kube_namespace_checked: AtomicBool,
     /// The API path of the `Lease` objects in our Kubernetes namespace.
     leases_path: String,
@@ -158,7 +159,7 @@ impl Kubernetes {
             return Err(Refusal(why).into());
         }
 
-        // Any other answer passes, because the user may lack the right to read namespaces.
+        // Accept any other response, because the user may lack the permission to read namespaces.
         self.is_kube_namespace_checked.store(true, Ordering::Relaxed);
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! Moves node ids and sequences to another server, and lets a process follow.
+//! Moves node ids and sequences to another server, and lets running processes switch to it.
 //!
 //! A move *seals* its source, which then grants nothing more, and copies the records to the target.
 //! A store's `Door` says whether it is open, sealed, or the target of an unfinished move.

@@ -1,8 +1,9 @@
-//! Checks the servers that keep each write on a majority: etcd, ZooKeeper and Kubernetes.
+//! Checks the consensus-based servers, which store each write on a majority of their members: etcd,
+//! ZooKeeper and Kubernetes.
 
 use super::Finding;
 
-/// What such a server tells about itself. `None` means that it does not tell.
+/// What such a server reports about itself. `None` means that it does not report the value.
 pub(crate) struct Cluster {
     pub(crate) product: String,
     /// How many servers vote on a write.

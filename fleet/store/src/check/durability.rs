@@ -56,7 +56,8 @@ impl Durability {
         }
     }
 
-    /// `claims_durable` tells whether the address has `durable=true`.
+    /// Returns the finding about durability. `claims_durable` says whether the address has
+    /// `durable=true`.
     pub(crate) fn finding(self, claims_durable: bool) -> Finding {
         let mut changes: Vec<_> =
             self.unsafe_settings.iter().map(|setting| setting.remedy.clone()).collect();
@@ -71,6 +72,8 @@ impl Durability {
         Finding { restarts: Some(restarts), ..self.verdict(claims_durable) }
     }
 
+    /// Reports the most serious problem: unsafe settings, then replication lag, then hidden
+    /// settings.
     fn verdict(self, claims_durable: bool) -> Finding {
         if !self.unsafe_settings.is_empty() {
             return self.unsafe_verdict(claims_durable);
@@ -97,7 +100,8 @@ impl Durability {
         }
     }
 
-    /// Unsafe settings are a fault only with `durable=true`. Without it, sequences stop in time.
+    /// Unsafe settings are a fault only with `durable=true`. Without that option, sequences stop
+    /// after a crash, and so cannot repeat numbers.
     fn unsafe_verdict(self, claims_durable: bool) -> Finding {
         let (facts, changes): (Vec<_>, Vec<_>) =
             self.unsafe_settings.into_iter().map(|Concern { fact, remedy }| (fact, remedy)).unzip();

@@ -47,8 +47,10 @@ pub struct Finding {
     pub fact: String,
     /// What to change. Every warning and every fault has a remedy.
     pub remedy: Option<String>,
-    /// The subcommand with which the remedy ends, until the report adds it with the store.
+    /// An `idgen` subcommand that completes the remedy. `report` appends it, together with the flag
+    /// that selects the store.
     pub(crate) command: Option<String>,
+    /// Whether sequences survive a restart. Only the finding about durability sets this.
     pub(crate) restarts: Option<Restarts>,
 }
 

@@ -42,7 +42,7 @@ pub(crate) fn findings(store: &dyn Records, address: Option<ServerAddress<'_>>) 
         Ok(fleet) => fleet,
         Err(error) => return vec![failure("identity", &error)],
     };
-    // A complete search can be forbidden, as on Redis without `SCAN`. The quick one then serves.
+    // A complete search can be forbidden, as on Redis without `SCAN`. Fall back to a quick one.
     let names = store.namespaces().or_else(|_| store.likely_namespaces());
 
     let mut findings = vec![move_finding(&fleet.door)];
@@ -208,8 +208,9 @@ fn reserve(fleet: &Fleet) -> Finding {
     }
 }
 
-/// Reports that the open reserve of a namespace in use grants nothing yet. This is not a warning,
-/// because a strict check would then block deployments for a wait that nobody can shorten.
+/// Returns a finding if the reserve is open but cannot grant windows yet, because it is still in
+/// its safety wait. This is not a warning, because a strict check would then block deployments for
+/// a wait that nobody can shorten.
 fn waiting_reserve(store: &dyn Records, fleet: &Fleet) -> Result<Option<Finding>, StoreError> {
     let Some((reserve, _)) = fleet.open_reserve() else { return Ok(None) };
 
@@ -350,7 +351,7 @@ impl NamespaceReport {
     }
 }
 
-/// The finding for a namespace to which a vote has left too few node ids.
+/// Returns the finding for a namespace that has too few node ids after a vote changed the range.
 fn shortfall(Shortfall { stops_ids, fact, .. }: Shortfall) -> Finding {
     let remedy = "widen the voted range with";
     let finding = if stops_ids {

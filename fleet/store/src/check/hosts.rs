@@ -1,7 +1,9 @@
-//! Asks every host of an address, and finds out whether all of them lead to one store.
+//! Checks that all hosts of a multi-host address lead to the same store. Two independent servers
+//! that both accept writes would grant the same node ids.
 //!
-//! Equal identifiers prove nothing: a promoted standby keeps its system identifier, and two default
-//! etcds have one cluster id. So each kind of server has a live probe, which changes no record.
+//! Equal identifiers prove nothing: a promoted standby keeps its system identifier, and two etcd
+//! servers with default settings have the same cluster id. So each backend has a live probe, which
+//! changes no record.
 //!
 //! Invariant: only [`Relation::Separate`] makes a command refuse an address, and it needs evidence.
 
@@ -17,7 +19,8 @@ const TOPIC: &str = "address";
 /// How long one host may take for one step of a probe.
 const STEP_WITHIN: Duration = Duration::from_secs(5);
 
-/// Neither server's records cover the windows and numbers of the other.
+/// The remedy for separate servers. It includes a recovery, because neither server knows which
+/// windows and numbers the other has granted.
 const SEPARATE_REMEDY: &str = "stop all processes, and keep one of them in the address, or join \
     them into one cluster; if processes have used both, then run `idgen store recover`";
 
@@ -26,11 +29,11 @@ const SEPARATE_REMEDY: &str = "stop all processes, and keep one of them in the a
 pub(crate) struct Hosts {
     /// Each host that has failed, with its error.
     pub(crate) failed: Vec<(String, Fault)>,
-    /// The names of two hosts, and what they are to each other.
+    /// The names of two hosts, and how they are related.
     pairs: Vec<(String, Relation)>,
 }
 
-/// What two hosts that accept writes are to each other.
+/// How two hosts that accept writes are related.
 pub(crate) enum Relation {
     /// They are one server, or members of one cluster.
     Shared,
@@ -43,7 +46,8 @@ pub(crate) enum Relation {
 }
 
 impl Hosts {
-    /// Asks all hosts side by side. Returns the name and the answer of each that has answered.
+    /// Queries all hosts concurrently. Returns the name and the response of each host that
+    /// responded, and adds the others to `failed`.
     pub(crate) async fn ask<T>(
         &mut self,
         questions: Vec<(String, impl Future<Output = Result<T, Fault>>)>,
@@ -116,6 +120,7 @@ fn separate(names: &str, evidence: &str) -> Concern {
     Concern::new(fact, SEPARATE_REMEDY)
 }
 
+/// Runs one step of a probe with its own timeout.
 async fn in_time<T>(step: impl Future<Output = Result<T, Fault>>) -> Result<T, Fault> {
     let answer = tokio::time::timeout(STEP_WITHIN, step).await;
     // Even a silent host must not use up the time limit of the whole request.

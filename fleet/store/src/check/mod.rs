@@ -93,8 +93,8 @@ pub(crate) fn connections(setting: &str, limit: Option<&str>, open: Option<&str>
     Finding::ok(TOPIC, fact)
 }
 
-/// Sorts the findings, and completes their commands with `flag`. Without it, a pasted command would
-/// act on the operator's own folder.
+/// Sorts the findings by topic, and adds `flag`, which selects the store, to the commands that they
+/// advise. Without it, a pasted command would act on the operator's own state folder.
 pub(crate) fn report(mut findings: Vec<Finding>, flag: &str) -> Vec<Finding> {
     for Finding { remedy, command, .. } in &mut findings {
         if let Some(command) = command.take()

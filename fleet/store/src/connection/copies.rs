@@ -4,9 +4,10 @@
 //! address now leads elsewhere, that is either a proxy of the store or a copy. A restored dump can be
 //! recognised. But a copy of the server's files looks like a crash, and so does a promoted standby.
 //!
-//! So a process at the printed place notes its [visit](crate::visit) in the store, with the server's
-//! current *run*: an id that changes with a crash or a replacement. A proxy leads to that same run. A
-//! copy has the note too, but is another run.
+//! So a process that connects at the printed place writes a [visit](crate::visit) note to the
+//! store. The note has the server's current *run*: an id that changes when the server crashes or is
+//! replaced. Through a proxy, the run still matches the note. A copy contains the same note, but
+//! has a different run.
 
 use idgen_lease::StoreError;
 use idgen_lease::fleet::Records;
@@ -56,7 +57,7 @@ pub(crate) fn may_be_copy(server: &Connection) -> Result<bool, StoreError> {
         return Ok(visit.run != run_of(&server_state.incarnation));
     }
 
-    // There is no note, because an earlier release has set the store up. If a namespace was
+    // For compatibility: a store that an earlier release set up has no note. If a namespace was
     // recorded under the server's current identity, the fleet has used this run.
     let names = server.likely_namespaces()?;
     for &name in &names {

@@ -7,7 +7,8 @@ use super::{Connection, settings};
 use crate::client::{Client, DurabilityWarnings};
 use crate::suspicion::{CLOSED, FACT, KEY, REMEDY};
 
-/// If the server comes back with safe settings, it no longer shows what the unsafe ones have lost.
+/// The warning about unsafe settings. It asks for a manual recovery, because a server that restarts
+/// with safe settings no longer shows that it may have lost writes.
 const UNSAFE_SETTINGS: &str = "the address says durable=true, but the server's settings can lose writes, \
     so numbers can repeat after a crash; `idgen store check` names the settings; unless you correct \
     them in the running server, run `idgen store recover` after its next restart, before any process \
@@ -19,7 +20,7 @@ fn read(server: &Connection) -> Result<DurabilityWarnings, StoreError> {
 
 /// The warnings for a starting process whose address has `durable=true`.
 pub(crate) fn warnings(server: &Connection) -> Vec<String> {
-    // Warnings must not fail a start, so a server that does not answer gets none.
+    // A failed request must not keep the process from starting, so it yields no warnings.
     let Ok(durability_warnings) = read(server) else { return Vec::new() };
 
     let mut warnings = Vec::new();

@@ -1,9 +1,14 @@
-//! Notices a server that has come back with settings that can lose writes.
+//! Detects a server that has restarted with settings that can lose writes.
 //!
-//! A setting that was changed only in the running server is gone after a restart, and `durable=true`
-//! is then wrong. So the store keeps a note of the last run of the server whose settings were safe.
-//! Unsafe settings in that same run have lost nothing yet. Without the note, the operator has
-//! accepted them from the start.
+//! Suppose that an operator enables safe settings at run time only, and adds `durable=true` to the
+//! address. A restart reverts the settings, and `durable=true` is then wrong. To detect that, the
+//! store records the last *run* of the server (see `crate::visit`) whose settings were safe.
+//!
+//! If the settings are unsafe now, there are three cases:
+//!
+//! - The record names an earlier run: writes may have been lost, so sequences stop.
+//! - It names the current run: nothing has been lost yet.
+//! - There is no record: the settings were never safe, and the operator has accepted that.
 
 use idgen_lease::StoreError;
 use idgen_lease::remote::Server;
@@ -41,7 +46,8 @@ pub(crate) fn mark_unsafe(server: &Connection, entries: &mut [Entry]) -> Result<
     Ok(())
 }
 
-/// Notes this run if its settings are safe. Returns whether only an earlier run's were.
+/// Records the server's current run if its settings are safe. Returns `true` if they are unsafe
+/// now, but were safe in an earlier run.
 pub(crate) fn review(server: &Connection, identity: &str) -> Result<bool, StoreError> {
     let old = server.note(SAFE_RUN)?;
     let new = text(identity);
@@ -57,10 +63,10 @@ pub(crate) fn review(server: &Connection, identity: &str) -> Result<bool, StoreE
     }
 }
 
-/// Whether a starting process should hear of settings that are unsafe now. If the store has never
-/// had safe ones, only the first process in a run of the server does.
+/// Returns whether a starting process should warn about settings that are unsafe now. If they have
+/// never been safe, only the first process in each run of the server warns.
 pub(super) fn deserve_warning(server: &Connection) -> bool {
-    // Warnings must not fail a start, so an error counts as "no".
+    // A failed request must not keep the process from starting, so it counts as "no".
     let is_first_process = server.client().is_ok_and(|client| !client.is_visit_recorded());
     is_first_process || matches!(server.note(SAFE_RUN), Ok(Some(_)))
 }

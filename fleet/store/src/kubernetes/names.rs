@@ -1,7 +1,7 @@
 //! The names of `Lease` objects.
 //!
-//! **Invariant:** a name that released programs can use never changes, or they would keep a second
-//! set of records.
+//! **Invariant:** for compatibility, a name that earlier releases can use never changes. Otherwise
+//! old and new processes would keep separate records, and could take the same node id.
 
 use sha2::{Digest, Sha256};
 

@@ -15,7 +15,7 @@ use crate::RemoteStore;
 use crate::check::{Finding, Level, report};
 use crate::client::{Client, Replication};
 
-/// How long to wait for a write of the source to show in the target, and how often to look.
+/// How long to wait for a write to the source to appear in the target, and how often to poll.
 const PROBE_FOR: Duration = Duration::from_secs(3);
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
@@ -38,6 +38,8 @@ pub(super) fn check(
     check_replication(from, target, warn)
 }
 
+/// Runs the usual server checks on the target, and decides for each finding whether it stops the
+/// move, is passed on as a warning, or is dropped.
 fn check_server(target: &RemoteStore, warn: &mut dyn FnMut(&str)) -> Result<(), StoreError> {
     let mut findings = target.check_server().findings;
     // A target that was filled from a backup reports a loss, and advises a recovery. Drop that
@@ -67,7 +69,8 @@ fn check_server(target: &RemoteStore, warn: &mut dyn FnMut(&str)) -> Result<(), 
     Ok(())
 }
 
-/// A replica would receive the source's seal, and then neither store would grant anything.
+/// Fails if the target replicates the source. It would then receive the source's seal, and neither
+/// store would grant anything.
 fn check_replication(
     from: &Source,
     target: &RemoteStore,
@@ -139,8 +142,9 @@ fn write_probe_and_watch(source: &RemoteStore, target: &RemoteStore) -> Result<b
     happens_soon(|| Ok(target.client.note(&key)?.is_some()))
 }
 
-/// Writes a note to the source, and returns whether the target catches up without receiving it. That
-/// proves a filter which this user may not see, such as the source's `binlog_ignore_db`.
+/// Writes a note to the source, and returns whether the target catches up without receiving it.
+/// That proves that a replication filter excludes idgen's tables, even if this user cannot see the
+/// filter, such as the source's `binlog_ignore_db`.
 fn skips_probe(source: &RemoteStore, target: &RemoteStore) -> Result<bool, StoreError> {
     let key = write_probe(source)?;
     let logged = replication(source)?.logged;
@@ -150,12 +154,13 @@ fn skips_probe(source: &RemoteStore, target: &RemoteStore) -> Result<bool, Store
 
     let has_caught_up = happens_soon(|| {
         let applied = replication(target)?.applied;
+        // An origin that the target has never applied yields `None`, which is less than `Some`.
         Ok(logged.iter().all(|(origin, number)| applied.get(origin) >= Some(number)))
     })?;
     Ok(has_caught_up && target.client.note(&key)?.is_none())
 }
 
-/// Returns the key of the new note.
+/// Writes a probe note to the source, and returns its key.
 fn write_probe(source: &RemoteStore) -> Result<String, StoreError> {
     // The key is random, because the target may have been the source of an earlier move.
     let key = format!("probe-{:016x}", crate::random()?);
@@ -163,6 +168,7 @@ fn write_probe(source: &RemoteStore) -> Result<String, StoreError> {
     Ok(key)
 }
 
+/// Polls `condition` for up to `PROBE_FOR`, and returns whether it became true.
 fn happens_soon(condition: impl Fn() -> Result<bool, StoreError>) -> Result<bool, StoreError> {
     let end = SystemClock.monotonic() + PROBE_FOR;
     while !condition()? {

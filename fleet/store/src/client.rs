@@ -29,7 +29,7 @@ pub(crate) use crate::key_space::KeySpace;
 pub(crate) struct Refusal(pub(crate) String);
 
 impl Refusal {
-    /// Whether `error` is a refusal, or a client library's wrapper of one.
+    /// Returns whether `error` is a `Refusal`, or has one in its chain of sources.
     pub(crate) fn is_cause_of(error: &(dyn std::error::Error + 'static)) -> bool {
         error.is::<Self>() || error.source().is_some_and(Self::is_cause_of)
     }

@@ -4,9 +4,9 @@
 //! sequence had its own key, one could vanish while the others remain, and the loss would go
 //! unnoticed.
 //!
-//! That hash is a *key space*, and a second key space has the *notes* about the fleet. Each script documents
-//! its arguments in its own file. A script that writes returns the server's time, or an empty list
-//! if its condition does not hold.
+//! That hash is one *key space*. A second one holds the *notes*: fleet-wide metadata. Each script
+//! documents its arguments in its own file. A script that writes returns the server's time, or an
+//! empty list if its condition does not hold.
 
 #[cfg(feature = "tls")]
 mod aliases;
@@ -221,7 +221,7 @@ impl RedisClient {
         self.handle_answer(self.endpoint.has_field(connection, key, field).await).await
     }
 
-    /// Passes on an answer. A success restarts the request's timeout, and an error disconnects.
+    /// Passes on a response. A success restarts the request's timeout, and an error disconnects.
     async fn handle_answer<T>(&self, answer: redis::RedisResult<T>) -> Result<T, Fault> {
         if answer.is_ok() {
             request::restart_timeout();
@@ -249,9 +249,10 @@ impl RedisClient {
         Ok(connection.insert(new).clone())
     }
 
-    /// Fails if the server has this field under the other spelling of the keys. They begin with
-    /// `{PREFIX}` for a cluster address, and with `PREFIX` otherwise. A cluster with one shard accepts
-    /// both kinds of address, so the caller would begin a second set of records.
+    /// Fails if the server already has this field under the other form of the key. Keys begin with
+    /// `{PREFIX}` for a cluster address, and with `PREFIX` otherwise. A cluster with one shard
+    /// accepts both kinds of address, so changing the address would silently start a second set of
+    /// records.
     async fn refuse_second_set(&self, hash: impl Display, field: &str) -> Result<(), Fault> {
         let other = endpoint::other_spelling(&self.prefix);
         let key = format!("{other}:{hash}");

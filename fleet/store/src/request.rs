@@ -1,7 +1,8 @@
-//! The state of the running request: how long it has waited, and which connection it uses.
+//! Applies a timeout to a store request, and keeps that request's task-local state.
 //!
 //! A request can take many round trips, and it can queue behind the other requests of its process.
-//! Neither says that the server is gone. So a time limit counts from the server's last answer.
+//! Neither means that the server is down. So the timeout is measured from the server's last
+//! response, not from the start of the request.
 
 use core::cell::{Cell, OnceCell};
 use core::pin::pin;
@@ -16,7 +17,7 @@ use crate::answer::{Answer, Fault};
 /// start at once and queue up behind each other.
 pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How long a request may pause in all, because the server asks for that.
+/// How long a request may pause in total, if an overloaded server asks it to retry later.
 const PAUSE_BUDGET: Duration = Duration::from_secs(15);
 
 tokio::task_local! {
@@ -47,7 +48,7 @@ impl LastSuccess {
 /// Why the last attempt to connect has failed. A request that times out during the retries reports it.
 pub(crate) type LastConnectError = Arc<Mutex<Option<String>>>;
 
-/// All times are by the monotonic clock.
+/// The state of one running request. All times are from the monotonic clock.
 struct Request {
     begun: Duration,
     /// When the server last answered a part of this request.
@@ -64,7 +65,7 @@ struct Request {
 }
 
 impl Request {
-    /// The time from which the limit counts.
+    /// Returns the time from which the timeout is measured.
     fn waits_since(&self) -> Duration {
         let last_answer = self.last_answer.get();
         if !self.is_queued.get() {
@@ -131,8 +132,8 @@ pub(crate) fn restart_timeout() {
     with_request(|request| request.last_answer.set(SystemClock.monotonic()));
 }
 
-/// Pauses as the server has asked, which does not count as its silence. Returns `false` at once if
-/// the request has used up its budget for pauses.
+/// Sleeps as the server has asked, without counting that time towards the timeout. Returns `false`
+/// at once if the request has used up its budget for pauses.
 #[cfg(feature = "http")]
 pub(crate) async fn pause(time: Duration) -> bool {
     let begin_pause = |request: &Request| {

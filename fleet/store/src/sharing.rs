@@ -15,7 +15,7 @@ use crate::runtime;
 /// Creates a client for an address. The calling thread must have entered the async runtime.
 pub(crate) type Connect = dyn Fn(&Address) -> Result<Arc<dyn Client>, Fault> + Send + Sync;
 
-/// The shortest time between two questions for the server's role.
+/// The minimum interval between two checks of whether the server is a replica.
 const ROLE_EVERY: Duration = Duration::from_secs(1);
 
 /// The clients that this process uses. A connection ends with the last handle of its store.
@@ -23,7 +23,7 @@ static CLIENTS: PerProcess<Mutex<Clients>> = PerProcess::new();
 
 type Clients = Vec<(Key, Weak<SharedClient>)>;
 
-/// All that decides where a connection leads, and with which login.
+/// Everything that determines a connection's server and login. Equal keys share a client.
 #[derive(PartialEq, Eq)]
 struct Key {
     place: String,
@@ -140,7 +140,8 @@ impl SharedClient {
         }
     }
 
-    /// Removes the present password from an error. `address` has the first one.
+    /// Removes the current password from an error. It may have been rotated since `address` was
+    /// read, so `address` is used only if there is no client yet.
     pub(crate) fn without_password(&self, address: &Address, fault: Fault) -> Fault {
         match &*self.connected() {
             Some(connected) => connected.address.without_password(fault),

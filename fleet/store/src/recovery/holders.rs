@@ -1,7 +1,7 @@
-//! Tests an operator's word that all processes are stopped.
+//! Verifies an operator's claim (`--all-stopped`) that all processes are stopped.
 //!
-//! A record of a node id does not prove that its process runs. The process may have been killed, or
-//! the record may come from a backup. Only a renewal does.
+//! A record of a node id does not prove that its process is running. The process may have been
+//! killed, or the record may come from a backup. So this module watches the records for a renewal.
 
 use core::time::Duration;
 
@@ -14,6 +14,7 @@ use idgen_range::Error;
 
 use crate::Source;
 
+/// How often to read the records again while watching for a renewal.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 /// How late a heartbeat may be.
@@ -60,7 +61,7 @@ fn find_running_holder(store: &Source) -> Result<Option<HeldBlock>, StoreError> 
     let mut namespaces: Vec<_> = at_start.iter().map(|block| block.namespace).collect();
     namespaces.dedup();
 
-    // Even a resting holder sends a heartbeat after a third of its time to live.
+    // Even an idle holder sends a heartbeat after a third of its time to live.
     let end = SystemClock.monotonic() + server.client.terms.time_to_live / 3 + GRACE;
     let is_unchanged = |block: &HeldBlock| {
         at_start

@@ -1,6 +1,7 @@
-//! Judges the certificate of a shard to which a cluster has redirected.
+//! Verifies the TLS certificate of a shard to which a Redis cluster has redirected the client.
 //!
-//! By default, a cluster redirects to IP addresses, while its certificates have the names of its hosts.
+//! By default, a cluster redirects to IP addresses, but its certificates name hosts. The usual
+//! check would fail, so the host names in the store's address are tried as aliases.
 //!
 //! Invariant: a certificate must pass the whole check for the IP address, or for a host that the user
 //! has written into the address. No name that a server has sent becomes an alias.

@@ -107,7 +107,7 @@ fn losses(info: &Info) -> Finding {
 pub(crate) async fn persistence(connection: &mut Link) -> redis::RedisResult<Durability> {
     let flush = setting(connection, "appendfsync").await;
     let pause = setting(connection, "no-appendfsync-on-rewrite").await;
-    // `setting` takes any error for a hidden setting. If the connection has broken, this later
+    // `setting` treats any error as a hidden setting. If the connection has broken, this later
     // request fails too, and reports it.
     let info = Info(redis::cmd("INFO").arg("persistence").query_async(connection).await?);
     let append_only = info.get("aof_enabled").map(|flag| if flag == "1" { "yes" } else { "no" });
@@ -143,7 +143,7 @@ async fn setting(connection: &mut Link, name: &str) -> Option<String> {
     settings.remove(name)
 }
 
-/// Why the server refuses every write, and the remedy.
+/// Tests whether the server refuses all writes. If so, returns the reason and the remedy.
 async fn obstacle_to_writes(connection: &mut Link, prefix: &str) -> Option<Concern> {
     // This writes nothing, because the last field lacks its value. The server notices that only
     // after it has checked its memory, its disk and its replicas.
@@ -165,6 +165,7 @@ async fn obstacle_to_writes(connection: &mut Link, prefix: &str) -> Option<Conce
     }
 }
 
+/// Checks that the user's ACL allows all commands that idgen needs.
 async fn rights(connection: &mut Link, prefix: &str, remedy: &str) -> Finding {
     let key = format!("{prefix}:{}", KeySpace::Sequences.name());
     let answer = redis::cmd("EVAL")
@@ -210,6 +211,7 @@ async fn rights(connection: &mut Link, prefix: &str, remedy: &str) -> Finding {
     }
 }
 
+/// Checks whether the server's eviction policy can delete idgen's keys.
 fn eviction(info: &Info) -> Finding {
     let remedy = "set maxmemory-policy to noeviction or volatile-lru; idgen's keys never expire";
     let Some(policy) = info.get("maxmemory_policy") else {
@@ -237,7 +239,7 @@ fn replication(replicas: &str, min_replicas: Option<&str>) -> Finding {
     let remedy = "run two replicas, so that one is left after a failover; then set \
         min-replicas-to-write to 1, and min-replicas-max-lag below the time until a failover";
     let fact = format!("{replicas} connected");
-    // The server sends both values as decimal numbers.
+    // The server sends both values as decimal numbers, so both sides are `Some`.
     let needs_every_replica =
         |min_replicas: &str| min_replicas.parse::<u32>().ok() >= replicas.parse().ok();
 

@@ -190,8 +190,8 @@ impl Endpoint {
         let Kind::Cluster(key) = &self.kind else { return Ok(None) };
 
         // During a migration, the owner redirects requests for keys that it lacks. So read a key
-        // that never exists. An ACL that lists single keys forbids that one. In that case, read the
-        // bare `{PREFIX}`: earlier releases read it, so such an ACL allows it.
+        // that never exists. For compatibility: an ACL that was written for an earlier release may
+        // forbid that key, but allow the bare `{PREFIX}`, so fall back to that.
         let tag = key.split(':').next().unwrap_or_default();
         let mut read = async |key: &str| {
             redis::cmd("HGET").arg(key).arg("").exec_async(&mut *connection).await

@@ -1,4 +1,4 @@
-//! The fields in the hash of a namespace.
+//! Formats and parses the fields of the Redis hash that stores a namespace.
 //!
 //! The parsers return `None` for any malformed value. The caller then reports the whole answer.
 

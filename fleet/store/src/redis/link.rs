@@ -1,7 +1,7 @@
-//! A connection to one server of Redis, and how it is opened.
+//! Opens a connection to a single Redis server, with or without TLS.
 //!
-//! The redis crate takes no provider of ciphers, and would let rustls choose one. That panics in some
-//! apps, so we make the TLS stream ourselves.
+//! The `redis` crate does not accept a crypto provider, and would let rustls choose one. That
+//! panics in some apps, so we create the TLS stream ourselves.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -40,7 +40,7 @@ struct Shared {
     driver: Option<AbortHandle>,
 }
 
-/// Opens connections with the protection that an address asks for.
+/// Opens connections with the TLS settings of an address.
 #[derive(Clone)]
 pub(super) struct Dialer {
     accepts_any_certificate: bool,
@@ -58,13 +58,14 @@ impl Link {
         Arc::ptr_eq(&self.shared, &other.shared)
     }
 
-    /// The id that the server draws at each start.
+    /// Returns the server's `run_id`, a random id that changes each time the server starts.
     pub(super) async fn run_id(&mut self) -> RedisResult<Option<String>> {
         let info: InfoDict = redis::cmd("INFO").arg("server").query_async(self).await?;
         Ok(info.get("run_id"))
     }
 
-    /// Asks with `INFO`, because only a user behind Sentinels needs the right to run `ROLE`.
+    /// Returns whether the server is a replica. This uses `INFO`, because users need the permission
+    /// to run `ROLE` only if they connect through Sentinels.
     pub(super) async fn is_replica(&mut self) -> RedisResult<bool> {
         let info: InfoDict = redis::cmd("INFO").arg("replication").query_async(self).await?;
         Ok(info.get("role").is_some_and(|role: String| role == "slave"))
@@ -191,7 +192,8 @@ fn connector(
     Ok(Arc::new(certificates.config(verifier)?).into())
 }
 
-/// Tries all addresses of a name side by side, as the redis crate does. One of them may be silent.
+/// Connects to all IP addresses of a host concurrently, as the `redis` crate does, because one of
+/// them may never respond. Returns the first connection that succeeds.
 #[cfg(feature = "tls")]
 async fn connect_to_any(name: &str, port: u16) -> std::io::Result<tokio::net::TcpStream> {
     let addresses = tokio::net::lookup_host((name, port)).await?;

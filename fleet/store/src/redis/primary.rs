@@ -1,15 +1,19 @@
-//! Decides which server is the primary, from the answers of Sentinels. It does no I/O, and
-//! `testing/models/src/sentinels.rs` compiles this very file.
+//! Decides which Redis server is the primary when Sentinels disagree. This module does no I/O, so
+//! that the model checker in `testing/models/src/sentinels.rs` can compile the same file.
 //!
-//! A process remembers one server, with the highest epoch at which a Sentinel has named it. It ignores
-//! a Sentinel with a lower epoch as stale. But an epoch begins at 0 again after `SENTINEL REMOVE`, and
-//! in a new Sentinel. So if most Sentinels have a lower epoch, the process chooses as a new one would.
+//! Each Sentinel reports a primary with an *epoch*, which rises with each failover. A process
+//! remembers one server, with the highest epoch reported for it, and ignores lower epochs as stale.
+//!
+//! But the epoch restarts at 0 after `SENTINEL REMOVE`, and in a new Sentinel. The process would
+//! then ignore all Sentinels forever. So if a majority reports a lower epoch, it assumes such a
+//! *reset*, and chooses again as a newly started process would.
 
-/// The primary as one Sentinel names it.
+/// The primary as one Sentinel reports it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Named<Server> {
     pub(super) server: Server,
-    /// The `config-epoch`, which rises with each failover. `None` if the Sentinel hides it.
+    /// The `config-epoch`, which rises with each failover. `None` if the Sentinel hides it. In
+    /// comparisons, `None` is less than any known epoch.
     pub(super) epoch: Option<u64>,
 }
 
@@ -33,9 +37,9 @@ impl<Server: Clone + PartialEq> Named<Server> {
         if self.epoch > present.epoch { Some(true) } else { None }
     }
 
-    /// What to remember in place of `self`, after its server has granted a window of ids and the
-    /// Sentinels were asked again. `rivals` are among the `answers`. If the server changes, the grant
-    /// does not count.
+    /// Returns the primary to remember after the server of `self` has granted a window, and the
+    /// Sentinels have been asked to confirm it. `rivals` is the subset of `answers` that name a
+    /// replacement. If the result is another server, the caller must discard the grant.
     pub(super) fn after_grant(&self, answers: &[Self], rivals: &[Self]) -> Self {
         let confirmations = answers.iter().filter(|answer| answer.server == self.server);
         let epoch = confirmations.map(|answer| answer.epoch).fold(self.epoch, Ord::max);
@@ -47,7 +51,8 @@ impl<Server: Clone + PartialEq> Named<Server> {
         }
     }
 
-    /// Whether a new connection tries this remembered server before those of the answers.
+    /// Returns whether this remembered server has a higher epoch than all answers. A new connection
+    /// then tries it first.
     pub(super) fn outranks(&self, answers: &[Self]) -> bool {
         answers.iter().all(|answer| answer.epoch < self.epoch)
     }
@@ -58,9 +63,9 @@ impl<Server: Clone + PartialEq> Named<Server> {
         is_majority && answers.iter().all(|answer| answer.is_older_than(self.epoch))
     }
 
-    /// What to remember in place of `self`, if the answers [suggest a reset](Self::suggests_reset).
-    /// Returns `None` if the Sentinels may be stale instead. `replication` returns `None` for a server
-    /// that has not answered.
+    /// Returns the primary to remember if the answers [suggest a reset](Self::suggests_reset), or
+    /// `None` if the Sentinels may just be stale. `replication` returns `None` for a server that
+    /// has not responded.
     pub(super) fn after_reset<Id: PartialEq>(
         &self,
         answers: &[Self],
@@ -83,6 +88,7 @@ impl<Server: Clone + PartialEq> Named<Server> {
         if promoted_from == chosen_id { None } else { Some(chosen.clone()) }
     }
 
+    /// Returns whether both epochs are known, and this one is lower.
     fn is_older_than(&self, epoch: Option<u64>) -> bool {
         self.epoch.is_some() && self.epoch < epoch
     }

@@ -1,15 +1,18 @@
 //! Asks the Sentinels of an address for the primary, and whether they have replaced it.
 //!
-//! After a planned failover, the old primary accepts writes for about 11 s. The new one waits only
-//! for the windows that were granted before a client reached it. A client reaches it after a Sentinel
-//! has named it. So a window of the old primary is safe if no Sentinel names the new one *after* the
-//! grant. `testing/models/src/failover.rs` checks this rule. [`super::primary`] weighs the answers.
+//! After a planned failover, the old primary still accepts writes for about 11 s, so both servers
+//! could grant a window for the same node id. The new primary waits only for the windows that were
+//! granted before a client first reached it, and a client reaches it only after a Sentinel has
+//! named it. So a window from the old primary is safe if, *after* the grant, no Sentinel names the
+//! new one. `testing/models/src/failover.rs` checks this rule, and [`super::primary`] compares the
+//! answers.
 //!
 //! A *window* is a span of time for which a process may generate ids. A Sentinel names the primary
 //! with an *epoch*, which rises with each failover, and begins at 0 again if the Sentinel is *reset*.
 //! A *rival* is a server that has replaced the primary that this process uses.
 //!
-//! Invariant: a Sentinel that is silent, refuses or is stale stops no process that knows its primary.
+//! Invariant: once a process knows its primary, a Sentinel that is unreachable, refuses the request
+//! or is stale does not stop that process.
 
 use core::time::Duration;
 use std::collections::HashMap;
@@ -61,7 +64,7 @@ struct Sentinel {
 #[derive(Default)]
 struct PendingRequests(Arc<Mutex<Vec<Duration>>>);
 
-/// Questions on their way. They go on if nothing waits for them, so a slow connection is kept.
+/// Requests in flight. They continue even if nobody awaits them, so a slow connection is not lost.
 type Questions<T> = FuturesUnordered<JoinHandle<Result<T, Fault>>>;
 
 /// What the Sentinels have answered in time.
@@ -217,8 +220,9 @@ impl Sentinels {
         answers
     }
 
-    /// Remembers what a new process would choose, if the Sentinels were reset. `previous` is what the
-    /// process remembered when it asked them, and `link` leads to that server.
+    /// If the answers suggest that the Sentinels were reset, switches to the primary that a newly
+    /// started process would choose. `previous` is the primary that was remembered when they were
+    /// asked, and `link` is a connection to it.
     ///
     /// If the servers answer late, the choice still counts for the later requests.
     async fn follow_reset(

@@ -41,9 +41,11 @@ struct MysqlReplicas {
 }
 
 impl<DB: Engine> Database<'_, DB> {
-    /// `verdict` is `None` if the tables are missing or cannot be read. `blind_spot` is the fact
-    /// and the remedy for losses that this server cannot show. `others` are idgen's tables in other
-    /// schemas.
+    /// Runs all checks of the database.
+    ///
+    /// `verdict` says whether the server may have lost writes, and is `None` if the tables are
+    /// missing or unreadable. `blind_spot` describes data loss that cannot be detected on this
+    /// server. `others` are idgen's tables in other schemas.
     pub(crate) async fn findings(
         &mut self,
         verdict: Option<Verdict>,

@@ -1,8 +1,9 @@
-//! The connection of a process to its database.
+//! Manages a process's database connection: opens it, lends it to requests, and replaces it.
 //!
 //! A *backend* is the server's process or thread for a connection. It can outlive a connection that
-//! we have given up, and is then a *leftover*. So a new connection first *sweeps*: it finds the
-//! leftovers by their *tags*, and ends them or waits for them. See `leftovers`.
+//! we have abandoned, and is then a *leftover*. So a new connection first *sweeps*: it finds the
+//! leftovers by their identifying numbers (*tags*), and ends them or waits for them. See
+//! `leftovers`.
 //!
 //! A request borrows the connection as a [`Lent`], and calls `give_back` after a success. If it just
 //! drops the value, the request counts as failed.
@@ -53,7 +54,8 @@ pub(crate) struct Dedicated<DB: Engine> {
 /// Where our own connection is while no request uses it.
 pub(super) struct Slot<DB: Engine> {
     idle: Option<Open<DB>>,
-    /// Waits for a failed connection to answer. A new one would be one backend too many until then.
+    /// A task that waits for a failed connection to respond. Opening a new connection before then
+    /// would exceed the limit on backends.
     closing: Option<JoinHandle<()>>,
     /// An attempt to connect, which outlives the request that began it.
     opening: Option<JoinHandle<sqlx::Result<Open<DB>>>>,
@@ -226,7 +228,8 @@ impl<'a, DB: Engine> Lent<'a, DB> {
         }
     }
 
-    /// Passes on the result of a write. If the server is read-only, makes the request disconnect.
+    /// Passes on the result of a write. If the server is read-only, returns an error that also
+    /// causes the connection to be closed.
     pub(super) fn after_write<T>(
         &mut self,
         result: Result<T, impl Into<Fault>>,
@@ -294,7 +297,8 @@ impl<'a, DB: Engine> Lent<'a, DB> {
         Ok(())
     }
 
-    /// Closes our own connection. No other request opens one while the result lives.
+    /// Closes a dedicated connection. No other request can open a new one while the caller holds
+    /// the returned guard.
     pub(super) async fn close(mut self) -> Option<MutexGuard<'a, Slot<DB>>> {
         let Some(Loan::Dedicated { open, slot, .. }) = self.loan.take() else { return None };
         // Even after an error, the socket is closed.

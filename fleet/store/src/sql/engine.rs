@@ -84,7 +84,7 @@ pub(crate) trait Engine: Database + EvidenceSource {
     /// the token is missing, the expression is NULL, and the client must store a new token.
     fn identity_sql(prefix: &str) -> String;
 
-    /// The SQL that makes the table for the token that identifies the server.
+    /// Returns the SQL that creates the table for the token that identifies the server.
     fn token_table_sql(prefix: &str) -> String;
 
     /// A query that returns, for each unique index of a table, its sorted columns joined by commas. It
@@ -94,8 +94,8 @@ pub(crate) trait Engine: Database + EvidenceSource {
         None
     }
 
-    /// Makes the missing tables. `is_schema_explicit` says that the user has chosen their schema,
-    /// which may then get tables although another schema has a set.
+    /// Creates the missing tables. The last argument says that the user has chosen their schema
+    /// explicitly, in which case they are created even if another schema already has a set.
     fn make_tables<'a>(
         connection: &'a mut Self::Connection,
         prefix: &'a str,
@@ -111,7 +111,8 @@ pub(crate) trait Engine: Database + EvidenceSource {
         })
     }
 
-    /// Looks for tables of the same names that the same address could lead another user to.
+    /// Looks for idgen's tables in other schemas, which another user might reach with the same
+    /// address.
     fn other_tables<'a>(
         _connection: &'a mut Self::Connection,
         _prefix: &'a str,
@@ -203,7 +204,7 @@ pub(crate) trait Engine: Database + EvidenceSource {
     }
 }
 
-/// The SQL that makes all tables.
+/// Returns the SQL that creates all tables.
 pub(super) fn schema<DB: Engine>(prefix: &str) -> String {
     let text = DB::TEXT;
     let statements = [

@@ -1,4 +1,5 @@
-//! Reads the facts of the evidence from a server, as far as the server allows.
+//! Collects the facts that reveal data loss on a SQL server, skipping those that it refuses to
+//! show.
 //!
 //! A *fact* is a value that a restore or a failover changes, and a *probe* is the SQL that reads
 //! it. A *guard* is a fact that every later statement checks again. The *token* is the random number

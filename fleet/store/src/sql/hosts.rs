@@ -1,5 +1,5 @@
-//! Finds out whether two hosts in an address of PostgreSQL are separate primaries. One server has one
-//! start time, under whatever name.
+//! Checks whether two hosts in a PostgreSQL address are separate primaries, by comparing their
+//! start times. A single server has the same start time under any host name.
 
 use idgen_connect::Address;
 use idgen_connect::postgres::Connector;
@@ -45,8 +45,8 @@ async fn close(connection: PgConnection) {
     _ = connection.close().await;
 }
 
-/// Both connections were open before either is asked. So a restart of one server, or a switchover,
-/// fails the probe and does not look like two servers.
+/// Compares two primaries. Both connections are opened before either is queried, so a restart or a
+/// switchover in between breaks a connection, instead of looking like two servers.
 async fn relation(one: &mut PgConnection, other: &mut PgConnection) -> Result<Relation, Fault> {
     for connection in [&mut *one, &mut *other] {
         let version = text(connection, PRIMARY).await?;

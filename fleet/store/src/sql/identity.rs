@@ -138,9 +138,9 @@ impl Identity {
         let Facts { product, probes, live, note, unchanged_condition, must_skip_token } = facts;
         let stored = note.as_deref().map(Evidence::parse);
 
-        // Evidence of another token is void. A client has replaced the token, and so has signalled
-        // the loss already. That client records the new evidence in a later step, or never if it
-        // runs an earlier release.
+        // Ignore evidence that belongs to another token. A client has replaced the token, and so
+        // has already signalled the loss. That client records the new evidence in a later step, or
+        // never if it runs an earlier release.
         let recorded = stored.as_ref().filter(|stored| stored.get(TOKEN) == live.get(TOKEN));
 
         // Keep the recorded facts that this client cannot read. Other clients may have more privileges.
@@ -309,7 +309,7 @@ impl Examined {
                 ),
                 values: vec![new_token],
             },
-            // A new token tells every client of the loss, also those that know no evidence.
+            // A new token signals the loss to all clients, even those that ignore the evidence.
             Verdict::Lost(_) => {
                 Repair { sql: update("token = ?"), values: vec![new_token, old_token] }
             }
@@ -329,8 +329,9 @@ impl Examined {
     /// Records a restore or a suspected one, if the examination has found either. Returns `false`
     /// if the note could not be written; the caller must then examine the server again.
     ///
-    /// This must come before the new token, after which no evidence shows the event. Sequences
-    /// would then take the restore for a restart, and with `durable=true` repeat their numbers.
+    /// This must happen before the token is replaced, after which no evidence shows the event.
+    /// Sequences would then mistake the restore for a restart, and with `durable=true` repeat their
+    /// numbers.
     async fn record_restore<DB: Engine>(
         &self,
         connection: &mut Lent<'_, DB>,

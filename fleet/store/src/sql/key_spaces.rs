@@ -1,7 +1,7 @@
-//! Sequences and notes in SQL databases.
+//! Stores named sequences and notes (fleet-wide metadata) in SQL databases.
 //!
-//! A *key space* is one of these two kinds of strings under a key. An entry's *incarnation* is the
-//! server's identity when it was read, and a write of a sequence succeeds only under the same one.
+//! Each of the two is a *key space* of key-value records. An entry's *incarnation* is the server's
+//! identity at the time of the read. Writing a sequence succeeds only if that is unchanged.
 
 use std::sync::atomic::Ordering;
 

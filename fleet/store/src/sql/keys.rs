@@ -1,7 +1,7 @@
-//! Finds tables that lack their keys.
+//! Detects tables without their primary keys, which usually means that a restore is in progress.
 //!
 //! A PostgreSQL dump creates the tables first, then loads their rows, and adds the keys last. If a
-//! client took the empty tables for a lost store and filled them, each of its rows would get a
+//! client mistook the empty tables for a lost store and filled them, each of its rows would get a
 //! duplicate from the dump, and the keys could never be added.
 
 use super::engine::NO_VALUES;

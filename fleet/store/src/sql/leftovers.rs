@@ -18,7 +18,7 @@ use super::Engine;
 /// The most backends that a process occupies.
 pub(super) const MOST_BACKENDS: usize = 3;
 
-/// How long an old backend counts if the server neither shows it nor limits its idle time.
+/// How long to assume that an abandoned backend is alive, if the server has no idle timeout.
 pub(super) const UNSEEN_FOR: Duration = Duration::from_secs(360);
 
 #[derive(Clone, Copy)]
@@ -66,7 +66,8 @@ impl Leftovers {
         self.all().extend(old);
     }
 
-    /// How long the process must wait for its connection before it may give up that one too.
+    /// Returns how long to wait before opening another connection, if the current one is abandoned
+    /// too. Zero unless that would exceed `MOST_BACKENDS`.
     pub(super) fn backoff<DB: Engine>(&self) -> Duration {
         // With this many old backends and the present one, the process is at its limit.
         const MOST_LEFTOVERS: usize = MOST_BACKENDS - 1;

@@ -1,6 +1,6 @@
-//! Finds the tables of an address that names a schema of PostgreSQL.
+//! Decides which tables to use if the address names a PostgreSQL schema.
 //!
-//! An earlier release sent the schema as an option of the login, which sets the search path. If a
+//! For compatibility: an earlier release sent the schema as the `search_path` login option. If a
 //! pooler dropped that option, or a `#` in the address cut it off, that release used the tables on
 //! the role's own search path. Later releases write the schema before each table's name. All of
 //! them must share one set of tables, because two sets would grant the same node ids.
@@ -165,7 +165,7 @@ impl<DB: Engine> SqlClient<DB> {
             legacy_connection => legacy_connection?,
         };
 
-        // The login counts as an answer, so the request does not take this time for silence.
+        // The login counts as a response, so that its duration does not cause a timeout.
         request::restart_timeout();
         let found = DB::find_tables(&mut legacy_connection, prefix).await?;
         // Even after an error, the socket is closed.

@@ -77,7 +77,7 @@ const MYSQL_NOW: &str = "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(
 /// The most attempts at a step that can conflict with other clients.
 const TRIES: u32 = 20;
 
-/// How long to wait for the tables that another client makes.
+/// How long to wait before retrying, if another client is creating the tables at the same time.
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// Picks one of the statements. They contain the examined identity, so a request can pick its
@@ -261,8 +261,8 @@ impl<DB: Engine> SqlClient<DB> {
         Ok(changed)
     }
 
-    /// Makes the tables if the picked query or the examination finds that one is missing. Then gives
-    /// the server a valid identity.
+    /// Creates the tables if the picked query or the examination finds that one is missing. Then
+    /// gives the server a valid identity.
     async fn ensure_tables_for(&self, pick: PickStatement) -> Result<(), Fault> {
         let any_key = [Value::Text(String::new())];
         for attempt in 0..=TRIES {
@@ -299,7 +299,8 @@ impl<DB: Engine> SqlClient<DB> {
         Err("the server does not keep the tables".into())
     }
 
-    /// Finishes the work of a process that was killed after its first `CREATE TABLE`.
+    /// Creates the nodes table if it is missing, as it is if a process was killed after its first
+    /// `CREATE TABLE`. Fails instead if the store has been used, because the table was then lost.
     async fn ensure_nodes_table(&self) -> Result<(), Fault> {
         // A namespace is recorded only once the table exists, so look for namespaces first.
         let was_used = !self.names(|sql| &sql.namespaces).await?.is_empty();

@@ -1,4 +1,4 @@
-//! Notices that our tables stand beside an app's, where the app's schema tool may drop them.
+//! Warns if idgen's tables share a schema with an app's, whose migration tool may drop them.
 
 use super::Database;
 use super::rights::TABLES;

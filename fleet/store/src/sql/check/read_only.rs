@@ -1,6 +1,7 @@
 //! Names the setting that keeps a server from accepting writes.
 //!
-//! A former primary may have that setting on purpose. So each remedy holds only for the primary.
+//! A former primary may be read-only on purpose. So each remedy applies only if this is the
+//! primary.
 
 use super::Database;
 use crate::check::Finding;

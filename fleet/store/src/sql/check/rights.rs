@@ -193,7 +193,8 @@ pub(super) fn secured_tables<DB: Engine>(prefix: &str) -> Option<String> {
     Some(sql)
 }
 
-/// Judges the rows of [`secured_tables`]. Without a policy, a table looks empty, and no query fails.
+/// Returns the finding for the result of [`secured_tables`]. Row security needs its own check,
+/// because without a policy a table just looks empty, and reading it does not fail.
 pub(super) fn row_security(secured: &[Row]) -> Option<Finding> {
     let mut permitted = Vec::new();
     let mut inaccessible = Vec::new();

@@ -1,12 +1,13 @@
-//! Evidence: facts about a server that a restore, a failover or a crash changes.
+//! Detects that a SQL server may have lost writes, through a restore, a failover or a crash.
 //!
-//! The server's identity rests on a token in a table. A dump, a binary log or a standby can carry
-//! that token along with outdated records. So a client records evidence together with the token.
-//! If a later client finds the same token with other evidence, it replaces the token. Programs
-//! that know only the token then notice the loss too.
+//! The server's identity is based on a random *token* in a table. But a dump, a binary log or a
+//! standby can preserve that token along with outdated records. So a client also records *evidence*
+//! with the token: facts about the server that such events change, such as its start time. If a
+//! later client finds the same token with different evidence, it replaces the token. Earlier
+//! releases, which check only the token, then notice the loss too.
 //!
-//! If the evidence shows a restore, the client first notes the old token. Sequences compare that
-//! note with their records, and so can tell a restore from a restart at any later time.
+//! If the evidence shows a restore, the client first saves the old token. Sequences compare it with
+//! their records, and so can distinguish a restore from a restart at any later time.
 
 #[cfg(feature = "mysql")]
 mod mysql;

@@ -83,6 +83,8 @@ impl EvidenceSource for MySql {
         ))
     }
 
+    /// Returns the first event that matches. A restore into a restarted server is tested first, so
+    /// that it is not mistaken for a mere restart, which sequences survive with `durable=true`.
     fn detect_loss(recorded: &Evidence, live: &Evidence) -> Option<LossEvent> {
         // A token that was written into a restarted server points to a restore. But replication
         // writes it in the same way. A replica has another `server_id`, which tells the two apart.
@@ -174,6 +176,7 @@ fn was_dumped(recorded: &Evidence, live: &Evidence) -> Option<bool> {
 fn was_table_reloaded(recorded: &Evidence, live: &Evidence) -> bool {
     let was_loaded = match live.get("engine") {
         // OPTIMIZE and ALTER also create the table again, but InnoDB counts neither as a write.
+        // `written` is `None` if no write is recorded, and `None` is less than any `Some`.
         Some("InnoDB") => live.number("written") >= live.number("created"),
         // Other engines show no time of the last write. Assume a load, unless a change of the
         // engine explains the new table.

@@ -11,7 +11,7 @@
 //! | `timeline` | a promotion, a point-in-time recovery | a restart, a new standby |
 //! | `recovery` | a crash, a restored base backup | a clean restart, reset statistics |
 //!
-//! A new timeline can be a failover or a recovery. Three more facts tell how it began:
+//! A new timeline can be a failover or a recovery. Three more facts show how it began:
 //!
 //! | facts | event | with `durable=true` |
 //! |---|---|---|

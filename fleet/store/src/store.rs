@@ -288,8 +288,8 @@ impl RemoteStore {
         }
     }
 
-    /// The SQL that makes the tables, for an administrator; `None` if the server needs no tables.
-    /// The first client makes them itself if it has the right to.
+    /// Returns the SQL that creates the tables, for an administrator, or `None` if the server needs
+    /// no tables. The first client creates them itself if it has the privilege.
     ///
     /// # Errors
     /// If the operating system cannot start a thread.
@@ -343,7 +343,8 @@ impl RemoteStore {
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = self.connection.address.warnings();
 
-        // Warnings must not fail a start, so each failed request only leaves its own out.
+        // These are only warnings, so a failed request must not keep the process from starting. Its
+        // warnings are simply left out.
         let Ok(found) = self.connection.query("inspect the server", Client::warnings) else {
             return warnings;
         };

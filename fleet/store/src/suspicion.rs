@@ -1,8 +1,9 @@
-//! The note of a *suspicion*: the server may have been recovered from a backup, but a failover that
-//! lost nothing would look the same.
+//! Records a *suspicion* that the server was recovered from a backup.
 //!
-//! With `durable=true`, sequences go on. So the first write after the event opens the note, and each
-//! starting process warns until `idgen store recover` closes it. Restarts leave the note as it is.
+//! Such a recovery can look the same as a failover that lost nothing. With `durable=true`,
+//! sequences continue in either case, so an operator has to be told. The first write after the
+//! event opens a note, and each starting process warns until `idgen store recover` closes it.
+//! Server restarts leave the note as it is.
 
 /// The key of the note.
 pub(crate) const KEY: &str = "suspicion";

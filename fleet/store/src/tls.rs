@@ -15,7 +15,8 @@ use crate::client::Fault;
 /// The contents of PEM files.
 #[cfg_attr(not(feature = "tls"), expect(dead_code, reason = "it is then always empty"))]
 pub(crate) struct Certificates {
-    /// The authorities to trust instead of the system's, with the path of their file: `ssl-ca`.
+    /// From `ssl-ca`: the path and contents of the CA certificates to trust instead of the
+    /// system's.
     pub(crate) authority: Option<(String, Vec<u8>)>,
     /// The client's certificate and its key: `ssl-cert` and `ssl-key`.
     pub(crate) client_identity: Option<(Vec<u8>, Vec<u8>)>,

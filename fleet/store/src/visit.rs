@@ -1,8 +1,9 @@
-//! The note of the last *visit*, which distinguishes a store from a copy of it.
+//! Distinguishes the real store from a copy of it, by a note of the last *visit*.
 //!
-//! A *run* of the server lasts until it crashes or is replaced. A process notes the run if it has
-//! reached the server at the location for which its address was printed. So does an operator's
-//! command that adopts the server. A copy has the same note, but is another run.
+//! A *run* of the server lasts until it crashes or is replaced. A process records the current run
+//! in the note if it has reached the server at the location for which its address was printed. So
+//! does an operator's command that adopts the server. A copy of the store has the same note but is
+//! a different run, so the two do not match.
 
 use core::fmt;
 

@@ -373,7 +373,7 @@ impl KeySpaces for ZooKeeper {
             let parent = self.key_space_path(key_space);
             let lacks_key_space = read.incarnation.is_empty();
             if lacks_key_space || read.text.is_none() {
-                // The new node takes the root's present ACL. If the read fails, the last one serves.
+                // The new node gets the root's current ACL. If this read fails, use the cached ACL.
                 _ = self.read_root_and_cache_acl(&session).await;
             }
 

@@ -72,9 +72,12 @@ impl Engine for MySql {
     /// Clients detect possible lost writes by watching the server's identity. The identity consists
     /// of `server_id` and a random token in this table.
     ///
-    /// After a failover, the replica has a copy of the token, but a different `server_id`. The
-    /// evidence shows a restart. Released programs made this a `MEMORY` table, which a restart
-    /// empties; managed services and Group Replication forbid that engine.
+    /// After a failover, the replica has a copy of the token, but a different `server_id`. A
+    /// restart is detected separately, by the evidence.
+    ///
+    /// For compatibility: earlier releases created this as a `MEMORY` table, which a restart
+    /// empties. This release does not, because managed services and Group Replication forbid that
+    /// engine.
     fn token_table_sql(prefix: &str) -> String {
         format!(
             "CREATE TABLE IF NOT EXISTS {prefix}_server \

@@ -31,14 +31,14 @@ pub(crate) type OpenConnection<DB> = Arc<
         + Sync,
 >;
 
-/// A host to which sqlx connects by itself.
+/// Returns a function that connects to a host with sqlx's own transport.
 pub(crate) fn direct<DB: Engine>(
     options: <DB::Connection as Connection>::Options,
 ) -> OpenConnection<DB> {
     Arc::new(move |tag| DB::log_in(options.clone(), tag))
 }
 
-/// The same host, which notes the result of each attempt in `connect_error`.
+/// Wraps `host`, so that the result of each connection attempt is recorded in `connect_error`.
 pub(super) fn recording_errors<DB: Engine>(
     host: OpenConnection<DB>,
     connect_error: LastConnectError,

@@ -1,4 +1,4 @@
-//! The start of the tables' names in SQL: `idgen`, or `"ids".idgen` in a schema of PostgreSQL.
+//! The prefix of the table names in SQL: `idgen`, or `"ids".idgen` with a PostgreSQL schema.
 
 use idgen_connect::Address;
 

@@ -1,4 +1,4 @@
-//! Keeps a PostgreSQL database to one set of tables for each prefix.
+//! Prevents a second set of tables with the same prefix in one PostgreSQL database.
 //!
 //! Each role can have a schema of its own at the start of its search path. Without a check, each
 //! would create its own tables there, and the two sets would grant the same node ids and numbers.
@@ -78,9 +78,11 @@ impl SchemasWithTables {
 impl Schemas {
     /// Finds the schema for this connection's tables, and the other schemas that have a set.
     ///
-    /// `is_schema_explicit` says that the user's choice of a schema is known to take effect. An
-    /// earlier release sent that choice as a login option, which a pooler can drop. Its processes
-    /// then use the tables on the role's search path, and we must not begin a second set.
+    /// `is_schema_explicit` says that the user's choice of a schema is known to take effect.
+    ///
+    /// For compatibility: an earlier release sent that choice as a login option, which a connection
+    /// pooler can drop. Its processes then use the tables on the role's search path, and this
+    /// release must not create a second set beside them.
     pub(super) async fn read(
         connection: &mut PgConnection,
         prefix: &str,
@@ -110,7 +112,8 @@ impl Schemas {
         Ok(Self { target, others })
     }
 
-    /// If another schema has the tables, returns that fact and the ways to go on.
+    /// If another schema already has the tables, returns a description of the conflict and its
+    /// remedies.
     pub(super) fn conflict(&self, prefix: &str) -> Option<OtherTables> {
         let other = self.others.first()?;
         let all = self.others.join(", ");

@@ -1,4 +1,4 @@
-//! Notices a commit that PostgreSQL's synchronous standby has not confirmed.
+//! Detects a commit that PostgreSQL's synchronous standby has not confirmed.
 //!
 //! A failover can lose such a commit, so no id may depend on it. The primary shows it in two cases:
 //!

@@ -17,7 +17,7 @@ use crate::paging::PAGE_SIZE;
 
 /// The store's SQL statements, with a `?` for each parameter, or `$1` and so on for PostgreSQL.
 pub(crate) struct Statements {
-    /// Makes missing tables.
+    /// Creates the tables that do not exist yet.
     pub(super) schema: String,
     /// Reads the server's identity, the server's time and the namespace's record. If there is no
     /// record, it still returns a row, with NULL in the record's columns.
@@ -37,8 +37,9 @@ pub(crate) struct Statements {
     pub(super) used_namespaces: String,
     /// Reads one block of a namespace. It serves to find out whether the table of blocks exists.
     pub(super) any_node: String,
-    /// Reads, inserts and replaces a note. A note is a row in the table of namespaces, with its text
-    /// in the column `realm`. So a database that an earlier release has used needs no new table.
+    /// Reads, inserts and replaces a note. A note is stored as a row in the table of namespaces,
+    /// with its text in the column `realm`. This is for compatibility: a database that an earlier
+    /// release has set up needs no new table.
     pub(super) note: String,
     pub(super) add_note: String,
     pub(super) replace_note: String,

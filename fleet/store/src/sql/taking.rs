@@ -14,8 +14,9 @@ use super::records::{micros, parse_namespace_row, read_node};
 use super::{Engine, Row, SqlClient, Value};
 use crate::client::Fault;
 
-/// How often to wait a second for the namespace's lock. If a client vanishes while it holds the
-/// lock, the server ends its transaction after 10 s, well within this time.
+/// How many times to try for the namespace's lock. Each attempt waits up to a second. If a client
+/// vanishes while it holds the lock, the server ends its transaction after 10 s, well within this
+/// time.
 const MAX_LOCK_ATTEMPTS: u32 = 30;
 
 /// An acquisition that the locked records allow.

@@ -1,7 +1,7 @@
-//! Checks the user's permissions on ZooKeeper. Each node has an ACL of its own, so the check tries each.
+//! Checks the user's permissions on ZooKeeper. Each node has its own ACL, so each one is tested.
 //!
-//! ZooKeeper tests the permissions before the version. So a write of a version that no node has shows the
-//! permissions, and changes nothing.
+//! The test is a conditional write with a version that no node has. ZooKeeper checks permissions
+//! before the version, so the error shows whether the write is allowed, and nothing changes.
 
 use futures_util::future::try_join_all;
 use zookeeper_client::{Client as Session, Error};

@@ -92,7 +92,8 @@ async fn take_over_and_close(host: &str, session: SessionInfo) -> Result<bool, F
     }
 }
 
-/// With `localSessionsEnabled`, the members of one ensemble do not know each other's sessions either.
+/// Classifies two hosts that do not know each other's sessions. That alone does not prove that they
+/// are separate: with `localSessionsEnabled`, the members of one ensemble do not know them either.
 fn without_common_session(one: &Description, other: &Description) -> Relation {
     if one.is_standalone || other.is_standalone {
         Relation::Separate("one runs standalone, without server.N lines")

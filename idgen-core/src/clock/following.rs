@@ -1,4 +1,5 @@
-//! Decides whether each kind of generator ([`OnJump`]) follows a forward jump of wall time.
+//! Decides whether each kind of generator ([`OnJump`]) *follows* a forward jump of wall time, that
+//! is, adopts the new time.
 //!
 //! Such a jump nearly always means that the machine slept or its clock was corrected. But if the
 //! jump is a mistake, a generator with a static node id that followed it would reuse those ticks

@@ -1,4 +1,4 @@
-//! Looks for a jump of wall time, which is a sign of a [restored snapshot](crate::restore).
+//! Detects a jump of wall time, which is a sign of a [restored snapshot](crate::restore).
 
 use core::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 

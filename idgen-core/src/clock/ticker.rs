@@ -1,4 +1,6 @@
-//! Ticker threads. They keep the current tick in memory, so that reading it takes one load.
+//! Caches the current tick in memory, so that a busy generator need not read the clock for each id.
+//!
+//! A background *ticker* thread keeps the cached tick up to date, and reading it takes one load.
 //!
 //! - *While no ticker thread is awake, the cached tick is `u64::MAX`.* This value matches no real
 //!   tick, so each call takes the slow path and reads the clock itself. The slow path also counts
@@ -43,7 +45,8 @@ const FEWEST_TICKS_AWAKE: u32 = 16;
 /// this many ticks.
 const MOST_TICKS_AWAKE: u32 = 256;
 
-/// Readers that keep a rate above the alarm's threshold wake the thread within this time.
+/// Two of the alarm's counting periods, about 34 ms. If ids are still generated at a high rate,
+/// readers wake the thread again within this time.
 const SOON: Duration = Duration::from_nanos(2 << alarm::PERIOD_BITS);
 
 /// The longest time that a ticker thread pauses between two updates. Even with long ticks, the
@@ -94,25 +97,40 @@ pub struct Ticker {
     clock: Arc<dyn Clock>,
     /// Whether `clock` is the clock of the process, which usually shows the system's wall time.
     is_global: bool,
+    /// The CPU's timestamp counter, if this is a global ticker and the counter is reliable.
     counter: Option<Counter>,
     /// The cells in use, so that equal timebases share a cell. Only `try_lock` is used on this
     /// mutex, because in the child of a fork it may stay locked forever.
     cells: Mutex<Vec<Weak<Cell>>>,
 }
 
-/// The current tick of one timebase. The fields that each reading needs come first.
+/// The shared state for one timebase: its cached tick, and the fallbacks for when no thread runs.
+///
+/// A reader gets the tick from the cheapest source that is valid:
+///
+/// - `tick`, while the ticker thread is awake;
+/// - `countdown`, while the CPU's timestamp counter shows that the tick cannot have changed;
+/// - `shortcut`, which reads the system's wall time directly;
+/// - `clock`, which is always valid but slowest.
+///
+/// The fields that each reading needs come first.
 #[repr(C, align(128))]
 struct Cell {
     timebase: Timebase,
-    /// Only the cells of the global ticker have a counter and a shortcut.
+    /// The CPU's timestamp counter, for `countdown`. Only a global ticker with ticks of at least a
+    /// millisecond uses it.
     counter: Option<Counter>,
+    /// Bypasses `clock` while it agrees with the system's wall time. Only a global ticker has this.
     shortcut: Option<Shortcut>,
+    /// The last tick that was read from the clock, and until which counter value it stays current.
     countdown: Countdown,
+    /// Counts the readings while the thread is asleep, and wakes the thread if they are frequent.
     alarm: Alarm,
     /// The current tick. The ticker thread writes it, and so does any thread that reads the clock
     /// itself. They all use the functions of the module [`word`] to do so. In the child of a fork
     /// the tick is [`word::FORKED`] until the child has read the clock.
     tick: ForkCell,
+    /// The ticker's clock. For a global ticker, this is the disciplined process clock.
     clock: Arc<dyn Clock>,
 }
 
@@ -127,7 +145,8 @@ impl Ticker {
         Self::of(OnJump::Hold)
     }
 
-    /// The ticker of the process for one kind of generator.
+    /// Returns the global ticker for generators that handle a forward jump of wall time in this
+    /// way. Each policy has its own ticker, because they can disagree about the time after a jump.
     fn of(kind: OnJump) -> &'static Self {
         // Unlike `OnceLock`, a `OnceBox` has no lock that a fork could leave locked in the child.
         static GLOBAL: [OnceBox<Ticker>; 4] = [const { OnceBox::new() }; 4];
@@ -149,6 +168,7 @@ impl Ticker {
         Ok(CachedTicks { tick: cell.tick.word(), cell })
     }
 
+    /// Returns the existing cell for this timebase, or creates one.
     fn cell(&self, timebase: Timebase) -> Arc<Cell> {
         let ticks_are_long = timebase.tick_nanos() >= countdown::LONGEST_NANOS;
         let make = || {
@@ -175,7 +195,8 @@ impl Ticker {
 }
 
 impl Cell {
-    /// Looks for a restored snapshot and reads the clock.
+    /// The slowest way to read the time: checks for a restored snapshot, reads `clock`, and updates
+    /// the shortcut.
     #[cold]
     #[inline(never)]
     fn read_fully(&self) -> UnixTime {
@@ -187,6 +208,8 @@ impl Cell {
         shortcut.renew(&SystemClock, &*self.clock, ProcessClock::global().skew(), read)
     }
 
+    /// Reads the clock, and returns the current tick. Also publishes it if the ticker thread is
+    /// awake.
     fn refresh(&self) -> u64 {
         let tick = self.timebase.nearest_tick(self.read_fully());
         self.countdown.stop();
@@ -198,6 +221,7 @@ impl Cell {
     #[inline(always)]
     #[expect(clippy::cast_possible_truncation, reason = "only the low bits of these times matter")]
     fn read_asleep(self: &Arc<Self>) -> u64 {
+        // `at` is a timestamp for the alarm: the counter's value if there is one, else nanoseconds.
         let count = self.counter.map(Counter::read);
         let (tick, at) = match count.and_then(|reading| self.countdown.tick_at(reading).zip(count))
         {
@@ -236,6 +260,7 @@ impl Cell {
         }
     }
 
+    /// Returns how long the ticker thread should pause, so that it wakes when `tick` ends.
     fn until_next(&self, tick: u64) -> Duration {
         let next = self.timebase.time_of(tick.saturating_add(1));
         let nanos = next.as_nanos() - self.wall().as_nanos();
@@ -244,7 +269,7 @@ impl Cell {
     }
 }
 
-/// The cell's clock, read through the shortcut if that is open.
+/// Reads the cell's clock, through the shortcut while that is valid.
 impl Clock for Cell {
     #[inline(always)]
     fn wall(&self) -> UnixTime {
@@ -373,6 +398,7 @@ impl Ticks for CachedTicks {
     }
 
     fn set_on_jump(&mut self, kind: OnJump) {
+        // Only a global ticker has a shortcut. A ticker with its own clock ignores the policy.
         if self.cell.shortcut.is_some()
             && let Ok(ticks) = Ticker::of(kind).ticks(self.cell.timebase)
         {

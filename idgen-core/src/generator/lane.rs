@@ -1,5 +1,9 @@
 //! Lanes: handles that reserve a short range of ids from a shared generator, and issue them to one
 //! owner.
+//!
+//! A shared generator needs an atomic addition for each id, which is slow if threads contend. A
+//! lane reserves a *run* of consecutive positions (values of the generator's counter) at once. It
+//! builds the first id from its position, and gets each further id by a plain addition.
 
 use core::fmt;
 use core::marker::PhantomData;
@@ -56,6 +60,9 @@ pub struct Lane<P, S: IdScheme, T = DefaultTicks, O = Silent> {
 }
 
 /// Tracks which of a lane's reserved ids comes next.
+///
+/// The fast path issues the ids from `word` up to `stop`, without updating `run`. So `run` counts
+/// all of them as taken in advance, and `refill` gives back those that were not issued.
 #[derive(Clone, Copy)]
 struct Cursor<W> {
     /// The range that the lane has reserved. The fast path gets each id by adding `step` to the
@@ -92,6 +99,7 @@ where
     /// Creates a lane for a shared generator. Nothing is reserved until the first id is requested.
     pub fn over(shared: P) -> Self {
         let step = shared.engine.packer.step();
+        // `word == stop` makes the cursor empty, so the first call takes the slow path.
         let cursor = Cursor { run: LaneRun::EMPTY, word: step, stop: step, step };
         Self { shared, cursor, scheme: PhantomData }
     }
@@ -123,6 +131,7 @@ where
     ) -> Result<Id<S>, E> {
         let engine = &self.shared.engine;
         let Cursor { word, stop, step, .. } = self.cursor;
+        // The fast path: an id is left, and neither the tick nor the window has changed.
         if word != stop && self.cursor.run.is_current(engine.line.peek()) {
             self.cursor.word = word.plus(step);
             return Ok(Id::from_word_unchecked(word));
@@ -150,20 +159,27 @@ impl<W: Word> Cursor<W> {
     #[inline(never)]
     fn refill<T: Ticks, O: Observer>(&mut self, engine: &Engine<W, T, O>) -> Result<W, Stall> {
         let Engine { line, packer, .. } = engine;
+        // Give back the ids that the fast path has not issued. `step` is a power of two, so the
+        // shift divides by it, and the count fits in the low 64 bits. Then empty the cursor, in
+        // case the next step fails.
         let shift = Into::<u128>::into(self.step).trailing_zeros();
         let [_, unused] = (self.stop.minus(self.word) >> shift).halves();
         self.run.put_back(unused);
         self.stop = self.word;
 
+        // Get the next position, from this run or a new one. Adding `step` works only until it
+        // would carry into another field of the id, so stop the run there.
         let position = self.run.refill(line, run_length(packer.axis()))?;
         self.run.stop_at(packer.stretch_end(position));
 
+        // Return that position's id, and hand the rest of the run to the fast path.
         let word = packer.dress(position);
         self.word = word.plus(self.step);
         self.stop = self.word.plus(W::place(self.run.take_all(), shift));
         Ok(word)
     }
 
+    /// Like `refill`, but after a stall, waits in the generator's queue.
     #[cold]
     #[inline(never)]
     fn refill_or_wait<T: Ticks, O: Observer>(
@@ -171,6 +187,8 @@ impl<W: Word> Cursor<W> {
         engine: &Engine<W, T, O>,
     ) -> Result<W, GenerateError> {
         self.refill(engine).or_else(|stall| {
+            // While this caller waits, the first caller in the queue may generate an id for it. The
+            // flag is `true` for such an id, and `false` for one from this lane's own run.
             let own = || self.refill(engine).map(|word| (word, false));
             let (word, is_given) = engine.wait_for_packed(stall, own, |word| (word, true))?;
             if is_given {

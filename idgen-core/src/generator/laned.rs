@@ -143,6 +143,7 @@ pub struct Laned<S: IdScheme, T = DefaultTicks, O = Silent> {
     pub(super) shared: Shared<S, T, O>,
     /// Identifies this generator among all generators of the process. Never 0.
     number: u64,
+    /// How many positions a thread reserves at once.
     length: u64,
 }
 

@@ -296,6 +296,8 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Stepper<'a, S, T, R> {
         (word & Self::MAX_PARTS.payload != Self::MAX_PARTS.payload).then(|| word + 1)
     }
 
+    /// Returns the successor of the last id. If that id's tick is used up, begins a new tick or
+    /// stalls.
     #[inline]
     fn increment(&self, now: u64, last: Last) -> Result<Last, Stall> {
         if let Some(word) = Self::successor(last.word) {

@@ -92,9 +92,10 @@ pub struct Place<'a> {
     /// future, whose ticket is then invalid.
     generation: u64,
     ticket: u64,
-    /// The first ticket of the queue when the caller last looked.
+    /// The ticket of the first caller in the queue, when this caller last checked.
     first: u64,
     is_urgent: bool,
+    /// Whether this caller, which wants a large batch, has already served those behind it once.
     has_let_others_pass: bool,
 }
 
@@ -260,6 +261,8 @@ impl Place<'_> {
         }
 
         let behind = self.ticket + 1..u64::MAX;
+        // If the head of the queue has changed, the queue is moving, so keep waiting. Otherwise the
+        // first caller is probably not running, or this is the last attempt: serve those ahead.
         if !self.is_first() {
             if self.first != first_before && !is_last {
                 return None;
@@ -271,6 +274,7 @@ impl Place<'_> {
             return Some(own().map(Served::Own));
         }
 
+        // Serve this caller, and then those behind it.
         let made = own();
         if made.is_ok() {
             self.serve(behind, true, &words, woken);

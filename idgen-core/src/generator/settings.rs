@@ -75,6 +75,7 @@ impl Settings {
             start: _,
             on_jump: _,
         } = other;
+        // `None` is less than any `Some`, so `max` keeps the later time.
         Self { not_before: self.not_before.max(not_before), spread: self.spread || spread, ..self }
     }
 
@@ -83,6 +84,7 @@ impl Settings {
     pub(super) fn on_top_of(self, earlier: Self) -> Self {
         let Self { node, block_bits, max_drift, max_wait, start, not_before, spread, on_jump } =
             self;
+        // `Start::Static` is the default, so it stands for "not set".
         let has_start = start != Start::Static;
         Self {
             node,

@@ -75,6 +75,8 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Tailed<S, T, O, R> {
     #[inline(always)]
     fn id_at(&self, position: u64) -> Id<S> {
         let ticks = self.engine.line.ticks();
+        // If the tick source has just checked for a restored snapshot, the random source can skip
+        // that check. And if all random bits are in the low 64, half a random word is enough.
         let bits = if ticks.looks_for_restore() && self.mask >> 64 == 0 {
             self.random.half_after_look()
         } else {
@@ -104,6 +106,7 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Tailed<S, T, O, R> {
         }
     }
 
+    /// The slow path of `try_generate`: retries once if the stall was caused by a fork.
     #[cold]
     #[inline(never)]
     fn try_again(&self, stall: Stall) -> Result<Id<S>, Stall> {
@@ -111,6 +114,7 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Tailed<S, T, O, R> {
         Ok(self.with_random_bits(word, self.random.word()))
     }
 
+    /// The slow path of `generate`: like `try_again`, and then waits in the queue.
     #[cold]
     #[inline(never)]
     fn generate_again(&self, stall: Stall) -> Result<Id<S>, GenerateError> {

@@ -73,7 +73,8 @@ pub trait RandomSource: Send + Sync {
     }
 }
 
-/// 128 random bits, for an id whose tick has just come from `ticks`.
+/// Returns 128 random bits for an id whose tick has just come from `ticks`. If `ticks` has already
+/// checked for a restored snapshot, the random source skips its own check.
 #[cfg(feature = "random")]
 #[inline(always)]
 pub(crate) fn word_after(ticks: &impl crate::clock::Ticks, random: &impl RandomSource) -> u128 {

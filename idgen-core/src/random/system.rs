@@ -9,6 +9,17 @@
 //!
 //! `docs/concepts/random.md` says what the construction does not protect.
 //!
+//! # Forks and snapshots
+//!
+//! A forked child or a restored snapshot has a copy of the buffer, and would repeat the original's
+//! words. So each buffer is tagged with the *era* in which it was filled: a process-wide number
+//! that changes in such a copy. There are two ways to get that number:
+//!
+//! - `idgen_fork::era()` only reads it. That is enough to notice a fork, or a restore that has
+//!   already been reported or detected.
+//! - `restore::era()` first checks for a jump of wall time, which is the sign of an unreported
+//!   restore, and then reads it. Identifiers such as `HAS_LOOKED` call this check a *look*.
+//!
 //! # Construction
 //!
 //! Each thread has a key of 128 bits and a buffer of 256 words. A word has 128 bits and serves one
@@ -69,9 +80,10 @@ const MAX_WORDS_PER_KEY: usize = 1_024;
 /// clone shares with the original.
 const WORDS_PER_SEED: usize = 128 * 1_024;
 
-/// A thread is *busy* once it has used up `BUSY_BUFFERS` buffers in a row, each within
-/// `BUSY_MILLIS`. A busy thread looks for a restored snapshot once per buffer. Any other thread
-/// looks before each word, which takes a few nanoseconds.
+/// Checking the clock for a restored snapshot takes a few nanoseconds, which matters only at high
+/// rates. So a *busy* thread checks once per buffer, and any other thread checks before each word.
+///
+/// A thread is busy once it has used up `BUSY_BUFFERS` buffers in a row, each within `BUSY_MILLIS`.
 const BUSY_BUFFERS: u32 = 64;
 const BUSY_MILLIS: u64 = 10;
 
@@ -104,6 +116,8 @@ impl RandomSource for SystemRandom {
     }
 
     fn fill_ids<S: IdScheme>(&self, ids: &mut [Id<S>]) {
+        // An id built from all ones shows which bits may be set. One built from all zeros shows
+        // which bits are constant ones, such as those of a UUID's version.
         let [keep, set] = [u128::MAX, 0].map(|bits| Id::<S>::of_random(bits).into());
         // `Stamp` clears every bit that the layout does not have. So the word always fits in
         // `S::Word`, and `unwrap_or_default` never uses the default.
@@ -131,8 +145,8 @@ thread_local! {
     static BUFFER: Buffer = const { Buffer::none() };
 }
 
-/// Does what `BUFFER.with` does. That function lacks `#[inline]`, so in a program of several codegen units
-/// it can stay a call. `try_with` has the attribute.
+/// Like `BUFFER.with`, but always inlined. `with` lacks `#[inline]`, so it can remain a function
+/// call in a program with several codegen units. `try_with` has the attribute.
 #[inline(always)]
 fn with_buffer<R>(step: impl FnOnce(&Buffer) -> R) -> R {
     BUFFER.try_with(step).unwrap_or_else(|_| unreachable!("the buffer has no destructor"))
@@ -154,21 +168,25 @@ struct Buffer {
     _gap: [u8; 64],
     /// Number of 128-bit words that are left. The words from this index on are erased.
     left: Cell<usize>,
-    /// The unused half of a word, or 0. It belongs to `era`, like the
-    /// words. A half that happens to be 0 is skipped.
+    /// The unused 64 bits of a word whose other half was returned, or 0 if there are none. Like the
+    /// words, it is valid only in `era`. A half that happens to be 0 is skipped.
     spare: Cell<u64>,
-    /// Equal to `era` if the thread is busy, and 0 otherwise. No era is 0, so only a busy thread
-    /// takes the fast path.
+    /// A copy of `era` if the thread is busy (see `BUSY_BUFFERS`), and 0 otherwise.
+    ///
+    /// No era is 0. So one comparison with the current era tests two things: that the buffer is
+    /// valid, and that the thread may skip the clock check.
     busy_era: Cell<u64>,
     /// The era in which the buffer was filled. If the era has changed since then, this process is a
     /// forked child or a restored snapshot, and must not use the words.
     era: Cell<u64>,
-    /// The wall time of the last refill in milliseconds, and how many quick refills led up to it.
+    /// The wall time of the last refill in milliseconds, and how many refills in a row came within
+    /// `BUSY_MILLIS` of the previous one.
     refills: Cell<(u64, u32)>,
     keys: RefCell<Keys>,
 }
 
 impl Buffer {
+    /// Creates an empty buffer with an unseeded key.
     const fn none() -> Self {
         Self {
             words: [const { Cell::new(0) }; WORDS],
@@ -182,7 +200,11 @@ impl Buffer {
         }
     }
 
-    /// `HAS_LOOKED` says that the caller has just looked for a restored snapshot.
+    /// Returns 128 random bits.
+    ///
+    /// `HAS_LOOKED` says that the caller has just checked the clock for a restored snapshot, so the
+    /// era is up to date. Otherwise only a busy thread takes the fast path, and any other thread
+    /// makes that check in `check_and_take`.
     #[inline(always)]
     fn word<const HAS_LOOKED: bool>(&self) -> u128 {
         let era = if HAS_LOOKED { &self.era } else { &self.busy_era };
@@ -194,7 +216,7 @@ impl Buffer {
         self.check_and_take()
     }
 
-    /// 64 random bits. The caller has just looked for a restored snapshot.
+    /// Returns 64 random bits. The caller must have just checked for a restored snapshot.
     #[inline(always)]
     fn half(&self) -> u64 {
         if likely(self.era.get() == idgen_fork::era()) {
@@ -227,7 +249,8 @@ impl Buffer {
         Some(word)
     }
 
-    /// The slow path. Refills the buffer if it is empty, or if another process may have a copy.
+    /// The slow path. Checks the clock for a restored snapshot, and returns a word. First refills
+    /// the buffer if it is empty, or if another process may have a copy of it.
     #[cold]
     #[inline(never)]
     fn check_and_take(&self) -> u128 {
@@ -279,6 +302,7 @@ impl Buffer {
         let era = idgen_fork::era();
         self.encrypt(&self.words, Stamp::NONE, identity);
 
+        // Update whether this thread counts as busy.
         let now = coarse_wall_millis();
         let (last, quick_refills) = self.refills.get();
         let quick_refills =

@@ -176,6 +176,7 @@ impl fmt::Display for ClockEvent {
 
 impl core::error::Error for ClockEvent {}
 
+/// The advice in the message about a backward jump. The flag is `true` for a large one.
 struct RegressionAdvice(bool);
 
 impl fmt::Display for RegressionAdvice {

@@ -95,7 +95,7 @@ pub struct Discipline {
     track: Track,
 }
 
-/// All that the state machine remembers. Times are in nanoseconds.
+/// The state of the discipline's state machine. Times are in nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Track {
     pub(super) pace: Pace,
@@ -245,6 +245,7 @@ impl Discipline {
         let tolerance = if is_off_wall_time { 0 } else { TOLERANCE };
         if behind > tolerance {
             let back = self.pace(at, own, Slew::Back);
+            // The arms go from the largest gap down, and the first match wins.
             return match behind {
                 _ if behind > alert && settings.on_alert == OnAlert::Hold => {
                     (Alert, self.pace(at, own, Slew::None))
@@ -262,6 +263,8 @@ impl Discipline {
         let ahead = wall - running;
         let slewing = self.track.pace.slew() == Slew::Forward && ahead > TOLERANCE;
 
+        // Again the first match wins. Once the clock slews forward, it keeps doing so until it has
+        // caught up with wall time, even after the gap has dropped below `skew`.
         match ahead {
             _ if ahead > alert && settings.on_alert == OnAlert::Hold => {
                 (Alert, self.pace(at, running, Slew::None))

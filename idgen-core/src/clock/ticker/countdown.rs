@@ -19,6 +19,7 @@ pub struct Countdown {
     tick: AtomicU64,
     /// The last count that was seen. A counter that stands still or goes back does not pass it.
     after: AtomicU64,
+    /// The last count at which `tick` is still taken to be current.
     before: AtomicU64,
     /// A checksum, which shows that `tick` and `before` come from the same call of `start`.
     check: AtomicU64,

@@ -1,8 +1,9 @@
-//! Lets callers use wall time directly while the disciplined clock agrees with it.
+//! A fast path that reads the system's wall time directly, instead of the disciplined clock.
 //!
 //! A *full reading* checks for a restored snapshot and updates the disciplined clock, which takes
-//! microseconds with cold caches. The shortcut reads only wall time, and occasionally monotonic
-//! time. Any significant jump of wall time closes the shortcut, so the next reading is a full one.
+//! microseconds with cold caches. Normally both clocks show the same time, so after a full reading
+//! the shortcut is *open* for a while: callers read only wall time, and occasionally monotonic
+//! time. Any significant jump of wall time *closes* it, so that the next reading is a full one.
 
 use core::time::Duration;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -11,7 +12,8 @@ use crate::UnixTime;
 use crate::clock::{Clock, discipline};
 use crate::hint::unlikely;
 
-/// For how long wall time alone is trusted. A jump that counts as a restore is longer.
+/// How long wall time is trusted without comparing it with monotonic time. This is less than the
+/// smallest jump that counts as a restore, so such a jump always triggers a comparison.
 const OPEN_NANOS: u64 = 400_000_000;
 
 /// The longest time between two full readings, which also ask the time service.
@@ -30,9 +32,10 @@ pub(super) struct Shortcut {
     closes_at: AtomicU64,
     /// The last time that the shortcut has returned. It guards no other memory.
     shown: AtomicU64,
-    /// When to read monotonic time again, and how far it was behind wall time at the last reading.
-    /// Both are synchronised like `closes_at`.
+    /// When to compare wall time with monotonic time again. This and `offset` are synchronised like
+    /// `closes_at`.
     compare_at: AtomicU64,
+    /// Wall time minus monotonic time at the last full reading. It changes if wall time jumps.
     offset: AtomicU64,
 }
 
@@ -58,7 +61,8 @@ impl Shortcut {
         Some(UnixTime::from_nanos(wall.into()))
     }
 
-    /// Makes a full reading with `read`. `skew` is the smallest jump that `clock` does not follow.
+    /// Makes a full reading with `read`, and reopens the shortcut if the result agrees with wall
+    /// time. `skew` is the smallest jump of wall time that `clock` does not adopt.
     ///
     /// Returns wall time if the clocks agree. Otherwise a caller could see the time move back by
     /// their small difference when it next takes the shortcut.

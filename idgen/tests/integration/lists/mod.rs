@@ -74,7 +74,11 @@ fn each_family_is_in_the_workspace_the_features_and_the_catalog() {
         assert!(is_in_all, "add {feature} to the feature all-schemes in idgen/Cargo.toml");
 
         let export = format!("pub use {} as {feature};", family.replace('-', "_"));
-        assert!(read("idgen/src/lib.rs").contains(&export), "add `{export}` to idgen/src/lib.rs");
+        let glob = format!("pub use {}::*;", family.replace('-', "_"));
+        let exports = read("idgen/src/lib.rs");
+        let is_module =
+            exports.contains(&format!("pub mod {feature} {{")) && exports.contains(&glob);
+        assert!(exports.contains(&export) || is_module, "add `{export}` to idgen/src/lib.rs");
         assert!(in_catalog.contains(&family), "add {family} to FAMILIES in idgen/src/schemes.rs");
     }
     assert_eq!(families(), in_catalog, "a family's folder must have the name of its crate");

@@ -184,6 +184,12 @@ impl fmt::Display for ParseError {
                 let cased = |c: char| if self.lower { c.to_ascii_lowercase() } else { c };
                 greatest.chars().try_for_each(|c| f.write_char(cased(c)))
             }
+            // A hex digit is wrong only in the place of a hyphen.
+            Fault::Character
+                if *form == Form::Uuid && self.found.is_some_and(|c| c.is_ascii_hexdigit()) =>
+            {
+                f.write_str("should be a hyphen; a UUID has groups of 8, 4, 4, 4 and 12 digits")
+            }
             Fault::Character | Fault::Length(_) => {
                 write!(f, "is not in the {form} alphabet ({})", form.alphabet_in_words())
             }
@@ -214,6 +220,11 @@ mod tests {
     #[test]
     fn a_wrong_character_is_named_with_the_alphabet() {
         for (form, text, expected) in [
+            (
+                Form::Uuid,
+                "000000000000-0000-0000-0000000000000",
+                "character '0' at 8 should be a hyphen; a UUID has groups of 8, 4, 4, 4 and 12 digits",
+            ),
             (Form::Decimal, "+1", "character '+' at 0 is not in the decimal alphabet (0-9)"),
             (
                 Form::Hex,

@@ -26,8 +26,7 @@ pub enum Error {
     },
     /// The address does not name an engine that this build supports.
     #[error(
-        "'{}' is not the address of a database that this build supports; use postgres://, mysql:// \
-         or sqlite:PATH",
+        "'{}' is not a supported database address; use postgres://, mysql:// or sqlite:PATH",
         escaped(.address)
     )]
     Address {
@@ -58,9 +57,9 @@ pub enum Error {
     },
     /// There is a migration of this name already.
     #[error(
-        "the migration '{}' already exists, in phase {phase}; continue it, or roll it back \
-         to planned and forget it",
-        escaped(.name)
+        "the migration '{}' already exists, in phase {phase}; continue it, or {}forget it",
+        escaped(.name),
+        if *.phase == Phase::Planned { "" } else { "roll it back to planned and " }
     )]
     Exists {
         /// The migration's name.

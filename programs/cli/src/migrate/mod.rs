@@ -217,6 +217,11 @@ const REUSED: &str =
 /// Classifies an error as bad usage or bad data, which have different exit codes.
 fn failure(error: Error) -> Failure {
     match error {
+        Error::NoWay { way: "back", from: "planned" } => {
+            Failure::usage("there is nothing to roll back, because planned is the first phase")
+        }
+        Error::Exists { phase: Phase::Planned, .. } => Failure::data(error)
+            .tip("`idgen migrate advance` continues it, and `idgen migrate forget` discards it"),
         Error::Address { .. }
         | Error::Unknown { .. }
         | Error::NoCheck { .. }

@@ -272,7 +272,7 @@ fn whole_migration(database: &str, pairs: &Path) {
             "{message}"
         );
     }
-    assert!(migrate(&["rollback", "people"], 2).contains("no way back"));
+    assert!(migrate(&["rollback", "people"], 2).contains("nothing to roll back"));
 
     let end = [&to_the_end[..], &["--yes", "--quiet", "0s"]].concat();
     migrate(&end, 0);

@@ -126,7 +126,8 @@ impl TypedValueParser for SchemeNames {
         let lower = text.to_string_lossy().to_lowercase();
         let names = self.0();
 
-        // A name that is listed as typed wins over our name for another tool's scheme.
+        // Try the name as typed first. Only if it is not in the list, treat it as another tool's
+        // name for one of our schemes.
         let is_listed = |name: &&str| names.iter().any(|value| value.get_name() == *name);
         let name =
             [Some(&*lower), idgen_guess::own_name(&lower)].into_iter().flatten().find(is_listed);

@@ -1,4 +1,7 @@
 //! Opens the state folders that a command uses, and checks afterwards that their owners can still use them.
+//!
+//! A command that runs as another user, such as root, can leave files in a folder that its owner
+//! may not write.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -8,6 +11,7 @@ use idgen::lease::{FileStore, LockoutCheck};
 
 use crate::exit::{Failure, note};
 
+/// The folders that this process has opened, each with the check to finish before it exits.
 static OPENED: Mutex<BTreeMap<PathBuf, LockoutCheck>> = Mutex::new(BTreeMap::new());
 
 /// Opens the store in `folder`. If `replica` is given, the store keeps a copy of its records there.

@@ -137,7 +137,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     stdout::check()?;
 
     let ids = if arguments.stateless || !recipe.needs_node() {
-        // Released versions leased a node id for a file with `like = "hlc"`, and took these flags.
+        // This generator records nothing, so reject flags such as `--store`. For compatibility,
+        // ignore them for a file with `like = "hlc"`: earlier releases leased a node id for such a
+        // file, and accepted these flags.
         if arguments.custom.config.is_none() || scheme != Scheme::of::<Hlc>() {
             arguments.state.refuse(&scheme)?;
         }
@@ -157,6 +159,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     done
 }
 
+/// Returns whether the help lists this scheme for `idgen generate`.
 fn is_offered(entry: &Entry) -> bool {
     !choice::is_from_names(entry) && !has_ended(&entry.scheme)
 }

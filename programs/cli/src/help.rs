@@ -75,6 +75,7 @@ pub(crate) fn asked(root: &mut Command, words: &[OsString]) -> StyledStr {
         command = command.find_subcommand(word).unwrap_or(command);
     }
 
+    // `-h` prints a summary that fits one screen; `--help` and `idgen help` print everything.
     let is_short = flag.is_some_and(|at| words[at] == "-h");
     match is_short {
         true if command.get_name() == root.get_name() => overview(root),

@@ -1,5 +1,9 @@
 //! Chooses the namespace for a scheme, so that every way of specifying that scheme uses the same
 //! records.
+//!
+//! Node ids are leased per namespace. Suppose that one process runs `idgen generate snowflake`, and
+//! another describes the same scheme with `--layout` and `--epoch`. In different namespaces, both
+//! could lease the same node id and issue the same ids.
 
 use std::time::Duration;
 
@@ -26,8 +30,9 @@ pub(crate) fn realm(
     let known = original.and_then(|original| spelled_out(scheme, original));
     let Some(known) = known.map(Realm::of) else { return Ok(own) };
 
-    // Earlier versions named the namespace after the layout here too. Their processes may still
-    // run, and may have reserved ticks that only these records show.
+    // For compatibility: earlier releases named the namespace after the layout in this case too.
+    // Their processes may still be running, and may have reserved ticks that are recorded only
+    // there. So if that namespace has records, keep using it, and warn.
     let place = state.place()?;
     let earlier = || place.records().contents(own.namespace()).map_err(|error| failure(&error));
     if place.is_lender() || earlier()?.is_none() {

@@ -86,7 +86,8 @@ impl NodeIds {
         Ok(self.choice()?.0)
     }
 
-    /// Returns the realm that is in force, after all changes that the fleet has voted for.
+    /// Returns the current namespace and scheme (the realm), after all changes that the fleet has
+    /// voted for.
     fn present(&self) -> Result<Realm, Failure> {
         let realm = self.realm()?;
         let place = self.state.real_store()?;
@@ -155,11 +156,14 @@ struct NodeRecord {
     /// The machine or container of the holding process, if the process runs elsewhere.
     #[serde(skip_serializing_if = "Option::is_none")]
     host: Option<String>,
-    /// Whether the node id belongs to the reserve.
+    /// Whether the node id belongs to the reserve: the node ids that are set aside for use while
+    /// the store is unreachable.
     #[serde(skip_serializing_if = "core::ops::Not::not")]
     reserve: bool,
     damaged: bool,
+    /// A number that increases each time the node id gets a new holder.
     term: u64,
+    /// The high-water mark: the tick at which the last recorded window ends.
     mark: u64,
     mark_time: Option<String>,
     /// Seconds until the ticks that the process has reserved run out.
@@ -172,7 +176,8 @@ struct NodeRecord {
 
 impl NodeRecord {
     fn new(state: &NodeState, scheme: &Scheme, reserve: bool) -> Self {
-        // Without a holder, only a reserve's window still keeps other processes off the node id.
+        // Report the remaining time only if it keeps other processes from taking the node id. If
+        // there is no holder, that is the case only for a node id of the reserve.
         let is_blocking = reserve || state.holder.is_some();
         let mark_time = state.written.and(scheme.timebase).map(|base| base.time_of(state.mark));
         let seconds_left = match mark_time {
@@ -320,12 +325,14 @@ fn list(selection: &Selection) -> Result<(), Failure> {
         ]
     }));
 
-    // If the table is too wide, drop the columns "recorded", "term" and "left", in that order.
+    // Columns 1, 4 and 5 are left-aligned. If the table is too wide, drop the columns "recorded",
+    // "term" and "left", in that order.
     print(&aligned_within(columns(), lines, &[1, 4, 5], &[5, 3, 2]))
 }
 
 fn show(one: &OneNode) -> Result<(), Failure> {
-    // Several records may cover the node id. Show the one with the smallest block.
+    // Several records may cover the node id. Prefer a record of the reserve, and then the one with
+    // the smallest block.
     let nodes = one.selection.nodes()?.into_iter();
     let around = nodes.filter(|node| (node.node..=node.last).contains(&one.node));
     let found = around.min_by_key(|node| (!node.reserve, node.last - node.node));

@@ -1,4 +1,15 @@
 //! Prints notes about a node id's lease to standard error, such as waits and renewal problems.
+//!
+//! Most events are reported at once. The exception is the first start on a store that has no
+//! records: it is new, or it has lost them. An earlier process may have issued ids that the store
+//! does not know about, so the lease waits or skips ahead. The user should read the reason for a
+//! wait first, so the other notes about that start are deferred. In a new state folder, for
+//! example, the events are:
+//!
+//! `NewStore` begins the deferral. `Acquired` defers "node id 731 is unique only within …".
+//! `Waiting` prints "the first run in a new state folder waits 2 s", and then the deferred note.
+//! `Granted` prints any note that is still deferred, as when there was no wait, and ends the
+//! deferral.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -13,15 +24,16 @@ const MIN_WAIT: f64 = 0.2;
 /// Prints notes about the events of a lease.
 pub(crate) struct Notes {
     realm: Realm,
-    /// The folder or the server.
+    /// The path of the state folder or the address of the server, as shown in messages.
     place: String,
     is_folder: bool,
-    /// Whether the operator chose the node id.
+    /// Whether the operator chose the node id. If the lease is lost, it then waits for that node id
+    /// instead of taking another one.
     is_chosen: bool,
-    /// Whether to say where the node id is unique.
+    /// Whether the first start explains that the node id is unique only within this state folder.
     tells_scope: bool,
-    /// Present while the store may lack earlier records, and has not granted a window yet. It
-    /// collects the notes of this first start, which are printed after the note about the wait.
+    /// The deferred notes of a first start; see the module documentation. This is `Some`, even if
+    /// the list is empty, from `NewStore` until the next `Granted`.
     first_start: Mutex<Option<Vec<String>>>,
 }
 
@@ -50,10 +62,14 @@ impl Notes {
                         "ids skip ahead, because the store is new, has moved or may have lost writes"
                     }
                 };
+
+                // If `begins` has a time, the lease waits until then, and the note about the wait
+                // gives the reason. Otherwise the ids skip ahead, which needs its own note.
                 *first_start = Some(begins.map_or(vec![past.into()], |_| Vec::new()));
                 Vec::new()
             }
             Event::Acquired { block, .. } if self.tells_scope => {
+                // Outside a first start, `first_start` is `None`, and this adds nothing.
                 first_start.iter_mut().for_each(|parts| parts.push(self.scope(*block)));
                 Vec::new()
             }
@@ -63,7 +79,8 @@ impl Notes {
                     (true, true) => format!(
                         "the first run in a new state folder waits {seconds} s, to avoid duplicate ids"
                     ),
-                    // An emptied server looks new, so the note names no way to skip the wait.
+                    // A server that has lost its data looks the same as a new one. Skipping the
+                    // wait there could repeat ids, so the note does not say how to skip it.
                     (true, false) => format!(
                         "waiting {seconds} s: the store is new, has moved or may have lost writes"
                     ),
@@ -71,6 +88,9 @@ impl Notes {
                         "waiting {seconds} s, to avoid repeating the ids of an earlier process"
                     ),
                 };
+
+                // Print the deferred notes after the wait. The list becomes empty but stays `Some`,
+                // because the first start lasts until a window is granted.
                 let mut notes = vec![wait];
                 notes.extend(first_start.iter_mut().flat_map(std::mem::take));
                 notes

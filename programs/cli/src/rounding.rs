@@ -1,4 +1,7 @@
 //! Warns that the ids in an input were rounded, with the same wording in every subcommand.
+//!
+//! JavaScript numbers keep 53 bits, and spreadsheets keep 15 digits. A 64-bit id that has passed
+//! through either may have lost its last digits.
 
 use idgen::Scheme;
 use idgen::text::Form;

@@ -214,6 +214,8 @@ impl Rows<'_> {
                 return Err(failed(error));
             }
 
+            // The fast path has already put its answers into `batch.text`. Print that text piece by
+            // piece, and insert the answers for the remaining rows at their offsets.
             let mut written = 0;
             for rows in batch.rows.chunk_by(|one, next| one.offset == next.offset) {
                 printer.print(&batch.text[written..rows[0].offset])?;
@@ -345,6 +347,8 @@ impl<'a> Printer<'a> {
         true
     }
 
+    /// Appends the output for one row, in the selected format. `answer` is `None` if the row was
+    /// skipped or has an error.
     fn append(&mut self, row: &Row, answer: Option<&str>, text: &mut Vec<u8>) {
         let is_row = matches!(row.content, Ok(_) | Err(Skip::Empty));
         match (self.output, answer) {
@@ -445,6 +449,7 @@ fn has_column(header: &Row, name: &str) -> bool {
     names.split([',', ';', '\t', '|']).any(|cell| cell.trim_matches([' ', '"']) == name)
 }
 
+/// Returns the row's value, or `None` if the row was skipped or is invalid.
 fn value(row: &Row) -> Option<&Value> {
     row.content.as_ref().ok()?.as_ref().ok()
 }

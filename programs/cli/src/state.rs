@@ -17,7 +17,8 @@ use crate::notes::Notes;
 /// The end of an error message about the state folder, for commands that have `--stateless`.
 const STATELESS: &str = ", or use --node N --stateless to work without one";
 
-/// Whether the note about an empty variable was printed. It guards no other memory.
+/// Whether the note about an empty `IDGEN_STORE` was printed. Relaxed ordering is enough, because
+/// the flag guards no other memory.
 static HAS_NOTED_BLANK: AtomicBool = AtomicBool::new(false);
 
 #[derive(Args, Clone, Debug)]
@@ -38,7 +39,8 @@ pub(crate) struct State {
     pub(crate) namespace: Option<Name>,
 }
 
-/// Returns the store or the lender at this address.
+/// Returns the store at this address, or the lender: an `idgen serve` process that leases node ids
+/// on behalf of its clients.
 pub(crate) fn server(address: &str) -> Result<Place, Failure> {
     if !cfg!(feature = "stores") {
         let is_from_variable = default_server().is_some_and(|default| default == address);
@@ -63,7 +65,8 @@ pub(crate) fn real_server(address: &str) -> Result<Place, Failure> {
     server(address)
 }
 
-/// Makes the place follow its fleet to `$IDGEN_NEXT_STORE`, if that variable is set.
+/// If `$IDGEN_NEXT_STORE` is set, makes `place` switch to that store once the fleet has moved
+/// there.
 pub(crate) fn following(place: Place) -> Result<Place, Failure> {
     place.following().map_err(|error| Failure::Usage(error.to_string()))
 }
@@ -238,7 +241,8 @@ fn failure_or(error: &StoreError, alternative: &str) -> Failure {
         _ if error.is_about_unused_folder() => failure.tip(format!(
             "pass --state DIR with a writable folder (or set IDGEN_STATE){alternative}"
         )),
-        // The unreadable notes may hold a seal or a range, which another folder would ignore.
+        // `fleet.d` may record that the folder's fleet has moved to a server, or that it grants
+        // only some node ids. Another folder would ignore both, so do not suggest one.
         StoreError::Io { path, source, .. }
             if source.kind() == std::io::ErrorKind::PermissionDenied
                 && path.iter().any(|part| part == "fleet.d") =>

@@ -23,6 +23,7 @@ use crate::state;
 
 /// What is known about the store that leases node ids.
 pub(crate) enum Leases {
+    /// Neither a flag nor `IDGEN_STORE` names a store.
     Unnamed,
     /// `IDGEN_STORE` names a store that cannot be read, for this reason.
     Unread(String),
@@ -35,7 +36,7 @@ pub(crate) struct Grants {
     place: String,
     /// The address to use in suggested commands, without the fleet options.
     address: String,
-    /// The fleet options in the address.
+    /// The fleet options in the address, such as `nodes=` and `outage=`.
     named: FleetTerms,
     nodes: Nodes,
     reserve: Option<Reserve>,
@@ -203,7 +204,8 @@ impl Grants {
         granted: &RangeInclusive<u64>,
     ) -> Option<Nodes> {
         match self.nodes {
-            // Layouts with more node ids keep those above this layout's.
+            // Only the start of the range moves. Keep its end, which may lie beyond this layout's
+            // last node id, so that layouts with more node ids do not lose those.
             Nodes::Range(_, last) if kept.end() == granted.end() => {
                 Some(Nodes::Range(*kept.start(), last))
             }
@@ -226,6 +228,7 @@ impl Grants {
         );
         let deploy = "deploy the address that the last command prints".to_owned();
 
+        // A state folder has no address to deploy.
         if Path::new(&self.place).is_absolute() {
             return vec![narrow];
         }

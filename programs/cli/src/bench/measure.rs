@@ -30,7 +30,8 @@ const CHECKED_BATCHES: usize = 8;
 /// Numbers of threads for the measurement of steady rates.
 pub(super) const THREADS: [u32; 4] = [1, 2, 4, 8];
 
-/// The limits of a user's own scheme. Beyond them, a measurement would take many minutes.
+/// The longest tick and the lowest capacity that a custom scheme may have. Beyond these limits, a
+/// measurement would take many minutes.
 const LONGEST_TICK: Duration = Duration::from_secs(1);
 const LEAST_IDS_PER_SECOND: u128 = 1_000;
 
@@ -65,7 +66,8 @@ impl Subject {
     /// Creates the subject for a scheme from a file or from flags. Fails if it is too slow to
     /// measure.
     pub(super) fn own(scheme: Scheme) -> Result<Self, Failure> {
-        // The generator may take a sequence from the random bits.
+        // The generator may use some of the random bits as a sequence field. Compute the capacity
+        // from the layout that it really uses.
         let layout = Blueprint::new(scheme).map_or(scheme.layout, |blueprint| *blueprint.line());
         let rate = Scheme { layout, ..scheme }.capacity().single_ids_per_second;
 
@@ -151,7 +153,7 @@ struct Candidate {
     subject: Subject,
     ids: AnyIds,
     checked: usize,
-    /// How many turns it has had.
+    /// How many timed runs it has had. This is the seed for the data fields of the next run.
     turns: Cell<u64>,
 }
 
@@ -165,6 +167,7 @@ pub(super) fn schemes(
     quick: bool,
     progress: &ProgressBar,
 ) -> Result<Schemes, Failure> {
+    // Start each generator, and check its ids before anything is timed.
     let mut candidates = Vec::new();
     let mut left_out = Vec::new();
     for &subject in subjects {
@@ -200,6 +203,7 @@ pub(super) fn schemes(
         Contender::timing(candidate.name(), batch as u64, fill).at_most(burst / batch as u64)
     });
 
+    // Measure the steady rates, one scheme at a time.
     let mut schemes = Vec::new();
     for ((candidate, one), bulk) in candidates.iter().zip(one).zip(bulk) {
         let limit = candidate.subject.limit();
@@ -309,8 +313,8 @@ fn burst(subject: Subject) -> u64 {
     }
 }
 
-/// [`burst`] for single ids. If each call takes a whole tick, a burst has half the ticks of a
-/// millisecond.
+/// Like [`burst`], for single ids. If each call uses up a whole tick, a burst is limited to the
+/// number of ids that the scheme allows in half a millisecond.
 fn single_burst(subject: Subject) -> u64 {
     let Capacity { ids_per_second, single_ids_per_second, .. } = subject.scheme.capacity();
     match single_ids_per_second {

@@ -182,6 +182,7 @@ impl Shade {
         Self { least, span: (greatest / least).max(10.0).ln() }
     }
 
+    /// Returns the colour's intensity, from 8% for the lowest rate to at most 52%.
     fn percent(&self, rate: f64) -> f64 {
         8.0 + 44.0 * (rate.max(self.least) / self.least).ln() / self.span
     }

@@ -110,6 +110,8 @@ pub(crate) enum ByteOrder {
 }
 
 impl ByteOrder {
+    /// Returns two functions: one converts from the standard order to this order, and the other
+    /// converts back.
     fn swap(self) -> [fn(u128) -> u128; 2] {
         match self {
             Self::Microsoft => [|id| Swap::Microsoft.apply(id), |id| Swap::Microsoft.undo(id)],
@@ -149,6 +151,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let is_best = |converter: &&Converter| {
                 converter.from.codec.is_some_and(|codec| codec.name == best.name)
             };
+
+            // On a tie, choose nothing yet. The ids of this batch then get an error.
             if best_count > other_count {
                 chosen.0.set(all.iter().find(is_best));
             }
@@ -167,7 +171,8 @@ fn texts(ids: &[String]) -> Vec<&str> {
     ids.iter().map(String::as_str).collect()
 }
 
-/// The converter, once the first ids have revealed their alphabet.
+/// The converter to use. For short UUIDs, it is `None` until the first ids have revealed their
+/// alphabet.
 struct Chosen<'a>(Cell<Option<&'a Converter>>);
 
 impl Quick for Chosen<'_> {

@@ -17,6 +17,7 @@ pub(super) const SHORT_UUID: &str = "shortuuid";
 /// What a name stands for.
 #[derive(Clone, Copy)]
 enum Named<'a> {
+    /// A scheme, or a codec that implies one.
     Ids(&'a str),
     /// The scheme of `--config` or `--layout`.
     Own(&'a Scheme),
@@ -162,6 +163,8 @@ pub(super) fn conversion(
     namespace: Option<&str>,
 ) -> Result<Conversion, Failure> {
     let carrier = |narrow: &Scheme| Carrier::of(namespace.unwrap_or(narrow.name.as_str()));
+
+    // The first matching arm wins, so the special conversions come before those that keep the bits.
     let conversion = match (from.name.as_str(), to.name.as_str()) {
         ("uuid-v1", "uuid-v6") => Conversion::V1ToV6,
         ("uuid-v6", "uuid-v1") => Conversion::V6ToV1,

@@ -1,4 +1,7 @@
 //! `idgen fleet`: changes the layout, range or windows of a running fleet by vote.
+//!
+//! A fleet is all processes that lease node ids from one store. Each process that holds a node id
+//! (a holder) votes on whether it can switch to the proposed configuration.
 
 mod propose;
 mod show;

@@ -149,7 +149,9 @@ fn note_new_window(place: &Place) {
     }
 }
 
-/// Fails if the range just above the recipe's ids, where a new layout would begin, may be in use.
+/// Fails if a new layout could repeat existing ids. Its ids would begin just above those of
+/// `recipe`. That range is taken if `recipe` itself was placed below older ids, or if the store
+/// already has a namespace for a successor of `recipe`.
 fn check_room(recipe: &Recipe, store: &dyn Records) -> Result<(), Failure> {
     let name = recipe.scheme.name;
     let planned = successor_name(name);

@@ -58,6 +58,7 @@ fn table(voters: &[Voter], heading: &str, cells: impl Fn(&Voter) -> [String; 2])
     if voters.is_empty() { String::new() } else { format!("\n{}\n", aligned(&lines, &[1, 2, 3])) }
 }
 
+/// Returns the table cells for a holder's ballot: the word for `yes` or `no`, and the reason.
 fn answer(voter: &Voter, [yes, no]: [&str; 2]) -> [String; 2] {
     voter.ballot.as_ref().map_or(["-".into(), "has not answered".into()], |ballot| {
         [if ballot.is_yes { yes } else { no }.into(), escaped(&ballot.reason).to_string()]
@@ -82,7 +83,8 @@ fn has_votes(status: &Status) -> bool {
     status.change.as_ref().is_some_and(|change| is_open(change.stage))
 }
 
-/// Splits the holders of the previous configuration into those that voted for the change, and the others.
+/// Splits the holders that are still on the previous configuration into two lists. Those that voted
+/// for the change are only idle, and switch before their next id. The others have stopped.
 fn idle_and_stopped(voters: &[Voter]) -> (Vec<Voter>, Vec<Voter>) {
     voters
         .iter()

@@ -1,6 +1,8 @@
 //! Lets every subcommand accept a scheme, a file or a store either as a positional argument or as a
 //! flag.
 //!
+//! For example, `idgen generate --scheme ulid` becomes `idgen generate ulid`.
+//!
 //! Each subcommand declares only one of the two spellings. This module rewrites the other spelling
 //! into that one. Its rules look only at clap's definitions, so they apply to a new subcommand
 //! automatically.
@@ -29,8 +31,8 @@ pub(crate) fn matches(root: &mut Command, words: &[OsString]) -> Result<ArgMatch
         root.try_get_matches_from_mut(words)
     };
 
-    // A sequence's name may look like an address. So treat an address as `--store` only if the line
-    // does not parse as it is.
+    // A sequence's name may look like an address. So first parse the line without turning an
+    // address into `--store`, and do that only if the first attempt fails.
     parse(false).or_else(|error| if error.use_stderr() { parse(true) } else { Err(error) })
 }
 

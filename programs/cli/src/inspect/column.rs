@@ -28,7 +28,7 @@ pub(super) struct Column {
     serial: RefCell<Warning>,
     /// Equally small numbers that were read as Unix times, because no snowflake had been seen yet.
     dated_early: RefCell<Warning>,
-    /// The ids that decode to a different time in another likely scheme.
+    /// The ids that decode to a different time in another likely scheme (a rival).
     rivalled: RefCell<Warning>,
     /// The ids whose reading has a note about its time.
     noted: RefCell<Warning>,

@@ -34,6 +34,7 @@ const SHOWN: usize = 3;
 struct Recorded {
     time: UnixTime,
     precision: Duration,
+    /// Whether it has a time of day but no time zone. `time` then treats it as UTC.
     is_local: bool,
 }
 
@@ -74,6 +75,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
              labelled as UTC",
         );
     }
+
+    // Without `--all`, hide results that are less than a hundredth as probable as the best one.
     let least = if arguments.all { 0.0 } else { best.probability / 100.0 };
     fits.retain(|fit| fit.probability >= least);
     fits.truncate(if arguments.all { usize::MAX } else { SHOWN });
@@ -149,6 +152,7 @@ fn of_table(source: &Source, name: &str, parser: &Times) -> Result<Vec<(Id, Reco
         }
     }
 
+    // Tolerate some unreadable times, as long as the readable ones are the majority.
     match faults.first() {
         Some(fault) if faults.len() >= pairs.len() => Err(Failure::Data(fault.clone())),
         None if pairs.is_empty() => {

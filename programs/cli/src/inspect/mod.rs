@@ -222,6 +222,10 @@ impl<'a> Inspector<'a> {
                 return self.of_either(both, texts[i]);
             }
             let guessed = ranked.get(i).filter(|found| !found.is_empty());
+
+            // The arms are in order of precedence. A scheme that the record itself names wins over
+            // a guess, but not over `--scheme`. There is no guess if the user named a format,
+            // except that `--scheme uuid` still guesses the version.
             match (&self.format, &set[i].scheme, guessed) {
                 (None, Some(name), _) => self.recorded(name, texts[i], set[i].is_from_link),
                 (None, _, Some(found))

@@ -78,7 +78,8 @@ pub(super) async fn forget(mut migration: Migration, drop_mapping: bool) -> Resu
     }
 
     let mapping = migration.mapping().await.map_err(failure)?;
-    // The view is broken if an earlier release has run the last phase.
+    // For compatibility, ignore an error: the view is broken if an earlier release of idgen ran the
+    // last phase.
     let lookup = migration.lookup().await.ok().flatten();
     migration.forget().await.map_err(failure)?;
 

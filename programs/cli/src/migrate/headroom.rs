@@ -75,6 +75,7 @@ fn described(column: &Headroom, shows_schema: bool) -> String {
         text += &format!(", refers to {key}");
     }
 
+    // An unknown share is `None`, which compares as less than any `Some`.
     let is_nearly_full = column.used() >= Some(0.99);
     if is_nearly_full && let Some(last) = column.last {
         text += &format!(", {} left", (column.greatest - last).max(0));

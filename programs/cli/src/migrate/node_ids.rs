@@ -1,4 +1,7 @@
 //! Chooses the node ids of a migration, and shows them in its plan.
+//!
+//! The backfill and the database's triggers each generate ids with a fixed node id, which they do
+//! not lease. If a store granted one of those node ids to a process, ids could repeat.
 
 use std::fmt::Write as _;
 

@@ -79,9 +79,12 @@ pub(crate) fn answer(
 /// How well the translation matches what the user asked for, from best to worst.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 enum Fit {
+    /// Every translated word is an exact synonym, so the command runs.
     #[default]
     Same,
+    /// The translation is close, so it is only suggested.
     Near,
+    /// Some word has no equivalent in idgen.
     Nothing,
 }
 
@@ -89,7 +92,9 @@ enum Fit {
 #[derive(Default)]
 struct Translation {
     words: Vec<String>,
+    /// The worst fit among the words so far.
     fit: Fit,
+    /// Explanations to print as tips.
     remarks: Vec<String>,
     /// Whether the line began with a scheme that idgen generates.
     lacks_generate: bool,
@@ -237,6 +242,7 @@ impl Translation {
     fn value(&mut self, command: &Command, word: String) {
         let scheme = idgen_guess::own_name(&word);
         match (command.get_name(), scheme) {
+            // A short number, as in `idgen generate 5`, is probably meant as the count.
             ("generate", None) if kind_of(&word) == "N" && word.len() < 10 => {
                 self.fit = self.fit.max(Fit::Near);
                 self.words.push("-n".into());

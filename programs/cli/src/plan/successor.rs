@@ -1,4 +1,7 @@
 //! The flags of `idgen plan --successor-of`.
+//!
+//! A successor is a layout that replaces an old one in the same column, without repeating any of
+//! the old layout's ids.
 
 use std::path::Path;
 use std::time::Duration;
@@ -95,6 +98,8 @@ impl Successor {
         change.tick = self.new_tick;
         change.gap = self.gap.unwrap_or(change.gap);
 
+        // The old layout may itself be a successor. The new ids must then avoid those of both
+        // earlier layouts.
         if let Some(earlier) = old.succession {
             let name = old.scheme.name;
             let oldest = earlier.predecessor().scheme.name;

@@ -11,8 +11,8 @@ const SIGN: u128 = 1 << 63;
 /// Returns the first and last id of each range, in ascending order. `words` gives the ids of the
 /// requested time in one scheme.
 ///
-/// Both layouts issue ids during the gap after the change. Their ranges become one only if no id of
-/// another time lies between them.
+/// Old generators may keep running for a while after the change, so a period can have ids of both
+/// layouts. The two ranges are merged only if no id from another time lies between them.
 pub(super) fn ranges<E>(
     both: &Succession,
     words: impl Fn(&Scheme) -> Result<Option<RangeInclusive<u128>>, E>,

@@ -248,6 +248,8 @@ fn ranges_of_both(both: &Succession, period: &Period) -> Result<Vec<[u128; 2]>, 
     };
 
     let begin = period.from.or(period.at);
+
+    // The predecessor may have replaced a still older layout, which this file does not describe.
     if let Some(since) = both.predecessor().since.filter(|&since| begin < Some(since)) {
         return Err(Failure::data(format!("ids from before {since} have an older layout"))
             .tip("for that period, pass the earlier file to --config"));

@@ -243,6 +243,7 @@ fn show(site: &Site, sequences: &Sequences, name: &str, json: bool) -> Result<()
     }
 }
 
+/// Prints the error of a sequence, such as the reason why it has stopped, if it has one.
 fn explain(site: &Site, status: &Status) {
     if let Some(error) = &status.error {
         note(&site.message(error));
@@ -261,6 +262,7 @@ fn may_lack_sequences(site: &Site) -> Result<bool, Failure> {
     Ok(may_lack && !survey.is_sealed)
 }
 
+/// Returns the warning that the store may have lost whole sequences.
 fn may_lack(site: &Site) -> String {
     format!(
         "{} may have lost whole sequences, and a restore with errors can lose any of them; run \
@@ -327,8 +329,9 @@ fn set(
     kind: Option<&Kind>,
 ) -> Result<Status, Failure> {
     let before = sequences.status(name);
-    // A cycle that has stopped must wait after `set`. If the store may be intact, `resume` avoids
-    // that wait.
+    // After `set`, a stopped cycle waits before it issues numbers, because any of them may still be
+    // in use. If the store may have lost nothing, `resume` avoids that wait. Find that out before
+    // the write, so that we can suggest it afterwards.
     let may_be_intact = before
         .as_ref()
         .is_ok_and(|found| found.is_stale() && found.kind.reuses_numbers())
@@ -410,7 +413,8 @@ fn confirm(site: &Site, sequences: &Sequences, none_missing: bool) -> Result<(),
     let is_volatile = site.store.may_come_back_empty();
     let is_likely_loss = match survey.loss {
         Some(Loss::Restored | Loss::UnsafeSettings) => true,
-        // A new, empty store that does not persist its data also reports this loss.
+        // A store that does not persist its data also reports this loss when it is simply new. For
+        // such a store, the loss counts only if an operator has confirmed its sequences before.
         Some(Loss::Forgotten) => !is_volatile || survey.was_confirmed,
         _ => false,
     };

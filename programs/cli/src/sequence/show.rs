@@ -79,11 +79,14 @@ pub(super) fn json(site: &Site, status: &Status) -> Value {
     })
 }
 
-/// Hides a stale number, which an operator could mistake for a safe one.
+/// Returns `number`, or "unknown" if the record may be out of date. The store may have lost later
+/// writes, and an operator could otherwise continue from a number that was already issued.
 fn if_current(status: &Status, number: String) -> String {
     if status.is_stale() { "unknown".into() } else { number }
 }
 
+/// Returns whether the sequence's record could be read. If not, the status has an error and a limit
+/// of 0, and its other fields mean nothing.
 pub(crate) fn has_record(status: &Status) -> bool {
     status.error.is_none() || status.limit > 0
 }

@@ -16,7 +16,8 @@ pub(crate) struct Site {
     /// The flag that selects this store, and the flag's value without a password.
     flag: &'static str,
     pub(crate) place: String,
-    /// The machine's state folder, if it may have held the sequences before a server did.
+    /// This machine's state folder, if the store is a server. The folder may have a sequence of the
+    /// same name, whose numbers the server's sequence would repeat.
     folder: Option<PathBuf>,
 }
 

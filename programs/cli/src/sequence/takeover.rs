@@ -196,6 +196,10 @@ impl Target<'_> {
         self.site.checked(self.check_numbers(counter, existing.as_ref()))?;
 
         let existing = existing.map(|status| status.next);
+
+        // Two situations need no `--force`. An earlier takeover has finished: the old counter is
+        // disabled, and the sequence exists and has reached its number (`None` is less than any
+        // `Some`). Or none has begun: the counter still runs, and there is no sequence.
         let is_done = was_stopped && existing >= Some(*next);
         let is_fresh = !was_stopped && existing.is_none();
 

@@ -165,6 +165,8 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
     }
     note_loss(&store, &address)?;
     if done.was_empty {
+        // The wait outlasts any window that the server may have granted and lost. A reserve's
+        // windows are as long as its outage.
         let wait = done.fleet.reserve().map_or(12, |reserve| reserve.outage().as_secs() + 2);
         note(&format!(
             "this command assumed that no fleet has used the server before. If the server has \
@@ -203,6 +205,7 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
     print(&deployment(&store, &address))
 }
 
+/// Tells the operator to run a recovery, if the server may have lost sequences.
 fn note_loss(store: &RemoteStore, address: &str) -> Result<(), Failure> {
     if survey(store)?.loss.is_some() {
         let flag = flag_for(address);
@@ -242,6 +245,7 @@ fn note_folder(store: &RemoteStore) {
     }
 }
 
+/// Returns the address that the fleet's processes should use.
 fn deployed(store: &RemoteStore) -> Result<String, Failure> {
     store.address_to_deploy().map_err(|error| state::failure(&error))
 }

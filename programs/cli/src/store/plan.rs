@@ -46,6 +46,8 @@ pub(super) fn findings(Recovery { lost_terms, found, .. }: &Recovery) -> String 
 pub(super) fn warn(Issued { name, greatest, .. }: &Issued, found: &[Status], planned: &[Status]) {
     let Some(new) = find(planned, name) else { return };
 
+    // Find the last number that the store shows as reserved. It cannot be compared with the answer
+    // if it is from another period, or if the sequence wraps around.
     let old = find(found, name).filter(|old| old.period == new.period);
     let old = old.filter(|old| !matches!(old.kind, Kind::Cycle { .. }));
     let reserved = old.map_or(0, |old| old.next.saturating_sub(old.stride.step()));

@@ -30,8 +30,9 @@ const MISSING: &str = "  any sequence that is not listed here would begin at 1 a
 
 const KIND: &str = "--plain or the flags of its kind, and any --stride and --limit";
 
-/// Redis changes its replication id when it frees its backlog. On a former replica, that looks like
-/// another failover.
+/// The note for a Redis server that was a replica. Redis changes its replication id when it frees
+/// its replication backlog. On a former replica, that looks like another failover, so the sequences
+/// would stop again.
 const BACKLOG: &str = "if this server has no replica for the length of its repl-backlog-ttl (an \
     hour by default), sequences stop again; connect a replica, or run CONFIG SET repl-backlog-ttl \
     0";
@@ -82,6 +83,7 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    // `false`: if `IDGEN_STORE` is blank, never fall back on the default state folder.
     let place = arguments.location.place(|_| false)?;
     let mut answers = arguments.answers()?;
     let place = place.real_store().map_err(|error| crate::state::failure(&error))?;
@@ -98,6 +100,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
     };
 
+    // Find out what the store may have lost, and report it.
     let mut recovery = site.checked(Recovery::examine(&place.present(), role))?;
     if let Some(window) = arguments.window {
         if server.is_none() {

@@ -24,6 +24,7 @@ Examples:
   idgen store setup 'redis://cache?nodes=32-1023' --namespace orders
   idgen store setup redis://cache --for '--config orders.toml'";
 
+/// The longest outage that the default reserve lets a fleet survive.
 const OUTAGE: Duration = Duration::from_secs(3_600);
 
 /// The topics whose findings the setup, or a recovery after it, resolves by itself.

@@ -15,6 +15,7 @@ pub(super) struct Found {
     pub(super) generators: u64,
     pub(super) nodes: u64,
     pub(super) duplicates: u64,
+    /// The number of ids that are out of order within one generator's file.
     pub(super) disorder: u64,
     pub(super) examples: Vec<String>,
 }

@@ -247,6 +247,8 @@ impl Workers {
         for file in super::check::files(&self.folder)? {
             wait_for_writer(&file, until)?;
             let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
+
+            // A forked child uses `u32::MAX` as the last part of its file's name.
             self.counts.forked += u64::from(name.ends_with(&format!("-{}.words", u32::MAX)));
         }
 

@@ -68,6 +68,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         let mut file = open(arguments, life)?;
         loop {
             burst(&ids, &mut file, &mut random)?;
+
+            // A different parent process id means that `idgen torture` has died.
             if arguments.once || rustix::process::getppid() != parent {
                 return Ok(());
             }

@@ -12,8 +12,8 @@ use crate::count::{counted, grouped};
 pub(super) fn timeline(profile: &Profile) -> String {
     let count = profile.columns.len();
     let most = greatest(&profile.columns);
-    // Use a logarithmic scale if few columns are tall. Otherwise one burst would flatten all other
-    // columns.
+    // Use a logarithmic scale if fewer than a fifth of the non-empty columns reach 5% of the
+    // tallest. Otherwise one burst would flatten all other columns.
     let is_logarithmic = profile.columns.iter().filter(|&&ids| ids > most / 20).count() * 5
         < profile.columns.iter().filter(|&&ids| ids > 0).count();
     let scaled = |ids: u64| if is_logarithmic { (ids as f64).ln_1p() } else { ids as f64 };

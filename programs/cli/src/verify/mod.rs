@@ -388,6 +388,7 @@ fn size(text: &str) -> Result<usize, String> {
     bytes.ok_or_else(|| "the size is more than this machine can address".into())
 }
 
+/// Converts an error of the checker into a failure with exit code 1.
 fn data(error: idgen_verify::Error) -> Failure {
     match error {
         idgen_verify::Error::Input { name, source } => unreadable(&name, &source),

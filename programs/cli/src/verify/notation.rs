@@ -1,4 +1,7 @@
 //! Lets `idgen verify` read the ids of other systems.
+//!
+//! The checker compares 128-bit integers (words). A notation turns an id such as a KSUID or a
+//! NanoID into one, by decoding or hashing it.
 
 use std::borrow::Cow;
 
@@ -8,7 +11,8 @@ use idgen::{Name, Scheme, UnixTime};
 use idgen_guess::{Codec, Format, Spelling, find, read};
 use idgen_verify::{AnyText, Notation};
 
-/// An odd number that spreads the tail of a KSUID over the 96 random bits of its word.
+/// A KSUID has 160 bits: a 128-bit word and a 32-bit tail. Multiplying by this odd number spreads
+/// the tail over the word's 96 random bits, so that the tail counts in comparisons.
 const SPREAD: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c061;
 
 /// A way to write ids that is not one of idgen's text forms.
@@ -42,6 +46,8 @@ impl Written {
             let spelling = read(instagram, (*id).into(), now).map(|reading| reading.spelling);
             matches!(spelling, Some(Spelling::Base64 | Spelling::WithUser))
         };
+
+        // Both thresholds below are one half: the majority of the first ids decides.
         let [(short, fitting), _] = Codec::of_short_uuids(first);
 
         match name {

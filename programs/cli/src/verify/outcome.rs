@@ -52,6 +52,8 @@ impl Outcome {
         let Report { versions, ids, profile, .. } = &mut self.report;
         let unversioned = versions.iter().filter(|found| !found.version.starts_with("version"));
         let unversioned: u64 = unversioned.map(|found| found.ids).sum();
+
+        // Random bits give many different versions, and many ids that have no RFC 9562 version.
         let is_random = versions.len() >= 8 && 3 * unversioned > *ids;
         let is_swapped = self.guess.as_ref().is_some_and(|guess| guess.is_swapped);
 
@@ -180,6 +182,7 @@ impl Outcome {
         lists.into_iter().any(|(listed, all)| listed < wanted && (listed as u64) < all)
     }
 
+    /// Returns a warning if some invalid records look like ids of other formats.
     pub(super) fn mixture(&self) -> Option<String> {
         let scheme = &self.report.scheme;
         let others = self.other_kinds.join(", ");

@@ -71,6 +71,7 @@ impl Guess {
                 == other.notation.as_ref().map(Written::name)
     }
 
+    /// Returns whether the id is valid in the guessed scheme or notation.
     fn reads(&self, (id, _): &Text) -> bool {
         let text = idgen_guess::Text { id, form: self.form };
         match self.notation {
@@ -89,7 +90,9 @@ impl Guess {
         // Some codes fit a format by chance: A0001 is a Sqid, and 8 hex digits can all be decimal.
         let is_chance = match guess.notation {
             Some(Written::Hashed(_)) => most(ids, |id| !guess.reads(id) || damage(&id.0).is_some()),
-            // If more than a tenth fit, or the others differ in length, those are more likely damaged ids.
+            // Reject the guess only if at most a tenth of the values fit it, and most values are
+            // codes of the same length as those. Otherwise the values that do not fit are more
+            // likely damaged ids.
             None if form.is_none() => {
                 let fitting: Vec<_> = ids.iter().filter(|id| guess.reads(id)).collect();
                 let longest = fitting.iter().map(|(text, _)| text.len()).max();
@@ -103,6 +106,7 @@ impl Guess {
         (!is_chance).then_some(guess)
     }
 
+    /// Returns the fallback for input that no scheme fits: its values are compared as strings.
     fn of_texts() -> Self {
         let scheme = Written::Codes.scheme();
         let notation = Some(Written::Codes);
@@ -112,6 +116,7 @@ impl Guess {
         Self { scheme, form: None, is_swapped: false, notation, probability: 0.0, text }
     }
 
+    /// Converts a guess. Returns `None` if it has no scheme, or a probability below 1%.
     fn from_set(guess: SetGuess, notation: Option<Written>) -> Option<Self> {
         let SetGuess { name, scheme, form, probability, sentence: text, .. } = guess;
         let is_swapped = name.starts_with("uuid-v") && scheme == Some(Scheme::of::<AnyUuid>());
@@ -337,7 +342,7 @@ pub(super) fn swapped_part(sample: &Sample) -> Option<String> {
     let ids = spread(&sample.ids, GUESS_IDS);
     let swapped: Vec<_> = ids.iter().filter_map(swap).collect();
 
-    // One random UUID in many thousands looks swapped by chance.
+    // One random UUID in many thousands looks swapped by chance, so require one in 200.
     if 200 * swapped.len() < ids.len() {
         return None;
     }

@@ -56,6 +56,8 @@ impl<'a> Backdater<'a> {
 
         let layout = &scheme.layout;
         let of_tick_0 = |word| layout.pack(Parts { tick: 0, ..layout.unpack(word) }).unwrap_or(0);
+
+        // The random bits are those that differ between the greatest and the least id of a tick.
         let mut random = of_tick_0(u128::MAX) ^ of_tick_0(0);
         let is_whole_tick = |field: &&Field| {
             field.kind() == Kind::Tick && u32::from(field.bits()) == layout.tick_bits()
@@ -110,8 +112,8 @@ impl<'a> Backdater<'a> {
         let tick =
             u64::try_from(since_epoch / tick_nanos).ok().filter(|&tick| tick <= self.last_tick)?;
 
-        // Packing a layout that is known only at run time takes as long as parsing the time, so
-        // avoid it.
+        // Packing a layout that is known only at run time takes as long as parsing the time. So if
+        // the tick is a single field, shift it into place directly.
         let fixed = match self.tick_offset {
             Some(offset) => self.constant | (u128::from(tick) << offset),
             None => {
@@ -132,7 +134,8 @@ impl<'a> Backdater<'a> {
 
     /// Returns the rank of a time that is `within` nanoseconds into its tick.
     fn next_rank(&self, tick: u64, within: u128) -> Option<u64> {
-        // Fractions take the lower half of the ranks, so 33 million ids can follow any of them.
+        // Scale the fraction of the tick to the lower half of the ranks. The upper half leaves room
+        // for at least 2^25 (33 million) more ids in the same tick.
         let rank =
             u64::try_from((within << (RANK_BITS - 1)) / u128::from(self.base.tick_nanos())).ok()?;
         let rank = match self.previous.get() {

@@ -1,4 +1,8 @@
-//! Answers most input values as they are read, and keeps the others for the command's slow path.
+//! Lets a subcommand that maps ids, names or times process large inputs quickly.
+//!
+//! An *answer* is the output for one input value. The fast path (`Quick`) writes most answers while
+//! the input is being read. Values that need cleaning, a warning or an error are kept for the
+//! subcommand's slow path, with the offset in the output at which their answers belong.
 
 use std::fmt;
 
@@ -38,7 +42,7 @@ pub struct Row {
 /// The rows that have been read, but not yet printed.
 pub struct Batch<'a> {
     quick: Option<&'a dyn Quick>,
-    /// The start of the next row.
+    /// With `--add-column`, the text of the next input row, to which its answer is appended.
     start: Option<Vec<u8>>,
     /// If the answers are JSON objects, the key under which each gets its record's number.
     pub number_key: Option<&'static str>,
@@ -51,6 +55,7 @@ pub struct Batch<'a> {
     /// The other records, in a batch from [`new`](Self::new). Each has the offset in `text` at which
     /// its answer belongs.
     pub records: Vec<(usize, Record)>,
+    /// Whether unanswered values go to `rows`, together with skipped lines, instead of `records`.
     keeps_rows: bool,
 }
 

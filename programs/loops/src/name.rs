@@ -63,6 +63,8 @@ impl Quick for Namer {
         let is_harmless = |all: bool, byte: u8| {
             all & matches!(byte, b'-'..=b'z') & (byte != b';') & (byte != b'[')
         };
+
+        // A short name could be the label of a totals row, which `warning` checks for.
         let may_be_total = self.is_selected && name.len() <= "total".len();
         let is_fine = (!may_be_total && name.bytes().fold(true, is_harmless))
             || (!name.contains('\0')

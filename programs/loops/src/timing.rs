@@ -25,6 +25,7 @@ impl FirstError {
         self.0.into_inner().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Keeps the compiler from optimising the result away, and records its error, if any.
     #[inline]
     fn look<R, E: Display>(&self, made: &Result<R, E>) {
         look(made);

@@ -140,6 +140,7 @@ impl Times {
     /// # Errors
     /// Returns an error if the string is not a time, or is ambiguous.
     pub fn read(&self, text: &str) -> Result<Reading, Refusal> {
+        // Skip the trimming if neither end can be a space or a quote.
         let is_bare = matches!(text.as_bytes(), [b'0'..=b'z', .., b'0'..=b'z']);
         let bare = if is_bare { text } else { text.trim().trim_matches(['"', '\'']) };
         self.reading(bare).map_err(|why| quoting(text, why))
@@ -200,7 +201,8 @@ impl Times {
     fn in_unit(&self, number: unit::Number, unit: Unit) -> Result<Reading, Refusal> {
         let out_of_range = || refusal("is out of range for this time unit", "check --time-unit");
         let time = number.in_unit(unit).ok_or_else(out_of_range)?;
-        // .NET's ticks are often in UTC, and a spreadsheet's days seldom are.
+        // A spreadsheet's days are usually in local time, so they need a zone. .NET ticks are often
+        // in UTC, so they count as local time only if the user passed a zone.
         if unit == Unit::Excel || (unit == Unit::Dotnet && self.rules.zone.is_some()) {
             let is_date = unit == Unit::Excel && number.is_whole();
             return self.placed(&Written::local(time.as_nanos(), if is_date { 86_400 } else { 1 }));
@@ -223,6 +225,8 @@ impl Times {
         let mut zones = self.zones.borrow_mut();
         let default = self.rules.zone.as_deref();
 
+        // In order of precedence: an offset in the text, a zone name in the text, an abbreviation
+        // in the text, and last the user's `--zone`.
         let offsets = match (written.offset, written.zone.as_deref(), written.abbreviation) {
             (Some(offset), Some(zone), _) if !written.is_utc => {
                 return match zones.offsets(zone, written.seconds) {
@@ -257,7 +261,8 @@ impl Times {
 
         match (offsets, self.rules.repeated_hour) {
             (Offsets::One(offset), _) => Ok(Some(offset)),
-            // A day has one start, even if the clocks change at midnight.
+            // A date alone means the start of that day. Even if the clocks change at midnight, it
+            // is not rejected as ambiguous.
             (Offsets::Skipped(before, _) | Offsets::Repeated(before, _), _)
                 if written.is_date() =>
             {

@@ -10,7 +10,7 @@ use super::scanner::{full_year, short_month};
 use super::unit::decimal_fraction;
 use super::written::{DAY_SECONDS, Written, date, of_day, seconds_of};
 
-/// Directives, and what they can be replaced by when reading.
+/// Shorthand directives, each with a replacement that parses the same strings.
 const SYNONYMS: [(&str, &str); 8] = [
     ("%F", "%Y-%m-%d"),
     ("%T", "%H:%M:%S"),
@@ -38,6 +38,7 @@ enum Step {
     MonthName,
     Day,
     Hour,
+    /// The hour on a 12-hour clock.
     HourOfHalf,
     /// AM or PM.
     Half,
@@ -52,6 +53,7 @@ enum Step {
 /// What the steps have read so far.
 #[derive(Default)]
 struct Parts {
+    /// Year, month and day.
     date: [u32; 3],
     hour: u32,
     /// 12 for PM, and 0 for AM or a 24-hour clock.

@@ -111,6 +111,8 @@ impl<'a> Scanner<'a> {
                     self.found.is_utc = true;
                     break;
                 }
+
+                // A hyphen separates the parts of a date, unless it is the sign of an offset.
                 b'-' if !is_sign()
                     || (self.at == self.date_end && self.at > 0 && !self.has_date()) =>
                 {
@@ -265,6 +267,7 @@ impl<'a> Scanner<'a> {
         Some(())
     }
 
+    /// Takes a word: a month, a weekday, AM or PM, a time zone, or a filler such as `at`.
     fn word(&mut self) -> Option<()> {
         let start = self.at;
         let word = self.take(|byte| byte.is_ascii_alphabetic());

@@ -46,7 +46,8 @@ impl Number {
 
         let fraction = match digits.as_bytes()[length..] {
             [] => 0,
-            // A comma before three digits may separate thousands, or a second column.
+            // A comma may also separate thousands, or a second column. So it counts as a decimal
+            // comma only after five digits, which is the length of a spreadsheet's day number.
             [b'.', ref decimals @ ..] => decimal_fraction(decimals)?,
             [b',', ref decimals @ ..] if length == 5 => decimal_fraction(decimals)?,
             _ => return None,

@@ -14,7 +14,7 @@ pub(super) const DAY_SECONDS: u32 = 86_400;
 /// A date and time as a clock showed it, with what the text says about the zone.
 #[derive(Debug, Default)]
 pub(super) struct Written<'a> {
-    /// Seconds since that clock showed 1970.
+    /// The local date and time, as seconds since 1970-01-01 00:00 on the same clock.
     pub(super) seconds: i64,
     pub(super) nanos: u32,
     /// See [`Reading::step_seconds`](super::Reading::step_seconds).

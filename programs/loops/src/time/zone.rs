@@ -43,11 +43,12 @@ pub(super) struct Zones(Vec<(String, Option<Zone>)>);
 #[derive(Debug)]
 struct Zone {
     rules: TimeZone,
-    /// Sorted by time.
+    /// The periods that have been looked up so far, sorted by time.
     stretches: Vec<Stretch>,
 }
 
-/// Local seconds that each occur once, and all have the same offset.
+/// A period of local time between two clock changes. It excludes skipped and repeated times, so
+/// each of its seconds occurs once, and all have the same UTC offset.
 #[derive(Debug)]
 struct Stretch {
     seconds: Range<i64>,
@@ -142,6 +143,8 @@ impl Zone {
         Ok(&self.stretches[at])
     }
 
+    /// Finds the period around a local time that has this UTC offset, from the clock changes before
+    /// and after it.
     fn stretch_around(&self, seconds: i64, offset: i32) -> Option<Stretch> {
         let time = |seconds| Timestamp::from_second(seconds).ok();
         let utc = seconds - i64::from(offset);

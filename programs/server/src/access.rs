@@ -1,4 +1,5 @@
-//! Callers, and what each of them may do.
+//! Access control: identifies the caller of a request by its token, and checks the caller's
+//! permissions and rate limit.
 
 use std::sync::Arc;
 
@@ -29,13 +30,14 @@ pub(crate) struct Anonymous {
 /// Where a request comes from, as far as its headers show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Source {
+    /// Nothing suggests a proxy, or a web page of another origin.
     Direct,
     /// A proxy has added a forwarding header.
     Proxy,
     /// The server listens on loopback, and a browser names another host. A proxy may have passed
     /// that name on, or a web page may have made its own name resolve to loopback (DNS rebinding).
     UnknownHost,
-    /// The operator has named the hosts, and the request names another one.
+    /// The operator has passed `--allow-host`, and the `Host` header has a name that is not listed.
     RefusedHost,
     /// A web page of another origin, such as another port of the same host.
     OtherOrigin,
@@ -61,10 +63,11 @@ pub(crate) struct Caller {
     pub(crate) lease: Option<LeaseRight>,
     /// Why the caller lacks a permission that other clients without a token have.
     pub(crate) restriction: Option<&'static str>,
-    /// A copy of `limits.max-range`, which saves each `INCR` a look at the configuration.
+    /// A copy of `limits.max-range`, so that an `INCR` need not load the configuration.
     pub(crate) max_range: u64,
     pub(crate) rate: Option<Rate>,
-    /// `None` if the server has no tokens, because the totals then say the same.
+    /// The caller's counters for the metrics. `None` if the server has no tokens: there is then
+    /// only one caller, whose counts equal the server's totals.
     pub(crate) usage: Option<Arc<Usage>>,
 }
 
@@ -121,7 +124,8 @@ impl Anonymous {
         Self { proxy: Arc::clone(&direct), unknown_host: Arc::clone(&direct), direct }
     }
 
-    /// The default permissions of a server without tokens.
+    /// The default permissions of a server without tokens. A request through a proxy loses the
+    /// admin permission, and one with an unknown host name also loses the monitor permission.
     pub(crate) fn implicit(caller: Caller) -> Self {
         let restriction = caller.is_admin.then_some(
             "the request came through a proxy; send it directly to the server, or configure a \
@@ -204,8 +208,9 @@ impl Caller {
 
     /// Returns the largest request that the rate limit allows.
     ///
-    /// After a large request, a caller has to wait until its debt is paid off. Clients without a
-    /// token share one rate limit, so one large request would lock out all of them.
+    /// A request may exceed the rate, but the caller then has to wait until the excess is paid off.
+    /// Clients without a token share one rate limit, so one large request would lock out all of
+    /// them. Their requests are therefore limited to one minute's allowance.
     pub(crate) fn largest_batch(&self) -> u64 {
         match &self.rate {
             Some(rate) if !self.has_token => rate.per_minute(),
@@ -245,8 +250,9 @@ impl Caller {
         self.tell(refusal)
     }
 
-    /// Adds the cause to a refusal if the caller has an operator's token. The default permissions
-    /// are not enough, because an undetected proxy would give them to all its clients.
+    /// Adds the store's error to a refusal, if the caller has a token with the admin or monitor
+    /// permission. A client without a token never sees it, even if it has those permissions by
+    /// default: behind a proxy that we did not detect, every client would have them.
     pub(crate) fn tell(&self, refusal: Refusal) -> Refusal {
         refusal.told(self.has_token && self.may_see_store())
     }

@@ -1,4 +1,4 @@
-//! Words the errors of sequences for a particular reader.
+//! Formats the error messages of sequences, according to what their reader is allowed to see.
 //!
 //! Such an error often suggests an `idgen` command. The command has to name the server's store, or it
 //! would act on the operator's own state folder. Readers who must not learn the store's address get a
@@ -36,7 +36,8 @@ impl Advice {
         Self { flag, place: None, shows_store: false }
     }
 
-    /// With placeholders in commands, but perhaps with the store's own errors.
+    /// With placeholders in suggested commands. `shows_store` says whether the reader may still see
+    /// the store's own errors.
     pub(crate) fn without_commands(place: &Place, shows_store: bool) -> Self {
         Self { shows_store, ..Self::anonymous(place) }
     }

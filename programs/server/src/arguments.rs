@@ -173,7 +173,8 @@ impl Arguments {
     }
 }
 
-/// Requires a number from the flag, but not from the variable, which may have another use.
+/// Parses `--node`. The flag must be a number. `IDGEN_NODE` is ignored if it is not, because the
+/// environment may use that variable for something else.
 #[derive(Clone)]
 struct NodeParser;
 

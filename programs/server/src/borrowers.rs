@@ -1,6 +1,11 @@
-//! Tracks the borrowers of each token: their queues, and why they were refused.
+//! Queues the requests of borrowers for each token, and records why they were refused.
 //!
-//! A *start* is a borrower's first request, which has no ticket. A *renewal* has one.
+//! A *borrower* is a process that leases its node id and time windows through this server. If its
+//! renewal is late, it cannot generate ids. So a burst of new borrowers must not delay those that
+//! are already running.
+//!
+//! A *start* is a borrower's first request. A *renewal* is a later one, which has the signed ticket
+//! from the previous response. A *turn* is a semaphore permit to call the store.
 //!
 //! **Invariant:** a renewal waits only for other renewals of its token. Starts, ids and numbers use
 //! up neither its turns nor its rate.
@@ -39,7 +44,9 @@ const QUIET: Duration = Duration::from_secs(10);
 /// A refusal that a retry usually cures is a problem only if such refusals go on for this long.
 const PERSISTENT: Duration = Duration::from_secs(5);
 
-/// The codes of the refusals that are counted, and how long they must go on to be a problem.
+/// The codes of the refusals that are counted, and how long they must go on to be a problem. The
+/// order matters: `Refusals::problem` reports the first code that applies, so those that need an
+/// operator come first.
 const COUNTED: [(&str, Duration); 9] = [
     ("too_many_nodes", Duration::ZERO),
     ("none_free", Duration::ZERO),
@@ -62,7 +69,7 @@ pub(crate) struct LeaseRight {
     waiting_starts: Arc<Semaphore>,
     /// When the pause of the last refused start ends.
     paused_until: Arc<Mutex<Option<Instant>>>,
-    /// Releases wait here too.
+    /// The queue for renewals, and for requests that release a node id.
     renewals: Queue,
     pub(crate) refusals: Arc<Refusals>,
 }
@@ -73,7 +80,7 @@ struct Queue {
     rate: Option<Rate>,
 }
 
-/// The refused requests for windows, in the order of `COUNTED`.
+/// The refused requests for windows: one tally for each code in `COUNTED`, in the same order.
 #[derive(Debug, Default)]
 pub(crate) struct Refusals(Mutex<[Tally; COUNTED.len()]>);
 

@@ -1,8 +1,8 @@
 //! Detects a client that disconnects while its request waits, so that the work for it can stop.
 //!
-//! A client that has closed its connection looks like one that has only finished sending, as `nc -N`
-//! does. The second still reads its answer. Only a write tells them apart, because a closed socket
-//! answers it with a reset.
+//! A client that has closed its connection looks like one that has only shut down its sending side,
+//! as `nc -N` does. The latter still reads its answer. Only a write distinguishes them, because a
+//! closed socket answers it with a TCP reset.
 
 use std::future::poll_fn;
 use std::io;

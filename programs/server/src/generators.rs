@@ -39,6 +39,7 @@ pub(crate) struct Generators {
     always_renew: bool,
 }
 
+/// One generator, which may not have started yet.
 struct Slot {
     /// The generator under the name that clients use.
     recipe: Recipe,
@@ -68,8 +69,9 @@ impl Generators {
             required: values.len().max(1),
             place,
             metrics,
-            // A lender always renews, because that is how it notices that the store has lost
-            // a borrower's window.
+            // A server that lends node ids renews its own leases even while idle. Those renewals
+            // are how it notices that the store has lost writes, which may include a borrower's
+            // window.
             always_renew: arguments.always_renew || arguments.lend_key_file.is_some(),
         };
 
@@ -91,7 +93,8 @@ impl Generators {
                     .map_err(|error| Error::usage(format!("--node: {error}")))?;
             }
 
-            // The operator may serve an old layout beside its successor.
+            // A successor layout is normally served under the name of the layout that it replaces.
+            // If the operator serves that old layout too, the successor keeps its own name.
             let first = first_name(&recipe);
             let is_taken = named.iter().any(|(_, other)| other.scheme.name == first)
                 || generators.slot(first.as_str()).is_ok();
@@ -219,7 +222,8 @@ impl Generators {
     /// Adds a generator that has not started yet. Returns `false` and adds nothing if its namespace
     /// is already taken.
     fn add(&mut self, name: Name, mut recipe: Recipe) -> bool {
-        // Leaf begins each millisecond at a random number, and its users shard by `id % n`.
+        // Leaf starts each millisecond's sequence at a random number, and its users rely on that to
+        // shard by `id % n`. `spread` gives them the same even distribution.
         recipe.settings.spread |= name.as_str() == LEAF && recipe.scheme.layout.sequence_bits() > 0;
 
         let namespace = recipe.scheme.name;
@@ -260,7 +264,8 @@ impl Generators {
         });
 
         if is_due {
-            // Without a window, an idle replica would fail as soon as its server does.
+            // On a remote store, required generators renew even while idle. Otherwise an idle
+            // replica would have no window, and its first request during a store outage would fail.
             let is_required =
                 self.slots[..self.required].iter().any(|other| Arc::ptr_eq(other, slot));
             let always_renew = self.always_renew || (is_required && self.place.folder().is_none());
@@ -334,6 +339,7 @@ impl Slot {
         let _ = self.attempt.subscribe().wait_for(|attempt| !attempt.is_running).await;
     }
 
+    /// Returns the running generator, or the reason why it is not running.
     fn outcome(&self) -> Result<&Served, Refusal> {
         if let Some(served) = self.served.get() {
             return Ok(served);

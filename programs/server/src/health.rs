@@ -95,14 +95,16 @@ fn logged_statuses(service: &Service) -> Vec<Status> {
     statuses
 }
 
-/// The most serious problem of the server and its required generators, and the state that follows.
+/// Returns the state and its explanation if the server is stopping, or for the first required
+/// generator that cannot issue ids.
 fn obstacle(service: &Service, sequences: &[Status], advice: &Advice) -> Option<(State, String)> {
     if service.is_draining() {
         return Some((State::Draining, "the server is stopping".into()));
     }
 
     // If the operator has named no generator and no client has used one, the server may be meant
-    // only for sequences. A load balancer should then keep it while it has numbers.
+    // only for sequences. A failing default generator then only degrades it, so that a load
+    // balancer keeps sending requests while it has buffered numbers.
     let has_numbers =
         |status: &Status| status.buffered > 0 && !matches!(status.error, Some(Error::Moved));
     let is_spare = |served: &Served| {
@@ -121,6 +123,7 @@ fn obstacle(service: &Service, sequences: &[Status], advice: &Advice) -> Option<
     })
 }
 
+/// Lists the problems that need attention, but do not by themselves make the server unready.
 fn minor_problems(service: &Service, sequences: &[Status], advice: &Advice) -> Vec<String> {
     let leases = service.generators.started().filter_map(|served| {
         let health = Some(served.health()).filter(|health| !health.is_good())?;

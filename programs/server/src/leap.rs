@@ -4,8 +4,9 @@ use idgen_range::{MAX_NUMBER, Status};
 
 use crate::refusal::{Reason, Refusal};
 
-/// Refuses a leap that leaves less than a thousandth of the remaining numbers, because nothing can
-/// undo it. `old` is `None` for a new sequence.
+/// Refuses to move a sequence to `next` if that leaves less than a thousandth of its remaining
+/// numbers. A sequence never goes back, so a few extra digits could exhaust it for good. `old` is
+/// `None` for a new sequence.
 pub(crate) fn check_leap(old: Option<&Status>, next: u64) -> Result<(), Refusal> {
     let (from, limit) = match old {
         Some(old) if old.kind.reuses_numbers() => return Ok(()),

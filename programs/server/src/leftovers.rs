@@ -71,7 +71,8 @@ impl Leftovers {
             if let Ok(stored) = numbers.list(MAX_WAIT, usize::MAX, |_| true).await {
                 self.compare(&stored, numbers.sequences(), advice);
             }
-            // A long listing must not keep the store busy.
+            // Pause ten times as long as the listing took, so that a slow listing does not keep the
+            // store busy.
             sleep(PAUSE.max(10 * began.elapsed()).min(MAX_WAIT)).await;
         }
     }
@@ -87,8 +88,9 @@ impl Leftovers {
         if is_first_comparison {
             missing.iter().for_each(|error| warn!("{}", advice.message(error)));
 
-            // Another machine may have created the sequence. It may also be unrelated, so it is
-            // neither refused nor reported as a health problem.
+            // The store may also have the sequence, but at a lower number than the folder. Another
+            // machine may have created it there, or the two may be unrelated. So this is only
+            // logged, and is neither refused nor reported as a health problem.
             let is_behind = |old: &&Status| {
                 !old.kind.reuses_numbers()
                     && stored.get(&old.name).is_some_and(|&next| next < old.next)

@@ -1,5 +1,9 @@
 //! Lends node ids, after checking the caller's permissions, its limits and its ticket.
 //! [`Lending`] makes all decisions about node ids and windows.
+//!
+//! The client is a *borrower*: it generates ids itself, but gets its node id and time windows from
+//! this server. Each response has a signed *ticket*, which the borrower sends back to renew or
+//! release that node id.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -57,7 +61,8 @@ impl<'a> Admitted<'a> {
         let right = caller.check_lease()?;
         let generators = &service.generators;
 
-        // A borrower with the settings of a voted successor names that successor's namespace.
+        // After the fleet has voted for a new layout, a borrower may ask for that layout's
+        // namespace. If no generator has that name, use the name without the vote's suffix.
         let name =
             generators.recipe(namespace).map_or(Configuration::stem(namespace), |_| namespace);
         caller.check_namespace(name)?;
@@ -90,7 +95,8 @@ impl<'a> Admitted<'a> {
         let loan = ticket.map(|ticket| self.verify(ticket)).transpose()?;
         let digest = self.keys.digest(self.scope, holder, nonce, ticket);
 
-        // Only the replica's own lease notices that the store has silently lost writes.
+        // Start this replica's own generator first. Only its lease notices if the store has
+        // silently lost writes, so nothing is lent without it.
         let own = self.service.generators.get(self.scope.namespace, self.short_wait()).await;
         own.map_err(|refusal| self.with_window(refusal))?;
 
@@ -166,7 +172,8 @@ impl<'a> Admitted<'a> {
         }
     }
 
-    /// Adds the window to a refusal that can last that long, so that a start waits for its end.
+    /// Adds the window length to a refusal whose cause can last that long. A starting borrower then
+    /// knows how long to keep trying.
     fn with_window(&self, refusal: Refusal) -> Refusal {
         refusal.lasting(self.service.lending().map(|lending| lending.window(&self.realm)))
     }

@@ -33,8 +33,8 @@ const KEEPALIVE: Duration = Duration::from_secs(300);
 /// the error is written.
 const MAX_REFUSING: usize = 128;
 
-/// If more than this many of them are open, the oldest is closed at once. A flood of clients then
-/// leaves room for an operator.
+/// If more than this many connections over the limit are open, the oldest is closed at once. Even a
+/// flood of clients then leaves room for an operator's connection.
 const MAX_LINGERING: usize = 64;
 
 /// How many requests of each [`Exemption`] are answered over the limit at a time.
@@ -49,7 +49,8 @@ const RESERVED_FILES: usize = 256 + MAX_REFUSING;
 pub(crate) enum Exemption {
     /// It asks for health, metrics, the dashboard or a reload.
     Operator,
-    /// It asks for a window. A load balancer may send each of its retries here again.
+    /// It is a borrower's lease request. A load balancer may send every retry to this same replica,
+    /// so refusing it could leave the borrower without a window.
     Borrower,
 }
 
@@ -81,7 +82,7 @@ pub(crate) struct Connections {
     refusing: watch::Sender<()>,
     /// The latest connections over the limit. Cancelling one ends its waits.
     lingering: Arc<Mutex<VecDeque<CancellationToken>>>,
-    /// The turns of each [`Exemption`].
+    /// One semaphore for each [`Exemption`], which limits how many such requests run at once.
     exempt: Arc<[Semaphore; 2]>,
     /// The number of connections that the open file limit allows.
     possible: usize,
@@ -185,6 +186,8 @@ impl Connections {
         eviction
     }
 
+    /// Handles a connection over the limit: answers its first request if that is exempt, and
+    /// otherwise sends `refusal`.
     fn turn_away(
         &self,
         socket: TcpStream,

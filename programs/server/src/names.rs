@@ -1,8 +1,9 @@
 //! The names by which clients know the generators.
 //!
-//! A successor layout has a namespace of its own, such as `snowflake-next`. The server serves it under
-//! the name of the layout that it replaces. Otherwise a client that keeps the old name would start a
-//! generator of the old layout, whose ids reach the successor's when the gap ends.
+//! A successor layout has a namespace of its own, such as `snowflake-next`. The server serves it
+//! under the name of the layout that it replaces. Otherwise a client that still asks for
+//! `snowflake` would start a generator of the old layout. That is safe only for a limited time
+//! after the change (the gap); later, the old layout's ids run into the successor's range.
 
 use idgen::{Name, Recipe};
 

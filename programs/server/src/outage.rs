@@ -1,7 +1,8 @@
 //! Detects from a lender's calls whether its store is failing.
 //!
-//! A borrower has only a few seconds to find a replica that works. So it must not spend them on one
-//! that waits for its store.
+//! A borrower (a process that leases its node id through this server) has only a few seconds to
+//! find a replica that works. It must not spend them on a replica that is waiting for a failed
+//! store, so the lender shortens its waits during an outage.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

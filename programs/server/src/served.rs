@@ -21,6 +21,7 @@ use crate::refusal::{Reason, Refusal};
 /// cache.
 const PIECE: usize = 1_024;
 
+/// A generator that has started, with its metrics.
 pub(crate) struct Served {
     /// The generator under the name that clients use. Its fleet may have changed the layout since.
     recipe: Recipe,

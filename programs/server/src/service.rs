@@ -72,7 +72,8 @@ impl Service {
             ));
         }
         if config.ticket_keys.is_some() {
-            // This marks the node ids that the generators will take as a lender's own.
+            // The results are not needed. Calling `lending()` has the side effect that the store
+            // marks the node ids of this server's generators as belonging to a lender.
             let next = place.next().map(|next| next.next_store().lending());
             drop((place.remote().map(|store| store.lending()), next));
         }
@@ -319,6 +320,7 @@ impl Service {
         self.is_draining.load(Relaxed)
     }
 
+    /// Takes numbers through the sequence's queue, if they cannot be taken from the buffer at once.
     async fn take_in_turn(
         &self,
         caller: &Caller,
@@ -331,6 +333,7 @@ impl Service {
         self.told(caller, answer).map_err(|refusal| caller.refused(refusal))
     }
 
+    /// Returns whether a request of this form creates a sequence that does not exist.
     fn creates(&self, form: Form) -> bool {
         form.may_create() && self.config().sequences.create
     }
@@ -366,7 +369,8 @@ fn batch_size(count: u64, limits: &Limits) -> Result<usize, Refusal> {
     }
 }
 
-/// A hash of the fleet's id. A store that was never set up has none, so its place stands for it.
+/// Returns a hash of the fleet's id. A store that was never set up has no such id, so its location
+/// is hashed instead.
 fn identity(place: &Place) -> Result<String, StoreError> {
     let records = place.records();
     let text = match (records.fleet()?.id, place.folder()) {

@@ -13,7 +13,7 @@ pub(crate) enum Form {
     /// Numbers that a client library may buffer indefinitely. A cycle cannot provide these, because
     /// it could reuse a number before the client has issued it.
     Lasting,
-    /// The texts of any kind of sequence.
+    /// Formatted values, such as `INV-2024-00017`. Every kind of sequence can provide these.
     Texts,
 }
 

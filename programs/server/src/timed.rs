@@ -48,7 +48,8 @@ pub(crate) struct Timed {
     stream: Box<dyn Stream>,
     /// Bytes that were put back. Reads return these first, before reading from the stream.
     unread: Vec<u8>,
-    /// How many bytes of the next answer were sent ahead. Writes skip them.
+    /// How many bytes of the next answer were already sent, to test whether the client is still
+    /// connected (see `departure`). Writes skip them.
     sent_ahead: usize,
     /// Whether all earlier answers are sent in full.
     is_flushed: bool,

@@ -16,7 +16,8 @@ use tokio_rustls::TlsAcceptor;
 use super::text::{fault, read};
 use crate::error::Error;
 
-/// How long before its expiry a certificate causes warnings, in seconds. The alert rule has it too.
+/// How long before its expiry a certificate causes warnings, in seconds. The Prometheus alert rule
+/// uses the same 14 days.
 const NOTICE: u64 = 14 * 86_400;
 
 #[derive(Deserialize)]
@@ -77,8 +78,9 @@ impl Identity {
     }
 }
 
-/// Reads the expiry from the error of a check in the far future, because rustls has no accessor for
-/// it. The check looks at the dates before it needs a certificate authority.
+/// Returns when a certificate expires, in Unix seconds. rustls has no accessor for that. So verify
+/// the certificate as of the far future, and read the date from the "expired" error. rustls checks
+/// the dates before it needs a CA.
 fn expiry_of(certificate: &CertificateDer<'_>) -> Option<u64> {
     let parsed = ParsedCertificate::try_from(certificate).ok()?;
     let no_authorities = RootCertStore::empty();

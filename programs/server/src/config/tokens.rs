@@ -35,7 +35,8 @@ pub(super) struct Rights {
     monitor: bool,
     admin: bool,
     lease: Option<NonZeroU64>,
-    /// Whether the token may borrow node ids without a cap of its own.
+    /// Whether the token may borrow node ids without a `lease` setting. The default cap then
+    /// applies, which is half of all node ids. This is true for `IDGEN_TOKEN` and `--token-file`.
     #[serde(skip)]
     leases_half: bool,
 }
@@ -98,6 +99,9 @@ impl Context<'_> {
         table: Option<Rights>,
         has_tokens: bool,
     ) -> Result<Option<Anonymous>, Error> {
+        // An `[anonymous]` table always applies. Without one, a server that has tokens refuses
+        // clients without a token. A server that has none gives them all permissions, but admin
+        // only if it listens on loopback alone.
         let public = self.arguments.public_address();
         let (rights, finish): (_, fn(_) -> _) = match table {
             Some(rights) => (rights, Anonymous::explicit),

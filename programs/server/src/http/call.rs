@@ -104,9 +104,9 @@ impl Call {
 
     /// Returns the caller if it has the admin permission, and a refusal otherwise.
     pub(super) fn admin(&self) -> Result<Arc<Caller>, Refusal> {
-        // Web pages must not reach the admin routes, even if `[anonymous]` has the permission. After
-        // DNS rebinding, a page's requests look like those of our own origin, but they still have
-        // this header.
+        // Web pages must not reach the admin routes, even if `[anonymous]` has the permission.
+        // After DNS rebinding, a page's requests look like same-origin requests, but they still
+        // have an `Origin` header.
         if self.head.headers.contains_key(ORIGIN) {
             return Err(Reason::Forbidden.because("a web page may not change the server"));
         }

@@ -62,7 +62,7 @@ pub(super) async fn batch(call: &Call, namespace: &str) -> Result<(HeaderValue, 
     let form = form.map(|form| form.parse::<Form>()).transpose();
     let form = form.map_err(|error| Reason::BadRequest.because(format!("form: {error}")))?;
 
-    // One id shows a probe that the generator works.
+    // A `HEAD` request only checks that the generator works, and one id is enough for that.
     let count = if call.is_probe() { count.min(1) } else { count };
     let order = call.service.order(&caller, namespace, count, &data).await?;
     let scheme = order.scheme();

@@ -41,12 +41,14 @@ pub(super) async fn lend(Name(namespace): Name, call: Call) -> Answer {
     let is_unavailable = refusal.reason == Reason::Unavailable;
     let mut answer = refusal.into_response();
 
-    // Behind a TCP load balancer, only a new connection can lead to another replica.
+    // Close the connection, so that the retry can reach another replica. Behind a TCP load
+    // balancer, a retry on the same connection would come here again.
     if is_unavailable || (is_renewal && is_busy) {
         answer.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
     }
 
-    // A running borrower has little time left, so it should retry at its own, faster pace.
+    // A renewing borrower must succeed before its window ends. Omit `Retry-After`, so that it
+    // retries at its own, faster pace. Starting borrowers are told to pause instead.
     if is_renewal && (is_busy || is_unavailable) {
         answer.headers_mut().remove(RETRY_AFTER);
     } else if is_busy && let Some(right) = &caller.lease {

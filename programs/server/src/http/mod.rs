@@ -114,7 +114,8 @@ impl Http {
 
         let began = Instant::now();
         let mut response = match request {
-            // An operator's change continues even if the client disconnects.
+            // A request for ids, numbers or a lease is cancelled if its client disconnects. Other
+            // requests, such as an operator's change, run to the end.
             Ok(request) if recorder.is_none() => self.route(request).await,
             Ok(request) => {
                 departure::unless(pin!(self.route(request)), || stream.departure_of_http()).await?
@@ -197,7 +198,7 @@ impl Http {
 
 impl Protocol for Http {
     async fn converse(self, mut stream: Timed, stop: CancellationToken) {
-        // The fast path logs nothing.
+        // The fast path cannot write the access log, so skip it if that log is on.
         let needs_hyper = self.service.arguments.access_log
             || shortcut::converse(&self.service, &self.requests, &mut stream, &stop)
                 .await

@@ -31,12 +31,15 @@ pub(super) fn of(headers: &HeaderMap, arguments: &Arguments) -> Source {
     let is_listed = |name: &str| hosts.iter().any(|host| name_of(host).eq_ignore_ascii_case(name));
     let is_unknown = seen.host.map(name_of).is_some_and(|name| !is_own(name) && !is_listed(name));
 
+    // The first matching arm wins, so the sources that are refused come first, and the most trusted
+    // one comes last.
     match seen.fetch_site {
         Some("cross-site") => Source::OtherSite,
         Some("same-site") => Source::OtherOrigin,
         None if seen.names_other_origin(hosts) => Source::OtherOrigin,
         _ if is_unknown && !hosts.is_empty() => Source::RefusedHost,
-        // A server on a public address cannot know the names under which clients reach it.
+        // Suspect DNS rebinding only on loopback. A server on a public address cannot know all the
+        // names under which clients legitimately reach it.
         _ if is_unknown
             && seen.is_from_browser()
             && arguments.listen.ip().to_canonical().is_loopback() =>
@@ -72,9 +75,11 @@ impl<'a> Seen<'a> {
         seen
     }
 
+    /// Returns whether the request seems to come from a browser.
+    ///
     /// A page can hide `Referer`, and in some browsers change `User-Agent`, so `Accept-Language`
-    /// counts too. Node's `fetch` sends that as well, but with a lone `Sec-Fetch-Mode`, which no
-    /// page can set.
+    /// counts as a sign too. Node's `fetch` also sends that header. It is recognised by sending
+    /// `Sec-Fetch-Mode` without `Sec-Fetch-Site`, which a page cannot imitate.
     fn is_from_browser(&self) -> bool {
         self.fetch_site.or(self.origin).or(self.referer).is_some()
             || self.language.is_some() && self.fetch_mode.is_none()
@@ -83,6 +88,8 @@ impl<'a> Seen<'a> {
             })
     }
 
+    /// Returns whether `Origin` or `Referer` names a host other than the request's own host and
+    /// those of `--allow-host`.
     fn names_other_origin(&self, hosts: &[String]) -> bool {
         let Some(page) = self.origin.or(self.referer) else { return false };
         // A sandboxed page has the origin `null`.

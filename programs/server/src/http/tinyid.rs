@@ -64,7 +64,8 @@ async fn numbers(call: Call, style: Style) -> Answer {
 /// The client uses each number `n` with `current < n <= max` and `n % delta == remainder`. When it
 /// reaches the number `loading`, a fifth of the way through, it asks for the next segment.
 async fn segment(call: Call, style: Style) -> Answer {
-    // The client cannot choose the size. More than one second's allowance would lock its token out.
+    // The client cannot choose the size. Limit it to one second's allowance, because a larger
+    // segment would exceed the token's rate limit and block its next requests.
     let size = match &call.caller_by_parameter()?.rate {
         Some(rate) => rate.per_second.get().min(SEGMENT_NUMBERS),
         None => SEGMENT_NUMBERS,

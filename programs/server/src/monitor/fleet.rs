@@ -83,6 +83,9 @@ pub(super) fn crowded(survey: &Survey) -> Vec<String> {
 fn namespace(records: &Records, place: &Place, own: Option<Block>) -> Value {
     let mut nodes: Vec<_> =
         records.nodes.iter().map(|node| (records.state(node, place), node)).collect();
+
+    // Hide node ids that have been free for long. One without a write time stays, because `None` is
+    // less than any `Some`. Then list this replica's node id first, and the rest by urgency.
     nodes.retain(|&(state, node)| state != State::Free || records.age(node) < Some(FREE_SECONDS));
     nodes.sort_by_key(|&(state, node)| (Reverse(own == Some(node.block)), state));
 
@@ -110,6 +113,7 @@ fn namespace(records: &Records, place: &Place, own: Option<Block>) -> Value {
 
 impl Records {
     fn state(&self, node: &NodeState, place: &Place) -> State {
+        // The first matching arm wins.
         match (self.age(node), self.window_left(node)) {
             _ if node.damaged => State::Damaged,
             _ if node.holder != Some(node.block) => State::Free,

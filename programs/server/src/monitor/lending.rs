@@ -23,7 +23,7 @@ pub(crate) struct Accounts(Vec<Account>);
 struct Account {
     token: String,
     shares: Vec<Share>,
-    /// By the code of the refusal, since the start of this replica.
+    /// The number of refusals for each error code, since this replica started.
     refused: Vec<(&'static str, u64)>,
     problem: Option<Refusal>,
 }

@@ -26,7 +26,8 @@ const MAX_WAIT: Duration = Duration::from_millis(250);
 /// A survey that takes longer than this is reported as a failure of the store.
 const OVERDUE: Duration = Duration::from_secs(3);
 
-/// A realm, and the name that clients use for it.
+/// The name that clients use for a generator, and its realm: its namespace in the store, with its
+/// scheme.
 type Named = (Name, Realm);
 
 /// Runs at most one survey at a time.

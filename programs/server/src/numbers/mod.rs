@@ -1,5 +1,8 @@
 //! Lets requests wait for the sequences' store without blocking the async runtime.
 //!
+//! Calls to the store block, so they run on other threads. Each request first waits in a queue for
+//! its *turn*, the moment at which a thread begins its work, and then waits for the result.
+//!
 //! **Invariant:** work begins only while its request is waiting, and the request then waits again for
 //! the result. So a request that is refused or abandoned before its turn takes no number.
 
@@ -110,12 +113,15 @@ impl Numbers {
         let turn = match timeout(max_wait, &mut begun).await {
             Ok(turn) => turn.ok(),
             Err(_) => {
-                // From here on, the work cannot begin. It may just have begun.
+                // Close the channel, so that the work cannot begin any more. It may have begun just
+                // before that, so check once more.
                 begun.close();
                 begun.try_recv().ok()
             }
         };
 
+        // If the turn never came but the store answered other calls meanwhile, the server is only
+        // busy. If it answered none, treat the store as failing.
         match turn {
             Some(turn) => turn?,
             None if self.0.answers() != answers_before => {
@@ -134,6 +140,7 @@ impl Numbers {
     }
 }
 
+/// Returns the refusal for a store that did not answer in time.
 fn silent(max_wait: Duration) -> Refusal {
     Reason::Unavailable.because(format!("the store did not answer in {max_wait:?}"))
 }

@@ -121,7 +121,8 @@ impl Queues {
         Ok(())
     }
 
-    /// Begins a pause, unless the store has answered since `answers_before`. Returns the refusal.
+    /// Records a slow failure, and returns `refusal`. Unless the store has answered another call
+    /// since `answers_before` was read, new calls then fail at once for the length of `PAUSE`.
     pub(super) fn failed_slowly(
         &self,
         subject: &Subject,
@@ -153,6 +154,7 @@ impl Queues {
         state.threads -= 1;
     }
 
+    /// Runs the next job in the subject's queue, and records whether the store answered.
     fn turn(&self, subject: &Subject) {
         let Some(work) = self.state().begin_next(subject) else { return };
         let began = Instant::now();
@@ -167,13 +169,14 @@ impl Queues {
                 let refusal = store_failed(cause).of_kind(error.kind());
                 self.failed_slowly(subject, answers_before, refusal);
             }
+            // Neither a quick failure nor an invalid name shows that the store is working.
             Some(Error::Unavailable(_) | Error::BadName { .. }) => {}
             _ => self.state().answers += 1,
         }
     }
 
-    /// Takes the numbers of one request. An ordered sequence needs a write for that, so all requests
-    /// that wait for it share that write.
+    /// Takes the numbers of one request. An ordered sequence must write to the store for each call,
+    /// so all requests that are waiting for it are served with one call.
     fn take(&self, subject: &Subject, first: Take) -> Option<Error> {
         let opened = if first.creates {
             self.creations.open_or_create(&self.sequences, &first.name)

@@ -296,7 +296,8 @@ impl<'a> Session<'a> {
                 Err(Reason::BadRequest.because(why))
             }
             Ok(sequence) => match sequence.status().error {
-                // The last number is stale, and a client could continue from it elsewhere.
+                // The store may have lost writes, so higher numbers may have been issued. Return an
+                // error, or a client could use this number to continue the counter elsewhere.
                 Some(error @ idgen_range::Error::Stopped { .. }) => {
                     Err(self.service.advice(self.caller()?).refusal(&error))
                 }

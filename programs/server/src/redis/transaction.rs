@@ -1,8 +1,9 @@
 //! Makes each `GET` in a transaction consistent with that transaction's own increments.
 //!
 //! Redis runs a transaction atomically, so clients use `INCR k, GET k` to take a number, and
-//! `GET k, INCRBY k 10` to take a block. Here, other clients may take numbers between the two commands,
-//! and a plain `GET` would return one of theirs. So its reply is rewritten after `EXEC` has run.
+//! `GET k, INCRBY k 10` to take a block. Here, other clients may take numbers between the two
+//! commands, and a plain `GET` would return a number that belongs to another client. So its reply
+//! is rewritten after `EXEC` has run.
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -55,8 +56,9 @@ impl<'a> Reads<'a> {
         key.last = Some(run.last());
 
         for LeadingRead { reply, exists } in key.leading.drain(..) {
-            // For a new counter, Redis answers nil too. A cycle wraps around, so a subtraction does
-            // not give its previous number.
+            // Make each earlier `GET` return the number just before this increment. There are two
+            // exceptions. For a new counter, nil is already what Redis would answer. A cycle wraps
+            // around, so a subtraction does not give its previous number.
             let is_new_counter = !exists && run.first == 1;
             if !is_new_counter && !is_cycle {
                 self.corrections.push((reply, run.first.saturating_sub(run.step)));

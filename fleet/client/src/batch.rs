@@ -1,4 +1,4 @@
-//! The ids or numbers of one answer.
+//! Holds the ids or sequence numbers from one server response, until callers have taken them.
 
 use std::vec;
 

@@ -26,11 +26,13 @@ pub(crate) struct Buffer {
     len: usize,
     max_age: Duration,
     sizes: RangeInclusive<usize>,
+    /// The current batch size, which stays within `sizes`.
     size: usize,
     /// When `size` was last adjusted.
     sized_at: Duration,
     /// Values that callers took since `sized_at`.
     used: usize,
+    /// How many values were dropped because of their age.
     expired: u64,
 }
 
@@ -113,6 +115,7 @@ impl Buffer {
         let elapsed = now.saturating_sub(self.sized_at).as_nanos().max(1);
         let per_period = self.used as u128 * period.as_nanos() / elapsed;
 
+        // In one step, the size shrinks by at most half, and grows only as far as `GROWTH` allows.
         self.size = usize::try_from(per_period)
             .unwrap_or(usize::MAX)
             .clamp(self.size / 2, self.size.max(self.used.saturating_mul(GROWTH)))

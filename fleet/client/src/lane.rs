@@ -1,5 +1,5 @@
-//! A lane is a small supply of ids that a busy thread has set aside for itself. The thread takes
-//! ids from its lane without locking and without reading the clock.
+//! Lets a busy thread take ids without locking the shared buffer and without reading the clock. For
+//! that, the thread sets a few ids aside for itself. This private supply is its *lane*.
 //!
 //! Each lane stores a number that it got from its buffer's [`Stamp`]. The lane is valid only while
 //! the stamp still has that number. One comparison thus detects all three kinds of invalid lane:

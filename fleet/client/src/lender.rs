@@ -1,4 +1,6 @@
-//! `Lender`: the replicas of `idgen serve` as a store.
+//! Lets a process generate ids locally without access to the real store. It borrows its node id and
+//! time windows from the replicas of `idgen serve` (the *lender*), over HTTP. `Lender` presents
+//! those replicas to a lease as a store.
 //!
 //! | module | job |
 //! |---|---|
@@ -35,7 +37,7 @@ pub use self::simulation::Simulation;
 use self::token::Token;
 use crate::error::Error;
 
-/// The longest window of a store whose address names none.
+/// The default length of a store's longest window. It is assumed until a lender has answered.
 const USUAL_WINDOW_MILLIS: u64 = 10_000;
 
 /// The replicas of an `idgen serve` that lends node ids, as a [`Store`](idgen_lease::Store). Ids are
@@ -59,7 +61,8 @@ const USUAL_WINDOW_MILLIS: u64 = 10_000;
 pub struct Lender {
     replicas: Arc<Replicas>,
     spare: Arc<Spare>,
-    /// The longest window when a node id was last borrowed. It guards no other memory.
+    /// The store's longest window, as reported when a node id was last borrowed. Relaxed ordering
+    /// is enough, because the value guards no other memory.
     window_millis: Arc<AtomicU64>,
     #[cfg(feature = "sequence")]
     ranges: Arc<sequences::RangeCeiling>,

@@ -38,8 +38,9 @@ pub(crate) struct Refill {
 /// All instants are monotonic time.
 pub(crate) struct State {
     pub(crate) buffer: Buffer,
-    /// The era in which the buffered values were requested. In a later era the process may be a
-    /// restored snapshot, and other copies would have the same values.
+    /// The era in which the buffered values were requested. The era is a number that changes when
+    /// the process may have been restored from a snapshot. Other copies of that snapshot would have
+    /// the same values, so they must then be discarded.
     pub(crate) era: u64,
     /// A pending request to the fetcher for a batch, with the number of values that a caller still
     /// needs. `None` if no caller has asked for a batch since the fetcher began its last attempt.
@@ -109,6 +110,7 @@ impl Refill {
             self.wake_fetcher.notify_one();
         }
 
+        // Keep the largest order. `None` is less than any `Some`.
         state.order = state.order.max(Some(missing));
         state.ordered_at.get_or_insert(now);
         Ok(())
@@ -168,7 +170,8 @@ impl Refill {
 
             let mut state = self.lock();
             match fetched {
-                // The snapshot may contain this answer. The waiting callers order another batch.
+                // The process was restored during the request, so other copies of the snapshot may
+                // have this same batch. Discard it; the waiting callers order another.
                 Ok(_) if state.era != era => {}
                 Ok(batch) => {
                     state.buffer.push(batch, SystemClock.monotonic());

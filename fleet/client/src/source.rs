@@ -52,7 +52,8 @@ impl Source {
     pub(crate) fn capacity_within(&self, time: Duration) -> usize {
         let capacity = || {
             let Scheme { layout, timebase, .. } = self.ids.as_ref()?.scheme;
-            // Beside a node id, random bits add no ids.
+            // If the layout has a node id, only the sequence limits the rate; random bits add
+            // nothing.
             let random_bits = if layout.node_bits() > 0 { 0 } else { layout.payload_bits() };
             let per_tick = 1_u64.checked_shl(layout.sequence_bits() + random_bits)?;
             usize::try_from(per_tick.checked_mul(timebase?.ticks_in(time).max(1))?).ok()

@@ -86,7 +86,9 @@ impl Supply {
             }
 
             let stamp = self.stamp.issue();
-            // A restore may have reset the stamp since these ids left the buffer.
+            // If the process was restored after these ids left the buffer, other copies have them
+            // too, and the stamp that was just issued would make them look valid. So check the era
+            // (which a restore changes) after issuing the stamp.
             fence(Ordering::SeqCst);
             (state.era == idgen_fork::era()).then_some((count, stamp))
         });

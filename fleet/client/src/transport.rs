@@ -198,7 +198,8 @@ fn successful_body(address: &str, answer: Response<Vec<u8>>) -> Result<Vec<u8>, 
         field("message").unwrap_or_else(|| printable(&String::from_utf8_lossy(answer.body())));
     let code = field("code").unwrap_or_default();
 
-    // Our own 404 has a code. A proxy such as Traefik sends one without while its backend is down.
+    // A 404 from `idgen serve` has an error code. A proxy such as Traefik sends a 404 without one
+    // while its backend is down, so treat that as temporary.
     let has_no_backend = status == 404 && code.is_empty();
     if !has_no_backend && !matches!(status, 408 | 429 | 500..) {
         return Err(Error::Refused { server: address.into(), status, code, message }.into());

@@ -12,12 +12,13 @@ use crate::error::{Error, printable};
 pub(super) struct Address {
     /// Each begins with its URL scheme.
     pub(super) replicas: Vec<String>,
+    /// The file of `ssl-ca=`, with the CA certificates to trust.
     pub(super) authority_file: Option<PathBuf>,
     pub(super) token_file: Option<PathBuf>,
 }
 
 impl Address {
-    /// No error quotes the address, because a mistyped one may contain the token.
+    /// Parses an address. Errors do not quote it, because a mistyped address may contain the token.
     pub(super) fn parse(text: &str) -> Result<Self, Error> {
         let (hosts, options) = text.trim().split_once('?').unwrap_or((text.trim(), ""));
         if hosts.contains(['@', '#']) {

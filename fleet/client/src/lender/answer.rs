@@ -34,7 +34,8 @@ pub(super) struct LentWindow {
     pub(super) until: u64,
 }
 
-/// The `layout` of an answer: all that decides which id a tick, a node id and a sequence give.
+/// The `layout` field of an answer: everything that determines the id for a given tick, node id and
+/// sequence number.
 #[derive(Clone, Debug)]
 pub(super) struct Shape {
     bits: u64,
@@ -99,7 +100,8 @@ impl Shape {
         let numbers =
             |shape: &Self| (shape.bits, shape.epoch, shape.tick_nanos, shape.masks, shape.constant);
 
-        // A part can consist of several fields, and its mask does not show their order.
+        // The node id, for example, can consist of several fields, and its mask does not show their
+        // order. So also compare what each single bit means, if both layouts can be parsed.
         let places = |shape: &Self| {
             let layout = shape.fields.parse::<Layout>().ok()?;
             Some((0..layout.width()).map(|bit| layout.unpack(1 << bit)).collect::<Vec<_>>())

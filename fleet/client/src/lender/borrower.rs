@@ -1,5 +1,10 @@
-//! A borrower's side of the protocol in `docs/reference/lending.md`, without sockets, threads or
-//! clocks. It decides which request is due, and which windows are valid.
+//! The borrower's side of the lending protocol in `docs/reference/lending.md`, as a state machine
+//! without sockets, threads or clocks. It decides which request is due, and which windows are
+//! valid.
+//!
+//! A borrower sends each request to one replica. If that fails, it repeats the request, with the
+//! same nonce, at the next replica. A *round* ends when one replica answers or all have failed. The
+//! failure of one replica is a *miss*.
 //!
 //! It implements that page's rules 1, 2, 5 and 6. The generator implements rule 4 with its own clock.
 
@@ -11,7 +16,8 @@ use idgen_core::UnixTime;
 use super::answer::{Answer, LentWindow, Shape};
 use super::replicas::Miss;
 
-/// The pause after a round in which all replicas have failed. It doubles, up to the longest one.
+/// The first pause after a round in which all replicas have failed. It doubles with each further
+/// failed round, up to `LONGEST_PAUSE`.
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
@@ -24,7 +30,8 @@ const OTHER_NONCE: &str =
 /// The least time between an answer and the next request, whatever the answer says.
 const LEAST_AGAIN: Duration = Duration::from_millis(10);
 
-/// A reading of the monotonic clock, and the [era](idgen_core::restore::era) at that time.
+/// A reading of the monotonic clock, and the [era](idgen_core::restore::era) at that time. The era
+/// is a number that changes in a forked child and in a restored snapshot.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Moment {
     pub(super) monotonic: Duration,
@@ -47,7 +54,8 @@ pub(super) enum RoundFailure {
     Unavailable(Vec<Miss>),
     /// All replicas refuse the request.
     Refused(Vec<Miss>),
-    /// The time of the borrower's layout is over. This lasts until an answer comes.
+    /// The fleet has replaced the borrower's layout by vote. Later failures do not clear this
+    /// state; only a successful answer does.
     Replaced(Vec<Miss>),
     /// An answer had this other layout, so the borrower has stopped for good.
     OtherLayout(Shape),
@@ -57,7 +65,7 @@ pub(super) struct Borrower {
     replicas: usize,
     /// The replica that gets the next request.
     replica: usize,
-    /// What all answers must have. Without one, the first answer decides.
+    /// The layout that every answer must have. If it is `None`, the first answer sets it.
     shape: Option<Shape>,
     is_stopped: bool,
     /// The era that `session` belongs to.
@@ -67,7 +75,8 @@ pub(super) struct Borrower {
     failure: Option<RoundFailure>,
 }
 
-/// What a restored or forked copy must drop.
+/// The state that a forked child or a restored snapshot must discard. Otherwise it would use the
+/// same ticket and windows as the original process, and both would generate the same ids.
 #[derive(Default)]
 struct Session {
     ticket: Option<String>,
@@ -148,6 +157,7 @@ impl Borrower {
             }
             Ok(answer) => self.accept(answer, now.monotonic),
             Err(miss) if miss.code == "ticket_refused" && session.ticket.is_some() => {
+                // Ask again at once, without a ticket. The windows of the last answer stay valid.
                 *session = Session { answer: session.answer.take(), ..Session::default() };
             }
             Err(miss) => self.fail(miss, now.monotonic),
@@ -198,8 +208,9 @@ impl Borrower {
         self.session.due.saturating_sub(now.monotonic)
     }
 
-    /// Brings the next request forward, for a clock that is ahead of the store's by `lead`. Such a
-    /// clock reaches the end of a window early. Requests come at most ten times as often.
+    /// Makes the next request due earlier, because this machine's clock is ahead of the store's by
+    /// `lead`, and so reaches the end of each window early. The interval between requests shrinks
+    /// to no less than a tenth.
     pub(super) fn expedite(&mut self, lead: Duration) {
         if let Session { answer: Some((answer, arrival)), nonce: None, due, .. } = &mut self.session
         {
@@ -215,6 +226,7 @@ impl Borrower {
         core::mem::take(&mut self.session).ticket
     }
 
+    /// Discards the session if the process has been forked or restored since the last call.
     fn notice_restore(&mut self, now: Moment) {
         if self.era != now.era {
             self.era = now.era;
@@ -248,6 +260,9 @@ impl Borrower {
         let misses = core::mem::take(&mut session.misses);
         let is_replaced = |miss: &Miss| miss.code == "replaced";
         let is_unreachable = |miss: &Miss| miss.status.is_none() && !miss.is_timeout;
+
+        // The first matching arm wins. One replica that reports a replaced layout is enough,
+        // whereas `Refused` and `Unreachable` need all replicas to agree.
         self.failure = Some(match self.failure.take() {
             _ if misses.iter().any(is_replaced) => {
                 RoundFailure::Replaced(misses.into_iter().filter(is_replaced).collect())

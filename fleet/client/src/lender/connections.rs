@@ -1,4 +1,4 @@
-//! A borrower's connections, and the certificate authorities that they trust.
+//! A borrower's HTTP connections to the replicas, and the CA certificates that they trust.
 //!
 //! After a failed request, the `ssl-ca=` file is read again, because an operator may have changed it.
 
@@ -19,7 +19,7 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) struct Connections {
     first: Arc<Pool>,
     authority_file: Option<PathBuf>,
-    /// What has replaced `first` in this process.
+    /// The pool that has replaced `first` in this process, if any.
     latest: PerProcess<Mutex<Option<Arc<Pool>>>>,
 }
 
@@ -59,7 +59,8 @@ impl Connections {
         let pool = Arc::clone(self.latest().as_ref().unwrap_or(&self.first));
         pool.transport.send_json(route, token, json).or_else(|error| {
             match self.replace(&pool, matches!(error, ureq::Error::Timeout(_))) {
-                // The handshake has failed, so the request was not sent.
+                // The old CA certificates rejected the replica during the TLS handshake, so the
+                // request was never sent. Retry it with the new ones.
                 Some(new) if distrust(&error).is_some() => {
                     new.transport.send_json(route, token, json)
                 }
@@ -68,13 +69,14 @@ impl Connections {
         })
     }
 
-    /// Replaces a pool if the authorities have changed. Also replaces it after a timeout, because
-    /// behind a balancer its idle connections may lead to the same silent replica.
+    /// Replaces a pool if the CA file has changed. Also replaces it after a timeout, because behind
+    /// a load balancer its idle connections may all lead to the same unresponsive replica. Returns
+    /// the new pool, or `None` if the old one stays.
     fn replace(&self, old: &Pool, is_timeout: bool) -> Option<Arc<Pool>> {
         let reread = self.authority_file.as_deref().and_then(|file| read(file).ok());
         let changed = reread.filter(|pem| old.authorities.as_ref() != Some(pem));
 
-        // A file that is half written leaves the old authorities in force.
+        // If the CA file is invalid, perhaps because it is half written, keep the old certificates.
         let new = match changed.and_then(|pem| Pool::new(self.addresses(), Some(pem)).ok()) {
             Some(new) => new,
             None if is_timeout => Pool::new(self.addresses(), old.authorities.clone()).ok()?,

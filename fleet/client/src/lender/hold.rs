@@ -1,8 +1,12 @@
-//! One borrowed node id, as a lease sees it.
+//! Adapts a borrowed node id to the `Hold` trait, through which a lease gets its windows.
 //!
-//! The lender decides when windows come, and the lease decides when it wants them. So a hold gathers
-//! windows, and hands them out on demand. A generator drops its window when it gets one after a gap,
-//! or another node id. The hold therefore keeps those back until they have begun.
+//! The lender decides when windows arrive, and the lease decides when it wants them. So the hold
+//! collects windows, and hands them out on demand.
+//!
+//! A generator drops its current window if it gets one that does not continue it, or that has
+//! another node id. Suppose that it is at tick 90 of the window 0..100, and the lender has sent
+//! 150..250. Handing that out now would waste the ticks 90..100. So the hold keeps such a window
+//! back until it has begun.
 
 use core::fmt;
 use core::time::Duration;
@@ -15,8 +19,9 @@ use idgen_lease::{Ask, Block, ClockOffset, Hold, PerProcess, Realm, StoreError};
 use super::answer::LentWindow;
 use super::loan::Loan;
 
-/// After this time, a running lease's call tries no further replica. So the lease can fetch the ticks
-/// that have been gathered before it waits for the next replica that hangs.
+/// After this time, a call from a running lease tries no further replica, and returns. The lease
+/// can then collect the windows that have already arrived, before it waits for the next replica
+/// that hangs.
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// A shorter wait for the next window is no failure, because a call outlasts it.
@@ -52,10 +57,12 @@ pub(super) struct LentHold {
     first: u64,
     /// The window that the lease got last.
     last: Option<Window>,
-    /// From this tick to the end of `last`, the lease has got all ticks.
+    /// The start of the unbroken run of ticks that the lease has received. It ends where `last`
+    /// ends.
     since: u64,
     longest_window: Duration,
-    /// The era in which the node id was borrowed.
+    /// The era in which the node id was borrowed. The era changes in a forked child and in a
+    /// restored snapshot, which must not use this node id.
     era: u64,
     /// Whether the loan continues with another node id.
     is_reassigned: bool,
@@ -83,8 +90,11 @@ impl LentHold {
         self.loan.as_mut().unwrap_or_else(|| unreachable!("only `drop` takes the loan"))
     }
 
-    /// A tick that the generator's clock has reached. A lease asks from that clock's tick once its
-    /// window has ended, and never for more than its reach.
+    /// Estimates the generator's current tick from its request, as a lower bound.
+    ///
+    /// If the request starts after the last window, that window has ended, and the request starts
+    /// at the current tick. Otherwise, use the fact that a lease never asks for ticks further ahead
+    /// of its clock than the longest window (its reach).
     fn clock_of(&mut self, ask: Ask) -> u64 {
         let reach = Reach::of(Some(self.loan().timebase), self.longest_window);
         let least = reach.shown(ask.from.saturating_add(ask.length));
@@ -126,8 +136,9 @@ impl LentHold {
         Ok(window)
     }
 
-    /// An answer replaces the windows. If it lacks ticks that the generator has got, the lease must
-    /// stop that generator, and begin again with the answer's windows.
+    /// Fails if the latest answer no longer lists ticks that the generator has already received.
+    /// Each answer replaces all earlier windows, so the lease must then stop that generator, and
+    /// start again with the answer's windows.
     fn check_is_listed(&mut self) -> Result<(), StoreError> {
         let node = self.block.first();
         let since = self.since;
@@ -141,6 +152,8 @@ impl LentHold {
         Ok(())
     }
 
+    /// Returns the error that makes the lease acquire a node id again, and marks the loan for
+    /// reuse.
     fn reassigned(&mut self) -> StoreError {
         self.is_reassigned = true;
         StoreError::Reassigned { what: self.block.to_string() }
@@ -183,7 +196,8 @@ impl Hold for LentHold {
         self.block
     }
 
-    /// The protocol has no term, but each holder of a node id begins at a later tick.
+    /// Returns a number that increases with each new holder of the node id. The protocol has no
+    /// such counter, but each holder's first tick is later than that of the one before.
     fn term(&self) -> u64 {
         self.first
     }
@@ -209,12 +223,16 @@ impl Hold for LentHold {
         let is_starting = self.last.is_none();
         let loan = self.loan();
         let lead = loan.store_tick().map_or(0, |store| now.saturating_sub(store));
+
+        // No window can be handed out yet, so ask the lender if a request is due, and try again.
         loan.borrower.expedite(duration(lead, loan.timebase));
         loan.ask(if is_starting { Duration::MAX } else { PATIENCE });
         if let Some(window) = self.hand_out(ask, now)? {
             return Ok(window);
         }
 
+        // There is still no new window. Report a failed request first. Otherwise return the last
+        // window again, if it has not ended or the next one begins shortly.
         self.loan().check()?;
         match self.last {
             Some(last) if now < last.end() => Ok(last),
@@ -224,8 +242,9 @@ impl Hold for LentHold {
     }
 
     fn keep(&mut self) -> Result<(), StoreError> {
-        // A restored copy asks afresh only when its lease wants a window. So a clock that keeps
-        // jumping does not use up the node ids.
+        // After a restore, send no request here, but only when the lease wants a window. A clock
+        // jump counts as a restore, and each fresh request takes a new node id. A clock that keeps
+        // jumping would otherwise use them all up.
         if self.era == restore::era() {
             self.loan().ask(PATIENCE);
             self.check_is_listed()?;
@@ -237,7 +256,8 @@ impl Hold for LentHold {
         (self.longest_window / 10).min(Duration::from_secs(1))
     }
 
-    /// A lender takes no ticks back.
+    /// Releases the node id. `_reached` is ignored, because a lender does not take unused ticks
+    /// back.
     fn release(mut self: Box<Self>, _reached: u64) -> Result<(), StoreError> {
         let loan = self.loan();
         let released = match loan.release() {

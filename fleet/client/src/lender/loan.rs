@@ -65,7 +65,8 @@ impl Loan {
 
             self.borrower.receive(self.moment(), outcome);
             if let Some(RoundFailure::OtherLayout(_)) = self.borrower.failure() {
-                // The lender never lowers a mark, so a generator may use up what it has got.
+                // Release the ticket. A generator may still use up the window that it has, because
+                // the lender never grants those ticks again.
                 self.release();
             }
 
@@ -84,8 +85,8 @@ impl Loan {
         })
     }
 
-    /// Whether the last answer lists all these ticks of a node id that the store's clock has not
-    /// passed.
+    /// Returns whether the last answer's windows cover the ticks `from..until` of this node id.
+    /// Ticks that the store's clock has already passed need not be covered.
     pub(super) fn lists(&mut self, node: u64, from: u64, until: u64) -> bool {
         let from = from.max(self.store_tick().unwrap_or(0));
         let own = self.borrower.windows(self.moment()).iter().filter(|window| window.node == node);

@@ -1,4 +1,4 @@
-//! A lender as a store of node ids.
+//! Implements `Store` for `Lender`, so that a lease can acquire its node id from a lender.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -13,11 +13,11 @@ use super::borrower::RoundFailure;
 use super::hold::LentHold;
 use super::loan::Loan;
 
-/// A new store, or one that may have lost writes, grants nothing for a window and 2 s. A start
-/// therefore waits for a window plus this margin.
+/// A new store, or one that may have lost writes, grants nothing for the length of a window plus 2
+/// s. A starting borrower therefore waits for one window plus this margin before it gives up.
 const START_MARGIN: Duration = Duration::from_secs(5);
 
-/// How long a start waits for a lender that is busy with other starts.
+/// How long a starting borrower keeps trying if the lender is busy with other starting borrowers.
 const BUSY_START: Duration = Duration::from_secs(60);
 
 impl Store for Lender {
@@ -82,7 +82,8 @@ impl Store for Lender {
 }
 
 impl Lender {
-    /// Asks until the loan has a window that has not ended. Returns it with the era before it.
+    /// Sends requests until the loan has a window that has not ended. Returns that window, and the
+    /// era that was read just before it, so that the hold can detect a later fork or restore.
     fn first_window(
         &self,
         loan: &mut Loan,
@@ -107,7 +108,9 @@ impl Lender {
             if loan.borrower.is_lender_busy() {
                 least_patience = least_patience.max(BUSY_START);
             }
-            // The store's own wait may have begun after ours, at the end of an outage.
+            // A replica says that the store grants nothing for about a window. That wait may have
+            // begun after ours, such as at the end of an outage. So extend the deadline from now,
+            // but only once.
             if !knows_wait && let Some(window) = loan.borrower.awaited_window() {
                 least_patience =
                     least_patience.max(clock.monotonic() - began + window + START_MARGIN);

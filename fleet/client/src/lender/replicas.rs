@@ -19,7 +19,8 @@ pub(crate) struct Replicas {
     pub(crate) place: String,
     connections: Connections,
     token: Token,
-    /// The index of the replica that answered last. It guards no other memory.
+    /// The index of the replica that answered last. Relaxed ordering is enough, because the value
+    /// guards no other memory.
     preferred: AtomicUsize,
     #[cfg(feature = "simulation")]
     simulation: Option<std::sync::Arc<dyn super::simulation::Simulation>>,
@@ -78,8 +79,8 @@ impl Replicas {
         &SystemClock
     }
 
-    /// A new nonce. Its time tells the copies of a cloned machine apart, whose random bits can be
-    /// equal.
+    /// Returns a new nonce. It includes the time, because the clones of a virtual machine can
+    /// produce the same random bits.
     pub(super) fn nonce(&self) -> String {
         #[cfg(feature = "simulation")]
         if let Some(simulation) = &self.simulation {

@@ -167,7 +167,7 @@ impl RangeCeiling {
     }
 }
 
-/// A count that a [`Ceiling`] can double.
+/// Converts a count to a `usize` that a [`Ceiling`] can double without overflow.
 fn narrowed(count: u64) -> usize {
     usize::try_from(count).unwrap_or(usize::MAX).min(usize::MAX / 2)
 }

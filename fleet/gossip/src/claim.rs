@@ -1,4 +1,6 @@
 //! A *claim*: a member's statement that it holds, or has held, a block of node ids.
+//!
+//! Members exchange their claims and compare them, to find two processes that use the same node id.
 
 use core::ops::Range;
 
@@ -14,7 +16,7 @@ const MAX_TEXT: usize = 256;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Claim {
-    /// Tells the claims of one member apart. A later claim has a higher number.
+    /// Identifies the claim among those of its member. A later claim has a higher number.
     pub(crate) serial: u64,
     pub(crate) namespace: String,
     /// Layout, tick and epoch, for display.
@@ -28,11 +30,13 @@ pub(crate) struct Claim {
     pub(crate) since: i64,
     /// The ticks from the start of the first window to the end of the last. Empty before the first.
     pub(crate) ticks: Range<u64>,
-    /// The member will not give back the ticks before this one. It may give back the later ones,
-    /// and the store can then grant them to the next holder without any fault.
+    /// The ticks before this one are final: the member will not return them to the store. It may
+    /// return later ones when it releases the block, and the store can then rightly grant them to
+    /// the next holder. So only an overlap before this tick proves a conflict.
     pub(crate) settled: u64,
     pub(crate) state: State,
-    /// The member and the serial number of the older claim, if this claim gave way to one.
+    /// If this member gave up the block because an older claim has it too: that claim's member id
+    /// and serial number.
     pub(crate) yielded_to: Option<(u64, u64)>,
     /// Ids per second in the namespace, if the member measures them.
     pub(crate) rate: Option<u64>,
@@ -90,14 +94,19 @@ impl Claim {
         overlap(self.nodes, other.nodes) && self.shares_space(other)
     }
 
-    /// Whether this claim was granted a tick that `other` has kept. One store never does that.
+    /// Returns whether this claim was granted a tick that `other` has for good (see `settled`). A
+    /// single store never grants a tick of a node id twice, so for claims that share a node id,
+    /// this proves a conflict.
     pub(crate) fn shares_ticks(&self, other: &Self) -> bool {
         self.ticks.start.max(other.ticks.start) < self.ticks.end.min(other.settled)
     }
 }
 
-/// The name of a namespace before its votes, if the name shows it. A vote on the window or the range
-/// changes the namespace, but not the ids.
+/// Returns a namespace's original name, without the suffix that a fleet's vote adds.
+///
+/// A vote on the window or the node id range renames the namespace, but the ids stay the same, so
+/// claims under both names can conflict. A long name may have been truncated to make room for the
+/// suffix. It is returned unchanged, because the original is then unknown.
 pub(crate) fn first_name(namespace: &str) -> &str {
     let stem = Configuration::stem(namespace);
     if stem.len() < Configuration::LONGEST_STEM { stem } else { namespace }

@@ -1,5 +1,6 @@
-//! Compares clocks. A visit measures a member's clock as NTP does: the member read it at some
-//! moment between the question and the answer. All numbers are microseconds.
+//! Measures the clock skew between members, as NTP does. We send a member a question, and its
+//! answer has its wall time. It read that time at some moment during the round trip, so the error
+//! is at most half the round trip. All numbers are microseconds.
 
 use core::time::Duration;
 
@@ -26,8 +27,10 @@ pub(crate) struct Offset {
 /// A measurement of another member's clock.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sample {
-    /// Its wall time minus our monotonic time. So a step of our wall time needs no new sample.
+    /// The member's wall time minus our monotonic time. Using our monotonic time keeps the sample
+    /// valid if our own wall clock is stepped.
     lead: Offset,
+    /// Our monotonic time when the answer arrived.
     taken: u64,
 }
 
@@ -72,6 +75,7 @@ impl Sample {
         Offset { value: lead.value - own, ..lead }
     }
 
+    /// Returns the measurement with its uncertainty increased by the possible drift until `now`.
     fn aged(self, now: u64) -> Offset {
         let drift = i128::from(now.saturating_sub(self.taken)) / DRIFT;
         Offset { uncertainty: self.lead.uncertainty + drift, ..self.lead }

@@ -109,8 +109,9 @@ impl Span {
 
 /// The ticks that both claims have, or can still get.
 ///
-/// Only a claim that has ended limits the span. The last known window of the other claim does not:
-/// that member may have got another since, for ticks that a fast clock has used already.
+/// Only a claim that has ended limits the span. The last known window of an open claim does not:
+/// its member may have received another window since, for ticks that a member with a fast clock has
+/// already used.
 fn shared_ticks(ours: &Claim, theirs: &Claim) -> Option<Range<u64>> {
     let ended =
         [ours, theirs].into_iter().filter(|claim| claim.has_ended()).map(|claim| claim.ticks.end);

@@ -1,7 +1,11 @@
 //! This process's own claims, and their conflicts with the claims of other members.
 //!
-//! **Invariant:** a claim gives way only to an answer that is newer than the claim. An older report
-//! may be from the previous holder in the same store, which has crashed or left since.
+//! A claim states that a member holds a block of node ids. If two members hold the same node id,
+//! the newer claim *gives way* (yields): it ends, and its lease loses the block.
+//!
+//! **Invariant:** a claim gives way only to the answer to a question that we sent after taking the
+//! block. An older report may come from the block's previous holder in the same store, which has
+//! crashed or left since. That is a normal handover, and not a conflict.
 //!
 //! **Invariant:** a claim that has ended gets no further window, so its ticks contain all its ids.
 
@@ -21,14 +25,16 @@ use crate::message::Identity;
 /// same node id on the other side of a partition.
 const MAX_ENDED: usize = 8;
 
-/// The same for claims that never had a window. The others only need to learn that they have ended.
+/// How many ended claims that never had a window are still announced. They generated no ids, so the
+/// other members only need to learn that they have ended.
 const MAX_UNUSED: usize = 2;
 
 /// The most conflicts that a member remembers.
 const MAX_CONFLICTS: usize = 256;
 
-/// Ticks count as settled this long after they have passed, in nanoseconds. The next holder in the
-/// same store can begin that much earlier, if its clock is behind.
+/// Ticks count as settled (see `Claim::settled`) this long after they have passed, in nanoseconds.
+/// If the next holder in the same store has a clock that is behind, it can rightly begin that much
+/// in the past.
 const SETTLING: i128 = 1_000_000_000;
 
 pub(crate) struct Ledger {
@@ -51,6 +57,7 @@ pub(crate) struct News {
     pub(crate) is_collision: bool,
 }
 
+/// One of this process's claims, with the state that is not sent to other members.
 struct Own {
     claim: Claim,
     realm: Realm,
@@ -61,9 +68,11 @@ struct Own {
     /// If the store took the block from a live holder: the end of that holder's ticks, and the
     /// monotonic time until which it may still announce the block.
     inherited: Option<(u64, Duration)>,
-    /// Whether the lease has let go of the block. A claim that gives way ends before that.
+    /// Whether the lease has released the block. A claim that gives way ends earlier, while the
+    /// lease still has the block.
     is_closed: bool,
-    /// After the claim has given way: the older member, and the tick at which its claim has ended.
+    /// Set once the claim has given way: the older member's address, and the tick at which that
+    /// member's claim ended, or `None` while it lasts. We must not take the block again until then.
     barred_by: Option<(SocketAddr, Option<u64>)>,
 }
 
@@ -87,7 +96,8 @@ impl Ledger {
 
     /// Begins a claim, and returns its serial number.
     pub(crate) fn begin(&mut self, realm: Realm, block: Block, is_reserve: bool, now: Now) -> u64 {
-        // Claims without a window are counted apart, so that failed starts push out no evidence.
+        // Drop the oldest closed claims. Those that never had a window have their own limit, so
+        // that a series of failed starts cannot evict the claims that generated ids.
         for is_unused in [false, true] {
             let past = self.claims.values().rev().filter(|own| {
                 own.is_closed && own.bar(now).is_none() && own.claim.ticks.is_empty() == is_unused
@@ -125,8 +135,10 @@ impl Ledger {
         self.claims.entry(serial).and_modify(|own| own.confirmed = until);
     }
 
-    /// Records that the claim replaces a live holder in the same store. Until `until`, the claim is
-    /// announced as unconfirmed, and gives way only to a member with ticks from `begins` on.
+    /// Records that the store took this block from a holder that is still running. That holder may
+    /// keep announcing the block until the monotonic time `until`, which is not a conflict. So
+    /// until then, our claim is announced as unconfirmed, and gives way only to a member that has
+    /// ticks from `begins` on.
     pub(crate) fn inherit(&mut self, serial: u64, begins: u64, until: Duration) {
         self.claims.entry(serial).and_modify(|own| own.inherited = Some((begins, until)));
     }
@@ -178,8 +190,11 @@ impl Ledger {
         self.conflicts.values().map(|record| record.conflict.clone()).collect()
     }
 
-    /// Compares another member's claim with ours. `asked` is the time of our question, if the claim
-    /// came in the answer. Returns whether we have to ask that member, to be sure.
+    /// Compares another member's claim with ours, gives way if necessary, and records any conflict.
+    ///
+    /// If the claim came in an answer, `asked` is the monotonic time at which we sent the question.
+    /// Returns `true` if both members seem to hold a node id, but the report may be out of date.
+    /// The caller must then ask that member directly.
     pub(crate) fn review(
         &mut self,
         member: Identity,
@@ -191,6 +206,9 @@ impl Ledger {
         let mut duplicates = Vec::new();
         for own in self.claims.values_mut().filter(|own| own.claim.shares_nodes(theirs)) {
             let ours = own.announced(now);
+
+            // After a takeover, the previous holder's ticks end where ours begin. A claim with
+            // later ticks therefore belongs to some other holder.
             let is_rival = own.heir_from(now).is_some_and(|begins| theirs.ticks.end > begins);
             let both_hold = (ours.is_held() || is_rival && !ours.has_ended()) && theirs.is_held();
             let is_proven = both_hold && asked.is_some_and(|asked| asked > own.taken);
@@ -203,6 +221,8 @@ impl Ledger {
                 own.barred_by = Some((member.address, None));
                 self.has_changed = true;
             }
+
+            // The claim that we gave way to has ended, so the block is usable after its last tick.
             if ours.yielded_to == Some((member.id, theirs.serial)) && theirs.has_ended() {
                 own.barred_by = Some((member.address, Some(theirs.ticks.end)));
             }
@@ -276,19 +296,24 @@ impl Own {
         }
     }
 
+    /// Returns the tick at which the previous holder's ticks end, for as long as that holder may
+    /// still announce the block. See `Ledger::inherit`.
     fn heir_from(&self, now: Now) -> Option<u64> {
         self.inherited.filter(|&(_, until)| now.monotonic < until).map(|(begins, _)| begins)
     }
 
-    /// The older member, until it has announced the end of its claim and our clock has passed that.
+    /// Returns the member that this claim gave way to, while we must not take the block again. That
+    /// lasts until the member has announced the end of its claim, and our clock has reached that
+    /// tick.
     fn bar(&self, now: Now) -> Option<SocketAddr> {
         let (member, end) = self.barred_by?;
         (end.is_none() || self.realm.tick_at(now.wall) < end).then_some(member)
     }
 }
 
-/// The lower value is the older claim. Both members compute the same order, whatever their clocks
-/// show. A claim without a window is younger than every claim with one.
+/// Returns a sort key in which the older claim is less. A claim with a window is older than any
+/// claim without one; then the start time decides, and then the member id. Both members use the
+/// announced values, so they agree on the order even if their clocks differ.
 fn seniority(claim: &Claim, member: u64) -> (bool, i64, u64) {
     (claim.ticks.is_empty(), claim.since, member)
 }

@@ -21,7 +21,7 @@ pub(crate) struct Identity {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Message {
-    /// A message of foca.
+    /// A packet of the SWIM membership protocol, for the `foca` crate.
     Swim(Vec<u8>),
     Report(Report),
 }
@@ -40,9 +40,10 @@ pub(crate) struct Report {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Purpose {
-    /// Begins a visit. `sent` is the sender's monotonic time, in microseconds.
+    /// Asks the receiver for its report; this exchange is a *visit*. `sent` is the sender's
+    /// monotonic time, in microseconds.
     Question { sent: u64 },
-    /// Further claims of a question.
+    /// The remaining claims of a question that did not fit into one datagram. It gets no answer.
     Rest,
     /// Repeats the asker's id and `sent`, which proves that the report is newer than the question.
     /// `wall` is the time of the member's clock, in Unix microseconds.

@@ -60,7 +60,8 @@ impl Peers {
         Some(peer)
     }
 
-    /// Marks the earlier members at this member's address as gone.
+    /// Marks all other members with this member's address as gone. A restarted process is a new
+    /// member, and only one process can listen at an address.
     pub(crate) fn succeed(&mut self, member: Identity) {
         for peer in self.all.values_mut().filter(|peer| peer.identity.address == member.address) {
             peer.is_gone |= peer.identity.id != member.id;
@@ -90,7 +91,8 @@ impl Peers {
         claims.map(|(peer, _)| peer.identity.id).collect()
     }
 
-    /// The claims of third members that seem to conflict with those of `member`, each only once.
+    /// Returns reports to forward to `member`: the claims of other members that seem to conflict
+    /// with its own. Each claim is forwarded once, and once more after it has ended.
     ///
     /// So two members learn of their conflict as soon as any member has heard from both, even if
     /// one of the two has stopped since.

@@ -81,7 +81,8 @@ impl Running {
         let mut protocol = self.protocol.lock().unwrap_or_else(PoisonError::into_inner);
         let result = action(&mut protocol, Now::read());
 
-        // Sending under the lock keeps the counters in order. UDP does not wait for the receiver.
+        // Send under the lock, so that datagrams leave in the order of their replay counters. This
+        // is quick, because UDP does not wait for the receiver.
         for (address, datagram) in protocol.outbox.drain(..) {
             // A datagram that cannot be sent is as good as lost, and the protocol repeats itself.
             let _ = self.socket.send_to(&datagram, address);

@@ -1,5 +1,9 @@
 //! Wraps a store, so that the fleet sees every node id and window that the store grants.
 //!
+//! The wrapper announces each block of node ids as a *claim*, which it records in the member's
+//! ledger. It prefers blocks that no other member announces. If an older member turns out to hold
+//! the same block, the claim *gives way*, and the lease loses the block.
+//!
 //! **Invariant:** a window is in the ledger before the generator gets it, and a claim ends before
 //! the store frees its block.
 
@@ -28,8 +32,9 @@ const POLL: Duration = Duration::from_millis(20);
 /// apart. If it does not answer, it has crashed or is cut off, and the lease goes ahead.
 const QUESTIONS: (u32, Duration) = (10, Duration::from_millis(100));
 
-/// How often a lease that accepts any node id chooses one. After each choice it waits for objections:
-/// a member may have chosen the same one just now, or know a holder that is down.
+/// The most times that a lease that accepts any node id chooses one. After each choice it waits for
+/// objections: another member may have just chosen the same one, or may know of a holder that is
+/// down.
 const CHOICES: u32 = 4;
 
 /// The pause after a search that found nothing. The keeper thread would repeat it at once.
@@ -41,8 +46,8 @@ const MAX_TRIES: usize = 1_024;
 /// The time that a keeper thread may be late for its next call.
 const SLACK: Duration = Duration::from_secs(2);
 
-/// The longest pause between two calls of a busy lease. It learns only in a call that its claim has
-/// given way, and may repeat the other member's ids until then.
+/// The longest pause between two calls from a busy lease to its store. A lease learns only during
+/// such a call that its claim has given way, and may duplicate the other member's ids until then.
 const KEEP_PERIOD: Duration = Duration::from_millis(100);
 
 /// Keeps a process in its fleet.
@@ -51,6 +56,7 @@ pub(crate) trait Membership: Send + Sync {
     fn here(&self) -> io::Result<&Arc<Running>>;
 }
 
+/// A store whose grants are announced to the fleet.
 pub(crate) struct Witnessed {
     store: Arc<dyn Store>,
     membership: Arc<dyn Membership>,
@@ -58,8 +64,9 @@ pub(crate) struct Witnessed {
     reserve_of: Option<Realm>,
 }
 
+/// A hold on a block, together with the claim that announces it.
 struct WitnessedHold {
-    // The fields are dropped in this order.
+    // The fields are dropped in this order, so the claim ends before the store frees the block.
     ticket: Ticket,
     hold: Box<dyn Hold>,
 }
@@ -83,7 +90,11 @@ impl Witnessed {
         Claim::new(0, &self.owner(realm), block, 0)
     }
 
-    /// The realm that a claim names. If a vote has cut the namespace's name, that is the whole name.
+    /// Returns the realm (namespace and scheme) under which a block is announced.
+    ///
+    /// A reserve's block is announced under the realm that the reserve belongs to. If a vote has
+    /// truncated the namespace's name, the original name is used, so that members can still
+    /// recognise that their claims are about the same ids.
     fn owner(&self, realm: &Realm) -> Realm {
         let realm = self.reserve_of.unwrap_or(*realm);
         let name = realm.namespace();
@@ -100,8 +111,11 @@ impl Witnessed {
         }
     }
 
-    /// Takes the store's own choice, or the next free block that no member announces. If there is
-    /// none, returns the store's choice after all: its announcer may have crashed.
+    /// Takes the block that the store chooses. If another member announces that block, takes the
+    /// next free one that no member announces. If there is none, falls back on the store's choice,
+    /// because the member that announced it may have crashed.
+    ///
+    /// `is_again` is true if an earlier choice was contested.
     fn take_unannounced(
         &self,
         running: &Running,
@@ -126,8 +140,9 @@ impl Witnessed {
         let held = self.store.nodes(realm)?.into_iter().filter_map(|node| node.holder);
         taken.extend(held.map(|block| (block.first(), block.last())));
 
-        // The store may grant only a range, so begin within it. But members with copies of one folder
-        // all find the same next block, so the next search begins anywhere.
+        // The store may grant only a range of node ids, so begin the first search at its own
+        // choice. Members with copies of the same state folder would all find the same next block,
+        // so a repeated search begins at a random node id.
         let from =
             if is_again { running.with(|protocol, _| protocol.random()) } else { start.first() };
         let is_free = |block: &Block| {
@@ -226,6 +241,7 @@ impl Witnessed {
         Ok(())
     }
 
+    /// Fails if we have given up this block to an older member that may still be using it.
     fn check_not_barred(
         &self,
         running: &Running,
@@ -268,7 +284,8 @@ impl Store for Witnessed {
         let hold = match wanted {
             Wanted::Any { bits } => self.take_any(running, realm, bits, &others)?,
             Wanted::This(block) => {
-                // A stopped lease tries again many times a second, so leave the store alone.
+                // Check before calling the store. A lease that has lost its fixed node id retries
+                // many times per second, and each try would otherwise reach the store.
                 self.check_not_barred(running, realm, block)?;
                 self.claim(running, realm, self.store.acquire(realm, wanted, &others)?)?
             }
@@ -328,7 +345,8 @@ impl WitnessedHold {
 
         let began = SystemClock.monotonic();
         let result = call(&mut *self.hold);
-        // A store keeps the block for three periods of rest.
+        // After a successful call, a store keeps the block for three of the hold's rest periods.
+        // Count on only half of that, plus the slack.
         let until = began + self.hold.rest_period().unwrap_or_default() * 3 / 2 + SLACK;
         let granted = result.as_ref().ok().and_then(window);
 

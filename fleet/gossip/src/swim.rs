@@ -1,4 +1,5 @@
-//! Runs foca, which finds the members and notices their failures by the protocol SWIM.
+//! Wraps the `foca` crate, which discovers members and detects their failures with the SWIM
+//! protocol.
 
 use core::num::{NonZeroU32, NonZeroUsize};
 use core::time::Duration;
@@ -17,8 +18,10 @@ const TUNED_FOR: NonZeroU32 = NonZeroU32::new(100).unwrap();
 /// Leaves room for the variant and the length of [`Message::Swim`](crate::message::Message::Swim).
 const MAX_PACKET: NonZeroUsize = NonZeroUsize::new(MAX_BODY - 3).unwrap();
 
-/// foca's errors are about single messages and timers, and it repeats what failed. So only those
-/// about a malformed message are passed on.
+/// The SWIM state of one member, with its timers.
+///
+/// Most errors from foca are ignored: they concern a single message or timer, and foca retries by
+/// itself. Only a malformed message is reported to the caller.
 pub(crate) struct Swim {
     foca: Foca<Identity, PostcardCodec, StdRng, NoCustomBroadcast>,
     runtime: AccumulatingRuntime<Identity>,
@@ -28,7 +31,9 @@ pub(crate) struct Swim {
 }
 
 impl foca::Identity for Identity {
-    /// Not the socket address: a restarted process could not outbid its predecessor's generation.
+    /// The member's random id, and not its socket address. Of two members with the same `Addr`,
+    /// foca keeps the one with the higher generation. A restarted process begins at generation 0,
+    /// so it could never replace its predecessor at the same socket address.
     type Addr = u64;
 
     fn renew(&self) -> Option<Self> {

@@ -1,4 +1,5 @@
-//! One member's part in the protocol, without sockets, threads or clocks.
+//! The gossip protocol of one member, as a state machine without sockets, threads or clocks.
+//! Members exchange *reports*, which list their claims: the node ids that they hold or have held.
 //!
 //! A *visit* is a question and its answer, each with the sender's report. A member visits all others
 //! in a *round*, in random order. It visits a member out of turn if that member is new, if the two
@@ -74,6 +75,7 @@ pub(crate) struct Protocol {
 #[derive(Default)]
 struct Times {
     started: Duration,
+    /// When a member last came up.
     last_arrival: Duration,
     next_visit: Duration,
     next_burst: Duration,
@@ -188,6 +190,7 @@ impl Protocol {
         self.follow_swim(now);
     }
 
+    /// Handles another member's report: stores its claims, checks them against ours, and replies.
     fn read(&mut self, report: &Report, now: Now) {
         let Report { purpose, member, version, .. } = *report;
         let answer = match purpose {
@@ -198,6 +201,7 @@ impl Protocol {
         };
         let Some(peer) = self.peers.entry(member, now.monotonic) else { return };
 
+        // Compare each claim with ours, unless we already have a newer version of it.
         let mut must_ask = false;
         for claim in &report.claims {
             if peer.learn(claim, version) {
@@ -206,6 +210,8 @@ impl Protocol {
         }
         must_ask &= peer.asked.is_none_or(|asked| now.monotonic >= asked + ASK_AGAIN);
 
+        // Update what we know about the member. A relayed report did not come from the member
+        // itself.
         if purpose != Purpose::Relayed {
             peer.reported = Some(now.monotonic);
             peer.rate = report.rate;
@@ -228,6 +234,8 @@ impl Protocol {
             self.peers.succeed(member);
         }
 
+        // The member has contacted us itself, so it is running. Tell SWIM, and forward any claims
+        // of other members that conflict with its own.
         if !matches!(purpose, Purpose::Relayed | Purpose::Farewell) {
             if !was_up {
                 self.swim.meet(member);
@@ -241,6 +249,8 @@ impl Protocol {
         }
     }
 
+    /// Sends the packets that SWIM has queued, and applies its news about members that are up or
+    /// down.
     fn follow_swim(&mut self, now: Now) {
         while let Some((member, packet)) = self.swim.next_packet() {
             self.send(member.address, &Message::Swim(packet).encode());
@@ -284,7 +294,7 @@ impl Protocol {
         self.times.next_seeding =
             now.monotonic + if is_alone { SEED_PERIODS.0 } else { SEED_PERIODS.1 };
 
-        // A name can stand for all members, so one burst is the limit.
+        // One DNS name can resolve to every member, so ask at most one burst of random seeds.
         self.seeds.shuffle(&mut self.random);
         let missing = self.seeds.iter().copied().filter(|&seed| !self.peers.is_up_at(seed));
         for seed in missing.take(BURST.0).collect::<Vec<_>>() {

@@ -1,5 +1,6 @@
-//! The table of notations beyond the text forms of `idgen-core`, such as those of ObjectIds and
-//! short UUIDs. The decoders of this crate read it, and so do `convert`, `range` and `verify`.
+//! Reads and writes ids in notations that `idgen-core` has no text form for, such as those of
+//! ObjectIds and short UUIDs. This crate's decoders use these codecs, and so do `idgen convert`,
+//! `range` and `verify`.
 
 use std::time::Duration;
 
@@ -259,7 +260,7 @@ impl Codec {
         self.padding + self.bits.saturating_sub(128)
     }
 
-    /// Whether the text has no leading zeros.
+    /// Returns whether this is the codec of Instagram's shortcodes, which omit leading zeros.
     fn is_short(&self) -> bool {
         self.length == SHORTCODE.length && self.padding == 0
     }

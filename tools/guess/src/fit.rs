@@ -1,8 +1,9 @@
 //! Finds the epoch, the tick and the shift of a system from ids whose times are known.
 //!
-//! Each pair of a tick and a shift implies an epoch for each id: the id's time, minus its ticks. The
-//! right pair implies the same epoch for all ids. If several pairs do, as they always do for a single
-//! id, then common layouts and round epochs count as more probable.
+//! The *shift* is the number of bits below the timestamp. Each pair of a tick length and a shift
+//! implies an epoch for each id: the id's known time, minus the time that its ticks add up to. The
+//! right pair implies the same epoch for all ids. If several pairs do, as they always do for a
+//! single id, then common layouts and round epochs count as more probable.
 
 use std::time::Duration;
 
@@ -89,7 +90,8 @@ pub struct Fit {
 /// ```
 #[must_use]
 pub fn fit(ids: &[Dated<'_>], now: UnixTime) -> Vec<Fit> {
-    // A time such as 12:00:00 may come from a column with fractions, so the finest one counts.
+    // Use the finest precision of any time. A time such as 12:00:00 looks coarse, but may come from
+    // a column that has fractions of a second.
     let Some(precision) = ids.iter().map(|id| id.precision).min() else { return Vec::new() };
     let precision = i128::try_from(precision.as_nanos()).unwrap_or(DAY).min(DAY);
     let times = Times { precision, is_local: ids.iter().any(|id| id.is_local) };
@@ -111,7 +113,8 @@ pub fn fit(ids: &[Dated<'_>], now: UnixTime) -> Vec<Fit> {
         Some((word, id.time.as_nanos()))
     };
     let pairs: Vec<_> = ids.iter().filter_map(number).collect();
-    // Some systems put the node id above the time. A single id would fit too many such layouts.
+    // Some systems put the node id above the time, so try skipping up to 17 top bits. Do that only
+    // with at least three ids, because fewer would fit too many such layouts.
     let tops = 0..if pairs.len() > 2 { 18 } else { 1 };
     tops.map(|top| times.unknown(&pairs, top)).find(|fits| !fits.is_empty()).unwrap_or_default()
 }
@@ -127,6 +130,7 @@ struct Times {
 struct Line {
     tick: u64,
     shift: u32,
+    /// How plausible this tick length, shift and age of the system are, relative to other pairs.
     weight: f64,
     epoch: i128,
     /// How far the epochs of single ids are from `epoch`.
@@ -225,8 +229,9 @@ impl Times {
             });
         }
 
-        // Times that are far apart confirm the rate at which the ids grow. Otherwise leave room for
-        // a tick that is not in the list.
+        // Normalise the weights to probabilities. Times that are far apart confirm the rate at
+        // which the ids grow. Otherwise leave some probability for a tick length that is not in
+        // `TICKS`.
         let is_confirmed = span > 100 * self.tolerance(0).max(best);
         let sum: f64 = fits.iter().map(|fit| fit.probability).sum();
         let total = sum * 1.01 + if is_confirmed { 0.0 } else { 0.03 };

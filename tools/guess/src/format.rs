@@ -74,6 +74,8 @@ impl Format {
         }
     }
 
+    /// Creates a format with default habits. The builder methods below each set the field of the
+    /// same or a similar name; `Habits` explains them.
     const fn named(name: Name) -> Self {
         let since = UnixTime::EPOCH;
         let habits = Habits {

@@ -21,12 +21,13 @@ use crate::verdict::{Certainty, LIKELY, Verdict};
 /// does not apply if the id is written in the guessed scheme's own text form.
 const NEGLIGIBLE: f64 = 1e-6;
 
-/// The share of a format's probability that goes to an unknown system, if only the epoch would tell
-/// that system's ids from the format's own. It keeps such a guess at 80 % or less, which is
-/// "uncertain".
+/// An unknown system may copy a format's layout with another epoch, and its ids would look the
+/// same. This share of such a format's probability is set aside for that case. It keeps the guess
+/// at 80 % or less, which is reported as "uncertain".
 const COPY_SHARE: f64 = 0.2;
 
-/// [`Guesser::rank_each_for_time`] skips the origins of a set that are less probable than this.
+/// [`Guesser::rank_each_for_time`] skips the origins that are less probable than this. An origin is
+/// a format and spelling that all ids of the set may share; see the `set` module.
 const MINOR: f64 = 1e-3;
 
 /// If the skipped origins add up to this probability, all formats are tried anyway.

@@ -16,7 +16,8 @@ const DAY_NANOS: i128 = 24 * 60 * MINUTE_NANOS;
 /// A new system generates few ids. The model lets their number grow for this long.
 const GROWTH_NANOS: i128 = 60 * DAY_NANOS;
 
-/// Up to this age, an id of a scheme that idgen generates is always named: see [`Habits::is_ours`].
+/// If an id would be at most this old in a scheme that idgen generates, that scheme is always
+/// reported as a possibility: see [`Habits::is_ours`].
 const RECENT_NANOS: i128 = 90 * DAY_NANOS;
 
 /// How far another machine's clock may be ahead of this machine's clock.
@@ -49,6 +50,7 @@ const YEAR_MILLIS: u64 = 31_557_600_000;
 pub(crate) const OWN_EPOCH: Usual =
     &[(0, 6 * YEAR_MILLIS, 0.42), (0, 17 * YEAR_MILLIS, 0.42), (0, 1 << 31, 0.08)];
 
+/// What is typical of a format's ids in practice.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Habits {
     /// How common the format is, on a scale where random UUIDs are 100.

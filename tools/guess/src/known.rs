@@ -119,8 +119,8 @@ static SCHEMES: &[Format] = &[
         .ours()
         .copied()
         .spelled(&[(Spelling::Base64, 0.6), (Spelling::WithUser, 3.0)]),
-    // It has the clock of `snowflake`, and its shard fits any low bits. With this weight, it takes
-    // several ids to put it before another system.
+    // This scheme has the same timestamp as `snowflake`, and any low bits are a valid shard. With
+    // this low weight, it takes several ids to rank it above another system.
     ours::<Sharded>().weight(0.01),
     scheme::<UuidV1>(10.0).since(1990).spelled(&[
         (Spelling::Swapped(Swap::Mysql, Form::Hex), 3.0),
@@ -145,8 +145,8 @@ static SCHEMES: &[Format] = &[
         "the PyPI package uuid7 0.1.0, uuid_extensions/uuid7.py",
     ),
     scheme::<UuidV8>(1.0),
-    // One UUIDv4 in a few thousand ends in such a time by chance. With this weight it stays a
-    // UUIDv4, unless further ids agree.
+    // One UUIDv4 in a few thousand ends in a plausible .NET time by chance. With this low weight,
+    // such an id is still reported as a UUIDv4, unless further ids agree.
     Format::of(ENTITY_FRAMEWORK).weight(0.01).since(2016).described(
         "a sequential GUID from Entity Framework Core; its time is when the generator started",
         "github.com/dotnet/efcore, SequentialGuidValueGenerator",

@@ -1,4 +1,5 @@
-//! Judges an id alone, without the other ids of its set.
+//! Computes the probability of each format for a single id, without using the other ids of its set
+//! as evidence.
 
 use std::cell::OnceCell;
 use std::slice;

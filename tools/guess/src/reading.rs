@@ -342,10 +342,14 @@ impl<'f> Reading<'f> {
         evidence.node = judge(nodes, parts.node, layout.node_bits());
         evidence.sequence = judge(sequences, parts.sequence, layout.sequence_bits());
 
-        // A logical clock would need nine years at a million ids per second to count this far.
+        // Penalise a logical clock whose counter is 2^48 or more. It would need nine years at a
+        // million ids per second to count that far.
         if time.is_none() && habits.ticks.is_empty() && layout.node_bits() > 0 && value >> 48 > 0 {
             evidence.rest += 16.0;
         }
+
+        // Rounding changes the low bits, so an unusual sequence number counts less against the
+        // format.
         if looks_rounded {
             let any = probability(&[], 0, layout.sequence_bits());
             evidence.sequence.1 = evidence.sequence.1.midpoint(any);

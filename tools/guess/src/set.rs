@@ -96,6 +96,7 @@ fn sample<'s>(ids: &'s [Member<'_>]) -> Vec<&'s Single> {
     sample.dedup_by(|next, kept| next.text.id == kept.text.id || is_burst(kept, next));
 
     if sample.len() > SAMPLE {
+        // Move the greatest id to the front, beside the least, so that both survive the truncation.
         sample.rotate_right(1);
         sample[2..].sort_by_cached_key(|id| {
             let mut hasher = DefaultHasher::new();
@@ -230,7 +231,8 @@ fn neighbours_cost(origin: &Reading<'_>, ids: &[Member<'_>]) -> f64 {
         .map(|spelled| spelled.word)
         .collect();
 
-    // It takes two processes with one node id to generate ids that differ only in their data.
+    // Ids that differ only in their data would need two processes with the same node id, so they
+    // count against the format. Ids with consecutive sequence numbers count for it.
     let data_mask = layout.data_mask();
     let data_only_pairs =
         words.len() - BTreeSet::from_iter(words.iter().map(|word| word & !data_mask)).len();
@@ -241,8 +243,9 @@ fn neighbours_cost(origin: &Reading<'_>, ids: &[Member<'_>]) -> f64 {
     NEIGHBOURS_COST * (data_only_pairs.min(SAMPLE) as f64 - steps.min(SAMPLE) as f64)
 }
 
-/// How improbable bits without documentation are, if their end is a label with few values, such as a
-/// datacenter. Otherwise any format with a node id in those bits would explain the set better.
+/// Returns the cost of a format's undocumented low bits, assuming that they end in a label with few
+/// values, such as a datacenter. Without this hypothesis, any format that has a node id in those
+/// bits would explain the set better.
 fn labelled_cost(nodes: &[(u64, f64)], sequences: &[(u64, f64)], layout: &Layout) -> f64 {
     // A zero suggests a sequence rather than a label.
     if sequences.iter().any(|(value, _)| value % 256 == 0) {

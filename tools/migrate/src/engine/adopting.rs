@@ -1,4 +1,5 @@
-//! What an engine must do to take in a reference or an index during a migration.
+//! The steps that add a reference or an index to a running migration, which is called *adopting*
+//! it.
 //!
 //! The app may add one after the plan was made. The `Backlog` lists these additions.
 //!
@@ -46,8 +47,7 @@ pub(crate) trait Adopting: Sync {
 }
 
 impl Plan {
-    /// Whether the migration can know its indexes by their names: see
-    /// [`Adopting::keeps_index_names`].
+    /// Whether the migration can identify its indexes by name: see [`Adopting::keeps_index_names`].
     pub(crate) fn keeps_index_names(&self) -> bool {
         self.method().adoption_steps().is_some_and(Adopting::keeps_index_names)
     }

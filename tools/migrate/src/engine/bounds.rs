@@ -4,8 +4,9 @@ use super::Dialect;
 use crate::schema::Column;
 use crate::session::Value;
 
-/// Begins a bound that is the number behind a value, such as the place of a label in an ENUM. Earlier
-/// releases stored the label itself, and such bounds are still compared as they were.
+/// The prefix of a stored bound that holds a value's internal number instead of its text, such as
+/// the index of an ENUM label. For compatibility, a bound without the prefix is compared as text:
+/// earlier releases stored the label itself.
 pub(crate) const NUMBERED: &str = "number:";
 
 /// Returns an SQL condition that selects the rows of one chunk, and the condition's parameters.

@@ -1,4 +1,5 @@
-//! Finds the foreign keys on whose order a DELETE can depend, for engines that cannot keep that order.
+//! Warns if a DELETE succeeds only because foreign keys act in a certain order. On MariaDB, MySQL
+//! and SQLite, a migration may change that order.
 //!
 //! Suppose that orders and invoices both refer to customers with ON DELETE CASCADE, and that
 //! invoices also refer to orders, without a cascade. A customer can then be deleted only if the
@@ -6,7 +7,7 @@
 
 use crate::schema::{Catalog, Finding, Plan, Reference};
 
-/// Returns a finding for each cascade that must remove rows before another foreign key meets them.
+/// Returns a finding for each cascade that must remove rows before another foreign key checks them.
 /// `refuses_at_once` says whether a foreign key refuses a DELETE before the statement ends.
 pub(super) fn findings(
     plan: &Plan,

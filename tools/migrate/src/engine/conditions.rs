@@ -142,8 +142,9 @@ impl Lookup {
     }
 }
 
-/// Returns an SQL condition that is true if an update changes the row that a reference's old id
-/// points to. A polymorphic reference also does so if only its type column changes.
+/// Returns an SQL condition that is true if an update makes a reference's old id point to another
+/// row. For a polymorphic reference, that includes an update that changes the type column but not
+/// the new id.
 pub(crate) fn old_changed(
     plan: &Plan,
     carrier: &Carrier,

@@ -1,6 +1,10 @@
-//! The trait that hides the differences between the SQL of the database engines.
+//! Lets the rest of the crate build SQL without knowing which database engine it talks to.
 //!
-//! A *chunk* is a range of rows that the backfill fills in one transaction. `Lanes` holds the
+//! Each engine implements `Dialect`, whose methods return SQL, and fills in `Facts`, its constant
+//! flags and SQL fragments. The steps of each phase are not here: they come from a `Method`.
+//!
+//! A *chunk* is a range of rows that the backfill fills in one transaction, and its *bounds* are
+//! the key values at its two ends. The *ledger* is the table of completed chunks. `Lanes` holds the
 //! layout of the new ids, and the node ids of the backfill and the triggers. A *declared* reference
 //! has no foreign key: the operator has named it, and it may also hold values that are not ids.
 //!
@@ -24,15 +28,17 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
     /// The engine's flags and SQL fragments.
     fn facts(&self) -> &'static Facts;
 
-    /// How the engine gives a table new ids.
+    /// Returns the engine's implementation of a migration to new ids.
     fn new_ids(&self) -> &'static dyn Method;
 
-    /// How the engine widens a key. `None` if all its integers have 64 bits.
+    /// Returns the engine's implementation of a widening: a migration that keeps the ids, and only
+    /// makes their columns 64 bits wide. `None` if all its integers already have 64 bits.
     fn wider_key(&self) -> Option<&'static dyn Method> {
         None
     }
 
-    /// How the engine makes a schema of views. `None` if its views cannot follow a migration.
+    /// Returns the engine's implementation of the view schema, in which apps see the new ids under
+    /// the old column names. `None` if the engine does not support it.
     fn viewing(&self) -> Option<&'static dyn Viewing> {
         None
     }
@@ -72,24 +78,29 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
     /// Returns SQL that converts a text or integer parameter to the column's type.
     fn write(&self, parameter: &str, column: &Column) -> String;
 
-    /// Returns SQL that reads a column of a table's key as the bound of a chunk.
+    /// Returns SQL that reads a key column, so that its value can be stored as a chunk's bound.
     fn read_bound(&self, expression: &str, column: &Column) -> String {
         self.read(expression, column.kind)
     }
 
-    /// Returns SQL with one parameter that converts a bound back, and the parameter's text. The
-    /// result must compare with the column in the order of the column's index.
+    /// Converts a stored bound back to a value of `column`. Returns an SQL expression with one
+    /// parameter, and the string to bind to that parameter. The expression must compare with the
+    /// column in the order of the column's index.
     fn write_bound<'a>(&self, bound: &'a str, column: &Column) -> (String, &'a str) {
         (self.write("?", column), bound)
     }
 
-    /// Returns `expression` in a type that does not depend on a domain of the app.
+    /// If the column's type is one of the app's domains (PostgreSQL's CREATE DOMAIN), returns
+    /// `expression` in a type that does not depend on that domain.
     fn without_domain(&self, expression: &str, _column: &Column) -> String {
         expression.into()
     }
 
-    /// Returns the statement that creates the function `name`, which yields the pairs of ids of
-    /// `query`. `None` if a view on that query would not keep its tables from being changed.
+    /// Returns the statement that creates the function `name`, which yields the pairs of old and
+    /// new ids that `query` selects.
+    ///
+    /// On PostgreSQL, a view prevents dropping the columns that it reads, so the lookup view reads
+    /// this function instead of the table. `None` if the engine needs no such function.
     fn pairs_function(&self, _plan: &Plan, _name: &str, _query: &str) -> Option<String> {
         None
     }
@@ -156,7 +167,8 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         )
     }
 
-    /// Like [`follow`](Self::follow), for at most `rows` rows anywhere in the table.
+    /// Like [`follow`](Self::follow), but fills at most `rows` rows anywhere in the table, instead
+    /// of the rows that match a condition.
     fn sweep(&self, plan: &Plan, link: &Link<'_>, rows: i64) -> String;
 
     /// Whether a foreign key is MATCH FULL, which means that it also checks rows in which only some
@@ -165,7 +177,8 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         false
     }
 
-    /// Whether a built-in function with this many arguments takes an `integer`, but no `bigint`.
+    /// Whether a built-in function with this many arguments accepts an `integer` but not a
+    /// `bigint`. Passing it an id would then fail once the key is widened.
     fn takes_no_bigint(&self, _function: &str, _arguments: usize) -> bool {
         false
     }
@@ -196,7 +209,7 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         None
     }
 
-    /// Runs a statement of a step.
+    /// Runs one statement of a step. An engine can override this to do more than send the SQL.
     fn run<'a>(&self, session: &'a mut Session, sql: &'a str) -> Answer<'a, ()> {
         Box::pin(session.run(sql))
     }
@@ -276,7 +289,7 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
 #[derive(Deserialize)]
 pub(crate) struct DumpGrant {
     pub(crate) statement: String,
-    /// Whether the statement exposes no other migration.
+    /// Whether the GRANT gives no access to another migration's data.
     pub(crate) is_safe: bool,
 }
 
@@ -296,8 +309,8 @@ pub(crate) struct Facts {
     pub(crate) integer_type: &'static str,
     /// An idempotent statement that must run before this crate can create its own tables.
     pub(crate) prepare: Option<&'static str>,
-    /// Begins the statement that creates or replaces a view at once. `None` if a transaction must
-    /// drop and create the view instead.
+    /// The opening keywords of a statement that atomically creates or replaces a view. `None` if a
+    /// transaction must drop and create the view instead.
     pub(crate) replace_view: Option<&'static str>,
     /// The type of strings of any length.
     pub(crate) long_text: &'static str,
@@ -319,8 +332,9 @@ pub(crate) struct Facts {
     /// must stay valid until the transaction ends. `None` if the engine cannot guarantee this,
     /// because its rows can move.
     pub(crate) row_locator: Option<&'static str>,
-    /// The aggregate that gathers rows into a JSON list, which must accept ORDER BY, and the function
-    /// that makes a JSON list of fields. `None` if the engine may cut off such a list.
+    /// The names of two SQL functions, such as `json_group_array` and `json_array`. The first
+    /// aggregates rows into a JSON array, and must accept ORDER BY. The second builds a JSON array
+    /// from its arguments. `None` if the engine may truncate such an array.
     pub(crate) json_lists: Option<[&'static str; 2]>,
     /// Whether `(a, b) > (1, 2)` uses an index.
     pub(crate) compares_rows: bool,
@@ -348,10 +362,11 @@ pub(crate) struct Facts {
     pub(crate) drops_indexes_with_columns: bool,
     /// Whether a foreign key needs an index on its referring columns.
     pub(crate) references_need_indexes: bool,
-    /// The statement that lets a session rename things while a trigger names something that is missing.
-    /// `None` if the engine does not check its triggers then.
+    /// The statement that lets a session rename objects although a trigger refers to a missing
+    /// table or column. `None` if the engine does not check triggers during a rename.
     pub(crate) allow_broken_triggers: Option<&'static str>,
-    /// Describes the constraints that the phase `constrained` adds to the new columns.
+    /// A description, for the operator, of the constraints that the phase `constrained` adds to the
+    /// new columns.
     pub(crate) constraints: &'static str,
     /// The queries that find transactions with an old snapshot. Triggers in those transactions can
     /// miss new ids that the backfill has committed. `None` if triggers always see all committed
@@ -385,14 +400,17 @@ pub(crate) struct Link<'a> {
     pub(crate) root_old: &'a str,
     /// Its new key.
     pub(crate) root_new: &'a str,
-    /// Given the referring table's alias, returns the condition under which a row keeps its value.
-    /// Only a declared reference has one.
+    /// Given the referring table's alias, returns the SQL condition under which a row's value is
+    /// copied to the new column unchanged, because it is not an id of the migrated table. For
+    /// example, a declared reference may use 0 for "no row". Returns `None` if no value is copied
+    /// that way.
     pub(crate) keeps_value_condition: &'a dyn Fn(&str) -> Option<String>,
 }
 
 impl Link<'_> {
-    /// For a column that also holds other values than ids, returns two pieces of SQL about the row
-    /// `alias`: the value of its new column, and a condition that the row is ready to be filled.
+    /// For a column that also holds values that are not ids, returns two pieces of SQL about the
+    /// row `alias`: the value of its new column, and a condition that the row is ready to be
+    /// filled. Returns `None` for any other column.
     pub(super) fn fill_for_mixed_values(&self, alias: &str) -> Option<(String, String)> {
         let Link { reference, new, root, root_old, root_new, .. } = self;
         let keeps_value = (self.keeps_value_condition)(alias)?;
@@ -419,8 +437,9 @@ impl Link<'_> {
     }
 }
 
-/// Returns SQL that converts an integer to Unix milliseconds. Values below 10^11 are read as
-/// seconds.
+/// Returns SQL that converts an integer to Unix milliseconds. Values whose magnitude is below 10^11
+/// are read as seconds, and others as milliseconds. 10^11 milliseconds is in 1973, and 10^11
+/// seconds is after the year 5000.
 pub(super) fn millis_of_number(number: &str) -> String {
     format!(
         "CASE WHEN {number} BETWEEN -99999999999 AND 99999999999 THEN {number} * 1000 ELSE {number} END"

@@ -1,4 +1,5 @@
-//! The triggers on which a migration relies.
+//! Describes the triggers that a migration relies on, so that it can detect when one has been
+//! dropped or disabled.
 //!
 //! **Invariant:** a trigger is expected in the mode in which a step has created it, until another
 //! step drops it.
@@ -14,12 +15,13 @@ pub(crate) struct Expected {
     pub(crate) carriers: Vec<usize>,
     /// A query whose column `name` lists the table's triggers, except those that are disabled.
     pub(super) working: String,
-    /// Each trigger, by the names that it can have while a step replaces it.
+    /// One entry per trigger, listing the names that it may have. There can be several, because a
+    /// step may replace a trigger with one of another name.
     pub(crate) triggers: Vec<Vec<String>>,
 }
 
 impl Expected {
-    /// For triggers that serve all columns of a table.
+    /// Creates the entry for triggers that handle all of a table's carriers.
     #[cfg(any(feature = "mysql", feature = "sqlite"))]
     pub(super) fn of_table(
         plan: &Plan,

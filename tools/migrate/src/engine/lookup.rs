@@ -1,12 +1,14 @@
-//! The view in which an app looks up the new id of an old one, under a name that it knows beforehand.
+//! Creates the lookup view, in which an app can translate an old id to its new id. The view has a
+//! predictable name, which stays the same when the old ids are dropped.
 //!
 //! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
 //!
-//! The view reads the migrated table from `verified` on. The last phase points it to the mapping,
-//! before it drops the old ids.
+//! The view reads the migrated table from `verified` on. The last phase points it to the mapping
+//! table, before it drops the old ids.
 //!
-//! **Invariant:** the view keeps no column or table from being dropped. Earlier releases and their
-//! users' scripts do not know it. So on PostgreSQL it reads a function of the same name.
+//! **Invariant:** the view never prevents dropping a column or a table, because earlier releases
+//! and users' scripts would not know to drop the view first. PostgreSQL refuses to drop what a view
+//! reads directly, so there the view reads a function of the same name.
 
 use super::{Step, dialect, mapping};
 use crate::schema::{Finding, Plan, Property, suffixed};

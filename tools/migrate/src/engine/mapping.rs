@@ -21,12 +21,14 @@ pub(crate) fn table(plan: &Plan) -> String {
     dialect(plan.engine).own_name(&name(plan))
 }
 
-/// Returns the table's name among the migration's own. The name contains the fence, so a later
-/// migration with the same name gets another table.
+/// Returns the table's name without the schema or prefix that `Dialect::own_name` adds. The name
+/// contains the fence, so a later migration with the same name gets another table.
 pub(super) fn name(plan: &Plan) -> String {
     let plain =
         plan.name.chars().filter(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || *c == '_');
     let mut name: String = plain.take(16).collect();
+
+    // If the name was shortened or filtered, a hash keeps it distinct from similar names.
     if name != plan.name {
         name += &format!("_{:08x}", fnv::hash(plan.name.as_bytes()) >> 32);
     }

@@ -1,4 +1,5 @@
-//! How one engine carries out one kind of migration: new ids, or a wider key.
+//! The trait that supplies the checks and steps of each phase. An engine implements it once for
+//! each kind of migration that it supports: new ids, or a wider key.
 //!
 //! A *breakage* warns of a kind of statement that stops working from some phase on. A *widening* is
 //! a migration that keeps the ids, and only makes their columns 64 bits wide. A *gate* is the set
@@ -65,7 +66,7 @@ pub(crate) trait Method: Sync {
     /// Lists the app's objects that depend on the old columns.
     fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents>;
 
-    /// Names the sequences that a wider key needs to be wide too.
+    /// Lists the sequences that must be widened together with the key.
     fn counters<'a>(&self, _session: &'a mut Session, _plan: &'a Plan) -> Answer<'a, Vec<String>> {
         Box::pin(async { Ok(Vec::new()) })
     }
@@ -83,8 +84,8 @@ pub(crate) trait Method: Sync {
     }
 
     /// Returns the steps that give triggers to all tables that still have old ids, when an
-    /// interrupted last phase goes on. The app may have dropped some meanwhile, and early releases
-    /// began that phase by dropping them.
+    /// interrupted last phase is resumed. Triggers can be missing because the app has dropped them
+    /// in the meantime, or because an early release of idgen began that phase by dropping them.
     fn restore_triggers(&self, _plan: &Plan, _lanes: &Lanes) -> Result<Vec<Step>, Error> {
         Ok(Vec::new())
     }
@@ -127,15 +128,17 @@ pub(crate) trait Method: Sync {
         Vec::new()
     }
 
-    /// The default that marks a new id as left out, if the engine needs one.
+    /// Returns the column default that means "the INSERT omitted the new id", if the engine needs
+    /// one.
     fn blank(&self, _plan: &Plan) -> Option<String> {
         None
     }
 
-    /// Lists the triggers that exist all the way from the first of these phases to the second.
+    /// Lists the triggers that must exist throughout the range from `phases[0]` to `phases[1]`.
     fn expected_triggers(&self, plan: &Plan, phases: [Phase; 2]) -> Vec<Expected>;
 
-    /// Returns the steps that give the key's rows the ids that their triggers would have given them.
+    /// Returns the steps that fill in the ids of the migrated table's rows that were inserted while
+    /// no trigger fired.
     fn complete_keys(&self, _plan: &Plan, _phase: Phase) -> Result<Vec<Step>, Error> {
         Ok(Vec::new())
     }
@@ -159,13 +162,14 @@ pub(crate) trait Method: Sync {
         Ok(None)
     }
 
-    /// If a table is published, says what its subscribers must do for the last phase. If `phase` is
-    /// the last one, says what they must do for the rename.
+    /// If a table is published for logical replication, says what its subscribers must do for the
+    /// last phase. If `phase` is the last one, says what they must do for the rename.
     fn subscriber_steps(&self, _plan: &Plan, _phase: Phase) -> Option<String> {
         None
     }
 
-    /// Returns the steps that take in what the app has added, if the engine has them.
+    /// Returns the steps that adopt the references and indexes that the app has added during the
+    /// migration, if the engine has them.
     fn adoption_steps(&self) -> Option<&'static dyn Adopting> {
         None
     }

@@ -23,7 +23,8 @@ impl<'a> Mismatch<'a> {
         Self { sql: dialect(plan.engine), plan, carrier }
     }
 
-    /// Returns the conditions for the rows in which the right id is certain, each with that id's side.
+    /// Returns the conditions that select the rows which can be repaired without asking the
+    /// operator. Each comes with the side whose id is correct, and must be kept.
     pub(crate) fn certain(&self, phase: Phase) -> Vec<(Side, String)> {
         let is_required = !self.carrier.column.nullable;
         let mut all = Vec::new();
@@ -83,7 +84,8 @@ impl<'a> Mismatch<'a> {
         )
     }
 
-    /// Names the statements for both choices, for a message.
+    /// Returns a message with two repair statements for the operator to choose from: one keeps the
+    /// old ids, and one the new ids.
     pub(crate) fn choices(&self, condition: &str) -> String {
         let [old, new] = [Side::Old, Side::New].map(|kept| self.repair(kept, condition));
         format!("to keep the old ids, run: {old}; to keep the new ids, run: {new}")
@@ -116,7 +118,8 @@ impl<'a> Mismatch<'a> {
         Some(format!("{actual} = {blank} AND {expected} <> {blank}"))
     }
 
-    /// The id that the other side must have, by the id on the side `given`.
+    /// Returns SQL that computes what the other side's id should be, from the id on the side
+    /// `given`.
     fn derived_from(&self, given: Side) -> String {
         let given_id = self.id(given);
         if self.plan.widens() {

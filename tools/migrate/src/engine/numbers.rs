@@ -97,7 +97,7 @@ pub(super) fn check_increment(name: &str, step: i64, cycles: bool) -> Result<(),
     )))
 }
 
-/// The error for a kind of counter that belongs to another engine.
+/// Returns the error for a kind of counter that this engine does not have.
 pub(super) fn unsupported_counter(source: &Source) -> Error {
     Error::Kept(format!(
         "the numbers of {} come from {:?}, which {:?} does not have",

@@ -14,15 +14,15 @@ use crate::session::Session;
 pub(crate) const SAFEGUARD: &str = "safeguard";
 
 /// Marks a note among `Method::dependents` about an object that the migration creates again. It
-/// closes no gate.
+/// never blocks a phase.
 pub(crate) const RECREATED: &str = "recreated";
 
-/// Marks an object among `Method::dependents` that goes on holding old ids. The check `lost` reports
-/// it. Its description includes the way out.
+/// Marks an object among `Method::dependents` that will still hold old ids after the migration. The
+/// check `lost` reports it. Its description includes the way out.
 pub(crate) const OUTDATED: &str = "outdated";
 
 /// Marks a note among `Method::dependents` about a program whose text is hidden from the operator.
-/// It closes no gate.
+/// It never blocks a phase.
 pub(crate) const UNREAD: &str = "unread";
 
 /// The app's objects that depend on the old columns. Each item is a pair: the name of the migration

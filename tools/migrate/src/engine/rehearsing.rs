@@ -1,7 +1,7 @@
-//! What a rehearsal needs to know of an engine.
+//! The engine-specific queries of a rehearsal, and the splitting of its probe script.
 //!
 //! A *rehearsal* runs a migration on a copy of the database, and compares the copy before and
-//! after. *Probes* are statements of the operator whose results it compares too.
+//! after. *Probes* are statements that the operator supplies; their results are compared too.
 
 use serde::Deserialize;
 
@@ -46,7 +46,7 @@ impl Rehearsing {
 pub(crate) struct SchemaObject {
     pub(crate) what: String,
     pub(crate) definition: Option<String>,
-    /// The full name of a column, if the object does not outlast that column's old ids.
+    /// The full name of a column, if the object is dropped together with that column's old ids.
     pub(crate) owning_column: Option<String>,
 }
 
@@ -60,7 +60,8 @@ pub(crate) struct Callable {
     pub(crate) argument_count: i64,
 }
 
-/// A view or a trigger that a rehearsal can set aside.
+/// A view or a trigger that may block a phase, with the SQL that lets a rehearsal drop it and
+/// recreate it.
 #[derive(Deserialize)]
 pub(crate) struct Blocking {
     pub(crate) what: String,

@@ -1,4 +1,4 @@
-//! Tells the old id of a row or a reference from its new one.
+//! Selects the old or the new id column, for code that treats both alike.
 
 use crate::schema::Carrier;
 

@@ -24,7 +24,8 @@ pub(crate) struct Contents {
     /// The table of each view. The first release with views recorded none.
     #[serde(default)]
     pub(crate) tables: Vec<ShownTable>,
-    /// The fence of each migration, which tells it from a later migration with the same name.
+    /// The fence of each migration, which distinguishes it from a later migration with the same
+    /// name.
     #[serde(default)]
     pub(crate) fences: BTreeMap<String, Option<u64>>,
 }
@@ -81,7 +82,8 @@ impl Scope {
 pub(crate) struct Comparison {
     /// The differences that `steps` remove.
     pub(crate) stale: Vec<String>,
-    /// Like `stale`, for what views lack only because the first release with views made them.
+    /// Like `stale`, for features that the views lack only because the first release with views
+    /// created them.
     pub(crate) gaps: Vec<String>,
     /// The tables in the schema of views, each with what to do about it.
     pub(crate) strays: Vec<String>,

@@ -3,6 +3,7 @@
 use crate::Phase;
 use crate::schema::{Breakage, Plan, Reference};
 
+/// Lists the warnings that apply to this plan, in the order of the phases in which they begin.
 pub(super) fn all(plan: &Plan) -> Vec<Breakage> {
     let table = &plan.root().name;
     let key = &plan.key().column.name;

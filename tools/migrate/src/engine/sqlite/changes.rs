@@ -1,4 +1,5 @@
-//! Compares the SQL of tables and indexes with the SQL from which a step would create them again.
+//! Detects schema changes that the app has made since the plan. Steps recreate tables and indexes
+//! from the plan's SQL, so they would silently undo such a change.
 //!
 //! An *item* is the text of a column, of a constraint, or of a table's options. The *swap* is the
 //! step that moves the keys to the new ids.
@@ -18,8 +19,8 @@ pub(super) fn find(plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
         return Vec::new();
     }
 
-    // If an earlier release has run the swap, it has left no keys on the old ids. That form of a
-    // table is no change by the app either.
+    // For compatibility: the swap of earlier releases left no keys on the old ids. A table in that
+    // form must not be reported as changed by the app.
     let mut earlier_release_plan = plan.clone();
     earlier_release_plan.set(Property::KeepsOldKeys, false);
 

@@ -1,4 +1,5 @@
-//! Keeps the plan's SQL of each table in step with the columns and constraints that involve no ids.
+//! Lets the app add, change or drop columns and constraints that involve no ids during a migration.
+//! Steps recreate each table from the SQL in the plan, so that SQL must be updated to match.
 //!
 //! We call these items *plain*. When a step recreates a table, it copies them word for word. So if
 //! one differs from the plan, the app has changed it, and the plan can take over its present text.
@@ -9,6 +10,7 @@ use super::table::{self, constrains_old};
 use super::{Dialect, Sqlite};
 use crate::schema::{Catalog, Made, Plan};
 
+/// Updates the plain items in the plan's SQL of each table from `catalog`, the current schema.
 pub(super) fn follow_tables(plan: &mut Plan, catalog: &Catalog) {
     if !plan.is_rebuilt() {
         return;

@@ -5,6 +5,17 @@
 //! The *swap* is the step that moves the keys to the new ids. Tables are given by their position in
 //! `plan.tables`, where 0 is the migrated table.
 //!
+//! # The two swap strategies
+//! Both move the foreign keys to the new ids. They differ in the migrated table's primary key, and
+//! `Plan::keeps_rowid` chooses between them:
+//!
+//! - Keep the rowid. This is the default if SQLite generates the old key, as an INTEGER PRIMARY
+//!   KEY. The old key stays the primary key until the last phase, so `last_insert_rowid()` still
+//!   returns the old id. The new id gets a UNIQUE constraint for the foreign keys to refer to.
+//! - Move the primary key. The new id becomes the primary key in the swap. If a row is inserted
+//!   without an old id, a trigger generates one. This applies to all other keys, and with
+//!   `--early-primary-key`.
+//!
 //! # Source
 //! "Making Other Kinds Of Table Schema Changes", the twelve steps of SQLite's page on ALTER TABLE.
 //!
@@ -72,6 +83,7 @@ pub(super) fn column_exists(plan: &Plan, table: usize, column: &str, condition: 
 
 // ---- expanded ----------------------------------------------------------------------
 
+/// Returns the steps that add the new columns, their triggers, and the backfill's index.
 pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps =
         vec![Step::exclusive("create the triggers' counter", triggers::create_id_counter(plan))];
@@ -79,6 +91,8 @@ pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         let mut sql = table::add_columns(plan, table, &Sqlite.table(plan, table));
         sql.extend(triggers::triggers(plan, lanes, table, Stage::Filling)?);
         let title = format!("add columns and triggers to {}", plan.tables[table].name);
+
+        // The step is one transaction, so if the update trigger exists, everything else does too.
         let is_done = exists("trigger", &triggers::trigger_name(plan, table, "update"));
         steps.push(Step::exclusive(title, sql).on([table]).unless(is_done));
     }
@@ -120,7 +134,7 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
         let title = format!("drop the new columns of {}", plan.tables[table].name);
         let step = write_blocking_step(title, sql.collect()).on([table]).doing(Work::Rewrite);
 
-        // The step is one transaction, so the first column stands for all.
+        // The step is one transaction, so it is enough to check whether the first column exists.
         steps.push(step.only_if(&column_exists(plan, table, columns.first().unwrap_or(&""), "")));
     }
 
@@ -133,6 +147,8 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
 
 // ---- constrained -------------------------------------------------------------------
 
+/// Returns the steps that build the twin of each index, and then switch the triggers to
+/// `Stage::Enforced`.
 pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = Vec::new();
     for original in &plan.indexes {
@@ -164,6 +180,9 @@ pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Er
 
 // ---- swapped, contracted -----------------------------------------------------------
 
+/// Returns the swap, which recreates all tables with their foreign keys on the new ids.
+/// `table::create` decides where the primary key goes; the module's documentation describes the two
+/// strategies.
 pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     let mut sql =
         triggers::create_old_id_counter(plan, table::definition(plan, 0)?.autoincrements());
@@ -171,6 +190,8 @@ pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     sql.extend(all_triggers(plan, lanes, Stage::Swapped)?);
     sql.extend(compile_checks(plan, Side::Old));
 
+    // If the old key stays the rowid, two more objects are needed: a trigger that stops earlier
+    // releases from rolling back incorrectly, and a table that keeps dumps restorable.
     let mut title = "recreate all tables with the new id as primary key";
     if plan.keeps_rowid() {
         title = "recreate all tables with foreign keys on the new ids";
@@ -181,8 +202,9 @@ pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
 
 /// Creates an empty table that keeps the database's dumps restorable. It outlives the migration.
 ///
-/// The key's temporary AUTOINCREMENT creates `sqlite_sequence`, which cannot be dropped. A dump then
-/// writes to that table, but a restore creates it only if some table still has AUTOINCREMENT.
+/// A swap that keeps the rowid declares the old key AUTOINCREMENT until the last phase. SQLite then
+/// creates the table `sqlite_sequence`, which cannot be dropped. A dump then writes to that table,
+/// but a restore creates it only if some table still has AUTOINCREMENT.
 const AUTOINCREMENT_TABLE: &str =
     "CREATE TABLE IF NOT EXISTS idgen_migrate_autoincrement (id INTEGER PRIMARY KEY AUTOINCREMENT)";
 
@@ -213,9 +235,12 @@ fn rollback_guard_name(plan: &Plan) -> String {
     Sqlite.own_name(&format!("{}_rollback", plan.name))
 }
 
+/// Returns the step that rolls the swap back, by recreating all tables from their original
+/// definitions plus the new columns.
 pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     let mut sql = Vec::new();
     if plan.keeps_rowid() {
+        // The original key may lack AUTOINCREMENT, so save the counter before the table is dropped.
         sql.extend([drop_rollback_guard(plan), triggers::save_last_old_id(plan)]);
     }
     sql.extend(recreate_all_tables(plan, Form::Original)?);
@@ -253,16 +278,23 @@ pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
     Ok(Step { guard: Some(guard), ..rebuild_step(plan, title, sql)? }.only_if(&has_old_key))
 }
 
-/// Returns the step that brings tables back to `phase`, after the app has created them anew. `fill`
-/// copies the new ids from the key.
+/// Returns the step that repairs tables which the app has recreated during the migration, and which
+/// may therefore have lost their new columns, twins and triggers. The step brings them back to
+/// `phase` in one transaction.
+///
+/// `catalog` is the current schema. `fill` holds the statements that copy the new ids from the
+/// migrated table into the referring columns.
 pub(super) fn restore(
     plan: &Plan,
     catalog: &Catalog,
     fill: Vec<String>,
     phase: Phase,
 ) -> Result<Step, Error> {
+    // Drop our remaining triggers, so that `fill` does not fire them. They are recreated last.
     let mut sql =
         Vec::from_iter(all_tables(plan).flat_map(|table| triggers::drop_triggers(plan, table)));
+
+    // Add the new columns that are missing, and fill them.
     for table in all_tables(plan) {
         let additions = table::add_columns(plan, table, &Sqlite.table(plan, table));
         for (carrier, add) in plan.carriers_of(table).zip(additions) {
@@ -275,6 +307,9 @@ pub(super) fn restore(
 
     let triggers = all_triggers(plan, &plan.target.lanes()?, Stage::of(phase))?;
     let title = "restore the new columns, twins and triggers";
+
+    // After the swap, the foreign keys must be on the new ids too. That takes recreating the
+    // tables, which also creates the twins.
     if phase >= Phase::Swapped {
         let step = rebuild_step(
             plan,
@@ -285,6 +320,8 @@ pub(super) fn restore(
         return Ok(Step { guard: Some(unknown_objects(plan)?.join(" UNION ALL ")), ..step });
     }
 
+    // Before the swap, the tables can stay. Twins exist from `constrained` on, so create the
+    // missing ones.
     if phase >= Phase::Constrained {
         for original in &plan.indexes {
             let twin = index::twin(plan, original);
@@ -296,7 +333,8 @@ pub(super) fn restore(
     Ok(write_blocking_step(title, [sql, triggers].concat()).on(all_tables(plan)).doing(Work::Fill))
 }
 
-/// Only the columns are left to rename. SQLite renames them in indexes, triggers and views too.
+/// Returns the step that gives the new columns the old names, after the last phase. Nothing else
+/// needs renaming. SQLite renames the columns in indexes, triggers and views too.
 pub(super) fn rename(plan: &Plan) -> Vec<Step> {
     let sql = plan.carriers.iter().map(|carrier| Sqlite.rename_statement(plan, carrier));
     let step = Step::exclusive("give the new columns the old names", sql.collect());
@@ -305,7 +343,8 @@ pub(super) fn rename(plan: &Plan) -> Vec<Step> {
 
 /// A query that yields 1 if the keys are on this side: `New` after the swap, and `Old` before it.
 fn keys_are_on(plan: &Plan, side: Side) -> String {
-    // If the old key stays the rowid, the swap shows in the constraint on the new key.
+    // If the old key stays the rowid, the primary key is the same before and after the swap. So
+    // look for the UNIQUE constraint that the swap adds to the new key.
     if plan.keeps_rowid() {
         let swapped = format!(
             "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name = {table} AND instr(sql, '{new_key}')",
@@ -315,6 +354,7 @@ fn keys_are_on(plan: &Plan, side: Side) -> String {
         return if side == Side::New { swapped } else { yields_no_row(&swapped) };
     }
 
+    // Otherwise, check which of the two columns is in the primary key.
     if plan.primaries().any(|primary| primary.table == 0) {
         return column_exists(plan, 0, side.column(plan.key()), "AND pk > 0");
     }
@@ -381,7 +421,9 @@ fn recreate_table(plan: &Plan, table: usize, form: Form) -> Result<Vec<String>, 
         "INSERT INTO {quoted} ({columns}) SELECT {columns} FROM {old} ORDER BY rowid"
     ));
 
-    // AUTOINCREMENT belongs to the rowid, so a column of old ids loses it with the primary key.
+    // Copy the AUTOINCREMENT counter if the replacement has one. Only a rowid can, so a column of
+    // old ids loses AUTOINCREMENT when it stops being the primary key. A swap that keeps the rowid
+    // always declares AUTOINCREMENT, even if the original table did not.
     let rowid_holds_ids = plan.carriers_of(table).any(|carrier| carrier.column.is_identity());
     let has_original_rowid = form == Form::Original || !rowid_holds_ids;
     let keeps_counter = has_original_rowid && table::definition(plan, table)?.autoincrements();
@@ -456,7 +498,8 @@ fn unknown_objects_of(plan: &Plan, table: usize) -> Result<String, Error> {
     }
     ours.extend(order_index(plan).map(|index| index.name));
 
-    // Those of the app must also have the planned SQL. VALUES needs at least one row.
+    // The app's triggers and indexes must match the plan in both name and SQL. The empty pair is
+    // added because VALUES needs at least one row.
     let mut planned = Vec::new();
     for object in &plan.definitions {
         if object.table == table && matches!(object.what, Made::Index | Made::Trigger) {

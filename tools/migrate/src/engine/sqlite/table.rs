@@ -15,8 +15,9 @@ use crate::schema::{Carrier, Made, Plan, Property, Reference};
 
 /// The name of the constraint that keeps the new ids unique while the old key stays the rowid.
 ///
-/// It must be part of the table's definition. Earlier releases then find a difference from their
-/// plan, and stop with a message that quotes this name. They would overlook a separate index.
+/// Releases before 0.1.5 cannot handle such a table. They compare its definition with their plan,
+/// find this constraint, and stop with a message that quotes its name, which tells the operator to
+/// upgrade. So it must be a table constraint: they would overlook a separate index.
 // Stored text: the swap and its rollback search the table's definition for this name.
 pub(super) const NEW_KEY: &str = "idgen_migrate_needs_0_1_5";
 
@@ -97,11 +98,12 @@ pub(super) fn keeps_rowid(plan: &Plan, table: usize, form: Form) -> bool {
     table == 0 && form == Form::Both && plan.keeps_rowid()
 }
 
-/// The foreign keys that stay on the old ids after the swap, without their actions, which the twins
-/// carry out. If a foreign key is deferred, or the migrated table refers to itself, a row may be
-/// written before its parent. Our trigger must then let an unknown old id through, and the twin
-/// sees only a NULL new id. So only the old foreign key can refuse the row if the parent never
-/// comes.
+/// Returns the foreign keys that stay on the old ids after the swap. They have no ON DELETE or ON
+/// UPDATE actions, because their twins carry those out.
+///
+/// If a foreign key is deferred, or the migrated table refers to itself, a row may be written
+/// before its parent. Our trigger must then let an unknown old id through, and the twin sees only a
+/// NULL new id. So only the old foreign key can refuse the row if the parent never comes.
 fn old_foreign_keys(plan: &Plan, table: usize) -> Vec<String> {
     if !plan.has(Property::KeepsOldKeys) {
         return Vec::new();
@@ -260,6 +262,7 @@ fn table_constraint(
     let new_columns = Sqlite.quote_all(&plan.twin_columns(table, columns));
     let on_conflict = conflict_clause(clause);
 
+    // The first matching arm wins: a key that stays the rowid also has ids, but must not move.
     match &clause.rule {
         // The old key stays the rowid. SQLite may reuse the rowid of a deleted row, and one old id
         // would then have two new ids in turn. AUTOINCREMENT prevents that.

@@ -57,6 +57,7 @@ pub(super) fn direction(plan: &Plan) -> Option<Direction> {
 }
 
 /// The statements that create the counter of old ids. They run while the old id is still the key.
+/// `autoincrements` says whether that key is declared AUTOINCREMENT.
 pub(in crate::engine::sqlite) fn create_old_id_counter(
     plan: &Plan,
     autoincrements: bool,

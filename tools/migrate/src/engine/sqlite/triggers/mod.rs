@@ -63,8 +63,8 @@ pub(super) fn expected(plan: &Plan) -> Vec<Expected> {
     each.collect()
 }
 
-/// The statements that give each row of the migrated table the ids that it lacks. They must run in one
-/// transaction, because they need a further trigger.
+/// The statements that give each row of the migrated table the ids that it lacks. They must run in
+/// one transaction, because they create a temporary trigger that no other client should fire.
 pub(super) fn complete_keys(plan: &Plan, stage: Stage) -> Result<Vec<String>, Error> {
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| Sqlite.quote(name));
     let body = key::give_missing_ids(plan, &plan.target.lanes()?, stage)?;

@@ -209,7 +209,8 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         None
     }
 
-    /// Runs one statement of a step. An engine can override this to do more than send the SQL.
+    /// Runs one statement of a step. MariaDB and MySQL override this to poll for table locks before
+    /// they wait for them.
     fn run<'a>(&self, session: &'a mut Session, sql: &'a str) -> Answer<'a, ()> {
         Box::pin(session.run(sql))
     }

@@ -1,4 +1,5 @@
-//! Builds the steps that take in a reference or an index during a migration.
+//! Builds the steps that add a reference or an index to a running migration, if the app has created
+//! it after the plan was made.
 //!
 //! The *swap* is the step that moves the keys to the new ids.
 //!
@@ -16,8 +17,9 @@ use crate::target::Lanes;
 use crate::{Error, Phase};
 
 impl Adopting for NewIds {
-    /// The twins keep their own names until the rename, and the server drops the index that it has
-    /// made for a foreign key as soon as another index can serve.
+    /// Index names are not stable here. The twins keep their own names until `idgen migrate
+    /// rename`, and the server drops the index that it has made for a foreign key as soon as
+    /// another index can serve.
     fn keeps_index_names(&self) -> bool {
         false
     }

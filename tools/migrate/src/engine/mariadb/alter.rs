@@ -32,7 +32,7 @@ pub(super) fn copying_step(plan: &Plan, table: usize, title: String, changes: &[
     Step::online(title, vec![alter(plan, table, changes)]).on([table]).doing(Work::Rewrite)
 }
 
-/// Creates a step that makes `changes` in a moment.
+/// Creates a step that applies `changes` in one ALTER TABLE, which blocks the table only briefly.
 pub(super) fn brief_step(plan: &Plan, table: usize, title: String, changes: &[String]) -> Step {
     exclusive_step(table, title, vec![alter(plan, table, changes)])
 }

@@ -47,7 +47,8 @@ fn for_old_id(column: &Column) -> Option<String> {
     })
 }
 
-/// Whether `column`, the old or the new column of a carrier, has no default but its blank.
+/// Whether `column`, the old or the new column of a carrier, has a blank as its default, rather
+/// than a default that the app or the operator has set.
 pub(super) fn is_default_of(plan: &Plan, carrier: &Carrier, column: &Column) -> bool {
     if column.name == carrier.new {
         // This property holds the clauses that the operator has added to the column.

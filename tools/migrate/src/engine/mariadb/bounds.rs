@@ -1,4 +1,6 @@
-//! Converts the bounds of chunks for the types whose usual text loses their value or their order.
+//! Converts key values to strings and back, for the backfill, which stores the bounds of each chunk
+//! (a range of rows) as strings. For these types, the default conversion would change the value or
+//! its sort order:
 //!
 //! - The text of a BIT is raw bytes.
 //! - An index sorts an ENUM or a SET by its number, but a comparison with a string uses its labels.

@@ -73,8 +73,8 @@ pub(super) fn reordered(plan: &Plan) -> Vec<Finding> {
     pairs.filter(is_reordered).map(finding).collect()
 }
 
-/// On MySQL, adds a finding for each pair of cascades on whose order a DELETE can depend. In 9.6,
-/// the names do not decide that order, and altering a table can change it.
+/// On MySQL, adds a finding for each pair of cascades on whose order a DELETE can depend. In MySQL
+/// 9.6, the names do not decide that order, and altering a table can change it.
 pub(super) async fn find_order_dependent(
     session: &mut Session,
     plan: &mut Plan,
@@ -84,6 +84,9 @@ pub(super) async fn find_order_dependent(
     }
 
     let catalog = catalog::read(session).await?;
+
+    // The catalog omits RESTRICT and NO ACTION, so a foreign key without an ON DELETE clause is one
+    // that refuses the DELETE.
     let found = cascade_order::findings(plan, &catalog, |key| !key.clauses.contains("ON DELETE"));
     plan.findings.extend(found);
     Ok(())

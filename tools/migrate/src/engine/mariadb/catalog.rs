@@ -1,8 +1,8 @@
 //! Reads the schema from the information schema.
 //!
-//! An `UnsupportedFeature` records something that a migration cannot handle. The plan reports it only if one of
-//! its columns holds migrated ids. An index's *shape* is its SQL after the table name, if that is
-//! more than a list of columns.
+//! An `UnsupportedFeature` records something that a migration cannot handle. The plan reports it
+//! only if one of its columns holds migrated ids. An index's *shape* is its SQL after the table
+//! name, if that is more than a list of columns.
 //!
 //! Stored text: plans store the reasons why an index is special, such as "is no B-tree", and the
 //! text of each `UnsupportedFeature`, including the parts that the queries build. The `schema` check and `adopt`
@@ -24,7 +24,8 @@ use crate::session::Session;
 /// The names of the tables of all migrations begin with this.
 pub(super) const OWN_PREFIX: &str = "idgen_migrate_";
 
-/// Only MariaDB runs the text in a comment that begins with `M!`.
+/// Lists the tables that can be migrated. Only MariaDB runs the text in a comment that begins with
+/// `M!`.
 const TABLES: &str = "
 SELECT table_name, coalesce(table_rows, 0) AS row_estimate, coalesce(data_length + index_length, 0) AS total_bytes,
     row_format = 'Compressed' /*M! OR @@innodb_instant_alter_column_allowed <> 'add_drop_reorder' */ AS is_rewritten
@@ -75,8 +76,8 @@ struct AutoUpdatedRow {
     column_name: String,
 }
 
-/// On MySQL, a part of an index may be an expression, which has no name. Only MySQL runs the text
-/// in a comment for its version 8.
+/// Lists all indexes. On MySQL, a part of an index may be an expression, which has no column name.
+/// Only MySQL runs the text in a comment that begins with `!80000`.
 const INDEXES: &str = "
 SELECT table_name, index_name, max(non_unique) = 0 AS is_unique,
     CONCAT('[', group_concat(JSON_QUOTE(column_name) ORDER BY seq_in_index), ']') AS column_names,
@@ -138,6 +139,7 @@ impl IndexRow {
     }
 }
 
+/// Lists the foreign keys in other databases that refer to tables in this one.
 const OUTSIDE_REFERENCES: &str = "
 SELECT constraint_name, CONCAT(table_schema, '.', table_name) AS from_table, max(referenced_table_name) AS to_table,
     CONCAT('[', group_concat(JSON_QUOTE(referenced_column_name) ORDER BY ordinal_position), ']') AS to_columns

@@ -20,7 +20,8 @@ use crate::engine::{Side, Step};
 use crate::schema::{Finding, Plan, Property};
 use crate::session::Session;
 
-/// The server copies a table of this many rows in a moment, so its lock needs no acceptance.
+/// Up to this many rows, the server copies a table so quickly that the operator is not asked to
+/// accept the lock.
 const FEW_ROWS: i64 = 10_000;
 
 /// A check of the app.
@@ -191,8 +192,8 @@ pub(super) fn replace(plan: &Plan, table: usize) -> Option<Step> {
     Some(step.only_if(&format!("{} AND ({names_old})", has_any_check(plan, table, &checks))))
 }
 
-/// Returns the steps before and after a table's columns get their old names. MySQL renames no column
-/// that a check names, so the checks are dropped and added again.
+/// Returns the steps before and after a table's columns get their old names. MySQL refuses to
+/// rename a column that a check uses, so the checks are dropped and added again.
 pub(super) fn around_rename(plan: &Plan, table: usize) -> (Option<Step>, Option<Step>) {
     let checks = moving_checks(plan, table);
     if checks.is_empty() || flavor(plan).keeps_checks {

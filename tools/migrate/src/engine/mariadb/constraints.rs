@@ -12,8 +12,8 @@ use crate::engine::step::yields_no_row;
 use crate::engine::{Step, Work};
 use crate::schema::{Carrier, Plan, Property, Reference};
 
-/// Returns the step that lets the old or the new `column` of a carrier allow or refuse NULL, as the
-/// carrier says.
+/// Returns the step that makes `column` nullable or NOT NULL, according to
+/// `carrier.column.nullable`. `column` names the carrier's old or new column.
 ///
 /// MODIFY replaces the column's whole definition. So the clause has to repeat the default, the comment
 /// and INVISIBLE.
@@ -64,8 +64,9 @@ pub(super) fn add_reference(plan: &Plan, reference: &Reference) -> Step {
     unchecked(step).unless(has_reference(&plan.tables[*table].name, name))
 }
 
-/// A foreign key cannot be renamed, so one statement replaces the one named `from`. The rows need no
-/// new check. The caller must skip the step if that foreign key does not exist.
+/// Returns the step that renames the foreign key `from`. The server cannot rename a foreign key, so
+/// one statement drops it and adds `to`. The rows need no new check. The caller must skip the step
+/// if that foreign key does not exist.
 pub(super) fn rename_reference(plan: &Plan, from: &str, to: &Reference) -> Step {
     let changes =
         [format!("DROP FOREIGN KEY {}", MariaDb.quote(from)), add_clause(plan, to), ONLINE.into()];

@@ -31,6 +31,8 @@ pub(super) fn last_triggers(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Err
     each.collect()
 }
 
+/// Returns the steps of the last phase. They move the CHECK constraints to the new ids, and then
+/// drop each table's old foreign keys, old columns and triggers.
 pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps: Vec<_> =
         (0..plan.tables.len()).filter_map(|table| checks::replace(plan, table)).collect();
@@ -111,6 +113,8 @@ fn drop_columns(plan: &Plan, table: usize, mut changes: Vec<String>, algorithm: 
     step.only_if(&has_id_columns(plan, table, Side::Old))
 }
 
+/// Returns the steps that drop a table's old ids on MariaDB.
+///
 /// Normally one statement drops the old indexes and the old columns, and makes the changes
 /// `default_changes`. But if dropping a column shifts the position of a virtual column, the server
 /// allows no other change in that statement.
@@ -141,6 +145,8 @@ fn drop_on_mariadb(plan: &Plan, table: usize, mut default_changes: Vec<String>) 
     steps
 }
 
+/// Returns the steps that drop a table's old ids on MySQL.
+///
 /// MySQL drops a column without copying the table only if the column has no index. So the indexes
 /// go first. But an AUTO_INCREMENT column needs one index to the end, and MySQL cannot remove the
 /// AUTO_INCREMENT in place. Such a table is copied online.
@@ -155,7 +161,8 @@ fn drop_on_mysql(plan: &Plan, table: usize, mut default_changes: Vec<String>) ->
     steps
 }
 
-/// Names the best index that begins with the table's old AUTO_INCREMENT column, if it has one.
+/// Names the best index that begins with the table's old AUTO_INCREMENT column, if it has one. The
+/// primary key is preferred, and then a unique index.
 fn index_for_auto_increment(plan: &Plan, table: usize) -> Option<String> {
     let auto_increment = plan.carriers_of(table).find(|carrier| carrier.column.is_identity())?;
     let serves = |index: &&Index| {

@@ -50,7 +50,8 @@ pub(super) fn operator_gave_one(plan: &Plan) -> bool {
 }
 
 /// Returns the DEFAULT clause with which the new key makes UUIDs after the last phase. It is empty
-/// if the key needs none, or can have none. A default has no counter, so the sequence is random.
+/// if the key needs none, or can have none. A default cannot use a counter, so the UUID's sequence
+/// field is random.
 pub(super) fn of_new_key(plan: &Plan, lanes: &Lanes) -> Result<String, Error> {
     if !plan.target.is_uuid() || plan.key().column.default.is_none() || operator_gave_one(plan) {
         return Ok(String::new());

@@ -75,7 +75,8 @@ impl Reader for MariaDb {
              FROM information_schema.triggers WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, {prefix_length}) <> '{PREFIX}'"
         );
 
-        // A routine's text lacks its parameters. If one has fewer than 64 bits, `int; ` stands for it.
+        // The catalog omits the parameters from a routine's text. If a parameter is an integer of
+        // fewer than 64 bits, prepend `int; `, so that the search for narrow types finds it.
         let routines = "SELECT CONCAT(lower(routine_type), ' ', routine_name), CONCAT(coalesce(narrow, ''), routine_definition), \
              NULL, NULL, NULL, IF(narrow IS NULL, NULL, routine_name) FROM information_schema.routines \
              LEFT JOIN (SELECT DISTINCT specific_name, 'int; ' AS narrow FROM information_schema.parameters \
@@ -192,8 +193,9 @@ fn extract_needed_indexes(
     advised
 }
 
-/// For a widening, returns SQL that selects the narrow columns that are computed from ids.
-/// A remainder or a comparison stays small.
+/// For a widening, returns SQL that selects the narrow columns that are computed from ids. It skips
+/// columns that compute a remainder or a comparison, because those results stay small when the ids
+/// grow.
 pub(super) fn staying_narrow(plan: &Plan) -> String {
     let each = plan.carriers.iter().map(|carrier| {
         format!(

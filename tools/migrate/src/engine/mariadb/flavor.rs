@@ -1,4 +1,4 @@
-//! What differs between MariaDB and MySQL.
+//! The differences between MariaDB and MySQL, which otherwise share all the code in this folder.
 
 use super::catalog;
 use crate::schema::{Plan, Property};
@@ -35,10 +35,14 @@ pub(super) struct Flavor {
     pub(super) checks: &'static str,
     /// Turns a check's text in the catalog into a condition in parentheses.
     pub(super) condition: fn(&str) -> String,
-    /// Counts what a dropped FULLTEXT index has left in a table. InnoDB's catalog names a table by
-    /// its file. MySQL cannot encode such a name, so any text may stand for an encoded character.
+    /// A query that returns more than 0 if a dropped FULLTEXT index has left its hidden column in a
+    /// table. The parameter is the table's name.
+    ///
+    /// InnoDB's catalog lists tables by their encoded file names. MySQL has no SQL for that
+    /// encoding, so its query replaces each special character with a wildcard.
     pub(super) hidden_column: &'static str,
-    /// Given a setting and the rest of a REPLACE, returns a statement that skips locked rows.
+    /// Builds a REPLACE … SELECT that skips locked rows. The arguments are a setting for that
+    /// statement, such as `sql_mode = '…'`, and the statement's text after the word REPLACE.
     pub(super) replace_skipping_locked: fn(&str, &str) -> String,
     /// The name of the warning that prepared statements may fail, and its text for a table.
     pub(super) prepared: (&'static str, fn(&str) -> String),

@@ -4,7 +4,8 @@ use super::{Dialect, MariaDb};
 use crate::engine::Side;
 use crate::schema::Plan;
 
-/// Returns a WHERE condition that selects the rows of a view that describe this table.
+/// Returns a WHERE condition that selects the rows of an `information_schema` view that describe
+/// this table.
 pub(super) fn describes_table(table: &str) -> String {
     format!("table_schema = DATABASE() AND table_name = {}", MariaDb.literal(table))
 }
@@ -32,7 +33,8 @@ pub(super) fn has_column(table: &str, column: &str) -> String {
     format!("SELECT 1 FROM information_schema.columns WHERE {about} AND column_name = {column}")
 }
 
-/// One statement adds or drops all old or all new columns of a table, so its first stands for all.
+/// Returns a query that yields 1 if the table has its id columns of this `side`. One statement adds
+/// or drops them all, so it is enough to check the first.
 pub(super) fn has_id_columns(plan: &Plan, table: usize, side: Side) -> String {
     let first = plan.carriers_of(table).next();
     let column = first.map_or("", |carrier| side.column(carrier));

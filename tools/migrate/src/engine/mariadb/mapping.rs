@@ -1,8 +1,9 @@
 //! Fills the table that maps old to new ids, while clients keep writing.
 //!
-//! The pairs are copied first. Triggers then repeat each write in the mapping, until the old ids are
-//! gone. A comparison finds the writes that came in between. With the triggers first, clients would
-//! wait for the rows that the copy has locked.
+//! The pairs are copied first. Triggers are created next, and repeat each write in the mapping
+//! until the old ids are gone. Finally, a comparison finds the writes that came between the copy
+//! and the triggers. If the triggers were created first, clients would wait for the rows that the
+//! copy has locked.
 
 use super::alter::exclusive_step;
 use super::lookup::{has_table, triggers_of};

@@ -201,7 +201,7 @@ impl Dialect for MariaDb {
         )
     }
 
-    /// MySQL allows no LIMIT in an UPDATE with a join.
+    /// MySQL allows no LIMIT in an UPDATE with a join, so the statement depends on the server.
     fn sweep(&self, plan: &Plan, link: &Link<'_>, rows: i64) -> String {
         let Link { child, reference, new, touched, root, root_old, root_new, .. } = link;
         let allows_limit_with_join = flavor(plan).allows_limit_with_join;

@@ -1,4 +1,5 @@
-//! Gives the new columns, indexes and foreign keys the names of the old ones.
+//! Gives the new columns, indexes and foreign keys the names of the old ones, for `idgen migrate
+//! rename` after the last phase.
 //!
 //! See [the terms](crate::schema#terms) for *twin*.
 

@@ -1,4 +1,5 @@
-//! Gives a table new ids, in new columns.
+//! Implements `Method` for a migration to new ids on MariaDB and MySQL: it runs the checks for a
+//! plan, and selects the steps of each phase.
 //!
 //! A *breakage* warns of a kind of statement that stops working from some phase on. A *blank* is a
 //! placeholder default, by which a trigger sees that an INSERT left a column out. A *finding* is a
@@ -150,8 +151,9 @@ impl Method for NewIds {
     }
 
     fn prepare_end(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-        // If a trigger is missing, writes have gone past it, and replacing it would hide that. So
-        // each table's step fails unless its present triggers exist.
+        // If a trigger is missing, some writes may have left the ids inconsistent, and creating the
+        // replacement would hide that. So each table's step fails unless its present triggers
+        // exist.
         let steps = last_triggers(plan, lanes)?.into_iter().zip(plan.tables_with_old_ids());
         let steps =
             steps.map(|(step, table)| step.relying_on(plan, &[triggers::expected(plan, table)]));
@@ -189,22 +191,24 @@ fn check_binary_key(plan: &Plan) -> Result<(), Error> {
     Ok(())
 }
 
-/// The breakage that any change of a table causes.
+/// Returns the warning that a prepared statement may fail once after its table is altered.
 pub(super) fn prepared_statement_breakage(plan: &Plan) -> Breakage {
     let (name, what) = flavor(plan).prepared;
     Breakage { name, from: Phase::Expanded, what: what(&plan.root().name) }
 }
 
-/// A further unique index or a DELETE trigger keeps the server from replacing a row in place.
+/// Returns the warning that REPLACE may report another row count. An additional unique index or a
+/// DELETE trigger keeps the server from replacing a row in place, so it deletes and inserts.
 pub(super) fn replace_count_breakage() -> Breakage {
     let what = "REPLACE of an identical row can report two affected rows instead of one";
     Breakage { name: "replace-count", from: Phase::Expanded, what: what.into() }
 }
 
-/// The breakage of LOCK TABLES on MariaDB.
+/// Returns the warning that writes under LOCK TABLES can fail. It applies only to MariaDB.
 ///
-/// Once a statement has read a table that several triggers write, the server takes its cached handle
-/// for one in use. Flushing our tables would not last, because any backup reads them again.
+/// Once a statement has read a table that several triggers write, the server wrongly treats that
+/// table's cached handle as in use. Flushing our tables would not last, because any backup reads
+/// them again.
 pub(super) fn lock_tables_breakage(plan: &Plan) -> Option<Breakage> {
     let what = "a write under LOCK TABLES can fail (error 1442): use a transaction instead, or run \
         FLUSH TABLES first";

@@ -132,9 +132,9 @@ END IF"
     format!("IF NEW.{old} IS NULL THEN\nBEGIN\n{declaration}{repeat}END;\nEND IF;\n")
 }
 
-/// Returns the part of a trigger that spares an AUTO_INCREMENT that is about to run out. A row that
-/// is written with its new id gets a negative old id. Other rows still use the counter, because
-/// their clients may need `LAST_INSERT_ID()`.
+/// Returns the part of a trigger that saves AUTO_INCREMENT values if the counter is about to run
+/// out. A row that is written with its new id gets a negative old id. Other rows still use the
+/// counter, because their clients may need `LAST_INSERT_ID()`.
 pub(super) fn bypass_nearly_full_counter(plan: &Plan) -> String {
     if !plan.has(Property::NearlyFull) {
         return String::new();

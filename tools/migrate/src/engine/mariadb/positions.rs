@@ -20,6 +20,8 @@ fn table(plan: &Plan) -> String {
     own_name(plan, "_position")
 }
 
+/// Returns the number of shards: 64, or fewer if a tick has fewer ids, because each shard needs at
+/// least one id per tick.
 fn shard_count(lanes: &Lanes) -> i64 {
     lanes.per_tick().min(64)
 }

@@ -1,8 +1,8 @@
-//! Builds the steps that repeat a change of the app's schema on the other side.
+//! Builds the steps that keep the old and the new columns alike when the app changes its schema
+//! during a migration.
 //!
-//! The two *sides* are the old and the new columns. For example, if the app drops an index, a
-//! repair drops its twin. A *blank* is a placeholder default, by which a trigger sees that an
-//! INSERT left a column out.
+//! For example, if the app drops an index, a repair drops its twin. A *blank* is a placeholder
+//! default, by which a trigger sees that an INSERT left a column out.
 //!
 //! See [the terms](crate::schema#terms) for *twin*.
 
@@ -37,7 +37,7 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
             ]
         }
         Repair::DropForeignKey { table, ref name } => vec![drop_reference(plan, table, name)],
-        // The twin has checked the rows.
+        // The existing rows need no check, because the twin has enforced the same reference.
         Repair::CreateForeignKey { table, ref name } => {
             let Some(reference) = plan.foreign_key_named(table, name) else { return Vec::new() };
             vec![add_reference(plan, reference)]
@@ -51,7 +51,8 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
             }
             steps
         }
-        // The server validates no foreign key later, and the last phase copies a column's comment.
+        // These need no step. The server has no statement that validates an existing foreign key,
+        // and the last phase copies a column's comment anyway.
         Repair::ValidateForeignKey { .. } | Repair::CopySetting { .. } => Vec::new(),
     }
 }

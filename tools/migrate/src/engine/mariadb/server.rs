@@ -19,7 +19,7 @@ use crate::session::Session;
 /// does not exist. But the server checks privileges first, so the error code gives the answer.
 const TRIGGER_PROBE: &str = "CREATE TRIGGER idgen_migrate_probe BEFORE INSERT ON idgen_migrate_no_such_table FOR EACH ROW DO 0";
 
-/// Like `TRIGGER_PROBE`, for the right to create views.
+/// Like `TRIGGER_PROBE`, for the privilege to create views.
 const VIEW_PROBE: &str =
     "CREATE OR REPLACE VIEW idgen_migrate_probe AS SELECT 1 FROM idgen_migrate_no_such_table";
 

@@ -85,8 +85,9 @@ pub(super) fn expected(plan: &Plan, table: usize) -> Expected {
 
 /// Returns the step that gives a new id to each row of the migrated table that has none, or a blank.
 ///
-/// Only a trigger can run the code that makes an id. A reference may hold the blank too, so the foreign
-/// keys must not refuse the change.
+/// The code that generates an id can run only in a trigger, so the step creates a temporary one. It
+/// turns foreign key checks off: a referring row may hold the blank too, and its foreign key would
+/// then refuse the change.
 pub(super) fn complete_keys(plan: &Plan) -> Result<Step, Error> {
     let root = MariaDb.table(plan, 0);
     let trigger = name(plan, 0, "fill");
@@ -168,7 +169,8 @@ pub(super) fn last_triggers(
     create(plan, lanes, table, Stage::Swapped, OUTLIVES_COLUMNS)
 }
 
-/// The body of each trigger begins with `declarations`.
+/// Returns the statements that create or replace a table's triggers. The body of each trigger
+/// begins with `declarations`.
 fn create(
     plan: &Plan,
     lanes: &Lanes,

@@ -1,4 +1,5 @@
-//! Builds the steps that take in a reference or an index during a migration.
+//! Builds the steps that add a reference or an index to a running migration, if the app has created
+//! it after the plan was made.
 
 use super::new_ids::NewIds;
 use super::{Dialect, Postgres, indexes, steps, triggers};

@@ -1,4 +1,5 @@
-//! What the plan stores about one of the app's views or triggers.
+//! What the plan stores about each of the app's views and triggers that use an old column.
+//! PostgreSQL cannot drop the column while they exist, so the last phase drops and recreates them.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +15,8 @@ pub(super) struct Recreated {
     pub(super) drop: String,
     /// The statements that create it with the old names of the columns.
     pub(super) create: Vec<String>,
-    /// The statement that creates it on the temporary tables of a trial.
+    /// The statement that creates it on temporary tables, to test beforehand that it can be
+    /// recreated.
     pub(super) trial: String,
     /// Why the last phase cannot create it again.
     pub(super) obstacle: Option<String>,
@@ -26,6 +28,6 @@ pub(super) struct Recreated {
     pub(super) extended: Option<Vec<String>>,
     /// Why a trigger would miss or misread an UPDATE that sets only new ids.
     pub(super) warning: Option<String>,
-    /// Whether the phase `constrained` removes that warning.
+    /// Whether the phase `constrained` resolves that warning, by running `extended`.
     pub(super) awaits_extension: bool,
 }

@@ -3,9 +3,10 @@
 //! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
 //!
 //! UPDATE OF fires only if the statement itself sets a listed column. An old id that our triggers
-//! fill in does not count. So from the phase `constrained` on, such a trigger is *extended*: it also
-//! lists the new column. Its condition then skips the updates of `settle`, which complete a write
-//! that the trigger has already seen. That condition also marks the trigger as extended.
+//! fill in does not count. So from the phase `constrained` on, such a trigger is *extended*: it
+//! also lists the new column. It also gets a WHEN condition that skips our own follow-up updates
+//! (see `settle.rs`), which complete a write that the trigger has already seen. That condition is
+//! also how we recognize an extended trigger.
 //!
 //! See [the terms](crate::schema#terms) for *carrier*.
 
@@ -201,7 +202,7 @@ fn mentions(code: &str, column: &str) -> bool {
     tokens.iter().filter_map(Token::name).any(|name| name.eq_ignore_ascii_case(column))
 }
 
-/// The result of `pg_get_triggerdef`, with the places of its parts.
+/// The result of `pg_get_triggerdef`, with the positions of its parts.
 struct Definition<'a> {
     sql: &'a str,
     /// The columns of UPDATE OF.

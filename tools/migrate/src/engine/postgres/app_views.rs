@@ -155,7 +155,8 @@ pub(super) async fn read(
 ) -> Result<Vec<Recreated>, Error> {
     let mut found = Vec::new();
     for view in session.rows_as::<ViewRow>(&query(plan), &[]).await? {
-        // This comes first, because it also tells `meaning` which of the view's columns have ids.
+        // Call `fault_of_view` first, because it also tells `meaning` which of the view's columns
+        // have ids.
         let query_fault = meaning.fault_of_view(view.oid, &view.query_tree);
         let with_ids =
             (1..).zip(&view.columns).filter(|(number, _)| meaning.has_ids(view.oid, *number));
@@ -230,7 +231,7 @@ fn create_statements(view: &ViewRow) -> Vec<String> {
     sql
 }
 
-/// Returns SQL that takes back the privileges that a new view has by default.
+/// Returns SQL that revokes the privileges that a new view has by default.
 fn revoke_all(view: &str) -> String {
     let view = Postgres.literal(view);
     execute_for_each(

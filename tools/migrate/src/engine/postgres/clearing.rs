@@ -1,12 +1,15 @@
-//! Lets a client clear a reference by its new id alone, before the swap.
+//! Lets a client of the view schema set a reference to NULL before the swap. That client sees only
+//! the new id column, under the old column's name.
 //!
 //! The *swap* is the step that moves the keys to the new ids.
 //!
-//! The other triggers take such a NULL for a stale copy of the row, which the client has read before
-//! the backfill, and restore the new id. But a client of the views cannot name the old column. So
-//! while views exist, a NULL counts as stale only if the statement also sets the old column.
+//! If an UPDATE sets only the new id to NULL, the migration's main triggers assume that the client
+//! read the row before the backfill and is now saving it. So they restore the new id. But a client
+//! of the views has no other way to clear the reference. So while views exist, a NULL counts as
+//! stale only if the statement also sets the old column.
 //!
-//! The other triggers also undo a change of a row's new id. A client of the views gets an error instead.
+//! The main triggers also silently undo a change of a row's own new id. A client of the views gets
+//! an error instead.
 //!
 //! See [the terms](crate::schema#terms) for *carrier*.
 
@@ -59,8 +62,8 @@ pub(super) fn triggers(plan: &Plan, i: usize, stage: Stage) -> Vec<String> {
     ]
 }
 
-/// Returns the statements that create the trigger of the key. It knows a client of the views by its
-/// search path.
+/// Returns the statements that create a trigger which refuses a change of the new key. It applies
+/// only to clients that have the view schema in their search path.
 fn refuse_other_key(plan: &Plan, schema: &str) -> Vec<String> {
     let function = function(plan, 0);
     let key = plan.key();

@@ -12,8 +12,8 @@ pub(super) fn is_as_text(tokens: &[Token<'_>], at: usize) -> bool {
     has_words_at(tokens, at + 1, &[")", ":", ":", "text"])
 }
 
-/// Returns the places of the values that `=`, `<>`, IN or NOT IN compares with the column that ends
-/// at the token `at`.
+/// Returns the token ranges of the values that `=`, `<>`, IN or NOT IN compares with the column
+/// that ends at the token `at`.
 pub(super) fn operands(tokens: &[Token<'_>], at: usize) -> Vec<Range<usize>> {
     let Some(side) = other_side(tokens, at) else { return Vec::new() };
     if !tokens[side.start].is_any(&["ANY", "ALL"]) {
@@ -55,8 +55,8 @@ pub(super) fn constant(operand: &[Token<'_>]) -> Option<String> {
     }
 }
 
-/// If an operand ends in a cast to a type of ids, or to an array of them, returns the place of the
-/// type. The cast may be the result of a subquery: `( SELECT (expression)::type AS name)`.
+/// If an operand ends in a cast to a type of ids, or to an array of them, returns the index of the
+/// type's token. The cast may be the result of a subquery: `( SELECT (expression)::type AS name)`.
 pub(super) fn cast_type_position(operand: &[Token<'_>]) -> Option<usize> {
     // Count the tokens after the type: `AS name )`, or `[ ]`.
     let after = match operand {
@@ -71,7 +71,7 @@ pub(super) fn cast_type_position(operand: &[Token<'_>]) -> Option<usize> {
     if is_cast && is_id_type { Some(at) } else { None }
 }
 
-/// Returns the place of everything on the other side of `=` or `<>`.
+/// Returns the token range of everything on the other side of `=` or `<>`.
 fn other_side(tokens: &[Token<'_>], at: usize) -> Option<Range<usize>> {
     // Find all tokens of the column, which may be written `(table.column)::text`.
     let first = if at >= 2 && tokens[at - 1].is_word(".") { at - 2 } else { at };

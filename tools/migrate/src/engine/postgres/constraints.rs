@@ -31,8 +31,8 @@ struct Replaced {
     twin: String,
 }
 
-/// Lists those constraints. The foreign keys of partitioned tables are left out, because the plan
-/// keeps their comments.
+/// Lists the constraints that the swap recreates. The foreign keys of partitioned tables are left
+/// out, because the plan keeps their comments.
 fn replaced_constraints(plan: &Plan) -> impl Iterator<Item = Replaced> {
     let references = plan.references.iter().filter(|key| !plan.is_partitioned(key.table));
     let references = references.map(|key| Replaced {

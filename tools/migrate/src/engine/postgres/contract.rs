@@ -33,7 +33,7 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
 
 /// Returns the one step that drops the triggers and the old columns.
 fn final_transaction(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
-    // Finish all that needs the old ids.
+    // First run everything that still needs the old ids.
     let mut sql = partitions::check_latecomers(plan);
     sql.extend(mapping::complete(plan));
     let indexes = plan.indexes.iter().filter(|index| plan.has_old_ids(index.table));

@@ -19,9 +19,10 @@ const RECORDED: &str = "\
     SELECT d.refobjid FROM pg_attrdef f JOIN pg_depend d ON d.classid = 'pg_attrdef'::regclass AND d.objid = f.oid \
     WHERE f.adrelid = a.attrelid AND f.adnum = a.attnum";
 
-/// Returns a subquery with the object ids of the column's sequences, among others. The server does
-/// not record a sequence that is named in a string. So the query also searches the default, the
-/// default's functions, and the triggers that assign the column.
+/// Returns a subquery for the object ids of the column's sequences. It also yields other objects,
+/// which the caller must filter out. The server does not record a sequence that is named in a
+/// string. So the query also searches the default, the default's functions, and the triggers that
+/// assign the column.
 pub(super) fn feeding() -> String {
     // The first pattern finds assignments to `NEW.column`. The second finds
     // `nextval('schema.name')`.
@@ -66,7 +67,9 @@ pub(super) fn staying_narrow(plan: &Plan) -> String {
         let is_column = is_column(plan, carrier);
         let feeding = feeding();
 
-        // The widening lifts a maximum only if it is that of a type, and the sequence is recorded.
+        // The widening raises a sequence's maximum only if it is the default for `smallint` or
+        // `integer`, and the catalog links the sequence to the column. Report the other narrow
+        // sequences.
         let sequences = format!(
             "SELECT '{READERS}' AS kind, format('sequence %s (ends at %s until you run `ALTER SEQUENCE %1$s AS bigint NO MAXVALUE`)', \
              seqrelid::regclass, seqmax) AS what FROM pg_attribute a, pg_sequence WHERE {is_column} AND seqrelid IN {feeding} \

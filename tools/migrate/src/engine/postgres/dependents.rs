@@ -121,7 +121,7 @@ impl Reader for Postgres {
     }
 }
 
-/// Lists the dependents that both kinds of migration have.
+/// Lists the dependents that matter both to a migration to new ids and to a widening of the key.
 pub(super) async fn of_old_columns(
     session: &mut Session,
     plan: &Plan,

@@ -1,8 +1,10 @@
-//! Detects a change of the schema or of the migration's triggers between their last comparison and the
-//! step that drops originals.
+//! Closes a race: the schema is checked before a phase, but the app could still change it, or
+//! disable one of our triggers, before the step that drops the originals has its locks.
 //!
-//! The originals are the indexes and constraints on the old columns. The plan stores a digest at
-//! the time of the comparison, and the step computes it again under its locks.
+//! So the plan stores a digest (a hash of the relevant catalog rows) at the time of the check. The
+//! step computes it again under its locks, and fails if it differs.
+//!
+//! See [the terms](crate::schema#terms) for *original*.
 
 use super::names::{do_block, literals, table_literal};
 use super::{Dialect, Postgres, triggers};

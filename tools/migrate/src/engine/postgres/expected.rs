@@ -1,6 +1,7 @@
 //! Lists the triggers on which a migration relies, each in the mode in which a step has created it.
 //!
-//! The mode is either the usual one, or ENABLE ALWAYS.
+//! The mode is either the default, or ENABLE ALWAYS, in which a trigger also fires for replicated
+//! writes and for other sessions that have turned ordinary triggers off.
 //!
 //! See [the terms](crate::schema#terms) for *carrier*.
 
@@ -27,7 +28,9 @@ pub(super) fn of_new_ids(plan: &Plan, stages: [Stage; 2]) -> Vec<Expected> {
         let is_key = i == 0;
         match stages {
             [Stage::Swapped, _] if is_key => usual.extend(rekey::created_names(plan)),
-            // The first release with views gave the key no such trigger, so it may lack one.
+            // With a view schema, each reference has the triggers of `clearing.rs`. For
+            // compatibility, the key's is not required: the first release with views did not create
+            // it.
             [Stage::Enforced, Stage::Enforced] if !is_key && plan.has(Property::Views) => {
                 usual.extend(clearing::EVENTS.map(|event| trigger_name(plan, i, event)));
             }

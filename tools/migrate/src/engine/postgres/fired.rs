@@ -1,4 +1,4 @@
-//! The app's own triggers and rules that fire on updates.
+//! Finds the app's own triggers and rules that the backfill's updates would fire.
 
 use super::{names, partitions};
 use crate::Error;

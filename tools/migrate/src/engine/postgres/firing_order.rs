@@ -1,4 +1,5 @@
-//! Keeps the order in which foreign keys act.
+//! Preserves the order in which foreign key actions run when a migration recreates the foreign
+//! keys.
 //!
 //! PostgreSQL runs actions such as ON DELETE CASCADE as internal triggers, in the order of their
 //! names. Each name is `RI_ConstraintTrigger_a_` plus an object id, so a foreign key that is created

@@ -1,8 +1,9 @@
 //! Gives the new key a default, so that an INSERT without a key still works after the last phase.
 //!
 //! The default's function and sequence are in the table's schema, because they outlive the
-//! migration. The sequence belongs to no column: tools set such a sequence to the greatest key, but
-//! this one counts positions (an id's tick and sequence number, as one integer).
+//! migration. The sequence is deliberately not OWNED BY the column, because tools reset an owned
+//! sequence to the greatest key. That would be wrong here: it counts positions (an id's tick and
+//! sequence number, as one integer), not keys.
 
 use super::names::{do_block, literals, positions};
 use super::template::fill;

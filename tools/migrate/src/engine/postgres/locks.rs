@@ -33,6 +33,8 @@ pub(super) fn lock_all_after(plan: &Plan, first: impl Iterator<Item = String>) -
     in_turn(first.chain((0..plan.tables.len()).map(|table| lock_statement(plan, table))))
 }
 
+/// Interleaves the locking statements with `WAIT`, so that all locks after the first share one
+/// deadline.
 fn in_turn(locking: impl Iterator<Item = String>) -> Vec<String> {
     let timed = locking.flat_map(|statement| [statement, WAIT.into()]);
     [UNTIL.to_owned()].into_iter().chain(timed).collect()

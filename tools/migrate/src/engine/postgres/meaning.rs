@@ -1,11 +1,13 @@
-//! Decides whether a query or an expression means the same on the new ids.
+//! Decides whether a view, check or trigger condition means the same on the new ids, and so can be
+//! moved to them. For example, `a.id = b.owner_id` does, but `id > 1000` does not.
 //!
 //! It walks the parse tree that the server stores (see `nodes`), whose kinds and fields have the
 //! names of PostgreSQL's `parsenodes.h` and `primnodes.h`. A *fault* is a reason why the meaning
 //! would change.
 //!
-//! A migration keeps two things only: whether two ids are equal, and whether an id is NULL. So an id
-//! may be selected, grouped, counted, tested for NULL, and compared with another id by `=` or `<>`.
+//! A migration preserves only two things: whether two ids are equal, and whether an id is NULL. So
+//! an id may be selected, grouped, counted, tested for NULL, and compared with another id by `=` or
+//! `<>`.
 //!
 //! **Invariant:** any node that this file does not know is a fault if an id reaches it.
 
@@ -169,7 +171,8 @@ impl Meaning {
         relation.and_then(|oid| self.relations.get(&oid)).cloned().unwrap_or_default()
     }
 
-    /// Records a fault. Returns a value with which the walk can go on.
+    /// Records a fault, unless an earlier one exists. Returns a value with which the walk can
+    /// continue.
     fn record_fault(&mut self, fault: &'static str) -> Value {
         self.fault.get_or_insert(fault);
         Value::Packed
@@ -315,7 +318,8 @@ impl Meaning {
         }
     }
 
-    /// The value of an expression that yields one of two values.
+    /// Returns the `Value` of an expression that yields either `one` or `other`, as CASE and
+    /// COALESCE do. Mixing ids with other values is a fault.
     fn merge(&mut self, one: Value, other: Value) -> Value {
         match (one, other) {
             (Value::Null, value) | (value, Value::Null) => value,

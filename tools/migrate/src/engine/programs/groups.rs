@@ -1,4 +1,5 @@
-//! Looks into a program's parentheses: common table expressions, subqueries and calls.
+//! Finds the common table expressions, subqueries and calls in a program (a trigger, routine or
+//! view of the app), by matching its parentheses.
 
 use super::{Program, Word};
 use crate::engine::Dialect;
@@ -34,7 +35,8 @@ pub(super) fn of(all: &[Word]) -> Vec<Group> {
 }
 
 impl Program {
-    /// These tables, and the program's common table expressions that have all their columns.
+    /// Returns `tables` plus the names of the common table expressions that select `*` from them.
+    /// After `WITH w AS (SELECT * FROM orders)`, `w` is in effect another name for `orders`.
     pub(super) fn with_star_ctes<'a>(&'a self, tables: &[&'a str]) -> Vec<&'a str> {
         let mut tables = tables.to_vec();
         for group in &self.groups {
@@ -62,7 +64,8 @@ impl Program {
         innermost.is_some_and(|group| self.follows(group.start, functions))
     }
 
-    /// The built-in functions that get this column without a cast, and take no `bigint`.
+    /// Lists the built-in functions to which the program passes `column` without a cast, although
+    /// they do not accept a `bigint`.
     pub(super) fn narrow_calls(
         &self,
         sql: &dyn Dialect,

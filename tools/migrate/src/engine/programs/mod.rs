@@ -29,7 +29,7 @@ const FUNCTIONS_WITH_FROM: [&str; 6] = ["SUBSTRING", "SUBSTR", "MID", "TRIM", "O
 /// The integer types that have fewer than 64 bits.
 const NARROW: [&str; 7] = ["int", "integer", "int4", "int2", "smallint", "mediumint", "serial"];
 
-/// The functions that reach a counter without its name.
+/// The functions that access a sequence without naming it.
 const SEQUENCE_FUNCTIONS: [&str; 2] = ["lastval", "pg_get_serial_sequence"];
 
 /// A trigger, a routine or a view.
@@ -150,7 +150,7 @@ pub(super) async fn narrow_readers(
     Ok(dependents)
 }
 
-/// Assigns these descriptions to the check `readers`, without duplicates.
+/// Turns these descriptions into dependents that the `readers` check reports, without duplicates.
 fn as_readers(mut found: Vec<String>) -> Dependents {
     found.sort();
     found.dedup();
@@ -323,6 +323,9 @@ impl Program {
         }
 
         let tables = &self.with_star_ctes(tables);
+
+        // Examine each occurrence of the column's name. It counts unless it is clearly something
+        // else: a qualifier, an alias, a variable, a table, or a column of another table.
         let mut positions = (0..self.words.len()).filter(|at| self.word_is(*at, &[column]));
         positions.any(|at| {
             let is_qualifier = self.word_is(at + 1, &["."]);

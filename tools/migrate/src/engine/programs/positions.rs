@@ -10,7 +10,8 @@ use super::{Program, Word};
 const ACCEPT_ANY_COLUMN_COUNT: [&str; 7] =
     ["FROM", "JOIN", "AS", "count", "row_to_json", "to_json", "to_jsonb"];
 
-/// The keywords that can stand between a table and a list in parentheses.
+/// The keywords that can appear between a table and a list in parentheses, and must not be mistaken
+/// for the table's alias.
 const NO_ALIAS: [&str; 9] =
     ["USING", "ON", "WHERE", "SET", "RETURNING", "LIMIT", "OFFSET", "PARTITION", "JOIN"];
 
@@ -188,7 +189,8 @@ impl Program {
         self.declares(target, tables) || is_trigger_row || is_result
     }
 
-    /// Whether only one side of an assignment changes with the table. `is_row` describes the target.
+    /// Whether only one side of an assignment changes when the table's columns do, so that the two
+    /// would stop matching. `is_row` says whether the target has the table's row type.
     fn only_one_side_follows_table(
         &self,
         statement: &[Word],

@@ -92,7 +92,7 @@ impl Originals {
         serde_json::from_str(text).map_err(|error| Error::Kept(error.to_string()))
     }
 
-    /// Lists the tables that the steps alter for the sake of `plan.tables[table]`: that table or
+    /// Lists the tables that the steps alter in order to widen `plan.tables[table]`: that table or
     /// its copy, and the tables outside the plan that refer to it. With a `phase`, lists only those
     /// whose steps into it would fail without a lock.
     fn altered_tables(&self, plan: &Plan, table: usize, phase: Option<Phase>) -> BTreeSet<String> {
@@ -108,8 +108,9 @@ impl Originals {
         });
         let mut names = BTreeSet::from_iter(keys.map(|key| key.table.clone()));
 
-        // The last phase also sets the copy's AUTO_INCREMENT. That statement does not forbid a
-        // lock, so it cannot fail for want of one, and matters only for the plan as a whole.
+        // The last phase also sets the copy's AUTO_INCREMENT. That statement has no `LOCK=NONE`, so
+        // it does not fail if it needs a lock. It is therefore listed only when the whole plan is
+        // inspected, not for a single phase.
         if phase.is_none() && self.tables[table].definition.contains(" AUTO_INCREMENT") {
             names.insert(name.clone());
         }

@@ -123,7 +123,7 @@ impl TableCopies for MariaDb {
         );
         let replace = pair.copy_rows(&keys);
 
-        // In another mode, a row whose id is 0 would get a new id in the copy.
+        // Without this SQL mode, a row whose id is 0 would get a new id in the copy.
         let mode = "sql_mode = 'NO_AUTO_VALUE_ON_ZERO'";
         // MariaDB sets the mode before the word REPLACE, and MySQL in a hint after it.
         Ok((flavor(plan).replace_skipping_locked)(mode, &replace["REPLACE".len()..]))

@@ -103,6 +103,8 @@ impl<'a> Widening<'a> {
         self.tables().map(|table| rows::repair(self.plan, &self.originals, table)).collect()
     }
 
+    /// Returns the steps that recreate missing strict triggers.
+    ///
     /// While triggers were missing, the copies have missed writes. With strict triggers, a stale
     /// row could then fail a client's valid write, for example as a duplicate key. So the copies
     /// are repaired under lenient triggers first. The caller must repair them once more, as
@@ -141,6 +143,8 @@ impl<'a> Widening<'a> {
         [vec![cascading], self.repairs(), vec![strict], self.repairs()].concat()
     }
 
+    /// Returns the step that makes the triggers lenient again, and drops the copies' foreign keys.
+    ///
     /// A copy goes stale without its cascading foreign keys, and could then refuse valid writes. So
     /// those go last, after the strict triggers and the other foreign keys, in case the step is
     /// interrupted.
@@ -177,8 +181,9 @@ impl<'a> Widening<'a> {
         steps
     }
 
-    /// MySQL renames the tables under the lock that it holds already. MariaDB refuses RENAME TABLE
-    /// under LOCK TABLES, and so needs two steps.
+    /// Returns the steps that exchange the tables with their copies. MySQL renames the tables under
+    /// the lock that it holds already. MariaDB refuses RENAME TABLE under LOCK TABLES, and so needs
+    /// two steps.
     fn exchange_steps(&self) -> Vec<Step> {
         let title = "replace the tables with their 64-bit copies";
         let mut sql = self.prepare_exchange();
@@ -197,9 +202,9 @@ impl<'a> Widening<'a> {
     }
 
     /// Returns the statements that must precede the exchange. After it, the retired tables get no
-    /// more writes, so their foreign keys would block deletions for the sake of outdated rows.
-    /// These keys are dropped now, and the twins enforce them through the strict triggers. Only
-    /// cascading keys stay, because clients read the originals until the exchange.
+    /// more writes, so their foreign keys would block deletions because of outdated rows. These
+    /// keys are dropped now, and the twins enforce them through the strict triggers. Only cascading
+    /// keys stay, because clients read the originals until the exchange.
     fn prepare_exchange(&self) -> Vec<String> {
         let mut sql = Vec::new();
         for (key, twin) in self.foreign_keys() {
@@ -269,8 +274,8 @@ impl<'a> Widening<'a> {
         execute_if(&yields_no_row(&has_reference(&table, twin)), &self.alter(&table, &changes))
     }
 
-    /// If a table or its copy is gone, or lacks a column of its key, the triggers are dropped
-    /// instead.
+    /// Returns the statements that give all tables the triggers of `mode`. If a table or its copy
+    /// is gone, or lacks a column of its key, the triggers are dropped instead.
     fn triggers(&self, mode: Mode) -> Vec<String> {
         let each =
             self.tables().flat_map(|table| match self.drift.can_have_triggers(self.plan, table) {
@@ -280,7 +285,8 @@ impl<'a> Widening<'a> {
         each.collect()
     }
 
-    /// The last table goes first, so the other steps can tell from it that the drop has begun.
+    /// Returns the step that drops each table's counterpart. The last one is dropped first, so
+    /// other steps can check for it to see whether the drop has begun.
     fn drop_tables(&self, title: &str, name: Counterpart) -> Step {
         let each = self.tables().rev().map(|table| MariaDb.quote(&name(self.plan, table)));
         Step::online(title, each.map(|table| format!("DROP TABLE IF EXISTS {table}")).collect())

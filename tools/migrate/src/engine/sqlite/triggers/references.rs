@@ -102,9 +102,10 @@ fn add_lookups_after_swap(
 
 /// Returns an SQL condition: our own trigger has cleared the id on this side.
 ///
-/// If a client writes an id that no row has, the trigger clears the other id. With recursive
-/// triggers, that must not clear the written id too, or nothing would refuse the write. ON DELETE
-/// SET NULL looks the same, except that the earlier parent is gone.
+/// If a client writes an id that no row has, the lookup fails, and the trigger sets the other id to
+/// NULL. With recursive triggers on, that update fires the trigger again. If it then cleared the
+/// client's id too, both ids would be NULL, and nothing would refuse the write. ON DELETE SET NULL
+/// also clears an id, but in that case the previous parent row no longer exists.
 fn is_cleared_by_trigger(plan: &Plan, carrier: &Carrier, side: Side) -> String {
     format!(
         "NEW.{column} IS NULL AND {correct_id} IS NULL AND EXISTS (SELECT 1 FROM {root} r WHERE r.{key} = OLD.{column})",
@@ -125,8 +126,10 @@ fn derive_id_from(plan: &Plan, carrier: &Carrier, given: Side, condition: &str) 
         "UPDATE {table} SET {other} = {found} WHERE rowid = NEW.rowid AND ({condition}) AND {other} IS NOT {found}"
     );
 
-    // The new INT column stores another table's id '007' as 7. Copying that back would destroy the
-    // original before a gate can report it. When two columns are compared, '007' equals 7.
+    // Suppose that a polymorphic reference holds another table's text id, '007'. The new INT column
+    // stores it as 7. Copying that back would overwrite '007' before any check could report the
+    // problem. SQLite treats the two as equal when it compares the columns, so skip the update if
+    // they are equal.
     let Lookup { given_column, keeps_value, .. } = Lookup::new(&Sqlite, plan, carrier, given);
     if given == Side::New
         && let Some(keeps_value) = keeps_value

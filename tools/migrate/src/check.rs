@@ -91,7 +91,8 @@ pub(crate) const SEQUENCE: &str = "sequence";
 /// The tables of a widening still had their triggers when their copies replaced them.
 pub(crate) const TRIGGERS: &str = "triggers";
 
-/// The swap takes the rowid away from SQLite's old key.
+/// On SQLite, the old key stops being the rowid in the phase `swapped`, so `last_insert_rowid()`
+/// may no longer return the old id.
 pub(crate) const ROWID: &str = "rowid";
 
 /// On SQLite, the new column of a polymorphic reference changes no id of another table.

@@ -208,7 +208,7 @@ pub enum Error {
     Failpoint(String),
 }
 
-/// Advice for an error whose own text leads nowhere.
+/// Returns advice to append to a database error whose message does not say how to fix it.
 fn way_out(source: &sqlx::Error) -> &'static str {
     match source.as_database_error() {
         // MySQL adds or drops a table's columns instantly only 64 times, or 255 times from 9.1 on.

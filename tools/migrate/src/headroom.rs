@@ -27,7 +27,7 @@ pub struct Headroom {
     pub last: Option<i128>,
     /// The greatest number that the column and its counter can hold.
     pub greatest: i128,
-    /// How fast the key grew between two readings, in numbers a second.
+    /// How fast the key grew between two readings, in numbers per second.
     pub per_second: Option<f64>,
 }
 
@@ -126,13 +126,13 @@ impl Headroom {
     }
 }
 
-/// How far a key has come, and can go: see the same fields of [`Headroom`].
+/// A key's last number and its limit: see the same fields of [`Headroom`].
 struct KeyRange {
     last: Option<i128>,
     greatest: i128,
 }
 
-/// Returns the last and the greatest number of a column, or `None` if the column is no key. A
+/// Returns the last and the greatest number of a column, or `None` if the column is not a key. A
 /// primary key that has a foreign key and no counter is listed as a reference instead.
 async fn read_key_range(
     session: &mut Session,

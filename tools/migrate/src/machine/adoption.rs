@@ -1,11 +1,13 @@
-//! Takes in what the app has changed during a migration, and keeps the indexes that migrations share.
+//! Lets a migration continue after the app has changed its schema. Also coordinates migrations that
+//! share an index.
 //!
 //! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
 //! schema. A *gate* is the set of checks that must pass before a phase.
 //!
 //! An adoption revises the plan, and then *repairs* the database: early repairs free names, and
 //! late ones run once the new twins exist. An `Extent` holds the lengths of the plan's lists before
-//! the adoption, and the *backlog* is what has to catch up with the rest.
+//! the adoption, and the *backlog* is the added or restored objects, which must catch up with the
+//! migration's current phase.
 //!
 //! See [the terms](crate::schema#terms) for *carrier*, *original* and *twin*.
 
@@ -23,27 +25,29 @@ use crate::{Error, Phase, backfill, gate, runner};
 /// The name of the lock under which a migration changes the indexes that it shares with another.
 const SHARING: &str = "migrations share an index";
 
-/// The most rounds of one adoption. The first may finish an interrupted adoption, and later ones
-/// compare a restored column, or follow an index that the server has renamed with its foreign key.
+/// The maximum number of compare-and-repair rounds in one adoption. The first may finish an
+/// interrupted adoption, and later ones compare a restored column, or follow an index that the
+/// server has renamed with its foreign key.
 const ROUNDS: usize = 4;
 
 /// PostgreSQL's code for a missing privilege.
 const INSUFFICIENT_PRIVILEGE: &str = "42501";
 
 impl Migration {
-    /// Takes in what the app has changed since the plan was made: added, changed, renamed and dropped
-    /// foreign keys and indexes on ids, and changes of NOT NULL. If the app has changed only an
-    /// original or only its twin, the other one gets the same change.
+    /// Updates the migration for what the app has changed since the plan was made: added, changed,
+    /// renamed and dropped foreign keys and indexes on ids, and changes of NOT NULL. If the app has
+    /// changed only an original or only its twin, the other one gets the same change.
     ///
-    /// Also takes in the columns that `links` declares. Added columns get their new columns, triggers
-    /// and twins, as far as the migration has come. The phase stays the same, and so do all new ids.
+    /// Also adds the columns that `links` declares. Added columns get their new columns, triggers
+    /// and twins, as far as the migration has come. The phase stays the same, and so do all new
+    /// ids.
     ///
     /// If the app has dropped the new column of a reference or the migration's triggers, they are
     /// restored, with their ids and twins. The rows that clients have written meanwhile are repaired.
     /// If there is nothing else to do, this method looks for such rows too. On SQLite and in a
     /// widening, it only restores and repairs.
     ///
-    /// Returns the names of what was taken in, and the findings about it. After an interruption,
+    /// Returns the names of what was adopted, and the findings about it. After an interruption,
     /// call this method again.
     ///
     /// # Errors
@@ -115,7 +119,8 @@ impl Migration {
         Ok(())
     }
 
-    /// Fails if a gate would ask for another adoption, which would change nothing either.
+    /// Fails if differences remain that an adoption should have resolved. Otherwise the next gate
+    /// would tell the operator to adopt again, to no effect.
     async fn check_nothing_is_left(&mut self) -> Result<(), Error> {
         let catalog = self.session.sql().catalog(&mut self.session).await?;
         let mut left = survey::differences(&mut self.session, &self.state, &catalog).await?;
@@ -365,8 +370,8 @@ impl Migration {
     }
 }
 
-/// Lists the tables that the plan's unfinished adoption gives a column, and those that it may rebuild.
-/// Each list comes with the phase that has such steps.
+/// Lists the tables to which the plan's unfinished adoption adds a column, and those that it may
+/// rebuild. Each list comes with the phase that has such steps.
 fn altered_tables(plan: &Plan) -> [(Phase, Vec<usize>); 2] {
     let repairs = plan.repairs();
     let backlog =

@@ -1,5 +1,5 @@
-//! What an operator does around the last phase: dismiss a column, export the mapping, give the
-//! names back, and forget the migration.
+//! What an operator does around the last phase: dismiss a column, export the mapping, rename the
+//! new columns to the old names, and forget the migration.
 //!
 //! A *gate* is the set of checks that must pass before a phase. A *widening* is a migration that
 //! keeps the ids, and only makes their columns 64 bits wide.
@@ -18,8 +18,8 @@ enum MappingOutcome {
 }
 
 impl Migration {
-    /// Records that a column holds no ids of the migrated table, so that it does not close the last
-    /// gate. Write it as `table.column` or `schema.table.column`. For one type of a polymorphic
+    /// Records that a column holds no ids of the migrated table, so that it does not block the last
+    /// phase. Write it as `table.column` or `schema.table.column`. For one type of a polymorphic
     /// column, append `:type_column=value`.
     ///
     /// # Errors
@@ -47,8 +47,8 @@ impl Migration {
         self.if_exists(mapping::table(&self.state.plan)).await
     }
 
-    /// Returns the quoted name of the view that leads from each `old_id` to its `new_id`. The view
-    /// exists from the phase `verified` on, and stays when the migration is forgotten. Returns `None`
+    /// Returns the quoted name of the view that maps each `old_id` to its `new_id`. The view exists
+    /// from the phase `verified` on, and stays when the migration is forgotten. Returns `None`
     /// before that phase, and if the view was dropped.
     ///
     /// # Errors
@@ -81,6 +81,8 @@ impl Migration {
         let has_mapping_table = self.mapping().await?.is_some();
         let plan = &self.state.plan;
 
+        // The order of the arms matters. An interrupted last phase may already have dropped the old
+        // ids, so the mapping table takes precedence whenever it exists.
         let refusal = match self.state.phase {
             _ if plan.widens() => "a widening changes no id, so it has no mapping",
             Phase::Planned => "it has no new ids yet; export once it is backfilled",

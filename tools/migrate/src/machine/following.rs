@@ -1,4 +1,5 @@
-//! Keeps the plan in step with the app's schema while the phase changes.
+//! Rechecks the app's schema during a phase change. The app may have altered it since the plan was
+//! made, and steps that are built from an outdated plan could fail or undo the app's change.
 //!
 //! `Evidence` is the record of a phase change, with its checks and steps. An *adoption* (`idgen
 //! migrate adopt`) updates a running migration after the app has changed its schema. A *widening*
@@ -16,10 +17,11 @@ use crate::survey::{self, Remedy};
 use crate::{Error, Phase, Work, gate, runner};
 
 impl Migration {
-    /// Compares the schema with the plan, and follows the changes that need no adoption.
+    /// Compares the schema with the plan, and updates the plan for the changes that need no
+    /// adoption.
     ///
     /// # Errors
-    /// If another change closes the gate of the phase that `evidence` leads to.
+    /// If another change blocks the phase that `evidence` leads to.
     pub(super) async fn sync_plan_with_schema(
         &mut self,
         evidence: &mut Evidence,
@@ -87,7 +89,7 @@ impl Migration {
         }
     }
 
-    /// Prepares to go on with an interrupted last phase. Its gate and its steps need the triggers, and
+    /// Prepares to resume an interrupted last phase. Its gate and its steps need the triggers, and
     /// the app may have dropped one meanwhile.
     pub(super) async fn resume_last_phase(&mut self) -> Result<(), Error> {
         let plan = self.state.plan.clone();
@@ -105,8 +107,9 @@ impl Migration {
     /// Compares the schema once more before a phase that drops originals, because the gate and the
     /// preparing steps may have taken hours. Returns the plan from which to build the steps.
     ///
-    /// If the engine has a digest of the schema, a step repeats it under its locks, and fails if it
-    /// differs. So the comparison still holds then, but does not prolong the locks.
+    /// If the engine has a digest of the schema, a step computes it again under its locks, and
+    /// fails if it differs. That proves that the comparison is still valid, without running it
+    /// while the tables are locked.
     pub(super) async fn plan_to_drop_originals(
         &mut self,
         evidence: &mut Evidence,
@@ -188,9 +191,9 @@ impl Migration {
         Ok(())
     }
 
-    /// A rollback drops twins by their planned definitions, and may create foreign keys from the plan.
-    /// So the plan first learns what the app has changed in them. Returns whether the key lacks a
-    /// trigger, which the rollback then creates again.
+    /// Updates the plan with the app's changes to indexes and foreign keys. A rollback drops twins
+    /// by their planned definitions, and may recreate foreign keys from the plan, so these must be
+    /// current. Returns whether the key lacks a trigger, which the rollback then creates again.
     pub(super) async fn sync_plan_for_rollback(&mut self) -> Result<bool, Error> {
         let has_twins = matches!(self.state.phase, Phase::Constrained | Phase::Swapped);
         if !has_twins || self.state.plan.table_copies().is_some() {

@@ -39,7 +39,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// needlessly, but nothing would break.
 const BEGINNING: &str = "a migration begins";
 
-/// The app's changes of the schema, split by whether an adoption can deal with them.
+/// The app's changes of the schema, split by whether an adoption (`idgen migrate adopt`) can deal
+/// with them.
 struct Differences {
     fixable: Vec<survey::Difference>,
     unfixable: Vec<survey::Difference>,

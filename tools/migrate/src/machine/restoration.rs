@@ -139,7 +139,7 @@ impl Migration {
         Ok(has_gaps)
     }
 
-    /// Stores the repairs of a widening. The gates stay closed until they are made.
+    /// Stores the repairs of a widening. No advance is allowed until they are done.
     async fn begin_restoring(&mut self, mut plan: Plan, repairs: &Repairs) -> Result<(), Error> {
         plan.set_text(Property::Adopting, Some(store::json(&plan.extent())?));
         plan.set_text(Property::Repairs, Some(store::json(repairs)?));
@@ -197,7 +197,8 @@ impl Migration {
         self.store_under_way(None, &plan, backfill::RENEWED).await
     }
 
-    /// Makes each wide column equal to its narrow one, and builds the twins that went with a column.
+    /// Makes each wide column equal to its narrow one, and builds the twins that were dropped with
+    /// a column.
     async fn repair_wide_columns(&mut self) -> Result<(), Error> {
         let phase = self.state.phase;
         if phase >= Phase::Backfilled {
@@ -358,7 +359,8 @@ impl Migration {
     }
 }
 
-/// Tells a running backfill that some rows came without a trigger. It has planned no ids for them.
+/// Flags the plan if rows may have been inserted while the key's trigger was missing. A running
+/// backfill has not reserved ids for such rows.
 pub(super) fn flag_unplanned_rows(plan: &mut Plan, phase: Phase, repairs: &Repairs) {
     if phase == Phase::Backfilling && repairs.unwatched.contains(&KEY) {
         plan.set(Property::UnplannedRows, true);

@@ -1,4 +1,5 @@
-//! Runs the steps of a phase change, and records that they have begun.
+//! Makes an interrupted phase change recoverable: the target phase is stored before the first step
+//! runs, so the next command knows which steps may be half done.
 
 use super::Migration;
 use crate::engine::Step;
@@ -51,6 +52,8 @@ impl Migration {
             }
         }
 
+        // If the last phase is not one transaction, the app can interfere between its steps, so
+        // checks run in between.
         if to.is_destructive() && self.state.plan.table_copies().is_some() {
             return self.exchange_tables(others, evidence).await;
         }
@@ -61,6 +64,8 @@ impl Migration {
         Ok(())
     }
 
+    /// Stores `plan` and the target of the unfinished phase change (`None` clears it), and adds
+    /// `event` to the audit trail. The phase itself stays the same.
     pub(super) async fn store_under_way(
         &mut self,
         under_way: Option<Phase>,

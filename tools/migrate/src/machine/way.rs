@@ -54,6 +54,7 @@ impl Migration {
         self.state.next().ok_or(Error::NoWay { way: "on", from: phase.name() })
     }
 
+    /// Returns the phase that a rollback undoes, and the phase in which it ends.
     pub(super) fn way_back(&self) -> Result<(Phase, Phase), Error> {
         let from = match self.state.is_contracting() {
             true => {

@@ -73,8 +73,8 @@ pub(super) fn reordered(plan: &Plan) -> Vec<Finding> {
     pairs.filter(is_reordered).map(finding).collect()
 }
 
-/// On MySQL, adds a finding for each pair of cascades on whose order a DELETE can depend. In MySQL
-/// 9.6, the names do not decide that order, and altering a table can change it.
+/// On MySQL, adds a finding for each pair of cascades on whose order a DELETE can depend. The names
+/// do not decide that order in MySQL 9.6, and altering a table can change it.
 pub(super) async fn find_order_dependent(
     session: &mut Session,
     plan: &mut Plan,

@@ -75,7 +75,8 @@ static FACTS: Facts = Facts {
     now: "floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint",
     uuid_type: ("uuid", Kind::Uuid),
     integer_type: "bigint",
-    // With IF NOT EXISTS alone, the server wants the right to create a schema even if it exists.
+    // With IF NOT EXISTS alone, the server requires the privilege to create a schema even if it
+    // exists.
     prepare: Some(
         "DO $$ BEGIN IF to_regnamespace('idgen_migrate') IS NULL THEN \
          CREATE SCHEMA IF NOT EXISTS idgen_migrate; END IF; END $$",
@@ -107,7 +108,7 @@ static FACTS: Facts = Facts {
     old_transactions: Some(OldTransactions {
         mark: "SELECT json_build_object('next', pg_current_xact_id(), 'open', \
             (SELECT json_agg(virtualtransaction) FROM pg_locks WHERE locktype = 'virtualxid' AND granted))::text",
-        // Our role may lack the right to see another session's details, such as the age of its
+        // Our role may lack the privilege to see another session's details, such as the age of its
         // transaction. That session's `backend_type` is then NULL, and we fall back on `pg_locks`.
         // The query `mark` above has listed the transactions that were open. Check whether the
         // session is still in one of those transactions.

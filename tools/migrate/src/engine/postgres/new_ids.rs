@@ -1,4 +1,5 @@
-//! Gives a table new ids, in new columns.
+//! Implements `Method` for a migration to new ids on PostgreSQL: it runs the checks for a plan, and
+//! selects the steps of each phase.
 //!
 //! A *breakage* warns of a kind of statement that stops working from some phase on. A *dependent*
 //! is an object of the app that uses an old column, paired with the check that reports it.
@@ -166,9 +167,11 @@ impl Method for NewIds {
     }
 }
 
-/// The breakage of writes that bypass the triggers, if a foreign key acts on a delete.
+/// Returns the warning about writes that bypass the triggers, if a foreign key has an ON DELETE
+/// action.
 ///
-/// A twin must have the action of its original, or it would refuse ordinary deletes.
+/// Such a write can leave a stale new id, and the twin's action then hits the wrong row. The twin
+/// cannot do without the action, because it would then refuse ordinary deletes.
 fn disabled_triggers(plan: &Plan) -> Option<Breakage> {
     let acts = |key: &&Reference| {
         key.clauses.contains("ON DELETE CASCADE") || key.clauses.contains("ON DELETE SET")
@@ -183,11 +186,12 @@ fn disabled_triggers(plan: &Plan) -> Option<Breakage> {
     Some(Breakage { name: "disabled-triggers", from: Phase::Constrained, what })
 }
 
-/// The breakage of upserts whose unique index includes a reference.
+/// Returns the warning about concurrent upserts, if a unique index includes a reference.
 ///
-/// ON CONFLICT settles a race only in the indexes on the columns that it names. If two statements
-/// insert the same values at once, the other one of the index and its twin can refuse the second. Only
-/// a lock on every write would prevent that.
+/// ON CONFLICT handles a conflict only in the indexes on the columns that it names. Suppose that it
+/// names the old column, and two statements insert the same values at once. The twin on the new
+/// column can then refuse the second statement, and vice versa. Only a lock on every write would
+/// prevent that.
 fn racing_upserts(plan: &Plan) -> Option<Breakage> {
     let has_reference = |index: &&Index| {
         let mut references =
@@ -213,7 +217,7 @@ fn racing_upserts(plan: &Plan) -> Option<Breakage> {
     Some(Breakage { name: "racing-upserts", from: Phase::Constrained, what })
 }
 
-/// The breakage that any new column causes.
+/// Returns the warning that a prepared `SELECT *` fails once its table has a new column.
 pub(super) fn prepared_star() -> Breakage {
     Breakage {
         name: "prepared-star",

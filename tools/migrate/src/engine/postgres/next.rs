@@ -1,4 +1,4 @@
-//! How the database makes new ids.
+//! Builds the SQL with which PostgreSQL generates new ids, in triggers and in column defaults.
 //!
 //! The counter holds a *position*: an id's tick and sequence number, as one integer. `Lanes` holds
 //! the layout of the new ids, and the node ids of the backfill and the triggers. The *fence* is the
@@ -21,7 +21,8 @@ use crate::{Error, fnv};
 /// The variable that `assign` needs.
 pub(super) const DECLARATIONS: &str = "DECLARE\n    p bigint;\n";
 
-/// A write with only old ids leaves the counter alone if it is less than this far behind the clock.
+/// A write that supplies only old ids advances the counter, to record when that last happened. It
+/// skips this if the counter is at most this many microseconds behind the clock.
 const RECENT_MICROS: i128 = 10_000;
 
 /// Returns SQL that creates the function that returns the next new id.

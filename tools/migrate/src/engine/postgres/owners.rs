@@ -1,4 +1,5 @@
-//! The queries for a migration whose operator is not always the owner of the table.
+//! Queries that find privilege problems if the role that runs a migration is not the table's owner.
+//! For example, the owner's backups fail if it may not read the migration's tables.
 
 use super::names::{is_migration_trigger, old_ids, positions, table_literal, view_positions};
 use super::{Dialect, Postgres, SCHEMA, key_default};
@@ -7,15 +8,17 @@ use crate::schema::Plan;
 
 /// See [`Dialect::grants_for_dump`].
 ///
-/// All migrations share the schema and the tables of the state. The audit trail also names the
-/// forgotten ones, whose mappings may remain.
+/// All migrations share our schema and the state tables, so a GRANT on them can expose another
+/// migration. The query looks for other migrations in the audit trail, because that also lists
+/// forgotten ones, whose mapping tables may remain.
 pub(super) fn grants_for_dump(plan: &Plan) -> String {
     let [_, default] = key_default::names(plan);
     let own = [default, mapping::table(plan), positions(plan), view_positions(plan), old_ids(plan)];
     let own = own.map(|name| format!("to_regclass({})", Postgres.literal(&name))).join(", ");
 
     // `who` is the table's owner, and `is_alone` says that the database has had no other migration,
-    // and has no table that is hidden from `who`. A later migration of it would share the state.
+    // and has no table that is hidden from `who`. A later migration of such a table would use the
+    // same state tables.
     format!(
         "WITH o AS (SELECT relowner AS who, NOT EXISTS (SELECT FROM {audit} WHERE name <> {migration}) \
             AND NOT EXISTS (SELECT FROM pg_class t WHERE t.relkind IN ('r', 'p') AND t.relpersistence <> 't' \

@@ -1,4 +1,4 @@
-//! Indexes and primary keys of partitioned tables.
+//! Creates indexes and primary keys on partitioned tables without blocking other clients.
 //!
 //! The server can neither index a partitioned table concurrently, nor make its index a constraint.
 //! It can do both for a partition. So each partition first gets its own index, called a *piece*. The
@@ -112,8 +112,8 @@ pub(super) fn partitioned_primaries(plan: &Plan) -> impl Iterator<Item = &Index>
     plan.replaced().filter(|primary| plan.is_partitioned(primary.table))
 }
 
-/// Creates the pieces for `replace_key`. The pieces of the twin cannot serve, because an adopted
-/// index cannot be detached.
+/// Creates the pieces for `replace_key`. The twin's pieces cannot be reused, because an index
+/// cannot be detached from the parent index that has adopted it.
 pub(super) fn create_key_pieces(plan: &Plan, primary: &Index, side: Side) -> Step {
     let key = key_pieces(plan, primary, side);
     create_pieces(plan, &key, &format!("({})", Postgres.quote_all(&key.columns)))

@@ -31,7 +31,8 @@ pub(super) fn leaves(plan: &Plan, table: usize) -> String {
     )
 }
 
-/// Records which tables are partitioned, and the comments of their foreign keys.
+/// Records which tables are partitioned, the object ids of their current partitions, and the
+/// comments of their foreign keys.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in 0..plan.tables.len() {
         let query = format!(

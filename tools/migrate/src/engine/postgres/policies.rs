@@ -37,7 +37,8 @@ struct Clause {
 }
 
 impl Policy {
-    /// Returns the statement that gives each clause what `expression` makes of its two expressions.
+    /// Returns the ALTER POLICY statement. For each clause, `expression` receives the old and the
+    /// new expression, and returns the one to use.
     fn statement(&self, expression: impl Fn(&str, &str) -> String) -> String {
         let mut sql = self.alter.clone();
         for Clause { keyword, old, new } in &self.clauses {

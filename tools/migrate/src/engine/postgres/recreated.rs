@@ -1,12 +1,14 @@
-//! The app's views and triggers that the last phase drops, and creates again on the new columns.
+//! Drops and recreates the app's views and triggers that use old columns. While they exist,
+//! PostgreSQL refuses to drop those columns in the last phase.
 //!
 //! A trigger is *extended* while its UPDATE OF also lists the new columns: see `app_triggers`. A
 //! *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. A
 //! *dependent* is an object of the app that uses an old column, paired with the check that reports
 //! it.
 //!
-//! Their SQL is never rewritten. With new ids, the new columns take the old names for a moment,
-//! inside the transaction. The server then follows the change of names by itself.
+//! The objects' SQL is never rewritten. Instead, the transaction gives the new columns the old
+//! names, recreates the objects, and renames the columns back. PostgreSQL updates the objects for
+//! that rename by itself. In a widening, the columns simply keep the old names.
 //!
 //! See [the terms](crate::schema#terms) for *carrier*.
 
@@ -102,8 +104,9 @@ async fn readers_of_views(
     }
 }
 
-/// Completes the step that drops the old columns. It first locks all tables and drops the objects,
-/// and creates them again in the end. The step fails unless the triggers `needed` work.
+/// Wraps `step`, which drops the old columns. The result first locks all tables and drops the
+/// objects, then runs the step's statements, and finally recreates the objects. It fails if any of
+/// the triggers in `needed` is missing or disabled.
 pub(super) fn lock_and_recreate_around(plan: &Plan, needed: &[Expected], mut step: Step) -> Step {
     let objects = objects_in(plan);
     let (views, triggers): (Vec<_>, Vec<_>) =

@@ -23,8 +23,8 @@ pub(super) fn is_enforced(reference: &Reference) -> bool {
 }
 
 /// Records which foreign keys the app has left NOT VALID. Once the migration has begun, a NOT VALID
-/// key may instead be one that our own steps have added and not validated yet. So from then on, the
-/// mark is only ever cleared.
+/// key may instead be one that our own steps have added and not validated yet. So from then on,
+/// `Property::NotValid` is only ever cleared.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let query = "SELECT convalidated FROM pg_constraint \
         WHERE conrelid = to_regclass(?::text) AND conname::text = ?::text";
@@ -41,7 +41,8 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     Ok(())
 }
 
-/// A foreign key that the app itself has left NOT VALID stays so.
+/// Whether the migration must validate a foreign key after adding it. One that is NOT ENFORCED, or
+/// that the app itself has left NOT VALID, stays unvalidated.
 fn needs_validation(plan: &Plan, reference: &Reference) -> bool {
     is_enforced(reference) && !plan.is_not_valid(reference)
 }

@@ -87,7 +87,8 @@ pub(super) fn created_names(plan: &Plan) -> Vec<String> {
 /// Returns SQL with which the key's BEFORE trigger notes that an update changes the old id.
 ///
 /// If the update also moves the row to another partition, the server fires AFTER INSERT triggers
-/// instead of AFTER UPDATE triggers. The note tells such a row from a new one.
+/// instead of AFTER UPDATE triggers. The note, which is the setting `CHANGED`, lets the AFTER
+/// INSERT trigger distinguish such a row from a new one.
 pub(super) fn note_changed_old_id(plan: &Plan) -> String {
     let new = Postgres.quote(&plan.key().new);
     let note = format!("\n        PERFORM set_config('{CHANGED}', NEW.{new}::text, true);");

@@ -1,7 +1,7 @@
-//! Builds the steps that repeat a change of the app's schema on the other side.
+//! Builds the steps that keep the old and the new columns alike when the app changes its schema
+//! during a migration.
 //!
-//! The two *sides* are the old and the new columns. For example, if the app drops an index, a
-//! repair drops its twin.
+//! For example, if the app drops an index, a repair drops its twin.
 //!
 //! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
@@ -59,7 +59,8 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
         }
         Repair::ValidateForeignKey { table, ref name } => vec![validate(plan, table, name)],
         Repair::SetNullable { carrier, ref column } => {
-            // These steps work on a carrier's new column.
+            // `allow_null` and `set_not_null` alter a carrier's new column, but `column` may be the
+            // old one. So pass a copy of the carrier that names `column` as its new column.
             let carrier = Carrier { new: column.clone(), ..plan.carriers[carrier].clone() };
             match carrier.column.nullable {
                 true => vec![allow_null(plan, &carrier)],

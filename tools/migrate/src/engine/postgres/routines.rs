@@ -23,8 +23,9 @@ fn rewrites(condition: &str) -> String {
 /// A condition for `rewrites`: this role may alter the routine.
 const MAY_ALTER: &str = "(pg_has_role(proowner, 'USAGE') AND has_schema_privilege(n.oid, 'USAGE'))";
 
-/// Returns SQL that makes all sessions compile the operator's routines again. It takes every
-/// routine, because a row can reach a routine that never names its table.
+/// Returns SQL that makes all sessions compile the operator's routines again. It covers every
+/// routine, because a routine can receive a table's row as an argument without ever naming that
+/// table.
 pub(super) fn recompile() -> String {
     execute_for_each(&rewrites(MAY_ALTER), "it.sql")
 }

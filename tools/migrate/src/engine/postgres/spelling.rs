@@ -1,4 +1,4 @@
-//! Brings the expressions that the server prints into one form.
+//! Normalizes the expressions that the server prints, so that equivalent ones compare equal.
 //!
 //! The parser expands `IN`, `BETWEEN` and comparisons of rows into trees that it would not build from
 //! their printed text. So a twin, or an object from a dump, can print differently from its original.

@@ -191,11 +191,14 @@ pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Er
 
 // ---- swapped -----------------------------------------------------------------------
 
+/// Returns the steps of the swap. One transaction drops the foreign keys on the old ids, moves the
+/// primary keys to the new ids, and switches the triggers.
 pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     swap_part(plan, plan, lanes)
 }
 
 /// Like `swap`, for a `plan` that has only some of the indexes and foreign keys of `full_plan`.
+/// This lets objects that were added after the swap catch up. The triggers come from `full_plan`.
 pub(super) fn swap_part(full_plan: &Plan, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     // The primary key of a partitioned table cannot take over the twin's index. So that index is
     // dropped, and the foreign keys that need it are created again.
@@ -219,7 +222,7 @@ pub(super) fn swap_part(full_plan: &Plan, plan: &Plan, lanes: &Lanes) -> Result<
     sql.extend(plan.primaries().flat_map(|primary| move_primary(plan, primary, Side::New)));
     sql.extend(recreated.clone().map(|reference| add_reference(plan, reference, Side::New)));
 
-    // Give the new constraints what the old ones had.
+    // Carry over the replica identity, the comments and the firing order.
     sql.extend(plan.primaries().filter_map(|primary| logical::keep_identity(plan, primary)));
     sql.extend(restore_comments(plan, Side::New));
     sql.extend(firing_order::restore(plan, Side::New));
@@ -258,7 +261,7 @@ pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
     }
     sql.extend(plan.references.iter().map(|reference| fire_twin_last(plan, reference)));
 
-    // Give the new constraints what their predecessors had.
+    // Carry over the replica identity, the comments and the firing order.
     sql.extend(plan.primaries().filter_map(|primary| logical::restore_identity(plan, primary)));
     sql.extend(restore_comments(plan, Side::Old));
     sql.extend(firing_order::restore(plan, Side::Old));
@@ -294,7 +297,7 @@ fn with_partition_preparation(plan: &Plan, side: Side, step: Step) -> Vec<Step> 
     let prepared =
         prepared.map(|primary| partition_indexes::create_key_pieces(plan, primary, side));
 
-    // One transaction moves all primary keys, so the first one stands for all.
+    // One transaction moves all primary keys, so it is enough to check the first.
     let done = plan.primaries().next().map(|primary| primary_is_on(plan, primary, side));
     let steps = prepared.chain([step.on(0..plan.tables.len())]);
     steps.map(|step| Step { done: done.clone(), ..step }).collect()

@@ -111,7 +111,8 @@ fn begin_with_temporary_tables(plan: &Plan, sql_type: &str) -> String {
     sql
 }
 
-/// Replaces the schema in the qualified names of these relations.
+/// Redirects `sql` to the temporary copies of these relations, by changing their schema to
+/// `pg_temp`.
 fn on_temporary(sql: &str, relations: &[Table]) -> String {
     let all = tokens_of(FACTS.syntax, sql);
     replaced(sql, &all, |at| {
@@ -122,7 +123,7 @@ fn on_temporary(sql: &str, relations: &[Table]) -> String {
     })
 }
 
-/// Whether `statement` fails for a type's sake on a copy of the table whose ids are `bigint`.
+/// Whether `statement` fails with a type error on a copy of the table whose ids are `bigint`.
 ///
 /// Any other error proves nothing: a standby, for example, allows no temporary table.
 async fn fails_on_bigint(

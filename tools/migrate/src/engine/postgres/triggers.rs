@@ -354,6 +354,7 @@ fn handle_failed_lookup(plan: &Plan, carrier: &Carrier, stage: Stage, given: Sid
     let derived_side = given.other();
     let derived_id = cell(derived_side.column(carrier));
 
+    // The order of the arms matters: nullability decides only after the stage `Filling`.
     match (stage, given) {
         // The backfill may not have reached the referenced row yet, so the new id stays NULL.
         (Stage::Filling, Side::Old) => String::new(),

@@ -133,8 +133,8 @@ impl Method for WiderKey {
     }
 }
 
-/// Returns a finding for each table that takes part in logical replication. The other side would
-/// have to add and rename its columns at the same moments.
+/// Returns a finding for each table that takes part in logical replication. The publisher or
+/// subscriber would have to add and rename its columns at the same moments.
 fn replication_findings(plan: &Plan) -> Vec<Finding> {
     let tables = (0..plan.tables.len()).filter(|table| plan.has(Property::Replicated(*table)));
     let finding = |table: usize| {

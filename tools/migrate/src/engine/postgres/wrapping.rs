@@ -34,8 +34,8 @@ struct OwnedSequence {
 /// The sequence's quoted name, and its original least and greatest value. Plans store this list.
 type Original = (String, i64, i64);
 
-/// `None` if the key has no such sequence. If the stored text is damaged, a rollback only leaves the
-/// sequence its wider bounds.
+/// Returns the sequence's bounds before the migration, or `None` if the key has no such sequence.
+/// Damaged stored text also gives `None`, which only means that a rollback keeps the wider bounds.
 fn original(plan: &Plan) -> Option<Original> {
     plan.json_of(Property::NarrowSequence)
 }
@@ -65,8 +65,8 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     Ok(())
 }
 
-/// Returns the step that lets the sequence wrap. It belongs to `expanded`, or to the next phase of a
-/// migration that an earlier release has begun.
+/// Returns the step that lets the sequence wrap. The step normally runs when entering `expanded`.
+/// If an earlier release began the migration without it, it runs in the next phase.
 pub(super) fn allow_negative_ids(plan: &Plan, to: Phase) -> Option<Step> {
     let (name, ..) = original(plan)?;
     let has_begun = plan.fence.is_some();

@@ -128,7 +128,7 @@ fn record_without_tables(scope: &Scope) -> Contents {
     Contents { migrations: scope.contents.migrations.clone(), fences, ..Contents::default() }
 }
 
-/// Completes the steps of the views with what the schema itself needs.
+/// Adds the statements that create or refresh the schema itself to the steps in `views`.
 fn with_schema_steps(
     schema: &str,
     snapshot: &Snapshot,

@@ -1,10 +1,10 @@
 //! Builds a schema of views, in which the new ids have the names of the old ones.
 //!
 //! `relations` reads the tables and the views. `view` derives the view that a table should have.
-//! `comparison` holds that against the present view, and `statements` removes the differences.
+//! `comparison` compares that with the present view, and `statements` removes the differences.
 //!
-//! **Invariant:** a view uses no old column. So it stays valid through the last phase, and the server
-//! lets it follow the rename.
+//! **Invariant:** a view uses no old column. So it stays valid through the last phase, and
+//! PostgreSQL updates it when the columns are renamed.
 
 mod comparison;
 mod record;

@@ -1,4 +1,5 @@
-//! The record that a schema of views keeps in its comment.
+//! Stores what a view schema contains (`Contents`) in the schema's own comment, so that this record
+//! outlives the migrations.
 
 use serde::Deserialize;
 
@@ -63,7 +64,8 @@ pub(super) async fn schemas(
     Ok(showing)
 }
 
-/// Records in the plan whether views show its new ids, and whether they may have made some.
+/// Records in the plan whether views show its new ids, and whether they may have generated ids
+/// themselves.
 pub(in crate::engine::postgres) async fn refresh(
     session: &mut Session,
     plan: &mut Plan,
@@ -80,7 +82,7 @@ pub(in crate::engine::postgres) async fn refresh(
 }
 
 /// Returns an SQL condition: the schema with this object id is a schema of views, in which the
-/// operator can create objects only through `statements::opened`.
+/// operator can create objects only through `statements::with_create_privilege`.
 pub(in crate::engine::postgres) fn is_closed(schema: &str) -> String {
     format!(
         "EXISTS (SELECT FROM pg_namespace s WHERE s.oid = {schema} AND pg_has_role(nspowner, 'USAGE') \

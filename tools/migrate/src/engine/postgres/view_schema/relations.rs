@@ -87,7 +87,7 @@ pub(super) struct Namespace {
     pub(super) exists: bool,
     /// Whether every role may use the schema.
     pub(super) is_usable: bool,
-    /// Whether any role has the right to create objects in it.
+    /// Whether any role has the privilege to create objects in it.
     pub(super) has_creators: bool,
     /// Whether the server has the option `security_invoker`.
     pub(super) offers_invoker: bool,
@@ -150,7 +150,7 @@ pub(super) struct Link {
     pub(super) to: ColumnName,
 }
 
-/// A role's right on a table or a view, or on one column.
+/// A role's privilege on a table or a view, or on one column.
 #[derive(Clone, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Right {
     /// The role's quoted name, or PUBLIC.

@@ -1,6 +1,8 @@
 //! Writes the statements that create the role for the next version of an app.
 //!
-//! A member of a role inherits its privileges, but neither its settings nor its attributes.
+//! The new role is a member of the app's current role, and has the view schema first in its search
+//! path. A member inherits privileges, but neither settings nor attributes, so the statements copy
+//! those.
 
 use serde::Deserialize;
 

@@ -14,11 +14,12 @@ use crate::session::Session;
 /// The quoted name of the role in the row `it` of `aclexplode`.
 const GRANTEE: &str = "CASE it.grantee WHEN 0 THEN 'PUBLIC' ELSE it.grantee::regrole::text END";
 
-/// Puts `sql` between statements that let it create objects in the schema, and that then take this
-/// right from every role. `roles` lists the quoted names of the roles that need it.
+/// Puts `sql` between statements that let it create objects in the schema, and that then revoke
+/// that privilege from every role. `roles` lists the quoted names of the roles that need it.
 ///
-/// The next version's role inherits the privileges of the schema's owner. If the owner kept the right,
-/// an ORM's `CREATE TABLE IF NOT EXISTS` would create an empty table that hides the real one.
+/// The next version's role inherits the privileges of the schema's owner. If the owner kept the
+/// CREATE privilege, an ORM's `CREATE TABLE IF NOT EXISTS` would create an empty table that hides
+/// the real one.
 pub(in crate::engine::postgres) fn with_create_privilege(
     schema: &str,
     roles: &str,

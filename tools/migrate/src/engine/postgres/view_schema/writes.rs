@@ -29,7 +29,7 @@ pub(super) fn prepare(
         false => Vec::new(),
     };
 
-    // A migration that an earlier release has verified lacks the lookup.
+    // For compatibility: earlier releases did not create the lookup view in the phase `verified`.
     let title = format!("create {}", lookup::view(&plan));
     let exists = format!(
         "SELECT 1 WHERE to_regclass({}) IS NOT NULL",

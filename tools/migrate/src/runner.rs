@@ -259,7 +259,7 @@ async fn run_statements(
         match number {
             // `carry_out` has the crash point before the first statement.
             0 => {}
-            // A crash here would undo the whole transaction, so it needs no place of its own.
+            // A crash here would undo the whole transaction, so it needs no crash point of its own.
             _ if step.transaction => options.pause_point(&place),
             _ => options.crash_point(place)?,
         }
@@ -278,6 +278,8 @@ async fn run_generated_statements(
     let mut last = None;
     while let Some(row) = session.row(query, &[]).await? {
         let statement = row.text(0)?;
+
+        // The same statement twice in a row would otherwise repeat forever.
         if last.as_ref() == Some(&statement) {
             return Err(Error::Schema(format!("`{statement}` had no effect; try again")));
         }

@@ -72,7 +72,7 @@ pub struct Progress {
     pub chunks: (usize, usize),
     /// The number of rows in finished chunks, and in all chunks.
     pub rows: (i64, i64),
-    /// Rows that one worker fills in a second.
+    /// Rows per second that one worker fills.
     pub rows_per_second: Option<f64>,
 }
 

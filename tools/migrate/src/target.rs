@@ -314,7 +314,7 @@ impl Lanes {
 
     /// Parses an id and returns its time in Unix milliseconds. A negative id has no time, since no
     /// generator makes such ids. It gets `i64::MIN`, and so counts as older than all other ids.
-    /// Returns `None` if the text is no id of this scheme, which the caller reports.
+    /// Returns `None` if the text is not an id of this scheme, which the caller reports.
     pub(crate) fn made_millis(&self, text: &str) -> Option<i64> {
         if self.scheme.layout.width() == 64 && text.starts_with('-') {
             return Some(i64::MIN);

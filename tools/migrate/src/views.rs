@@ -292,8 +292,8 @@ fn find_table(catalog: &Catalog, views: &str, name: &str) -> Result<Table, Error
     }
 }
 
-/// Returns the record of a present schema, or begins that of a new one. An app may be using the schema, so
-/// the migrations that it shows already must stay the same.
+/// Returns the record of an existing schema, or creates the record for a new one. An app may be
+/// using the schema, so the migrations that it shows already must stay the same.
 fn existing_or_new_contents(
     schema: &str,
     asked: &[String],

@@ -46,7 +46,7 @@ use crate::survey::HISTORY_ADVICE;
 use crate::target::Lanes;
 use crate::{Error, fnv, runner};
 
-/// The advice that gives every row of the migrated table an id again, in the planned order.
+/// Advice for the operator on how to redo the backfill, so that all ids are in the planned order.
 pub(crate) const FILL_AGAIN: &str = "roll back to planned, and advance again, which destroys all new \
     ids, even those that clients have seen";
 
@@ -54,7 +54,8 @@ pub(crate) const FILL_AGAIN: &str = "roll back to planned, and advance again, wh
 /// these queries, the server could close the session as idle.
 const KEEP_ALIVE: Duration = Duration::from_secs(5);
 
-/// How often a sweep is repeated while rows still lack their new id.
+/// How many times a sweep is retried while rows still lack their new id. A *sweep* searches a whole
+/// table for rows that the chunks have missed.
 const SWEEP_RETRIES: usize = 3;
 
 /// The state that workers share during a pass. A pass fills one column of new ids.

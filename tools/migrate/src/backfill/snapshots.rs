@@ -16,8 +16,8 @@ use crate::store::{self, State};
 // Stored text: `wait_for_exchange` searches the audit trail for it.
 pub(crate) const RENEWED: &str = "restored the triggers and the copies";
 
-/// The interval at which the open transactions are polled. InnoDB renews its list of them only
-/// after 100 ms without a reader.
+/// The interval at which the open transactions are polled. InnoDB refreshes its cached list of them
+/// only if nobody has read it for 100 ms, so the interval must be longer.
 const POLL_INTERVAL: Duration = Duration::from_millis(150);
 
 /// Waits until every transaction that is open now has ended.

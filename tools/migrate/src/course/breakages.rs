@@ -43,7 +43,8 @@ impl Plan {
             ),
         });
 
-        // Where NULL asks for the next number, the database has always generated a key.
+        // With AUTO_INCREMENT or a rowid, inserting NULL already generates a key, so nothing
+        // changes.
         let null_counts = key.column.is_identity() && self.engine != Engine::Postgres;
         if !null_counts {
             let what =

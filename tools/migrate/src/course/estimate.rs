@@ -12,13 +12,13 @@ use crate::schema::Plan;
 /// The assumptions of an estimate.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Settings {
-    /// Rows that one worker fills in a second.
+    /// Rows per second that one worker fills.
     pub rows_per_second: f64,
     /// Number of concurrent workers. Single-writer engines use one.
     pub workers: u32,
     /// Rows in a chunk.
     pub chunk_rows: u32,
-    /// Rows that are indexed or checked in a second.
+    /// Rows per second that are indexed or checked.
     pub checked_per_second: f64,
     /// How long a step holds a brief lock, in seconds.
     pub moment_seconds: f64,

@@ -5,7 +5,8 @@ use serde::Serialize;
 use crate::engine::dialect;
 use crate::schema::Plan;
 
-/// The node ids with which the database generates ids. It takes no lease, so no store may grant them.
+/// The node ids with which the database generates ids. The database does not lease them, so a store
+/// must not grant them to an app.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct NodeIds {

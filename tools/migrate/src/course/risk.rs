@@ -50,6 +50,8 @@ pub(super) fn hazard(phase: Phase, facts: &Facts, plan: &Plan) -> Hazard {
     let copies_tables = plan.table_copies().is_some();
     let one_writer = facts.writes_alone;
 
+    // The first matching arm wins, so the arms go from specific to general: a widening that copies
+    // tables, then any widening, then the rest.
     let (grade, what) = match phase {
         Phase::Planned => (Grade::Low, "nothing changes"),
         Phase::Expanded if copies_tables => (

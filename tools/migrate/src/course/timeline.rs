@@ -28,7 +28,8 @@ pub(super) struct Bar {
     pub(super) phase: Phase,
     /// How long the database works in this phase, in seconds. `None` if it has nothing to do.
     pub(super) seconds: Option<f64>,
-    /// The space that the phase needs. The course has it in JSON.
+    /// The disk space that the phase needs, in bytes. It is not serialized, because `Leg` has it
+    /// too.
     #[serde(skip)]
     bytes: i64,
     what: &'static str,

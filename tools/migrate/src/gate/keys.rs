@@ -15,8 +15,9 @@ use crate::{Error, Phase, plural};
 /// How far a number that a client has taken from the sequence may be ahead of the greatest old id.
 const AHEAD: i64 = 1_000_000;
 
-/// Returns a failed check if rows that were inserted through the views have numbers of the old key's
-/// sequence as their new ids. Their client calls the sequence itself, and the last phase drops it.
+/// Detects a client of the views that calls the old key's sequence itself, and writes the number as
+/// the id. Through a view, that number becomes the row's new id. The client would fail once the
+/// last phase drops the sequence, so this returns a failed check if any such row exists.
 pub(super) async fn sequence_numbers_as_new_ids(
     session: &mut Session,
     plan: &Plan,
@@ -80,8 +81,8 @@ pub(super) async fn migrations_needing_old_ids(
     Ok(each.collect())
 }
 
-/// Returns a failed check if another migration has begun to change tables that only one of the two may
-/// use. Earlier releases have let both migrations start.
+/// Returns a failed check if another migration has begun to change tables that only one of the two
+/// may use. This can happen because earlier releases of idgen allowed both migrations to start.
 pub(super) async fn conflicting_migration(
     session: &mut Session,
     plan: &Plan,

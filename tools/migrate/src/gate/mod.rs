@@ -170,7 +170,8 @@ async fn before_last_phase(
 }
 
 /// Whether the interrupted last phase of a widening has already given the old names to the wide
-/// columns. Whatever depends on these names then stays, including our own unfinished foreign keys.
+/// columns. Objects that use these names then depend on the wide columns, and must not be reported.
+/// That includes our own foreign keys that are not validated yet.
 async fn has_replaced_columns(session: &mut Session, state: &State) -> Result<bool, Error> {
     match state.plan.method().has_dropped_nothing(&state.plan) {
         Some(query) if state.plan.widens() && state.is_contracting() => {
@@ -296,8 +297,8 @@ async fn ids_agree(session: &mut Session, state: &State, number: usize) -> Resul
     Ok(Check::new(REFERENCES, false, found + &advice))
 }
 
-/// What the operator has to do about references that were written while no trigger watched them. No
-/// adoption is possible any more.
+/// Returns advice about references that were written while a trigger was missing in the last phase.
+/// `idgen migrate adopt` cannot run any more, so the advice contains the repair SQL.
 fn advice_in_last_phase(plan: &Plan, carrier: &Carrier) -> String {
     let mismatch = Mismatch::of(plan, carrier);
     let choices = mismatch.doubtful(Phase::Contracted).map(|rows| mismatch.choices(&rows));
@@ -308,7 +309,7 @@ fn advice_in_last_phase(plan: &Plan, carrier: &Carrier) -> String {
     )
 }
 
-/// Ends the text about rows whose two ids disagree.
+/// Returns the advice to append to a message about rows whose two ids disagree.
 pub(crate) fn advice_on_mismatch(plan: &Plan) -> String {
     let adopt = schema::adopt_command(plan);
     match plan.widens() {

@@ -15,7 +15,8 @@ use crate::store::State;
 const RECREATE_ADVICE: &str = "create it again as it was, or give it its name back; if a table is \
     no longer needed, an empty one is enough until the migration ends";
 
-/// Lists what is missing on the way to the phase `to`, and returns the advice for it.
+/// Lists the missing objects that the steps to the phase `to` need, with advice for the operator.
+/// `to` is `None` for an adoption.
 pub(super) fn dropped_objects(
     state: &State,
     catalog: &Catalog,
@@ -55,7 +56,8 @@ pub(super) fn dropped_objects(
     Some((gone, advice))
 }
 
-/// Ends the advice about something that the migration's triggers name, and that is missing.
+/// Returns extra advice for an engine that refuses a rename while one of the migration's triggers
+/// refers to a missing table or column. Otherwise it is empty.
 pub(super) fn advice_on_renames(plan: &Plan) -> String {
     match dialect(plan.engine).facts().allow_broken_triggers {
         Some(sql) => format!("; if a rename fails on a trigger, repeat it after {sql}"),

@@ -1,4 +1,6 @@
-//! What follows if an administrator runs a phase in place of the table's owner.
+//! Handles a phase that is run by a role other than the table's owner, such as an administrator.
+//! That role then owns the migration's objects, so the table's owner may be unable to back them up
+//! or to replace them.
 
 use crate::Error;
 use crate::check::{Check, RIGHTS};

@@ -1,4 +1,5 @@
-//! The check `schema`: the migration must undo no change that the app has made to its schema.
+//! The check `schema`, which compares the current schema with the plan. Steps are built from the
+//! plan, so they could otherwise undo a change that the app has made since.
 //!
 //! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
 //! schema.
@@ -140,7 +141,7 @@ fn with_advice<'a>(
     each.reduce(|all, next| format!("{all}; {next}"))
 }
 
-/// The command that adopts, as a message quotes it.
+/// Returns the `idgen migrate adopt` command for this migration, in backticks for a message.
 pub(super) fn adopt_command(plan: &Plan) -> String {
     format!("`idgen migrate adopt {}`", idgen_lease::shell::quoted(&plan.name))
 }
@@ -204,8 +205,8 @@ fn advice(state: &State, difference: &Difference) -> Option<String> {
     })
 }
 
-/// Returns a failed check if something has been dropped that the way to the phase `to` needs. An
-/// adoption has no such phase.
+/// Returns a failed check if something has been dropped that the steps to the phase `to` need. `to`
+/// is `None` for an adoption.
 pub(crate) fn check_dropped_objects(
     state: &State,
     catalog: &Catalog,

@@ -1,5 +1,6 @@
-//! The checks that the last phase relies on no missing trigger. In the other phases, the check `schema`
-//! reports such a trigger.
+//! Checks that none of the migration's triggers is missing in the last phase, which would then lose
+//! the writes that the trigger did not see. In the other phases, the check `schema` reports such a
+//! trigger.
 //!
 //! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
 //! MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last

@@ -9,7 +9,7 @@ use crate::session::Session;
 use crate::store::{self, State};
 use crate::{Error, Phase};
 
-/// Returns what the schema with this record is to show, by the migrations as they are now.
+/// Combines a view schema's stored record with the current state of all migrations.
 pub(crate) async fn scope(
     session: &mut Session,
     schema: &str,
@@ -21,7 +21,7 @@ pub(crate) async fn scope(
     Ok(Scope { schema: schema.into(), contents, migrations, further: Vec::new() })
 }
 
-/// Returns a check for each schema that shows the migration's new ids, and one that has passed for
+/// Returns a check for each schema that shows the migration's new ids, plus a passing check for
 /// each warning.
 pub(crate) async fn checks(session: &mut Session, state: &State) -> Result<Vec<Check>, Error> {
     // No refresh is possible during the last phase, so nothing may keep that phase from ending.

@@ -1,4 +1,5 @@
-//! Asks views, routines and probes for their answers, and compares the answers.
+//! Runs views, routines and probes before and after a rehearsal, and compares their results, which
+//! are called *answers* here.
 //!
 //! A *probe* is a statement of the app that the operator has given to the rehearsal.
 
@@ -8,7 +9,8 @@ use crate::schema::Kind;
 use crate::session::{Row, Session};
 use crate::{Error, Migration, plural};
 
-/// Of a longer answer, only the number of rows is compared.
+/// The maximum number of rows whose values are compared. For a longer answer, only the row count
+/// is.
 pub(super) const MOST_ROWS: usize = 100_000;
 
 /// How much of a row a report shows, in characters.

@@ -121,7 +121,8 @@ fn compared_values(plan: &Plan, table: &Table, column: &str) -> Option<String> {
     Some(format!("CASE WHEN {is_copied} THEN {text} END"))
 }
 
-/// Adds the differences to the report. The catalog's comparison lists what is gone.
+/// Adds the differences to the report. Missing tables and columns are skipped, because `objects.rs`
+/// reports them.
 pub(super) fn compare(report: &mut Rehearsal, before: &Contents, after: &Contents) {
     for (table, before) in before {
         let object = format!("contents of {table}");

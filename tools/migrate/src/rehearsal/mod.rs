@@ -25,7 +25,8 @@ use answers::{Answer, MOST_ROWS, Question, ask};
 /// The checks that need a running app, which a copy does not have.
 const CHECKS_NEEDING_APP: [&str; 3] = [INSTANCES, SHADOW, OLD_WRITERS];
 
-/// The pause between the two first answers. It lets a clock of whole seconds move.
+/// The pause between the two runs before the migration. It is long enough for a timestamp in whole
+/// seconds to change, so that such a column is recognized as varying.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// What a migration did to a copy of the database.
@@ -34,7 +35,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 pub struct Rehearsal {
     /// The answers, the contents of tables and the objects of the catalog that differ.
     pub differences: Vec<Difference>,
-    /// What would have stopped the real migration. The rehearsal went on.
+    /// What would have stopped the real migration. The rehearsal continued regardless.
     pub obstacles: Vec<String>,
     /// What was not compared, or only in part, with the reason.
     pub unchecked: Vec<String>,
@@ -217,7 +218,9 @@ impl Rehearsal {
         }
     }
 
-    /// Compares an answer after the migration with two from before. `failure` happened in between.
+    /// Compares the answer `after` the migration with the one `before` it. Columns that already
+    /// differ between `first` and `before` vary by themselves, and are ignored. `failure` describes
+    /// the first error in an intermediate phase.
     fn compare_answers(
         &mut self,
         object: &str,

@@ -46,8 +46,11 @@ pub(super) async fn check_apart(real: &str, copy: &str) -> Result<(), Error> {
     }
 }
 
-/// The operator's lock belongs to one database, so two sessions get it only in different ones. The
-/// nodes of a cluster share no locks, but an empty table that is created on one appears on all.
+/// Whether two sessions are connected to the same database. There are two tests:
+///
+/// - Both sessions try to take the same named lock. In one database, only one can get it.
+/// - The nodes of a cluster share no locks. So an empty table is created in the copy, and must not
+///   appear in the real database.
 async fn is_same_on_servers(real: &mut Session, copy: &mut Session) -> Result<bool, Error> {
     // A random name, so that no other client has this lock or this table.
     let name = format!("idgen_migrate_rehearsal_{:x}", RandomState::new().hash_one(0));

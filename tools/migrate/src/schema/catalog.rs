@@ -23,7 +23,8 @@ pub(crate) struct Catalog {
     pub(crate) partitions: Vec<(usize, usize)>,
     /// The columns by which such a table is partitioned, at any level.
     pub(crate) partition_keys: Vec<(usize, String)>,
-    /// The columns of the tables that hold rows, but are not in `tables`.
+    /// The columns of the app's tables that cannot be migrated, such as MariaDB's partitioned
+    /// tables. These tables are not in `tables`.
     pub(crate) unmigratable: Vec<(Table, Column)>,
 }
 

@@ -1,6 +1,6 @@
 //! References that have no foreign key, and that the operator has declared.
 //!
-//! Such a column can also hold values that are no ids of the migrated table: ids of other tables,
+//! Such a column can also hold values that are not ids of the migrated table: ids of other tables,
 //! or 0 for "none". These values *pass*: the new column gets them unchanged.
 
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,5 @@
-//! The two kinds of migration, as far as they differ on all engines alike.
+//! The engine-independent differences between the two kinds of migration: their phases, and the
+//! wording of their messages.
 //!
 //! One kind gives the rows new ids. The other, a *widening*, keeps the ids and makes their columns
 //! 64 bits wide.
@@ -15,9 +16,9 @@ pub(crate) struct Goal {
     pub(crate) no_readers: &'static str,
     /// What happens to a reference that the plan does not know.
     pub(crate) unlinked_harm: &'static str,
-    /// The way out if the last gate finds such a reference.
+    /// The advice if the checks before the last phase find such a reference.
     pub(crate) unlinked_advice: &'static str,
-    /// The way out for a list of ids, which cannot be declared.
+    /// The advice for a column that holds a list of ids, which cannot be declared as a reference.
     pub(crate) list_advice: &'static str,
     /// What the check `references` counts, in singular and plural, and what is wrong with each.
     pub(crate) mismatch: [&'static str; 3],

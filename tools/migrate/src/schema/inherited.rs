@@ -1,4 +1,5 @@
-//! Finds the settings of a column in the catalog, and records them in the plan.
+//! Records the settings that a new column inherits from its old one, such as its comment and
+//! privileges. If the two columns later differ, the record shows which one the app has changed.
 //!
 //! See [the terms](crate::schema#terms) for *carrier*.
 

@@ -71,8 +71,9 @@ pub(crate) enum Property<'a> {
     /// In `swapped`, SQLite's tables keep the keys on old ids that no trigger can imitate: a rowid
     /// that SQLite generates, and foreign keys whose parent row may come later.
     KeepsOldKeys,
-    /// The new id is SQLite's primary key although the old one still exists. A release that does not
-    /// know `KeepsOldKeys` swaps in that way.
+    /// On SQLite, the primary key has moved from the old key, which was the rowid, to the new id,
+    /// while the old column still exists. Earlier releases of idgen, which ignore `KeepsOldKeys`,
+    /// always swap that way.
     RowidMoved,
     /// The operator has declared this column a reference. The stored text is the JSON of a
     /// `Declared`.

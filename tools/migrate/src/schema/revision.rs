@@ -1,5 +1,6 @@
-//! How a running migration follows a change of the app's schema. An [`Edit`] changes the plan, and a
-//! [`Repair`] changes the side of the schema that the app has left as it was.
+//! How a running migration follows a change of the app's schema. An [`Edit`] changes the plan, and
+//! a [`Repair`] changes the database. For example, if the app drops an index, an edit removes it
+//! from the plan, and a repair drops its twin.
 //!
 //! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
 //! schema.

@@ -1,7 +1,9 @@
-//! When a key that is SQLite's rowid stops being the primary key.
+//! Decides in which phase a key that is SQLite's rowid stops being the primary key: in `swapped`,
+//! or only in the last phase. `engine/sqlite/steps.rs` describes the two strategies.
 //!
-//! No trigger can imitate a rowid exactly: the two drift apart after a delete or a restore. So by
-//! default, a key that SQLite generates stays the rowid until the last phase.
+//! Once the old key is not the rowid, a trigger must generate it. The generated id and the rowid
+//! can drift apart after a delete or a restore, and `last_insert_rowid()` then returns the wrong
+//! id. So by default, a key that SQLite generates stays the rowid until the last phase.
 
 use super::{Finding, Order, Plan, Property};
 
@@ -18,12 +20,15 @@ impl Plan {
         }
     }
 
-    /// Whether the old key is still the rowid in the phase `swapped`.
+    /// Whether the swap leaves the old key as SQLite's rowid and primary key, so that only the
+    /// foreign keys move to the new ids. False with `--early-primary-key`, and if an earlier
+    /// release has planned the migration or already moved the key.
     pub(crate) fn keeps_rowid(&self) -> bool {
         self.can_keep_rowid() && self.has(Property::KeepsOldKeys) && !self.has(Property::RowidMoved)
     }
 
-    /// Describes the silent faults of a swap that takes the rowid from the old key, if this one does.
+    /// If the old key stops being the rowid in the swap, returns a warning about what then goes
+    /// wrong without an error.
     pub(crate) fn rowid_warning(&self) -> Option<String> {
         if !self.replaces_rowid() || self.keeps_rowid() {
             return None;
@@ -49,11 +54,14 @@ impl Plan {
         ))
     }
 
+    /// Whether the migrated key is SQLite's rowid, and the migration replaces it at some point.
     fn replaces_rowid(&self) -> bool {
         self.is_rebuilt() && self.key().column.is_identity()
     }
 
-    /// Old ids of a scheme get negative placeholders, which SQLite cannot generate.
+    /// Whether the old key can stay the rowid after the swap. It cannot if the old ids come from an
+    /// id scheme (`Order::Id`): a row without one must then get a negative placeholder, which
+    /// SQLite does not generate.
     fn can_keep_rowid(&self) -> bool {
         self.replaces_rowid() && !matches!(self.order, Order::Id { .. })
     }

@@ -1,5 +1,6 @@
-//! The objects that a plan's findings are about. A gate lets such an object pass, because the
-//! operator has accepted its finding to start the migration.
+//! Records which object each blocking finding is about, its *subject*. The operator had to accept
+//! that finding to start the migration, so later checks let the same object pass, but still report
+//! new ones.
 //!
 //! Stored text: plans store each subject, and the gates compare it with a fresh description of the
 //! object. If that is reworded, the operator's acceptance is lost.

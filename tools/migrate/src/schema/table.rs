@@ -102,7 +102,8 @@ impl Column {
             return None;
         }
 
-        // A type such as `varchar(20)`. Anything but a number in the parentheses is no limit.
+        // A type such as `varchar(20)`. Anything but a number in the parentheses is not a length
+        // limit.
         let (_, rest) = self.stored_type().split_once('(')?;
         let (length, _) = rest.split_once(')')?;
         length.trim().parse().ok()
@@ -148,7 +149,7 @@ pub enum Kind {
     Uuid,
     /// Bytes.
     Bytes,
-    /// Texts.
+    /// Strings.
     Text,
     /// Dates and times.
     Time,

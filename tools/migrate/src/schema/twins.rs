@@ -38,7 +38,7 @@ impl Plan {
         self.has(Property::Variant(index.table, &index.name))
     }
 
-    /// Removes all that was derived from the state of other migrations.
+    /// Removes the variants and their names, which were derived from the state of other migrations.
     pub(crate) fn forget_variants(&mut self) {
         for index in std::mem::take(&mut self.indexes) {
             let table = index.table;

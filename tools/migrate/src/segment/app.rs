@@ -45,7 +45,8 @@ pub struct Segments {
 #[derive(Debug, Default)]
 struct Reserved {
     numbers: Buffer,
-    /// The era in which they were requested. It changes if the process may be a restored snapshot.
+    /// The value of `restore::era` when they were requested. That value changes if the process may
+    /// have been restored from a snapshot, whose other copies would hold the same numbers.
     era: u64,
 }
 

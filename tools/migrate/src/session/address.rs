@@ -1,4 +1,5 @@
-//! The text of an address. Each new session parses it again, and so reads a rotated password.
+//! Helpers for database addresses (connection strings). An address is kept as a string, and each
+//! new session parses it again, so that it picks up a rotated password.
 
 use core::fmt;
 use core::ops::Deref;
@@ -39,8 +40,8 @@ pub fn warnings_about(address: &str) -> Vec<String> {
     }
 }
 
-/// What can be shown of a string in an unknown form, where a password could be anywhere. A single word
-/// or a path is shown whole.
+/// Returns the part of an unrecognized address that is safe to show in an error. A password could
+/// be anywhere in it, so that is usually only the scheme. A single word or a path is shown whole.
 pub(super) fn scheme_only(address: &str) -> String {
     match address.split_once("://") {
         Some((scheme, _)) if scheme.chars().all(|c| c.is_alphanumeric() || c == '+') => {

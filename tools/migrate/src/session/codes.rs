@@ -59,7 +59,7 @@ impl Error {
         self.is_one_of(|codes| codes.no_table)
     }
 
-    /// Whether a literal is no value of its type.
+    /// Whether a literal is not a valid value of its type.
     pub(crate) fn is_invalid_text(&self) -> bool {
         self.is_one_of(|codes| codes.invalid_text)
     }

@@ -71,7 +71,7 @@ pub(super) struct Codes {
     pub(super) conflict: &'static [ErrorPattern],
     /// A table does not exist.
     pub(super) no_table: &'static [ErrorPattern],
-    /// A literal is no value of its type, such as an enum.
+    /// A literal is not a valid value of its type, such as an enum.
     pub(super) invalid_text: &'static [ErrorPattern],
     /// The server ended the connection.
     pub(super) disconnected: &'static [ErrorPattern],

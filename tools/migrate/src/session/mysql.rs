@@ -96,7 +96,8 @@ pub(super) async fn connect(address: &Address) -> Result<Session, Error> {
 /// all databases on the server and have at most 64 characters. So the lock's name is a hash of the
 /// database's name and the migration's name.
 async fn try_lock(connected: &mut Connected, name: &str) -> Result<Option<String>, Error> {
-    // MySQL 9.6 has no `sha1`. MariaDB keeps it, because earlier releases must take the same lock.
+    // MySQL 9.6 has no `sha1`. On MariaDB we keep using `sha1` for compatibility: earlier releases
+    // of idgen must compute the same lock name.
     let lock = match connected.is_mysql {
         true => "concat('idgen migrate ', left(sha2(concat(DATABASE(), '/', ?), 256), 40))",
         false => "concat('idgen migrate ', sha1(concat(DATABASE(), '/', ?)))",

@@ -1,4 +1,5 @@
-//! Opens a session of PostgreSQL that no other client shares.
+//! Opens a PostgreSQL session, and refuses it if a connection pooler shares it with other clients.
+//! A *backend* is the server process behind a session.
 //!
 //! A migration keeps settings and a lock in its session. A pooler in transaction mode would lend
 //! both to other clients. The server's settings cannot show a pooler, because the pooler's own login
@@ -15,7 +16,7 @@ use tokio::time::{Instant, timeout};
 /// How many further clients look for our backend. One address can lead to several poolers.
 const OTHER_CLIENTS: u32 = 3;
 
-/// How often our own client checks that it still has its backend.
+/// How many times our own client checks that it still has its backend.
 const OWN_QUERIES: u32 = 20;
 
 /// How long further clients may wait for a backend, beyond the time of their logins.
@@ -87,7 +88,7 @@ async fn others_reach(own: i32, connector: &Connector) -> bool {
         if backend(&mut other).await.is_ok_and(|reached| reached == own) {
             return true;
         }
-        // The connection is dropped even if the goodbye fails.
+        // The connection is dropped even if closing it fails.
         _ = other.close().await;
     }
     false

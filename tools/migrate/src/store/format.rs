@@ -6,7 +6,7 @@
 //! | 2 | an object with `format` and `plan` | plans with declared references or partitioned tables, and widenings |
 //! | 3 | the same | plans whose twins have a mark of their own, because another migration shares their index |
 //!
-//! **Invariant:** a release that would follow a plan wrongly cannot parse it.
+//! **Invariant:** an earlier release of idgen that would run a plan incorrectly cannot parse it.
 
 use serde::Deserialize;
 

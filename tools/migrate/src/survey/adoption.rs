@@ -1,5 +1,5 @@
-//! Revises the plan of a running migration: follows what the app has changed, and appends what it
-//! has added.
+//! Revises the plan of a running migration after the app has changed its schema: updates the
+//! objects that the app has changed, and appends those that it has added.
 //!
 //! An `Extent` holds the lengths of the plan's lists, so `before` marks where the appended part
 //! begins. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has

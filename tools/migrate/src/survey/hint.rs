@@ -1,4 +1,5 @@
-//! Judges by its name and its definition whether a column may refer to the migrated table.
+//! Guesses from a column's name and definition whether it refers to the migrated table, although it
+//! has no foreign key. `unlinked.rs` combines this hint with a sample of the column's values.
 //!
 //! The *root* is the migrated table. A *polymorphic* column refers to rows of several tables, and
 //! its *type column* says which table each row means.
@@ -121,9 +122,9 @@ fn names_a_row_of(
     has_full_name || !only_links_rows
 }
 
-/// Whether a table may only give a role to rows of the migrated table, as `review_assignees` does with
-/// its `user_id`. Elsewhere, `assignee_id` then stands for a user too. A prefix that the migrated table
-/// shares, as in `shop_order` and `shop_customer`, is no such sign.
+/// Whether a table may only give a role to rows of the migrated table, as `review_assignees` does
+/// with its `user_id`. Elsewhere, `assignee_id` then stands for a user too. A prefix that the
+/// migrated table shares, as in `shop_order` and `shop_customer`, does not indicate a role.
 fn gives_a_role(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> bool {
     let root = plan.root();
     let refers = catalog.all_columns().any(|(other, own)| {

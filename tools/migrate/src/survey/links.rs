@@ -1,4 +1,5 @@
-//! What the operator says about columns without a foreign key.
+//! Lets the operator say which columns without a foreign key refer to the migrated table. The
+//! catalog cannot show that, and such columns would otherwise keep their old ids.
 //!
 //! The operator *declares* a column that refers to the migrated table, and *dismisses* one that
 //! does not. A *polymorphic* column refers to rows of several tables, and its *type column* says

@@ -1,4 +1,5 @@
-//! Relates the names of columns and classes to the names of tables.
+//! Heuristics that match the names of columns and ORM classes to the names of tables, as `post_id`
+//! and `Post` match `posts`. They help to find references that have no foreign key.
 
 use crate::schema::{Table, words_of};
 
@@ -104,7 +105,8 @@ fn without_id(column: &str) -> String {
     words.join("_")
 }
 
-/// How well a name fits a table. The longest common ending wins, and then a table without a prefix.
+/// How well a name fits a table. The derived `Ord` depends on the order of the fields: the longest
+/// common ending wins, and among equals, a table without a prefix.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Fit {
     common_length: usize,

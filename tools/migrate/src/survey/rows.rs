@@ -248,8 +248,8 @@ pub(crate) async fn has_backfilled_ids(session: &mut Session, plan: &Plan) -> Re
     Ok(session.row(&query, &[]).await?.is_some())
 }
 
-/// Says so if rows of a partitioned table share an old id. No index can prevent that, and the
-/// triggers would not know which row a reference means.
+/// Returns a message if rows of a partitioned table share an old id. No index can prevent that, and
+/// the triggers would not know which row a reference means.
 pub(crate) async fn repeated_keys(
     session: &mut Session,
     plan: &Plan,

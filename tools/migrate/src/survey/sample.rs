@@ -76,7 +76,7 @@ pub(super) async fn sample(
     if is_list(column) {
         read = items_of(&read);
     }
-    // Many schemas write 0 for "no row", so it speaks neither for nor against a reference.
+    // Many schemas write 0 for "no row", so it is not evidence for or against a reference.
     read.retain(|value| value != "0");
 
     let matching_ids = old_ids(session, plan, read.iter().map(String::as_str)).await?;
@@ -106,7 +106,7 @@ async fn old_ids(
     let sql = dialect(plan.engine);
     let key = &plan.key().column;
 
-    // A value that the key's type cannot hold is no id, and would make the query fail.
+    // A value that the key's type cannot hold is not an id, and would make the query fail.
     let constant = |value: &str| {
         let fits = match key.kind {
             Kind::Integer => return value.parse::<i128>().ok().map(|number| number.to_string()),
@@ -144,8 +144,8 @@ fn normalized(value: &str) -> String {
     if is_uuid(&value) { value.replace('-', "") } else { value }
 }
 
-/// The row of the query in [`maximum_is_near_last_id`]. The fields are strings, because a value may exceed 63
-/// bits, or be no number.
+/// The row of the query in [`maximum_is_near_last_id`]. The fields are strings, because a value may
+/// exceed 63 bits, or not be a number.
 #[derive(Deserialize)]
 struct Extremes {
     least_key: Option<String>,
@@ -173,7 +173,7 @@ pub(super) async fn maximum_is_near_last_id(
     );
     let Some(row) = session.row_as::<Extremes>(&query, &[]).await? else { return Ok(false) };
 
-    // Values that are no integers have no range to compare.
+    // Values that are not integers have no range to compare.
     let numbers = [row.least_key, row.greatest_key, row.greatest_value]
         .map(|text| text?.parse::<i128>().ok());
     let [Some(low), Some(high), Some(greatest)] = numbers else { return Ok(false) };

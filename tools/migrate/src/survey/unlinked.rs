@@ -6,7 +6,8 @@
 //! migration that keeps the ids, and only makes their columns 64 bits wide.
 //!
 //! The values decide. A UUID or a long number does not match an id by chance, so one match is
-//! enough. A small number does, so it closes a gate only if the column's name points to the table.
+//! enough. A small number does, so it blocks the migration only if the column's name points to the
+//! table.
 //!
 //! A polymorphic column is judged once for each type, also after some of its types are declared.
 
@@ -30,8 +31,8 @@ const DISTINCTIVE: usize = 12;
 /// How many distinct small numbers must be ids if the column's name gives no hint.
 const SEVERAL: usize = 5;
 
-/// From this many distinct matches on, a column is mentioned even if nothing else speaks for it.
-/// The key of another table needs as many.
+/// From this many distinct matches on, a column gets a note even without any other evidence.
+/// Another table's primary key gets a note only with at least this many.
 const MANY: usize = 20;
 
 /// A column, or one type of a polymorphic column, that may hold old ids.
@@ -39,9 +40,9 @@ pub(crate) struct Suspect {
     /// The argument for `--reference` and `--dismiss`.
     // Stored text: the subject of an `unlinked` finding, which the last gate looks up in the plan.
     pub(crate) name: String,
-    /// Whether the evidence closes a gate.
+    /// Whether the evidence is strong enough to block the migration.
     pub(crate) is_likely: bool,
-    /// The evidence, as a predicate of the column.
+    /// The evidence, worded to follow the column's name in a message, such as "could not be read".
     pub(crate) why: String,
     /// What the operator can do if it is a reference.
     advice: String,
@@ -155,7 +156,8 @@ fn undeclared_types(plan: &Plan, table: &Table, column: &Column) -> Option<Hint>
     let declaration = plan.declared(carrier)?;
     let (type_column, _declared_types) = declaration.when?;
 
-    // The migration leaves the values of all other types unchanged, so those rows need a look.
+    // The migration leaves the values of all other types unchanged, so those rows must still be
+    // examined.
     let cell = |column: &str| format!("c.{}", dialect(plan.engine).quote(column));
     let undeclared_rows = keeps_value_condition(plan, carrier, &cell, &column.name)?;
     Some(Hint::Polymorphic { type_column, undeclared_rows })
@@ -217,7 +219,7 @@ enum Likelihood {
     Unlikely,
     /// The column gets a note.
     Possible,
-    /// The column closes a gate.
+    /// The column blocks the migration until the operator declares, dismisses or accepts it.
     Likely,
 }
 
@@ -231,7 +233,8 @@ struct Candidate<'a> {
 }
 
 impl Candidate<'_> {
-    /// Returns everything that speaks for a reference.
+    /// Returns the evidence that the column is a reference: at most one entry, or one per type if
+    /// the column is polymorphic.
     async fn gather_evidence(
         self,
         session: &mut Session,

@@ -12,9 +12,9 @@
 //! - Keep the rowid. This is the default if SQLite generates the old key, as an INTEGER PRIMARY
 //!   KEY. The old key stays the primary key until the last phase, so `last_insert_rowid()` still
 //!   returns the old id. The new id gets a UNIQUE constraint for the foreign keys to refer to.
-//! - Move the primary key. The new id becomes the primary key in the swap. If a row is inserted
-//!   without an old id, a trigger generates one. This applies to all other keys, and with
-//!   `--early-primary-key`.
+//! - Move the primary key. If the old id was the primary key, the new id replaces it in the swap.
+//!   If a row is inserted without an old id, a trigger generates one. This applies to all other
+//!   keys, and with `--early-primary-key`.
 //!
 //! # Source
 //! "Making Other Kinds Of Table Schema Changes", the twelve steps of SQLite's page on ALTER TABLE.

@@ -125,8 +125,8 @@ impl Comparison<'_> {
         Some(Difference { edit: Some(Edit::Nullable { carrier, nullable }), ..difference })
     }
 
-    /// Finds a change of the old column's default that the last phase would lose. That phase gives
-    /// the new column its default by what the plan says of the old one.
+    /// Finds a change of the old column's default that the last phase would lose. That phase
+    /// derives the new column's default from the old default as the plan recorded it.
     fn default_difference(
         &self,
         carrier: &Carrier,

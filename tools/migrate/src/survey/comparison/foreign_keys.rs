@@ -337,8 +337,10 @@ pub(crate) fn follow_twins(plan: &mut Plan, catalog: &Catalog) {
     }
 }
 
-/// Once the migration has dropped an original, the app can only add its successor, perhaps under
-/// another name. So a foreign key between the same columns replaces the planned one.
+/// Looks in `unmatched` for a foreign key that replaces `planned`, and removes it from that list.
+///
+/// Once the migration has dropped an original, the app can change it only by adding a new one,
+/// perhaps under another name. So any foreign key from the same columns to the same table counts.
 fn take_replacement(
     plan: &Plan,
     planned: &Reference,

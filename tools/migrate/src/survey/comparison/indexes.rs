@@ -22,7 +22,7 @@ use crate::schema::{
 use crate::survey::graph::copy_of_index;
 use crate::survey::sharing;
 
-/// Ends the name that an outdated index has while its successor is built.
+/// The name suffix of an outdated index while its replacement is being built.
 const OUTDATED: &str = "_idgen_outdated";
 
 /// The indexes that a table has in the database.
@@ -34,7 +34,8 @@ struct TableIndexes {
 }
 
 impl Comparison<'_> {
-    /// `foreign_keys` are the differences in the foreign keys, which may need an index.
+    /// Returns the differences in the indexes. `foreign_keys` holds the differences in the foreign
+    /// keys, which decide whether an index is still needed.
     pub(super) fn indexes(&self, foreign_keys: &[Difference]) -> Vec<Difference> {
         let as_defined = sharing::catalog_as_app_defined_it(self.catalog, self.plan, self.others);
         let fingerprint = Fingerprint::new(&as_defined, &self.plan.tables);

@@ -13,7 +13,8 @@
 //!
 //! Checks, views and triggers need no comparison, because each command reads them afresh.
 //!
-//! **Invariant:** what the migration itself has created, changed or dropped is no difference.
+//! **Invariant:** what the migration itself has created, changed or dropped is never reported as a
+//! difference.
 
 mod columns;
 mod copies;
@@ -62,7 +63,7 @@ pub(crate) struct Difference {
     pub(crate) lacks_only_triggers: bool,
 }
 
-/// What must happen about a difference before the migration can go on.
+/// How a difference must be resolved before the migration can continue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Remedy {
     /// The next advance follows the change, because that needs no index, no trigger and no consent.
@@ -279,7 +280,7 @@ impl Comparison<'_> {
                 .any(|index| index_fact(&index.name, &plan.tables[index.table]) == subject)
         };
         // If an earlier release has recreated the tables, it may have spelled their SQL
-        // differently. That is no change by the app, so it must not block the migration.
+        // differently. That is not a change by the app, so it must not block the migration.
         let may_be_our_spelling =
             !self.plan_has_all_details() && self.state.phase >= Phase::Swapped;
 

@@ -9,7 +9,8 @@ use crate::schema::{Index, Plan, index_fact, reference_fact};
 use crate::survey::sharing;
 
 impl Comparison<'_> {
-    /// `differences` may rename originals, whose twins then need other names.
+    /// Returns a difference for each of the app's objects that has a twin's name. The `differences`
+    /// found so far are applied first, because the twin of a renamed original needs another name.
     pub(super) fn taken_names(&self, differences: &[Difference]) -> Vec<Difference> {
         let mut plan = self.plan.clone();
         for edit in differences.iter().filter_map(|difference| difference.edit.as_ref()) {

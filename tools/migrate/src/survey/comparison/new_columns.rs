@@ -62,7 +62,8 @@ impl Comparison<'_> {
 
         match self.catalog.column(table, &carrier.new) {
             None => Ok(Some(self.missing_column(number, lacks_trigger))),
-            // A wide column holds nothing of its own, so an adoption can always fill it again.
+            // In a widening, the new column is only a copy of the old one, so an adoption can
+            // always fill it again.
             Some(_) if self.plan.widens() && lacks_trigger => {
                 Ok(Some(self.without_triggers_or_ids(number)))
             }
@@ -77,8 +78,9 @@ impl Comparison<'_> {
         column_fact(&carrier.new, &self.plan.tables[carrier.table])
     }
 
-    /// No column has the planned name. If the app has only renamed the column, it still has its
-    /// ids, and an adoption must not create a second one.
+    /// Returns the difference for a new column that does not exist under its planned name. If the
+    /// app has only renamed the column, it still has its ids, and an adoption must not create a
+    /// second one.
     fn missing_column(&self, number: usize, lacks_trigger: bool) -> Difference {
         // On some engines, a column can only be dropped with its triggers, which a rename keeps.
         let has_kept_triggers =
@@ -94,9 +96,9 @@ impl Comparison<'_> {
         difference.blocking_rollback_from(&Phase::ALL)
     }
 
-    /// The new column exists. If it lacks a twin or a trigger, the app has either dropped just
-    /// that, or has dropped the whole column and created it again. In the second case, it has lost
-    /// its ids too.
+    /// Returns the difference, if any, for a new column that exists. If it lacks a twin or a
+    /// trigger, the app has either dropped just that, or has dropped the whole column and created
+    /// it again. In the second case, it has lost its ids too.
     async fn existing_column(
         &self,
         session: &mut Session,
@@ -228,7 +230,7 @@ impl Comparison<'_> {
             return format!("SELECT 1 FROM {root} GROUP BY {new} HAVING count({new}) > 1 LIMIT 1");
         }
 
-        // A declared reference may hold values that are no ids, and those are not wrong.
+        // A declared reference may hold values that are not ids, and those are not wrong.
         let is_no_id = keeps_value_condition(
             self.plan,
             carrier,
@@ -318,8 +320,9 @@ impl Comparison<'_> {
         difference
     }
 
-    /// MariaDB removes a dropped column from an index, and keeps the rest of the index. That rest
-    /// has the name that the restored twin needs, so it must be dropped first.
+    /// Returns the repairs that drop what is left of a dropped column's twins. MariaDB removes a
+    /// dropped column from an index, but keeps the index on its other columns. That remnant has the
+    /// name that the restored twin needs, so it must be dropped first.
     fn repairs_for_index_remnants(&self, number: usize) -> Vec<Repair> {
         let Carrier { table, new, .. } = &self.plan.carriers[number];
         let planned = self.plan.backlog_of(&[number]);
@@ -341,7 +344,8 @@ impl Comparison<'_> {
         }
 
         let originals = self.remaining_originals(number, planned);
-        // Dropping the primary key is no choice.
+        // Dropping the primary key is not an option, so there is nothing for the operator to
+        // choose.
         if originals.indexes.iter().any(|index| index.primary) {
             return Ok(Some(self.restoration("lost all its twins", number)));
         }

@@ -1,6 +1,7 @@
 //! Decides what has become of an index or a foreign key, and which side the migration follows.
 //!
-//! These are the two *sides*.
+//! The original and its twin are the two *sides*. If the app has changed one, the migration
+//! *follows* it, by making the same change in the plan and on the other side.
 //!
 //! See [the terms](crate::schema#terms) for *original* and *twin*.
 

@@ -282,8 +282,8 @@ pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
 /// may therefore have lost their new columns, twins and triggers. The step brings them back to
 /// `phase` in one transaction.
 ///
-/// `catalog` is the current schema. `fill` holds the statements that copy the new ids from the
-/// migrated table into the referring columns.
+/// `catalog` is the current schema. `fill` holds the statements that fill in the missing ids: first
+/// those of the key, then those of the referring columns.
 pub(super) fn restore(
     plan: &Plan,
     catalog: &Catalog,

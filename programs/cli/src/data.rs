@@ -81,7 +81,7 @@ fn unknown(scheme: &Scheme, name: &str) -> Failure {
             "that field is part of the node id, so pass --node".into()
         }
         _ if !flags.is_empty() => format!("pass {}", flags.join(" ")),
-        _ if name == SHARD => "to put a shard into each id, use the scheme sharded".into(),
+        _ if name == SHARD => "to put a shard into each id, use the sharded scheme".into(),
         _ => "to add a data field, declare it in --layout as NAME(data)=BITS".into(),
     };
     Failure::usage(format!("{} ids have no data field '{}'", scheme.name, excerpt(name))).tip(tip)

@@ -43,9 +43,9 @@ fn a_sequence_is_created_used_set_and_listed() {
         ("set order:id 3", 1, "91 or more"),
         ("next order:id -n 6", 1, "limit of 99"),
         ("next other", 1, "no sequence 'other'"),
-        ("set order:id 100", 2, "0..=99"),
+        ("set order:id 100", 2, "above the limit of the sequence 'order:id', which is 99"),
         ("create a\x1bb", 2, "control character"),
-        ("create other --stride 3/2", 2, "1..=2"),
+        ("create other --stride 3/2", 2, "offset must be from 1 to 2"),
     ] {
         assert!(sequence(&state, line, code).contains(words), "{line}");
     }

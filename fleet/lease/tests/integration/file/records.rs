@@ -22,7 +22,7 @@ fn windows_follow_each_other_when_the_clock_is_set_back() {
             && error.to_string().contains("check the clock")
             && error
                 .to_string()
-                .contains(": it starts at 2023-11-14T22:13:32Z, and now is 2023-11-12T"),
+                .contains(": it starts at 2023-11-14T22:13:32Z, and the time is now 2023-11-12T"),
         "{error}"
     );
 }

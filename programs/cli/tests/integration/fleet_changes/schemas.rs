@@ -154,7 +154,10 @@ fn a_schema_needs_postgres_and_a_plain_name() {
     for name in ["a&fleet=1", "Ids", "pg_ids", "1st", "a\"b"] {
         machine.refuses(&format!("{sql} --schema {name}"), "is not a valid name");
     }
-    machine.refuses(&format!("{sql}?options[search_path]=a --schema b"), "search_path a already");
+    machine.refuses(
+        &format!("{sql}?options[search_path]=a --schema b"),
+        "already has the search_path a",
+    );
 }
 
 /// The setup and the check name the protection, and a strict check passes.

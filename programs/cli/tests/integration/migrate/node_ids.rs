@@ -166,7 +166,7 @@ fn after_the_printed_steps_no_process_gets_the_node_id_of_the_default() {
     database.run(SERIAL);
     let store =
         deployed(&run(&format!("store setup {}?window=1s --no-reserve", database.address), 0));
-    let kept = "the key's default keeps 1022 for good";
+    let kept = "the key's default keeps 1022 permanently";
     database.assert_output(
         &format!("{PLAN} --store {store}"),
         0,

@@ -15,6 +15,7 @@ use crate::header::{Line, is_single, named_column, numbered_column, only_column}
 use crate::json::{Json, begins_object};
 use crate::lines::{Kind, Lines};
 use crate::log::values_of;
+use crate::name::is_same_name;
 use crate::number::is_digits;
 use crate::options::{Content, Options};
 use crate::sql::{self, Dump};
@@ -22,9 +23,7 @@ use crate::stamp::begins_log;
 use crate::table::Table;
 use crate::text::{Text, unmarked};
 use crate::time::looks_like_time;
-use crate::words::{
-    contains_id, is_comment, is_decoration, is_rule, is_same_name, looks_like_id, only_id,
-};
+use crate::words::{contains_id, is_comment, is_decoration, is_rule, looks_like_id, only_id};
 use crate::wrapper::bare;
 
 /// Number of lines in which a header is searched.

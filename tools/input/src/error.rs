@@ -3,8 +3,7 @@
 use std::io;
 
 use crate::escape::excerpt;
-use crate::words::is_same_name;
-use crate::wrapper::bare;
+use crate::name::is_same_name;
 
 /// Greatest length of an id in bytes, without the quotes and blanks around it.
 pub const MAX_ID_BYTES: usize = 256;
@@ -133,7 +132,10 @@ pub enum Fault {
 
 fn no_column(wanted: Option<&str>, found: &[String], has_header: bool) -> String {
     let is_ambiguous = |wanted: &str| {
-        let matches = |cell: &&String| *cell == wanted || is_same_name(bare(cell).text, wanted);
+        let matches = |cell: &&String| {
+            let unquoted = cell.trim().trim_matches(['"', '\'', '`']);
+            *cell == wanted || is_same_name(unquoted, wanted)
+        };
         has_header && found.iter().filter(matches).count() > 1
     };
 

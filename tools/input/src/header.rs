@@ -6,10 +6,11 @@
 use crate::cells::Separator;
 use crate::column::Column;
 use crate::error::Error;
+use crate::name::is_same_name;
 use crate::number::decimal;
 use crate::options::Content;
 use crate::time::looks_like_time;
-use crate::words::{contains_id, is_id_name, is_same_name, is_word_char, may_be_null};
+use crate::words::{contains_id, is_id_name, is_word_char, may_be_null};
 use crate::wrapper::bare;
 
 /// At most this many cells of a possible header are compared with their columns.

@@ -52,6 +52,7 @@ mod link;
 mod log;
 #[doc(hidden)]
 pub mod memory;
+mod name;
 mod number;
 mod options;
 mod prefix;

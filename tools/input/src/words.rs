@@ -8,15 +8,6 @@ pub(crate) fn is_word_char(character: char) -> bool {
     character.is_ascii_alphanumeric() || matches!(character, '-' | '_')
 }
 
-/// Whether two names are equal, ignoring letter case, spaces, `-` and `_`.
-pub(crate) fn is_same_name(one: &str, other: &str) -> bool {
-    fn letters(name: &str) -> impl Iterator<Item = char> {
-        let counts = |letter: &char| !letter.is_whitespace() && !matches!(letter, '-' | '_');
-        name.chars().filter(counts).flat_map(char::to_lowercase)
-    }
-    letters(one).eq(letters(other))
-}
-
 /// Whether the name is a usual name for a column of ids: `id`, `order_id`, `OrderId`, `Row GUID`.
 pub(crate) fn is_id_name(name: &str) -> bool {
     const NAMES: [&str; 9] =

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use super::row::Place;
 use crate::error::{Error, listed};
 use crate::escape::excerpt;
-use crate::words::is_same_name;
+use crate::name::is_same_name;
 
 /// The maximum number of column names to remember, over all tables.
 const MAX_NAMES: usize = 100_000;

@@ -75,7 +75,7 @@ fn a_program_that_holds_its_clock_follows_no_jump() {
         ProcessClock::global().on_alert(OnAlert::Hold);
         set_offset(90);
         let error = ids.observe(ahead(Duration::ZERO)).unwrap_err().to_string();
-        assert!(error.contains("the limit is 500 ticks (a tick of hlc is 1 ms)"), "{error}");
+        assert!(error.contains("the limit is 500 ticks (an hlc tick is 1 ms)"), "{error}");
     });
 }
 

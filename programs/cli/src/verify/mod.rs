@@ -396,7 +396,7 @@ fn data(error: idgen_verify::Error) -> Failure {
     }
 }
 
-/// Returns a progress bar, which is visible only if the input is long and standard error is a
+/// Returns a progress bar, which is visible only if the input is long or piped and standard error is a
 /// terminal.
 fn bar(inputs: &[Input]) -> ProgressBar {
     let bytes = inputs.iter().filter_map(|input| input.bytes).sum();

@@ -178,7 +178,7 @@ macro_rules! driver {
 
         type Fetched = <$database as sqlx::Database>::Row;
 
-        /// Like `value`. If that fails because the bytes are not UTF-8, returns them in
+        /// Like `value`. If that fails, as for bytes that are not UTF-8, returns them in
         /// hexadecimal.
         fn value_or_hex(row: &Fetched, index: usize, kind: &str) -> sqlx::Result<Value> {
             value(row, index, kind).or_else(|_| {

@@ -38,7 +38,7 @@ const TOPICS: [(&str, &str); 12] = [
 /// A subcommand with up to this many flags needs no headings.
 const FEW_FLAGS: usize = 8;
 
-/// The flags that `-h` keeps if it has no room for all. The others follow in declaration order.
+/// The flags that `-h` keeps if it has no room for all.
 const COMMON: &str = "count scheme from to at times rate machines store json node form column key";
 
 /// The height of a small terminal, minus one line for the prompt.

@@ -110,11 +110,12 @@ pub fn word<'f>(reading: &Reading<'f>) -> Option<(&'f Scheme, u128)> {
 pub fn successor(reading: &Reading<'_>) -> Option<Option<String>> {
     let (scheme, word) = word(reading)?;
     let known = idgen::catalog().iter().find(|known| known.scheme.name == scheme.name)?;
+    // Most ids have no successor, and comparing schemes is slow, so that comes second.
+    let next = known.successor(word)?;
     if known.scheme != *scheme {
         return None;
     }
 
-    let next = known.successor(word)?;
     Some(next.map(|next| scheme.format(next).as_str().into()))
 }
 

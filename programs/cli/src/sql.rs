@@ -133,7 +133,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Dialect::Postgres => postgres(arguments, &recipe)?,
         Dialect::Mysql => {
             return Err(Failure::usage("there is no generator function for MySQL or MariaDB")
-                .tip("to convert between ids and timestamps, run `idgen sql SCHEME --times --dialect mysql`"));
+                .tip("for SQL that converts between ids and timestamps, add --times"));
         }
     };
 

@@ -108,8 +108,8 @@ impl AnyIds {
 
         if !lease.realm().has_same_ids(&Realm::of(recipe.scheme)) {
             warn(&format!(
-                "the recipe is for {}, but the lease is for {}, so the lease's scheme is used; call \
-                 AnyIds::builder() to specify the scheme only once",
+                "the recipe's scheme ({}) and the lease's ({}) have different ids, so the lease's \
+                 scheme is used; call AnyIds::builder() to specify the scheme only once",
                 recipe.scheme.name,
                 lease.realm().scheme().name
             ));

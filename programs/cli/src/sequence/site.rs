@@ -67,7 +67,12 @@ impl Site {
 
     /// Formats a remedy as a command that acts on this store.
     pub(crate) fn command(&self, remedy: &Remedy) -> String {
-        remedy.text(&format!("{} {}", self.flag, quoted(&self.place)))
+        remedy.text(&self.argument())
+    }
+
+    /// Returns the flag that selects this store, with its value quoted for a shell.
+    fn argument(&self) -> String {
+        format!("{} {}", self.flag, quoted(&self.place))
     }
 
     pub(crate) fn note_write(&self) {
@@ -78,7 +83,10 @@ impl Site {
     pub(crate) fn checked<T>(&self, result: Result<T, Error>) -> Result<T, Failure> {
         result.map_err(|error| match error {
             // Scripts rely on the exit code 1 for an unknown name.
-            Error::Unknown { .. } => Failure::Data(self.message(&error)),
+            Error::Unknown { .. } => Failure::Data(self.message(&error)).tip(format!(
+                "to check the spelling, run `idgen sequence list {}`",
+                self.argument()
+            )),
             _ if error.kind() == ErrorKind::Invalid => Failure::Usage(self.message(&error)),
             _ => Failure::Data(self.message(&error)),
         })

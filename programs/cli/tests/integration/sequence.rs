@@ -43,6 +43,7 @@ fn a_sequence_is_created_used_set_and_listed() {
         ("set order:id 3", 1, "91 or more"),
         ("next order:id -n 6", 1, "limit of 99"),
         ("next other", 1, "no sequence 'other'"),
+        ("show ordre:id", 1, "tip: to check the spelling, run `idgen sequence list --state "),
         ("set order:id 100", 2, "above the limit of the sequence 'order:id', which is 99"),
         ("create a\x1bb", 2, "control character"),
         ("create other --stride 3/2", 2, "offset must be from 1 to 2"),

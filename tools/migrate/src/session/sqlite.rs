@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::fs::{File, TryLockError};
 use std::io::{Read as _, Write as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 use std::time::Duration;
 
@@ -64,14 +64,10 @@ struct Connected {
 }
 
 pub(super) async fn connect(address: &str) -> Result<Box<dyn Driver>, Error> {
-    let connected = open(address).await.map_err(Error::database(CONNECTING))?;
-    Ok(Box::new(connected))
-}
-
-async fn open(address: &str) -> sqlx::Result<Connected> {
     // Do not create a missing database file, and enforce foreign keys on our own writes. Do not set
     // a journal mode, so that the database keeps the mode that the app chose.
-    let options = SqliteConnectOptions::from_str(address)?
+    let options = SqliteConnectOptions::from_str(address)
+        .map_err(Error::database(CONNECTING))?
         .create_if_missing(false)
         .foreign_keys(true)
         .busy_timeout(Duration::from_secs(5))
@@ -82,8 +78,20 @@ async fn open(address: &str) -> sqlx::Result<Connected> {
         .row_buffer_size(ROWS_AHEAD);
 
     let file = options.get_filename().to_owned();
-    let connection = SqliteConnection::connect_with(&options).await?;
-    Ok(Connected { connection, file, held: None })
+    let connection = SqliteConnection::connect_with(&options)
+        .await
+        .map_err(|error| connection_error(&file, error))?;
+    Ok(Box::new(Connected { connection, file, held: None }))
+}
+
+/// Says whether the file is missing. SQLite returns the same error for a missing file and for one
+/// that it may not read, and does not name the file.
+fn connection_error(file: &Path, error: sqlx::Error) -> Error {
+    let doing = match file.try_exists() {
+        Ok(false) => format!("{CONNECTING}, because the file {} does not exist", file.display()),
+        _ => CONNECTING.into(),
+    };
+    Error::database(doing)(error)
 }
 
 /// Tries to take the lock that keeps two operators from changing a migration at once. Returns

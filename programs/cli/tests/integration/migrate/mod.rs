@@ -143,12 +143,9 @@ fn a_whole_migration_on_the_command_line_on_sqlite() {
     assert!(text.contains("reading-new") && !text.contains("swapped"), "{text}");
     whole_migration(&database, &folder.path().join("people.csv"));
     segments(&database);
-    assert!(
-        idgen(Some("sqlite:/nowhere/at/all"), &["status"])
-            .exits(1)
-            .text()
-            .contains("cannot connect")
-    );
+    assert!(idgen(Some("sqlite:/nowhere/at/all"), &["status"]).exits(1).text().contains(
+        "cannot connect to the database, because the file /nowhere/at/all does not exist"
+    ));
 }
 
 /// Tests `idgen migrate segments`, which lets the app reserve ranges of keys from a table's

@@ -14,7 +14,7 @@ pub fn metrics() -> String {
 
 pub(crate) fn of_process() -> &'static Metrics {
     static METRICS: OnceBox<Metrics> = OnceBox::new();
-    METRICS.get_or_init(Box::default)
+    METRICS.get_or_init(|| Box::new(Metrics::without_starting_clock()))
 }
 
 /// Returns whether `IDGEN_METRICS` asks for the series about calls.

@@ -7,7 +7,9 @@ use core::time::Duration;
 use std::sync::{Arc, Mutex};
 
 use idgen_core::UnixTime;
-use idgen_core::clock::{Clock, ClockHealth, ClockObserver, Disciplined, NtpState};
+use idgen_core::clock::{
+    Clock, ClockHealth, ClockObserver, Disciplined, NtpState, ProcessClock, SystemClock,
+};
 use idgen_lease::PerProcess;
 use idgen_ntp::Counter;
 
@@ -50,6 +52,37 @@ impl<C: Clock, O: ClockObserver> ReportingClock for Arc<Disciplined<C, O>> {
     }
 }
 
+/// The process clock once a generator has started it, and the system clock until then.
+///
+/// The process clock resists every jump after its start. Suppose that a service opens a sequence at
+/// boot, and the time service then corrects the system clock. If the sequence's metrics had started
+/// the process clock, a generator that is opened later would have the uncorrected time.
+pub(crate) struct ProcessClockIfStarted;
+
+impl Clock for ProcessClockIfStarted {
+    fn wall(&self) -> UnixTime {
+        ProcessClock::if_started().map_or_else(|| SystemClock.wall(), Clock::wall)
+    }
+
+    fn monotonic(&self) -> Duration {
+        SystemClock.monotonic()
+    }
+
+    fn wait(&self, duration: Duration) {
+        SystemClock.wait(duration);
+    }
+}
+
+impl ReportingClock for ProcessClockIfStarted {
+    fn report(&self) -> ClockHealth {
+        match ProcessClock::if_started() {
+            Some(clock) => clock.health(),
+            // A new clock has no gap, and reports the state of the time service.
+            None => Disciplined::new(SystemClock).health(),
+        }
+    }
+}
+
 /// Tells the time, and samples the skew as a side effect.
 pub(crate) struct SampledClock {
     clock: Box<dyn ReportingClock>,
@@ -61,6 +94,9 @@ pub(crate) struct SampledClock {
     /// The CPU's timestamp counter, if calls are timed with it.
     counter: Option<Counter>,
     rate: CounterRate,
+    /// Numbers the calls if there is no counter, because a test's clock may stand still. Relaxed
+    /// ordering is enough, because the value guards no other memory.
+    calls: AtomicU64,
 }
 
 /// When a call began.
@@ -92,6 +128,7 @@ impl SampledClock {
             skews: PerProcess::new(),
             counter,
             rate: CounterRate::default(),
+            calls: AtomicU64::new(0),
         }
     }
 
@@ -129,8 +166,10 @@ impl SampledClock {
 
     #[inline]
     fn call_time(&self, count: u64, now: u64, took: u64) -> CallTime {
-        // With a counter, `now` may be a reused reading, which is too coarse for ordering calls.
-        let order = if self.counter.is_some() { count } else { now };
+        let order = match self.counter {
+            Some(_) => count,
+            None => self.calls.fetch_add(1, Ordering::Relaxed),
+        };
         CallTime { second: now / 1_000_000_000, order, nanos: took }
     }
 

@@ -13,7 +13,7 @@ use idgen_range::Sequences;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 
-use crate::clock::{ReportingClock, SampledClock};
+use crate::clock::{ProcessClockIfStarted, ReportingClock, SampledClock};
 use crate::exposition;
 use crate::gossip::{GossipSnapshot, Source};
 use crate::inherited::Inherited;
@@ -52,6 +52,13 @@ impl Metrics {
     #[must_use]
     pub fn new() -> Self {
         Self::on(Box::new(ProcessClock::global()), Counter::if_trusted())
+    }
+
+    /// Like [`new`](Self::new), but leaves it to the first generator to start the default clock.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_starting_clock() -> Self {
+        Self::on(Box::new(ProcessClockIfStarted), Counter::if_trusted())
     }
 
     /// Creates metrics for generators that use `clock` instead of the default clock.

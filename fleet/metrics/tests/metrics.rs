@@ -100,21 +100,20 @@ fn single_calls_of_several_threads_keep_their_order_and_their_second() {
     let process = Process::new();
     let ids = process.generator(1);
 
-    // This thread's calls alternate with those of new threads, one second apart.
+    // This thread's calls alternate with those of new threads. Each pair has the same time.
     let mut generated = Vec::new();
     for _ in 0..10 {
-        generated.push(u128::from(ids.generate().unwrap()));
-        process.clock.advance(SECOND);
         let id = std::thread::scope(|scope| scope.spawn(|| ids.generate()).join());
-        generated.push(id.unwrap().unwrap().into());
+        generated.push(u128::from(id.unwrap().unwrap()));
+        generated.push(ids.generate().unwrap().into());
         process.clock.advance(SECOND);
     }
 
     let snapshot = process.meter.snapshot();
     generated.reverse();
     assert_eq!(snapshot.recent, generated);
-    let counts = snapshot.history.by_age().take(20).map(|(_, second)| second.count);
-    assert_eq!(counts.collect::<Vec<_>>(), [1; 20]);
+    let counts = snapshot.history.by_age().take(10).map(|(_, second)| second.count);
+    assert_eq!(counts.collect::<Vec<_>>(), [2; 10]);
 }
 
 /// With the system clock, calls are timed by the CPU's counter if the kernel trusts it.

@@ -52,7 +52,9 @@ impl ProcessClock {
     }
 
     /// Returns the process clock if it has been created.
-    pub(crate) fn if_started() -> Option<&'static Self> {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn if_started() -> Option<&'static Self> {
         GLOBAL.get()
     }
 

@@ -89,7 +89,7 @@ fn class(name: &str) -> &'static str {
     match name {
         "INTEGER" => "an integer",
         "BLOB" => "a blob",
-        "text" => "a text",
+        "TEXT" => "text",
         "REAL" => "a real number",
         _ => "something else",
     }

@@ -192,6 +192,7 @@ step_figures() {
     IDGEN_PROFILE=dist
     (install_wheel && python_benchmark)
     (enter_c && c_benchmark)
+    rm "$scratch/bench" # Node's benchmark has the same name
     node_benchmark
     java_benchmark
     enter_go

@@ -102,8 +102,8 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     let is_client_message = options.key.is_none()
         && sql::is_client_message(&first)
         && (selection.is_some() || !contains_id(&first));
-    let is_preamble = options.key.is_none() && sql::is_preamble(&first);
-    if (is_client_message || is_preamble || sql::may_begin(&first)) && head.is_dump()? {
+    let is_preamble = options.key.is_none() && is_preamble(&first, selection);
+    if (is_client_message || is_preamble || sql::may_begin(&first)) && head.is_dump(selection)? {
         head.erase_client_messages();
         let column = selection.or((content == Content::Times).then(|| content.usual_name()));
         return Ok(Structure::Dump(Box::new(Dump::new(column, content))));
@@ -173,6 +173,22 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
         return Err(Error::AlignedNames);
     }
     Ok(table(column, head, options))
+}
+
+/// Returns whether the line may be a statement above the rows of an SQL script, which is skipped.
+///
+/// A line that the caller wants to read is not: one with an id, such as `DELETE /users/ID` in a log,
+/// or a header with the selected column, such as `Update Type,id`.
+fn is_preamble(line: &str, selection: Option<&str>) -> bool {
+    if !sql::is_preamble(line) {
+        return false;
+    }
+
+    let mut cells = line.split([',', ';', '\t', '|']);
+    match selection {
+        Some(name) => !cells.any(|cell| is_same_name(bare(cell).text, name)),
+        None => !contains_id(line),
+    }
 }
 
 fn table(column: Column, head: &[Line], options: &Options) -> Structure {
@@ -371,14 +387,14 @@ struct Head<'t, 'a> {
 
 impl Head<'_, '_> {
     /// Whether an SQL statement begins in the first lines, before any line that is just an id.
-    fn is_dump(&mut self) -> Result<bool, Error> {
+    fn is_dump(&mut self, selection: Option<&str>) -> Result<bool, Error> {
         let mut index = 0;
         let mut other_lines = 0;
         while other_lines < TABLE_LINES {
             match self.first(index + 1)?.get(index) {
                 Some(line) if sql::is_statement(&line.text) => return Ok(true),
                 // A script may empty hundreds of tables first.
-                Some(line) if sql::is_preamble(&line.text) => {}
+                Some(line) if is_preamble(&line.text, selection) => {}
                 Some(line) if !looks_like_id(bare(&line.text).text) => other_lines += 1,
                 _ => break,
             }

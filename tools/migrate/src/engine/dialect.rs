@@ -50,7 +50,8 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
     }
 
     /// Returns a query for the roles that were granted SELECT on the ledger, which all migrations
-    /// share, but may not read the migrated table.
+    /// share, but may not read the migrated table. It omits roles that may write the ledger, because
+    /// those are apps that take part in a migration.
     fn other_ledger_readers(&self, _plan: &Plan) -> Option<String> {
         None
     }

@@ -22,10 +22,20 @@ pub(crate) fn columns(plan: &Plan) -> Vec<&Carrier> {
     }
 
     let is_converted = |carrier: &&Carrier| {
-        let has_integer_affinity = carrier.column.sql_type.to_ascii_uppercase().contains("INT");
-        plan.is_polymorphic(carrier) && !has_integer_affinity && plan.has_old_ids(carrier.table)
+        plan.is_polymorphic(carrier)
+            && keeps_text(&carrier.column.sql_type)
+            && plan.has_old_ids(carrier.table)
     };
     plan.carriers.iter().filter(is_converted).collect()
+}
+
+/// Returns whether a column of this type stores `'007'` as it is. By SQLite's rules for type
+/// affinity, every other column already converts it to a number.
+fn keeps_text(sql_type: &str) -> bool {
+    let sql_type = sql_type.to_ascii_uppercase();
+    let has_no_affinity = matches!(&*sql_type, "" | "ANY") || sql_type.contains("BLOB");
+    let is_text = ["CHAR", "CLOB", "TEXT"].iter().any(|word| sql_type.contains(word));
+    !sql_type.contains("INT") && (has_no_affinity || is_text)
 }
 
 /// Returns a finding for each converted column. It stops the plan if a value would change.

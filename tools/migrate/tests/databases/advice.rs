@@ -158,6 +158,12 @@ async fn postgres_a_later_migration_warns_of_an_earlier_grant() {
 
     trial.run("REVOKE SELECT ON other FROM PUBLIC").await;
     let found = warning(&trial).await.unwrap();
+
+    // An app that uses `Live` has this privilege, and needs the records.
+    let role = found.what.rsplit(' ').next().unwrap();
+    trial.run(&format!("GRANT INSERT ON idgen_migrate.ledger TO {role}")).await;
+    assert_eq!(warning(&trial).await, None);
+
     trial.run(found.what.split_once("run: ").unwrap().1).await;
     earlier.advance().await.unwrap();
     let mut session = Session::connect(&owner).await.unwrap();

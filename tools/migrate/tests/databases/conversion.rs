@@ -43,6 +43,19 @@ async fn sqlite_the_plan_stops_exactly_if_an_int_column_changes_the_value() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn sqlite_a_column_that_already_converts_its_values_gets_no_finding() {
+    for sql_type in ["NUMERIC", "DECIMAL(20,0)", "REAL"] {
+        let schema = SCHEMA.replace("id TEXT", &format!("id {sql_type}"));
+        let mut trial = Trial::new(Engine::Sqlite, &schema).await;
+
+        let findings = plan(&mut trial, &links()).await.unwrap().findings;
+        let is_warned =
+            findings.iter().any(|finding| finding.what.contains("becomes an INT column"));
+        assert!(!is_warned, "{sql_type}: {findings:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn sqlite_every_gate_stops_while_the_old_value_is_intact() {
     let mut trial = Trial::new(Engine::Sqlite, SCHEMA).await;
     let mut migration = begin(&mut trial, &links()).await;

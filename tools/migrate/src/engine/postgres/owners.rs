@@ -39,11 +39,13 @@ pub(super) fn grants_for_dump(plan: &Plan) -> String {
 
 /// See [`Dialect::other_ledger_readers`].
 pub(super) fn other_ledger_readers(plan: &Plan) -> String {
+    // This avoids `pg_roles`, which some servers hide. The grantee 0 is PUBLIC.
     format!(
-        "SELECT DISTINCT r.oid::regrole::text FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace, \
-         aclexplode(c.relacl) a JOIN pg_roles r ON r.oid = a.grantee \
+        "SELECT DISTINCT a.grantee::regrole::text FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace, \
+         aclexplode(c.relacl) a \
          WHERE n.nspname = '{SCHEMA}' AND c.relname = 'ledger' AND a.privilege_type = 'SELECT' \
-         AND r.oid <> c.relowner AND NOT has_table_privilege(r.oid, to_regclass({table}), 'SELECT') ORDER BY 1",
+         AND a.grantee NOT IN (0, c.relowner) AND NOT has_table_privilege(a.grantee, c.oid, 'INSERT') \
+         AND NOT has_table_privilege(a.grantee, to_regclass({table}), 'SELECT') ORDER BY 1",
         table = table_literal(plan, 0)
     )
 }

@@ -4,6 +4,7 @@
 //! written, because the `place=` option is a checksum of that text.
 
 use idgen_core::environment::Environment;
+use idgen_lease::password::has_host_after_options;
 use idgen_lease::shell::with_options;
 
 use crate::escapes::{decoded_value, encoded_name, encoded_value, letters, name_and_value};
@@ -40,7 +41,7 @@ pub(crate) fn url(address: &str) -> Result<String, String> {
         _ => return Ok(format!("{scheme}:{rest}")),
     };
 
-    let has_split_password = idgen_lease::password::has_host_after_options(rest);
+    let has_split_password = has_host_after_options(rest) && !has_known_first_option(rest, kind);
     let rest = with_escaped_options(rest);
     let (login, _) = rest.rsplit_once('@').unwrap_or_default();
     // A client library would end the login at such a character, and mistake a part of the password
@@ -90,6 +91,13 @@ fn scheme_and_rest(address: &str) -> Option<(&str, &str)> {
         _ => scheme,
     };
     Some((scheme, rest))
+}
+
+/// Returns whether the text after the first `?` begins with the name of a real option, as in
+/// `?sessionVariables=@@time_zone='+00:00'`. That `?` is then no part of a password.
+fn has_known_first_option(rest: &str, kind: Option<Kind>) -> bool {
+    let first = rest.split_once('?').and_then(|(_, options)| options.split_once('='));
+    first.is_some_and(|(name, _)| OURS.contains(&name) || Row::find(kind, name).is_some())
 }
 
 /// Escapes each `@` in the options, as in JDBC's `?user=app@corp`. `rest` follows the `//`. If the
@@ -247,6 +255,7 @@ mod tests {
             ("jdbc:postgresql://db/shop?user=a@b", "postgresql://db/shop?user=a%40b"),
             ("jdbc:mariadb://db/shop?user=a&password=b@c/&x=1", "mariadb://a:b%40c%2F@db/shop?x=1"),
             ("mysql+pymysql://app@/shop?unix_socket=/s", "mysql://app@/shop?socket=/s"),
+            ("jdbc:mysql://db:1/shop?init-command=@a:=1", "mysql://db:1/shop?init-command=%40a:=1"),
             ("host=db dbname=shop", "postgres://db/shop"),
             ("host=a,::1 port = 7 user=me", "postgres://me@a:7,[::1]:7/"),
             (

@@ -170,8 +170,21 @@ fn start_of_options(text: &str) -> usize {
 #[must_use]
 pub fn has_host_after_options(text: &str) -> bool {
     /// Options whose names contain one of these words can have any value, such as `web@host:80`.
-    const FREE_FORM: [&str; 10] =
-        ["name", "user", "file", "ssl", "tls", "cert", "host", "socket", "options", "prefix"];
+    const FREE_FORM: [&str; 13] = [
+        "name",
+        "user",
+        "file",
+        "ssl",
+        "tls",
+        "cert",
+        "host",
+        "socket",
+        "options",
+        "prefix",
+        "store",
+        "variables",
+        "attributes",
+    ];
 
     let Some((login, host)) = text.split_once('@') else { return false };
     let Some((path, options)) = login.split_once('?') else { return false };
@@ -314,6 +327,7 @@ mod tests {
             "postgres://me@[::1]:5432/db?sslkey=/k.pem&application_name=a@b",
             "postgres://db:5432/shop?application_name=web@host:80",
             "postgres://db:5432/shop?contact=me@example.org",
+            "jdbc:mysql://db:3306/shop?sessionVariables=@@time_zone='+00:00'",
             "etcd://a:1,b:2",
             "sqlite:///a:b/me@home.db?mode=ro",
             "host=::1 user=me@db",

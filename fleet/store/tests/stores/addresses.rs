@@ -42,6 +42,7 @@ fn no_error_shows_a_password() {
         ("redis://:secret@127.0.0.1:PORT", "127.0.0.1:PORT"),
         ("redis://secret@127.0.0.1:PORT", "127.0.0.1:PORT"),
         ("redis://:secret?secret@127.0.0.1:PORT", "%3F"),
+        ("postgres://me:123/secret?b=secret@127.0.0.1:PORT/db", "%3F"),
         ("host=127.0.0.1 port=PORT password=secret", "127.0.0.1:PORT"),
         ("Server=127.0.0.1;Pwd=secret", "postgres://"),
     ] {

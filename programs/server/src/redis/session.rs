@@ -190,6 +190,7 @@ impl<'a> Session<'a> {
                 Some((Effect::Increment(run), key)) => {
                     reads.increment(key, run, self.is_cycle(key))
                 }
+                Some((Effect::Creation, key)) => reads.create(key),
                 None => {}
             }
         }
@@ -229,6 +230,7 @@ impl<'a> Session<'a> {
             }
             Command::Create { key, value, replies_ok } => {
                 let is_new = self.service.create(self.caller()?, key, value + 1).await?;
+                self.effect = is_new.then_some(Effect::Creation);
                 match (replies_ok, is_new) {
                     (true, true) => out.extend_from_slice(OK),
                     (true, false) => self.null(out),

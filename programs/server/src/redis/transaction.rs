@@ -17,6 +17,7 @@ use super::wire;
 pub(super) enum Effect {
     Read { exists: bool },
     Increment(Run),
+    Creation,
 }
 
 /// The `GET` replies of one transaction.
@@ -48,6 +49,11 @@ impl<'a> Reads<'a> {
             Some(last) => self.corrections.push((reply, last)),
             None => key.leading.push(LeadingRead { reply, exists }),
         }
+    }
+
+    /// Records that `SETNX` created the key. Each earlier `GET` was then right to answer nil.
+    pub(super) fn create(&mut self, key: &str) {
+        self.keys.remove(key);
     }
 
     /// Records an increment that took these numbers.

@@ -47,6 +47,13 @@ fn a_new_counter_reads_as_nil_only_if_it_starts_at_one() {
 }
 
 #[test]
+fn a_key_reads_as_nil_before_the_transaction_creates_it() {
+    let server = Server::start("");
+    let commands = ["GET a", "SETNX a 5", "GET a", "INCR a"];
+    assert_eq!(transaction(&mut Peer::connect(&server.redis), &commands), ["nil", "1", "5", "6"]);
+}
+
+#[test]
 fn failed_and_empty_increments_do_not_count() {
     let server = Server::start("[sequences]\nstep = 2\noffset = 2");
     let commands = ["GET a", "INCRBY a 0", "INCRBY a 10"];

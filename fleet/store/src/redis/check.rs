@@ -9,13 +9,17 @@ use crate::client::KeySpace;
 use crate::{Fault, advice, request};
 
 /// Returns the commands that the user may not run on the key. Needs Redis 7 or later.
+///
+/// HSCAN is optional, so the script also works if `rename-command` has removed it.
 const DENIED_COMMANDS_SCRIPT: &str = "local denied = {}
 for _, call in ipairs({ { 'HGET', KEYS[1], 'a' }, { 'HMGET', KEYS[1], 'a' }, { 'HGETALL', KEYS[1] },
     { 'HSET', KEYS[1], 'a', 'b' }, { 'TIME' }, { 'INFO' }, { 'EVALSHA', 'a', '1', KEYS[1] },
-    { 'SCRIPT', 'LOAD', 'a' }, { 'SCAN', '0' }, { 'HSCAN', KEYS[1], '0' },
+    { 'SCRIPT', 'LOAD', 'a' }, { 'SCAN', '0' },
     KEYS[1]:sub(1, 1) == '{' and { 'ASKING' } or nil }) do
     if not redis.acl_check_cmd(unpack(call)) then denied[#denied + 1] = call[1] end
 end
+local exists, is_allowed = pcall(function() return redis.acl_check_cmd('HSCAN', KEYS[1], '0') end)
+if exists and not is_allowed then denied[#denied + 1] = 'HSCAN' end
 return denied";
 
 /// The answer to `INFO`: lines of the form `name:value`.

@@ -100,9 +100,11 @@ pub(crate) struct Process {
 pub(crate) struct Observations {
     pub(crate) clock_offset: Option<ClockOffset>,
     pub(crate) is_clock_reported: bool,
-    /// How many requests in a row have left the process without a reserve. It is `None` before the
-    /// first request.
-    pub(crate) reserve_misses: Option<u32>,
+    /// Whether the store has a reserve, and the process has asked for a part of it.
+    pub(crate) has_asked_for_reserve: bool,
+    /// The monotonic time since which every such request has left the process without a reserve.
+    pub(crate) reserve_missing_since: Option<Duration>,
+    pub(crate) is_missing_reserve_reported: bool,
 }
 
 impl Period {

@@ -4,13 +4,17 @@
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, MutexGuard};
+use std::time::Duration;
 
-use idgen_core::clock::SystemClock;
+use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::generator::ErasedGenerator;
 
 use crate::holder::state::{LeaseState, Observations, Period};
 use crate::process::lock;
 use crate::{ClockOffset, Event, LeaseProbe, LeaseReport, ReserveHealth};
+
+/// How long a process may lack its reserve without a warning. A new reserve takes a while to open.
+const RESERVE_GRACE: Duration = Duration::from_secs(20);
 
 impl<G: ErasedGenerator + 'static> LeaseState<G> {
     pub(super) fn start_monitoring(self: &Arc<Self>, period: &Period) {
@@ -40,16 +44,26 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
 
     /// Notes the result of a request for the reserve, and warns if the process stays without one.
     pub(super) fn observe_reserve(&self, health: Option<&ReserveHealth>) {
-        let earlier_misses = self.observations().reserve_misses.unwrap_or(0);
-        let misses = health.map(|health| match health.block {
-            Some(_) => 0,
-            None => earlier_misses.saturating_add(1),
-        });
-        self.observations().reserve_misses = misses;
+        let mut observations = self.observations();
+        observations.has_asked_for_reserve = health.is_some();
 
-        // One miss is normal, because a new reserve takes a few seconds to open.
+        let is_missing = health.is_some_and(|health| health.block.is_none());
+        if !is_missing {
+            observations.reserve_missing_since = None;
+            observations.is_missing_reserve_reported = false;
+            return;
+        }
+
+        let now = SystemClock.monotonic();
+        let since = *observations.reserve_missing_since.get_or_insert(now);
+        if now.saturating_sub(since) < RESERVE_GRACE || observations.is_missing_reserve_reported {
+            return;
+        }
+        observations.is_missing_reserve_reported = true;
+        drop(observations);
+
         #[cfg(feature = "tracing")]
-        if let (Some(health), Some(2)) = (health, misses) {
+        if let Some(health) = health {
             crate::holder::trace::missing_reserve(&self.lease().realm, health);
         }
     }
@@ -70,9 +84,9 @@ impl<G: ErasedGenerator + 'static> LeaseProbe for LeaseState<G> {
         let is_voted = lease.beginning_change().is_some();
         let node = period.node().filter(|node| !node.is_abandoned());
         let error = self.health().error().cloned();
-        let Observations { clock_offset, reserve_misses, .. } = *self.observations();
+        let Observations { clock_offset, has_asked_for_reserve, .. } = *self.observations();
 
-        let mut reserve = if reserve_misses.is_some() { self.reserve_health() } else { None };
+        let mut reserve = if has_asked_for_reserve { self.reserve_health() } else { None };
         if let Some(reserve) = &mut reserve {
             // The reserve also serves the first call after an idle period, which is not an outage.
             let is_reported = self.process.here().is_reserve_reported.load(Ordering::Relaxed);

@@ -145,7 +145,9 @@ impl FileSequences {
         folder.sync()?;
 
         // The first writer may have crashed here, or found the disk full. So every writer checks.
-        if !has_note(&*folder, &self.path, key)? {
+        // It looks only at the length, because on Windows and SMB our own lock prevents reading.
+        let lock_file = self.path.join(format!("{key}{LOCK}")).metadata();
+        if !lock_file.is_ok_and(|file| file.len() > 0) {
             lock.note("This note shows that the record beside this file must exist.\n")?;
         }
 

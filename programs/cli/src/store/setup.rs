@@ -7,6 +7,7 @@ use clap::Args;
 use idgen::STORE_VARIABLE;
 use idgen::lease::Realm;
 use idgen::lease::fleet::Reserve;
+use idgen::lease::folder_name::is_address;
 use idgen::lease::shell::quoted;
 use idgen::store::check::{Finding, Level, Restarts};
 use idgen::store::{RemoteStore, Setup};
@@ -67,7 +68,9 @@ pub(super) struct Arguments {
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let address = arguments.address.clone().or(arguments.store.clone()).or_else(default_server);
-    let address = address.filter(|address| !Path::new(address).is_dir()).ok_or_else(|| {
+    // An earlier release may have created a folder that is named like the address.
+    let is_folder = |path: &Path| path.is_dir() && !is_address(path);
+    let address = address.filter(|address| !is_folder(address.as_ref())).ok_or_else(|| {
         Failure::usage("this command needs a server; a state folder needs no setup")
             .tip("pass an address such as postgres://app@db/shop or redis://cache")
     })?;

@@ -132,6 +132,17 @@ fn an_existing_folder_that_is_named_like_an_address_works_with_a_warning() {
 }
 
 #[test]
+fn setup_takes_an_address_although_a_folder_has_that_name() {
+    let folder = tempfile::tempdir().unwrap();
+    shell(
+        folder.path(),
+        "cd \"$IDGEN_STATE\"; mkdir sqlite:ids.db; idgen store setup sqlite:ids.db",
+    )
+    .exits(0);
+    assert!(folder.path().join("ids.db").is_file());
+}
+
+#[test]
 fn a_short_counter_with_a_damaged_record_is_neither_moved_nor_released() {
     let folder = tempfile::tempdir().unwrap();
     let run = |line: &str| {

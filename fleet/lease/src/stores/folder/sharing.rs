@@ -25,6 +25,10 @@ const GROUP_AND_OTHERS: u32 = 0o077;
 
 const ROOT: u32 = 0;
 
+/// How many files of a subfolder [`unusable_by_others`] inspects. Without a limit, every command
+/// would be slow in a folder with many sequences.
+const MAX_INSPECTED_FILES: usize = 1_000;
+
 /// Creates a folder in an existing one. Unless `may_share`, it is private.
 pub(super) fn create(folder: &Path, may_share: bool) -> io::Result<()> {
     if !may_share || !is_in_shared_folder(folder) {
@@ -115,7 +119,7 @@ pub(super) fn unusable_by_others(folder: &Path) -> BTreeSet<PathBuf> {
             unusable.insert(subfolder);
             continue;
         }
-        for file in paths_in(&subfolder) {
+        for file in paths_in(&subfolder).take(MAX_INSPECTED_FILES) {
             let name = file.file_name().unwrap_or_default().to_string_lossy();
             let needed = match name.rsplit_once('.') {
                 // The members of a group each take their own node ids.

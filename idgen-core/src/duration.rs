@@ -25,7 +25,11 @@ pub fn parse(text: &str) -> Result<Duration, String> {
         .filter(|&seconds| seconds <= 1e3 * YEAR_SECONDS)
         .and_then(|seconds| Duration::try_from_secs_f64(seconds).ok())
         .ok_or_else(|| {
-            format!("'{text}' is not a duration; use a number and a unit, such as 10ms or 1s")
+            let advice = match number(text, 0) {
+                Some(_) => "add a unit, such as ms, s or h",
+                None => "use a number and a unit, such as 10ms or 1s",
+            };
+            format!("'{text}' is not a duration; {advice}")
         })
 }
 

@@ -63,7 +63,8 @@ fn first_error_in_decimal<W: Word>(text: &str) -> Option<(usize, Fault)> {
         };
 
         if at == 1 && value == 0 {
-            return Some((0, Fault::LeadingZero));
+            let is_number = text.bytes().all(|byte| byte.is_ascii_digit());
+            return Some((0, if is_number { Fault::LeadingZero } else { Fault::NotDecimal }));
         }
         value = match value.checked_mul(10).and_then(|tens| tens.checked_add(digit.into())) {
             Some(value) if value <= limit => value,

@@ -41,6 +41,8 @@ pub(super) enum Fault {
     Character,
     /// A decimal text has a zero before other digits.
     LeadingZero,
+    /// A text has a leading zero, and is no decimal number without it either, such as a UUID.
+    NotDecimal,
     /// A digit makes the number too large for the integer type.
     Overflow,
 }
@@ -115,7 +117,7 @@ impl ParseError {
     /// ```
     #[must_use]
     pub const fn is_character(&self) -> bool {
-        matches!(self.fault, Fault::Character | Fault::LeadingZero)
+        matches!(self.fault, Fault::Character | Fault::LeadingZero | Fault::NotDecimal)
     }
 
     /// Returns `true` if the number is too large for the integer type.
@@ -170,6 +172,10 @@ impl fmt::Display for ParseError {
             );
         }
 
+        if *fault == Fault::NotDecimal {
+            return f.write_str("the text is not a decimal number");
+        }
+
         // The debug form shows control characters as escapes.
         match self.found {
             Some(character) => write!(f, "character {character:?} at {at} ")?,
@@ -190,7 +196,7 @@ impl fmt::Display for ParseError {
             {
                 f.write_str("should be a hyphen; a UUID has groups of 8, 4, 4, 4 and 12 digits")
             }
-            Fault::Character | Fault::Length(_) => {
+            Fault::Character | Fault::Length(_) | Fault::NotDecimal => {
                 write!(f, "is not in the {form} alphabet ({})", form.alphabet_in_words())
             }
         }
@@ -263,6 +269,13 @@ mod tests {
         let error = Form::Decimal.decode::<u64>("007").unwrap_err();
         assert_eq!(error.to_string(), "character '0' at 0 is a leading zero; remove it");
         assert!(error.is_character() && !error.is_length() && !error.is_overflow());
+    }
+
+    #[test]
+    fn removing_a_leading_zero_is_not_advised_if_it_would_not_help() {
+        let error = Form::Decimal.decode::<u64>("01890a5d").unwrap_err();
+        assert_eq!(error.to_string(), "the text is not a decimal number");
+        assert!(error.is_character() && error.at() == 0);
     }
 
     #[test]

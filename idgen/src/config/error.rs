@@ -41,7 +41,18 @@ impl fmt::Display for Fault {
         if !self.path.is_empty() {
             write!(f, "{}: ", self.path)?;
         }
-        write!(f, "{} (for example: {})", self.message, self.example.replace('\n', ", "))
+
+        // An error is one line, but an example may have several.
+        let Self { message, example, .. } = self;
+        if example.contains('\n') {
+            write!(
+                f,
+                "{message} (for example, on separate lines: `{}`)",
+                example.replace('\n', "`, `")
+            )
+        } else {
+            write!(f, "{message} (for example: {example})")
+        }
     }
 }
 

@@ -141,7 +141,12 @@ fn suggest_number(error: &mut clap::Error) {
     // `neighbours::answer` removes the usage line when it adds a tip of its own.
     let has_other_tool_tip = error.get(ContextKind::Usage).is_none();
 
-    if is_not_integer {
+    let is_positional =
+        quoted(error, ContextKind::InvalidArg).is_some_and(|name| name.starts_with('<'));
+
+    if is_not_integer && is_positional {
+        set_tip(error, "pass a whole number here, or check whether two arguments are swapped");
+    } else if is_not_integer {
         set_tip(error, "pass a whole number, 0 or greater");
     } else if is_negative && !has_other_tool_tip {
         set_tip(error, "this command takes no negative numbers");

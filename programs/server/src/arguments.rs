@@ -207,9 +207,9 @@ impl TypedValueParser for NodeParser {
 fn address(text: &str) -> Result<SocketAddr, &'static str> {
     match text.strip_prefix("localhost:").unwrap_or(text).parse::<u16>() {
         Ok(port) => Ok((Ipv4Addr::LOCALHOST, port).into()),
-        Err(_) => text
-            .parse()
-            .or(Err("expected a port or an address, such as 7474, 0.0.0.0:7474 or [::]:7474")),
+        Err(_) => text.parse().or(Err(
+            "expected a port up to 65535 or an address, such as 7474, 0.0.0.0:7474 or [::]:7474",
+        )),
     }
 }
 

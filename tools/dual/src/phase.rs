@@ -217,11 +217,12 @@ impl UnknownPhase {
 
 impl fmt::Display for UnknownPhase {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "'{}' is not the name of a phase; the phases run from planned to contracted",
-            self.name
-        )
+        write!(f, "'{}' is not the name of a phase; choose one of", self.name)?;
+        for (index, phase) in Phase::ALL.iter().enumerate() {
+            let separator = if index == 0 { "" } else { "," };
+            write!(f, "{separator} {phase}")?;
+        }
+        Ok(())
     }
 }
 

@@ -209,8 +209,8 @@ impl Load {
         if self.peak < self.rate {
             let [peak, rate] = [self.peak, self.rate].map(amount);
             return Err(LoadError(format!(
-                "the peak of {peak}/s is below the average of {rate}/s; specify both as totals \
-                 across all machines"
+                "the peak of {peak}/s is below the average of {rate}/s; check that they are \
+                 not swapped, and that both are totals across all machines"
             )));
         }
         Ok(())

@@ -220,8 +220,12 @@ fn failure(error: Error) -> Failure {
         Error::NoWay { way: "back", from: "planned" } => {
             Failure::usage("there is nothing to roll back, because planned is the first phase")
         }
-        Error::Exists { phase: Phase::Planned, .. } => Failure::data(error)
-            .tip("`idgen migrate advance` continues it, and `idgen migrate forget` discards it"),
+        Error::Exists { ref name, phase: Phase::Planned } => {
+            let name = idgen::lease::shell::quoted(name);
+            Failure::data(&error).tip(format!(
+                "with the same database, run `idgen migrate advance {name}` or `idgen migrate forget {name}`"
+            ))
+        }
         Error::Address { .. }
         | Error::Unknown { .. }
         | Error::NoCheck { .. }

@@ -135,8 +135,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
     if done == Setup::Occupied {
         return Err(Failure::data("this store is already set up; nothing was changed").tip(
-            "use the printed address, because yours would create a second fleet if the server \
-             were emptied",
+            "deploy the printed address; with it, processes notice if the store is ever emptied",
         ));
     }
     Ok(())

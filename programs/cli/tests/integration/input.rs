@@ -278,7 +278,7 @@ fn a_script_that_first_empties_its_tables_is_a_dump() {
 fn an_sql_verb_does_not_hide_a_line_with_an_id_or_a_header() {
     let delete = format!("DELETE FROM users WHERE id = {ID};\n");
     expect("inspect twitter", &delete, 0, "2024-03-01");
-    expect("inspect twitter", format!("{delete}DROP TABLE ids;\n"), 0, "2024-03-01");
+    expect("inspect twitter", format!("{delete}DROP TABLE ids;\n"), 1, "2024-03-01");
 
     let table = format!("Update Type,id\nCreate table orders,{ID}\n");
     expect("inspect twitter --column id", table, 0, "2024-03-01");

@@ -125,6 +125,8 @@ fn lease<S: IdScheme>() -> Lease {
     // Keep renewing the lease while other implementations are measured. Otherwise this generator's
     // next measurement would include the wait for a new window.
     let lease = Lease::of::<S>(FileStore::new(folder.path())).when_idle(Idle::Renew);
+
+    // The callback owns the temporary folder, so the folder lives as long as the lease.
     lease.watch(move |_: &Event| {
         let _kept = &folder;
     })
@@ -148,6 +150,7 @@ fn built<G: Clone>(build: impl Fn() -> G) -> impl Fn() -> G {
     move || cell.get_or_init(&build).clone()
 }
 
+/// Measures single ids from a generator `G`, which threads share through the handle `H`.
 fn one<G, H>(name: &str, carries: &'static str, build: impl Fn() -> H + 'static) -> Case
 where
     G: Generator + 'static,
@@ -165,6 +168,7 @@ where
     })
 }
 
+/// Like [`one`], but measures batches.
 fn fill<G, H>(name: &str, carries: &'static str, build: impl Fn() -> H + 'static) -> Case
 where
     G: Generator + 'static,

@@ -22,7 +22,7 @@ const RUNS: usize = 3;
 struct Results {
     nanos: BTreeMap<String, Vec<f64>>,
     ratios: BTreeMap<(String, String), Vec<f64>>,
-    /// What the ids of each implementation contain.
+    /// What each implementation guarantees, as the table describes it.
     carries: BTreeMap<String, &'static str>,
 }
 

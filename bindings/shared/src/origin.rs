@@ -1,4 +1,5 @@
-//! A handle's origin: a string with which a copy in another process finds the same fleet.
+//! Serialises which store a handle uses (its *origin*), so that a copy of the handle in another
+//! process connects to the same store.
 //!
 //! An address with a host name, or with `fleet=`, refers to the same records everywhere. A path or
 //! a loopback address does not, so the origin also identifies what the original handle found there.
@@ -25,6 +26,7 @@ pub(crate) struct Home {
     is_from_environment: bool,
     /// `IDGEN_NODE`, if it has chosen the node id.
     assigned: Option<String>,
+    /// Caches the result of [`Self::witness`].
     witness: OnceBox<Option<String>>,
     lenders_fleet: OnceBox<String>,
 }
@@ -108,8 +110,8 @@ impl Home {
         self.place.remote()?.fleet_id().map(|id| id.to_string())
     }
 
-    /// Returns a value that distinguishes these records from others at the same address, or `None`
-    /// if the address is enough.
+    /// Returns a value that distinguishes this store from one with the same path or loopback address
+    /// on another machine. Returns `None` if the address is enough.
     fn witness(&self) -> Result<Option<String>, Error> {
         if let Some(known) = self.witness.get() {
             return Ok(known.clone());
@@ -184,6 +186,7 @@ impl Origin {
         Ok(own.place.labels().contains(&self.label) && self.is_found_at(own)?)
     }
 
+    /// Returns whether `home` leads to the store that the original handle used.
     fn is_found_at(&self, home: &Home) -> Result<bool, Error> {
         if let Some(theirs) = &self.lenders_fleet
             && let Some(ours) = home.lenders_fleet()
@@ -200,8 +203,8 @@ impl Origin {
     }
 }
 
-/// Returns the `store` argument with which this process reaches an origin's fleet. The call may
-/// query a local server.
+/// Returns the `store` argument that connects this process to an origin's store, or `None` if it
+/// should use the environment's store. The call may query a local server.
 pub(crate) fn store_of(origin: &str) -> Result<Option<String>, Error> {
     let origin = serde_json::from_str::<Origin>(origin).ok();
     let origin = origin.filter(|origin| origin.format == FORMAT);

@@ -61,6 +61,7 @@ impl Source {
     pub(crate) fn open(
         &self,
     ) -> impl Iterator<Item = Result<(Option<String>, Box<dyn Read>), Failure>> {
+        // `None` stands for standard input.
         let paths = self.input.iter().map(|path| Some(path).filter(|path| path.as_os_str() != "-"));
         paths.chain(self.input.is_empty().then_some(None)).map(|path| {
             let Some(path) = path else { return Ok((None, Box::new(io::stdin().lock()) as _)) };
@@ -225,8 +226,8 @@ pub(crate) fn json_line(record: &impl Serialize) -> String {
     printable_json(serde_json::to_string(record).unwrap_or_default()) + "\n"
 }
 
-/// Escapes the control characters above U+001F. JSON allows them in strings, but terminals would
-/// execute them.
+/// Escapes control characters above U+001F, zero-width characters and direction marks. JSON allows
+/// them in strings, but terminals would execute or hide them.
 pub(crate) fn printable_json(json: String) -> String {
     if json.bytes().all(|byte| byte < 0x7F) {
         return json;

@@ -43,7 +43,7 @@ pub(crate) struct Generators {
 struct Slot {
     /// The generator under the name that clients use.
     recipe: Recipe,
-    /// Its own name, which is its namespace in the store. Clients may use it too.
+    /// The generator's namespace in the store. Clients may also use it as the name.
     namespace: Name,
     served: OnceCell<Arc<Served>>,
     attempt: watch::Sender<Attempt>,
@@ -117,8 +117,8 @@ impl Generators {
         self.slots[0].recipe.scheme.name.as_str()
     }
 
-    /// The generator's own name for what a client has asked for, such as `uuid-v7` for `v7`. Check
-    /// the client's permissions against this name.
+    /// Resolves an alias, such as `v7`, to its canonical name, `uuid-v7`. Check the client's
+    /// permissions against the result.
     pub(crate) fn own_name<'a>(&self, name: &'a str) -> &'a str {
         match self.slots.iter().any(|slot| slot.is_named(name)) {
             true => name,
@@ -157,7 +157,7 @@ impl Generators {
         required.iter().chain(started).map(|slot| slot.present())
     }
 
-    /// The recipe as the store knows it, for one of the [`recipes`](Self::recipes).
+    /// Returns one of the [`recipes`](Self::recipes), renamed to its namespace in the store.
     pub(crate) fn leased(&self, recipe: &Recipe) -> Recipe {
         self.slot(recipe.scheme.name.as_str()).map_or(*recipe, |slot| slot.leased())
     }

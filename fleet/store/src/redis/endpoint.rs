@@ -1,5 +1,5 @@
-//! Finds the server behind an address of Redis: a host or a socket, the primary that the Sentinels
-//! name, or the primary of a cluster that has idgen's keys.
+//! Resolves a Redis address to a server: a single host or socket, the primary reported by Sentinel, or
+//! the cluster primary that owns idgen's keys.
 //!
 //! A cluster assigns each key to a *slot*, and each slot to a *shard*. Any other shard answers with
 //! the redirect `MOVED`. While a slot migrates, its old shard answers `ASK` for keys that it lacks.
@@ -31,8 +31,8 @@ pub(super) enum Kind {
     Direct,
     /// The hosts are these Sentinels.
     Sentinel(Box<Sentinels>),
-    /// The hosts belong to a cluster. Every process may read this key, and all of idgen's keys
-    /// lie in its slot.
+    /// The hosts are cluster nodes. The string is a probe key in the same slot as idgen's keys. Any
+    /// process may read it to find the slot's owner.
     Cluster(String),
 }
 
@@ -116,7 +116,7 @@ impl Endpoint {
         }
     }
 
-    /// The same endpoint, which in a cluster leads to the shard with another program's key.
+    /// Replaces the probe key, so that in a cluster this connects to the shard of another program's key.
     #[cfg(all(feature = "postgres", feature = "mysql"))]
     pub(crate) fn for_key(mut self, key: &str) -> Self {
         if let Kind::Cluster(probe_key) = &mut self.kind {
@@ -240,7 +240,7 @@ impl Endpoint {
     }
 }
 
-/// The shard that a `MOVED` or an `ASK` names. Returns any other error.
+/// Returns the address in a `MOVED` or `ASK` redirect. Any other error is returned as `Err`.
 fn redirected(host: &ConnectionInfo, error: RedisError) -> RedisResult<ConnectionInfo> {
     if let Some((owner, _slot)) = error.redirect_node()
         && let Some((name, port)) = owner.rsplit_once(':')

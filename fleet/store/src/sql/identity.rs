@@ -1,5 +1,8 @@
 //! Decides whether the server's token is still valid, and replaces it if not.
 //!
+//! After a restore or a failover, the server may have lost writes. To detect that, clients store a
+//! random number together with facts that such an event changes.
+//!
 //! The *token* is a random number in a table, and the server's *identity* is made from it. A new
 //! token tells all clients that writes may be lost. The *evidence* is a set of facts that a restore
 //! or a failover changes, recorded together with the token. It is stored as a *note*: a row of the
@@ -49,7 +52,7 @@ pub(crate) struct Examined {
     pub(crate) verdict: Verdict,
     /// Statements that see an identity only if it is valid, and only while no guard changes.
     pub(super) statements: Statements,
-    /// The losses that this server cannot show, and a remedy.
+    /// The kinds of data loss that cannot be detected on this server, with advice.
     pub(crate) blind_spot: Option<Concern>,
     /// The number that identifies a restore, from `LossEvent::restore_id`. It is `None` once a client
     /// has replaced the backup's token; the row `RESTORE_NOTE` has the number then.

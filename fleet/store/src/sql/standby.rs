@@ -1,6 +1,7 @@
 //! Detects a commit that PostgreSQL's synchronous standby has not confirmed.
 //!
-//! A failover can lose such a commit, so no id may depend on it. The primary shows it in two cases:
+//! A failover can lose such a commit, so no id may depend on it. It becomes visible on the primary in
+//! two cases:
 //!
 //! - The request timed out, and its backend was ended while it waited for the standby.
 //! - The wait for the standby was cancelled. The commit then succeeds with a warning. sqlx passes a
@@ -106,8 +107,9 @@ impl Subscriber for Listener {
         Some(LevelFilter::WARN)
     }
 
-    /// The server translates its messages, so their words cannot be compared. But a write can get only
-    /// one other warning, that of a coming wraparound, and that has a number in every language.
+    /// PostgreSQL localises its messages, so we cannot match the text. The only other expected warning
+    /// is about transaction id wraparound, and it always contains a number. So a warning without
+    /// digits means a cancelled wait.
     fn event(&self, event: &Event<'_>) {
         event.record(&mut |_: &field::Field, text: &dyn fmt::Debug| {
             let has_number = format!("{text:?}").contains(|letter: char| letter.is_ascii_digit());

@@ -17,8 +17,8 @@ pub(super) const LONGEST_TURN: Duration = Duration::from_millis(50);
 /// window arrives, so the retries only serve to restart a keeper thread that has exited.
 const WINDOW_SLEEPS: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(250));
 
-/// By how much a sleep may overrun and still count as waiting. If it takes longer, the process was
-/// stopped, and no other thread had a chance to end the stall.
+/// The longest oversleep that counts towards `max_wait`. Beyond this, we assume that the process was
+/// suspended, so no other thread had a chance to end the stall.
 const LONGEST_OVERRUN: Duration = Duration::from_millis(10);
 
 /// If the clock stands still, a sleep may seem to take no time, and the wait would never end. So
@@ -80,8 +80,8 @@ impl Wait {
             (None, false) => (Until::Turn, for_window),
         };
 
-        // The callers ahead learn only from an attempt that this one has become urgent. So a caller
-        // that waits for its turn must wake up at that moment.
+        // Callers ahead in the queue see that this caller is urgent only when it retries. So if it is
+        // waiting for its turn, it must wake up as soon as it becomes urgent.
         let until_urgent = urgent_after(max_wait).saturating_sub(self.waited);
         let wakes_when_urgent = until == Until::Turn && !until_urgent.is_zero();
         Ok((until, at_most.min(if wakes_when_urgent { until_urgent } else { left })))

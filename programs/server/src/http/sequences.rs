@@ -16,8 +16,8 @@ use crate::taken::Form;
 /// A number takes at most this many bytes as text: 19 digits and a separator.
 pub(super) const MAX_NUMBER_BYTES: usize = 20;
 
-/// A text takes at most this many bytes in JSON: a format of 64 bytes that are all escaped, its date
-/// and count, two quotes and a separator.
+/// The maximum size of a formatted number in JSON. It allows for a fully escaped 64-byte format, plus
+/// the date, the counter, two quotes and a separator.
 const MAX_TEXT_BYTES: usize = 160;
 
 /// The most sequences in one page of a list. Clients get the next page with the parameter `after`.

@@ -19,9 +19,9 @@ pub(crate) trait Numbers {
         key: &'a Column,
     ) -> Answer<'a, Option<Counter>>;
 
-    /// Returns the last number of the counter that fills an integer column, and the greatest number
-    /// that both the counter and the column can hold. Uses up no number. Returns `None` if there is
-    /// no counter, or if this user may not read it.
+    /// Reads an integer column's counter without advancing it. Returns its current value, and the
+    /// maximum that both the counter and the column can hold. Returns `None` if there is no counter,
+    /// or if this user may not read it.
     fn counted<'a>(
         &self,
         _session: &'a mut Session,

@@ -1,5 +1,5 @@
-//! Moves the CHECK constraints that keep their meaning to the new ids: those that test old ids for
-//! NULL, or for equality with each other.
+//! Recreates CHECK constraints on the new id columns. This is only possible if a check tests ids for
+//! NULL or compares them for equality, because any other condition would change its meaning.
 //!
 //! A check moves in the transaction that drops the triggers. Until then the triggers keep both ids
 //! of a reference in step, so the original check protects both.
@@ -41,8 +41,8 @@ struct CheckRow {
 
 /// The twins that [`refresh`] has stored for a table.
 pub(super) fn recorded_twins(plan: &Plan, table: usize) -> Vec<Twin> {
-    // The property is absent if the list is empty. `refresh` replaces damaged text with the checks
-    // that still name old ids.
+    // The property is absent if there are no twins. Invalid JSON also counts as empty, and `refresh`
+    // then rebuilds the list from the checks that still use old ids.
     plan.json_of(Property::Checks(table)).unwrap_or_default()
 }
 

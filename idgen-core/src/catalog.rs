@@ -56,6 +56,9 @@ type Successor = fn(u128) -> Option<u128>;
 impl Entry {
     /// Creates an entry that has no generator. This suits a scheme whose ids are only decoded, or
     /// are computed from names.
+    ///
+    /// `about` describes the scheme in one line, `source` names its specification or original
+    /// implementation, and `rests_on` states the conditions under which its ids are unique.
     #[must_use]
     pub const fn new<S: IdScheme>(
         about: &'static str,
@@ -78,6 +81,8 @@ impl Entry {
     }
 
     /// Creates the entry for a scheme whose ids consist only of a tick, a node id and a sequence.
+    ///
+    /// The arguments are the same as for [`new`](Self::new).
     #[cfg(feature = "std")]
     #[must_use]
     pub const fn positional<S: IdScheme>(

@@ -9,7 +9,7 @@ use crate::stall::{MISSING_SHARD_ADVICE, TickCount};
 use crate::wraps::wraps;
 use crate::{ErrorKind, FieldError, Name, Stall, Timebase};
 
-/// An error returned when a generator cannot issue an id within its `max_wait`.
+/// An error returned when a generator cannot issue an id, either at all or within its `max_wait`.
 ///
 /// Use [`kind`](Self::kind) to decide whether to retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,8 +20,8 @@ pub enum GenerateError {
     ClockSkew(ClockSkewError),
     /// The caller requested more ids than the layout can provide within the maximum wait time.
     SequenceOverflow(SequenceOverflowError),
-    /// The generator's window (the range of ticks granted to it) has expired or is exhausted, and
-    /// no new window was granted.
+    /// The generator's window (the range of ticks granted to it) is missing, expired, exhausted or
+    /// revoked, and no new window was granted.
     WindowEnded(WindowEndedError),
     /// The clock has passed the last tick that the layout can represent, or all ids of that tick
     /// have been issued.
@@ -101,7 +101,7 @@ pub struct SequenceOverflowError {
     pub scheme: Name,
     /// The clock's current time, in ticks since the epoch.
     pub now: u64,
-    /// The last tick for which ids were issued.
+    /// The last tick for which ids were issued or skipped.
     pub last: u64,
     /// The time that the generator spent waiting before it failed.
     pub waited: Duration,
@@ -121,8 +121,8 @@ impl fmt::Display for SequenceOverflowError {
 
 impl Error for SequenceOverflowError {}
 
-/// An error for a generator whose window (the range of ticks granted to it) ended, and which was
-/// not granted a new one in time.
+/// An error for a generator whose window (the range of ticks granted to it) has ended or is
+/// missing, and which was not granted a new one in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct WindowEndedError {
@@ -134,7 +134,7 @@ pub struct WindowEndedError {
     pub end: u64,
     /// The time that the generator spent waiting before it failed.
     pub waited: Duration,
-    /// A short explanation of why the store granted no new window, if one is available.
+    /// A short explanation of why no new window was granted, if one is available.
     pub why: Option<&'static str>,
     kind: ErrorKind,
     source: StoreCause,

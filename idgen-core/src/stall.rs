@@ -21,12 +21,12 @@ use crate::{ErrorKind, Name};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Stall {
-    /// The generator has issued all ids of the current tick, and of all later ticks within the
-    /// allowed drift.
+    /// The generator has no ids left in the current tick, or in any later tick within the allowed
+    /// drift.
     SequenceExhausted {
         /// The clock's current time, in ticks since the epoch.
         now: u64,
-        /// The last tick for which ids were issued.
+        /// The last tick for which ids were issued or skipped.
         last: u64,
         /// The tick at which ids will be available again.
         retry: u64,
@@ -43,8 +43,8 @@ pub enum Stall {
         /// The tick at which ids will be available again.
         retry: u64,
     },
-    /// The generator's window (the range of ticks granted to it) has expired or is exhausted, or no
-    /// window was granted.
+    /// The generator's window (the range of ticks granted to it) is expired, exhausted or revoked,
+    /// or no window was granted.
     WindowEnded {
         /// The clock's current time, in ticks since the epoch.
         now: u64,

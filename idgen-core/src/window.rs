@@ -54,7 +54,7 @@ impl Window {
     }
 }
 
-/// An error for a window that a generator cannot accept.
+/// An error for a window, or an observed position, that a generator cannot accept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum WindowError {
@@ -74,13 +74,15 @@ pub enum WindowError {
         /// The first tick after the earlier window.
         granted: u64,
     },
-    /// The window starts past the layout's last tick.
+    /// The window starts past the layout's last tick, or past the last round of a `Stride` from
+    /// `idgen-instagram`. An observed position past the layout's end is reported as a window of one
+    /// tick.
     PastEnd {
         /// The first tick of the rejected window.
         start: u64,
         /// The first tick after the rejected window.
         end: u64,
-        /// The last tick that the layout can represent.
+        /// The last tick that the layout can represent, or the last round of a `Stride`.
         last: u64,
     },
 }

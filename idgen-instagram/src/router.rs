@@ -143,7 +143,8 @@ impl Router {
     /// Applies a planned change.
     ///
     /// # Errors
-    /// Returns an error if the router has changed since the plan was created.
+    /// Returns an error if the router has changed since the plan was created, or if the plan's
+    /// moves do not match this router's mapping.
     pub fn apply(&mut self, plan: &Plan) -> Result<(), RouterError> {
         if plan.base != self.version || plan.moves != self.moves_to(&plan.places) {
             return Err(RouterError::Outdated { planned: plan.base, version: self.version });
@@ -235,7 +236,8 @@ fn insert(servers: &mut BTreeSet<Arc<str>>, name: &str) -> Result<(), RouterErro
     }
 }
 
-/// An error for a change that a [`Router`] cannot apply, or for an invalid stored mapping.
+/// An error for a change that a [`Router`] cannot apply, or for an invalid server list or stored
+/// mapping.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum RouterError {
@@ -243,7 +245,7 @@ pub enum RouterError {
     NoServer,
     /// A server has an empty name.
     Nameless,
-    /// The server already exists.
+    /// The server already exists, or is listed twice.
     Known {
         /// The name of the existing server.
         server: String,
@@ -270,7 +272,7 @@ pub enum RouterError {
         /// The shard that was to be unpinned.
         shard: Shard,
     },
-    /// The router has changed since the plan was created.
+    /// The router has changed since the plan was created, or the plan is for another router.
     Outdated {
         /// The router's version when the plan was created.
         planned: u64,

@@ -302,7 +302,8 @@ pub enum StrideError {
     },
     /// The list of retired strides is empty.
     Nothing,
-    /// The retired strides do not include every stride of the old group exactly once.
+    /// The retired strides do not include every stride of the old group exactly once, or come from
+    /// groups of different sizes.
     Missing {
         /// The number of strides in the old group.
         count: u64,

@@ -104,9 +104,9 @@ impl Hlc {
         Builder::new().max_drift(Self::MAX_OFFSET)
     }
 
-    /// Blocks until real time reaches the timestamp of the clock's next id, but for no longer than
+    /// Blocks until real time reaches the timestamp of the HLC's next id, but for no longer than
     /// the allowed drift plus one tick. Once real time has caught up, every machine with an
-    /// accurate clock accepts this clock's ids.
+    /// accurate system clock accepts this HLC's ids.
     ///
     /// # Example
     /// This example uses a fixed node id. Nothing stops a second generator from using the same one

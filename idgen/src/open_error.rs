@@ -8,11 +8,12 @@ use idgen_lease::{ErrorKind, LeaseError, StoreError};
 
 use crate::state::{STATE_VARIABLE, is_in_state_folder};
 
-/// An error from opening an [`Ids`](crate::Ids) or [`AnyIds`](crate::AnyIds).
+/// An error from opening an [`Ids`](crate::Ids) or [`AnyIds`](crate::AnyIds), or from choosing or
+/// configuring a store.
 #[non_exhaustive]
 pub enum OpenError {
-    /// A scheme name, configuration file, address, setting or environment variable is invalid.
-    /// Retrying will not help.
+    /// A scheme name, configuration file, address, setting or environment variable is invalid,
+    /// missing, or not supported by this build. Retrying will not help.
     Setting(String),
     /// The generator could not be built, or could not get a node id.
     Lease(LeaseError),

@@ -65,7 +65,7 @@ pub enum Error {
     Key(usize),
     /// The prefix is empty, or not valid for a typed id.
     Prefix,
-    /// The public id was altered, guessed, or created with a different prefix or key.
+    /// The public id was altered, guessed, or created with a different prefix, key or scheme.
     Text,
 }
 

@@ -26,7 +26,8 @@ pub enum BuildError {
         /// When the layout's last tick began.
         last: UnixTime,
     },
-    /// The scheme's generators do not support a setting that was given.
+    /// The scheme's generators do not support a setting that was given, or cannot switch to the
+    /// layout of their lease.
     NoSetting {
         /// The name of the scheme.
         scheme: Name,
@@ -40,7 +41,7 @@ pub enum BuildError {
         /// The layout's largest node id.
         max: u64,
     },
-    /// A clock was given, but the scheme's ids have no timestamp.
+    /// A clock or a `not_before` time was given, but the scheme's ids have no timestamp.
     NoTimebase {
         /// The name of the scheme.
         scheme: Name,
@@ -96,7 +97,8 @@ pub enum BuildError {
         /// The name of the layout's first data field.
         field: Name,
     },
-    /// No generator supports this layout.
+    /// No generator supports this layout with the scheme's epoch and tick length, or the generator
+    /// needs a Cargo feature that is disabled.
     NoGenerator {
         /// The name of the scheme.
         scheme: Name,

@@ -19,9 +19,9 @@ use crate::{FillError, GenerateError, Id, IdScheme, Line, Stall};
 ///
 /// After the layout's last tick, both methods always return an error.
 ///
-/// Under very heavy load, threads that compete for the generator slow each other down. So if they
-/// together ask for more than 60 million ids per second, the generator makes them take turns. At
-/// most one call in 1,024 then waits, for up to 64 µs.
+/// Under very heavy load, contention between threads reduces throughput. When their combined rate
+/// exceeds 60 million ids per second, the generator makes them back off: at most one call in 1,024
+/// waits, for up to 64 µs.
 ///
 /// Two generators with the same node id must not run at the same time, because they could issue the
 /// same ids. For that reason a generator is neither `Clone` nor `Copy`. Share it by reference or in

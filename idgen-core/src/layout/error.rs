@@ -5,16 +5,19 @@ use core::fmt;
 
 use crate::Name;
 
-/// An error for a list of fields, or a string, that does not describe a valid layout.
+/// An error for an invalid layout, or for a layout or block of node ids that a generator or decoder
+/// cannot use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum LayoutError {
-    /// The id is neither 64 nor 128 bits wide.
+    /// The id is neither 64 nor 128 bits wide, or its width differs from that of the integer type
+    /// that should hold it.
     Width {
         /// The requested width of the id, in bits.
         width: u8,
     },
-    /// The layout has no fields, or more than 12.
+    /// The layout has no fields, or more than 12. In a string, the limit is 11 unless the first
+    /// field is `unused`.
     FieldCount {
         /// The number of fields that were given.
         count: usize,
@@ -190,7 +193,7 @@ impl LayoutError {
     }
 }
 
-/// An error for a value that does not fit in its field.
+/// An error for a value that does not fit in its field, or differs from the field's constant.
 ///
 /// # Example
 /// ```

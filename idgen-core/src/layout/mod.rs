@@ -279,8 +279,9 @@ impl Layout {
     /// Returns `true` if ids sort by time, meaning that an id with a later tick is always
     /// numerically greater.
     ///
-    /// This is true if only constant bits lie above the tick. If the tick is split across several
-    /// fields, its highest bits must also come first.
+    /// This requires every field above the tick to be constant or unused. If the tick is split
+    /// across several fields, its parts must run from most to least significant, with nothing but
+    /// constant or unused fields between them.
     #[must_use]
     pub const fn is_time_ordered(&self) -> bool {
         let mut expected = self.tick_bits();

@@ -8,7 +8,8 @@ use crate::{Name, UnixTime};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum SuccessionError {
-    /// The scheme's ids are not 64-bit integers that sort by time.
+    /// The scheme's ids are not 64-bit integers that sort by time. Or the tick has to be resized,
+    /// but it is split across fields or has a constant field other than unused bits above it.
     Unordered {
         /// The name of the scheme.
         scheme: Name,
@@ -27,7 +28,8 @@ pub enum SuccessionError {
         /// The time at which the old scheme stops issuing ids.
         end: UnixTime,
     },
-    /// The old ids leave too little of the 64-bit range for the successor.
+    /// The old ids leave too little of the 64-bit range for the successor, or the successor's
+    /// adjusted epoch would be out of range.
     NoRoom,
     /// The changeover time is outside the successor's time range, or the successor's ids from then
     /// on could collide with old ids.

@@ -242,8 +242,8 @@ pub enum TypedIdError {
         /// The character that is not allowed.
         found: char,
     },
-    /// The part after the underscore is not a base 32 number of the right width. The offset in the
-    /// inner error counts from the start of the whole text.
+    /// The part after the optional prefix is not a base 32 number of the right width. The offset in
+    /// the inner error counts from the start of the whole text.
     Suffix(ParseError),
     /// The integer is not a valid id of the scheme.
     Word(WordError),

@@ -34,13 +34,15 @@ pub enum SqlError {
         /// The name of the scheme.
         scheme: Name,
     },
-    /// The node id would set the sign bit.
+    /// The node id or the layout would set the sign bit of an id, or the script's counter would not
+    /// fit in a `BIGINT`.
     #[error("{scheme} ids with this node id would be negative as BIGINT; choose a lower node id")]
     Negative {
         /// The name of the scheme.
         scheme: Name,
     },
-    /// The epoch or the tick is finer than a microsecond, which is PostgreSQL's resolution.
+    /// The epoch or the tick is finer than a microsecond, which is PostgreSQL's resolution, or the
+    /// epoch in microseconds does not fit in a `BIGINT`.
     #[error("the {scheme} scheme has an epoch or a tick finer than PostgreSQL's microseconds")]
     TooFine {
         /// The name of the scheme.

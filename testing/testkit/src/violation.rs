@@ -3,7 +3,8 @@
 use core::any::Any;
 use core::fmt;
 
-/// An error that describes which promise a generator broke, and the values involved.
+/// An error that describes which promise a generator or backfill store broke, and the values
+/// involved, or why a check could not run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation(String);
 

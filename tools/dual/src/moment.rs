@@ -125,8 +125,8 @@ impl Moment {
     /// as that phase approaches, look up the entity's new id too.
     ///
     /// # Errors
-    /// Returns an error if only one id is known, and this phase does not allow writing that id
-    /// alone.
+    /// Returns an error if neither id is known, or if only one is known and this phase does not
+    /// allow writing that id alone.
     pub fn write<O, N>(self, known: Known<O, N>) -> Result<Known<O, N>, Untimely> {
         let phase = self.phase;
         let written = match phase.writes() {
@@ -151,17 +151,18 @@ impl Moment {
     }
 }
 
-/// An error returned when a request has only one of an entity's ids, and the current phase does not
-/// allow using that id alone.
+/// An error returned when a request has neither of an entity's ids, or has only one that the
+/// current phase does not allow on its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Untimely {
-    /// An old id was used in a phase that no longer uses old ids.
+    /// The request has no new id, and the phase no longer uses old ids.
     Retired {
         /// The phase in which the request ran.
         phase: Phase,
     },
-    /// A new id was used before new ids are complete and indexed.
+    /// A new id was used before new ids are complete and indexed, or the request has neither id in
+    /// a phase that still uses old ids.
     Early {
         /// The phase in which the request ran.
         phase: Phase,

@@ -194,7 +194,7 @@ impl FromStr for Phase {
     }
 }
 
-/// An error for a string that is not the name of a phase.
+/// An error for a string that is not the name of a phase, or of a `Stage` in `idgen-migrate`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownPhase {
     name: String,

@@ -149,7 +149,7 @@ impl Discipline {
         self.track.state
     }
 
-    /// Returns how far wall time was from the clock at the last step.
+    /// Returns how far wall time was from the clock after the last call of [`step`](Self::step).
     #[must_use]
     pub fn gap(&self) -> Gap {
         Gap::of_nanos(self.track.gap)

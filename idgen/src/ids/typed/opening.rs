@@ -43,14 +43,16 @@ impl<S: IdScheme> Ids<S> {
     /// | neither | a free one, leased from the local [state folder](crate::state_folder) |
     ///
     /// **To run on several machines or in containers, set `IDGEN_STORE`,** and enable the matching
-    /// `store-*` feature. They cannot see each other's state folders, so they could lease the same
-    /// node id. In a container, this method warns once if neither variable is set. Schemes that
-    /// need no node id, such as UUIDs and ULIDs, ignore both.
+    /// `store-*` feature. Otherwise each machine or container uses its own state folder, so two of
+    /// them could lease the same node id. In a container, this method warns once if neither
+    /// variable is set. Schemes that need no node id, such as UUIDs and ULIDs, ignore both.
     ///
-    /// The call blocks until the first id can be generated. That takes 2 s in a new folder, and 12
-    /// s on a new server that was not prepared with `idgen store setup`. A scheme with long ticks
-    /// waits for up to two ticks, even after a restart. A wait of more than 15 s logs a warning,
-    /// through `tracing` or else on standard error.
+    /// The call blocks until it can no longer repeat the ids of an earlier process. An empty store
+    /// may have lost its records, so the call waits 2 s when a state folder is first used, and 12 s
+    /// on a new server that was not prepared with `idgen store setup`. Any start, including a
+    /// restart, can also take up to two ticks (units of the id's timestamp), which is noticeable if
+    /// a tick lasts a second or more. A wait of more than 15 s logs a warning, through `tracing` or
+    /// else on standard error.
     ///
     /// # Errors
     /// Returns an error if a variable is empty or invalid, the store is unreachable, or no node id

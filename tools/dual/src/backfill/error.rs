@@ -21,7 +21,7 @@ pub enum BackfillError<E> {
         /// The reference's location, formatted with `Debug`.
         reference: String,
     },
-    /// The store's `find` returned a record that does not have the requested id.
+    /// The store's `find` or `find_many` returned a record that does not have the requested id.
     WrongRecord {
         /// The record's location, formatted with `Debug`.
         record: String,

@@ -133,4 +133,9 @@ $stdin.each_line do |line|
   puts command == "show" ? result : "done"
 rescue ActiveRecord::Deadlocked
   retry
+rescue ActiveRecord::StatementInvalid => error
+  # MariaDB's error 1412: a migration step rebuilt a table during this transaction.
+  raise unless error.cause.try(:error_number) == 1412
+
+  retry
 end

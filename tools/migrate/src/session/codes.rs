@@ -40,7 +40,7 @@ impl Error {
     ///
     /// This is true after a lock timeout, a deadlock or a serialization failure. On MariaDB, it is
     /// also true if a prepared statement failed because a trigger was created after it was
-    /// prepared.
+    /// prepared, or if a table was rebuilt after the transaction took its snapshot.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         self.is_lock_timeout() || self.is_one_of(|codes| codes.conflict)

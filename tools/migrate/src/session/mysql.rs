@@ -29,8 +29,15 @@ pub(super) static FACTS: Facts = Facts {
         // - 1020: a row changed after the transaction took its snapshot.
         // - 1146: a missing table, if the table is one of ours. A statement that was prepared
         //   before our triggers existed can fail once with this error.
+        // - 1412: a table was rebuilt or indexed after the transaction took its snapshot.
         // - 1615: a table changed several times while MySQL prepared a statement again.
-        conflict: &[("1213", ""), ("1020", ""), ("1615", ""), ("1146", "idgen_migrate_")],
+        conflict: &[
+            ("1213", ""),
+            ("1020", ""),
+            ("1412", ""),
+            ("1615", ""),
+            ("1146", "idgen_migrate_"),
+        ],
         invalid_text: &[],
         no_table: &[("1146", "")],
         // The connection was killed, the server is shutting down, or the client was idle too long.

@@ -116,6 +116,23 @@ async fn mariadb_the_counter_does_not_conflict_with_a_snapshot() {
     assert!(error.to_string().contains("1020") && error.is_retryable(), "{error}");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
+async fn mariadb_a_snapshot_from_before_a_rebuild_is_retryable() {
+    let trial = Trial::new(Engine::MariaDb, PAIR).await;
+    let mut migration = trial.begin(&[]).await;
+    advance_to(&mut migration, Phase::Constrained).await;
+
+    let mut app = trial.database.session().await;
+    app.run("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ").await.unwrap();
+    app.run("START TRANSACTION WITH CONSISTENT SNAPSHOT").await.unwrap();
+    advance_to(&mut migration, Phase::Swapped).await;
+
+    let error = app.run("SELECT * FROM p").await.unwrap_err();
+    assert!(error.to_string().contains("1412") && error.is_retryable(), "{error}");
+    app.run("ROLLBACK; SELECT * FROM p").await.unwrap();
+}
+
 /// The triggers must also work in an older SQLite. For example, Debian 12 has SQLite 3.40, which
 /// lacks the function `unhex`.
 #[ignore = "needs the program sqlite3: scripts/test schemas"]

@@ -273,8 +273,8 @@ fn fork(subject: &Subject, folder: &Path) -> Verdict {
         clock::freeze(true);
         // Make one id before the fork, so that parent and child both start in the current tick.
         made.ask(&mut next, 1, Duration::ZERO);
-        let (parent_ids, child_ids) = on_both_sides(|| {
-            let mut made = Made::by(subject);
+        let (parent_ids, child_ids) = on_both_sides(|is_child| {
+            let mut made = if is_child { Made::by_child(subject) } else { Made::by(subject) };
             made.ask(&mut next, 300, Duration::from_secs(1));
             made.fault().map_or(Ok(made.words), Err)
         })?;

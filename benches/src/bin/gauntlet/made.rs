@@ -12,6 +12,10 @@ use crate::subject::{Next, Subject};
 /// is raised to three ticks.
 const HANG: Duration = Duration::from_millis(1_500);
 
+/// By default, a lease lets calls in a forked child wait this long before they fail, because the
+/// child must first reach the store. Such a wait is no hang.
+const WAIT_AFTER_FORK: Duration = Duration::from_secs(5);
+
 /// Only waits longer than this are reported, because the scheduler of a busy machine can cause
 /// shorter ones.
 const NOTED: Duration = Duration::from_millis(150);
@@ -48,6 +52,12 @@ impl Made {
     /// is not checked.
     pub fn by_copies(subject: &Subject) -> Self {
         Self { ordered: false, ..Self::by(subject) }
+    }
+
+    /// An empty result for a child that inherited its generator through a fork.
+    pub fn by_child(subject: &Subject) -> Self {
+        let made = Self::by(subject);
+        Self { hang: made.hang.max(WAIT_AFTER_FORK + HANG), ..made }
     }
 
     /// Generates up to `count` ids. It stops when the time is up or the generator does not return

@@ -32,9 +32,9 @@ pub fn in_child(make: impl FnOnce() -> Outcome) -> Outcome {
     }
 }
 
-/// Forks, and runs `make` on both sides at the same moment. Returns the parent's ids and the
-/// child's.
-pub fn on_both_sides(make: impl FnOnce() -> Outcome) -> Result<(Vec<u128>, Vec<u128>), String> {
+/// Forks, and runs `make` on both sides at the same moment. Its argument is true in the child.
+/// Returns the parent's ids and the child's.
+pub fn on_both_sides(make: impl FnOnce(bool) -> Outcome) -> Result<(Vec<u128>, Vec<u128>), String> {
     let (mut ready_reader, mut ready_writer) = std::io::pipe().map_err(text)?;
     let (mut start_reader, mut start_writer) = std::io::pipe().map_err(text)?;
     match fork()? {
@@ -45,7 +45,7 @@ pub fn on_both_sides(make: impl FnOnce() -> Outcome) -> Result<(Vec<u128>, Vec<u
             let nanos = u64::try_from(moment.as_nanos()).map_err(text)?;
             start_writer.write_all(&nanos.to_be_bytes()).map_err(text)?;
             wait_until(moment);
-            let own = make()?;
+            let own = make(false)?;
             let child_ids = child.made().map_err(|fault| format!("the child {fault}"))?;
             Ok((own, child_ids))
         }
@@ -54,7 +54,7 @@ pub fn on_both_sides(make: impl FnOnce() -> Outcome) -> Result<(Vec<u128>, Vec<u
             let mut moment = [0; 8];
             start_reader.read_exact(&mut moment).map_err(text)?;
             wait_until(Duration::from_nanos(u64::from_be_bytes(moment)));
-            make()
+            make(true)
         }),
     }
 }

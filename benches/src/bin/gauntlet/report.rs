@@ -13,8 +13,9 @@ use crate::clock;
 use crate::faults::{FAULTS, Finding};
 use crate::subject::{Subject, subjects};
 
-/// Time after which a process is ended.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// Time after which a process is ended. It allows for ten forks, after each of which a child may
+/// wait 5 s.
+const PATIENCE: Duration = Duration::from_secs(75);
 
 /// The result of a process that does not end.
 const HANGS: &str = "hangs";

@@ -60,9 +60,10 @@ step_checks() {
     need_debian strace strace
     lending_test folders.py locks
     lending_test folders.py linked_lock
+    lending_test folders.py mandatory_lock
     if ((EUID == 0)); then
         lending_test checks.py users
-        for scenario in as_owner with_group strict_umask readable move lockout earlier_folder backup; do
+        for scenario in as_owner with_group strict_umask readable move lockout many_files earlier_folder backup; do
             lending_test folders.py "$scenario"
         done
     else

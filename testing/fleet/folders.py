@@ -2,7 +2,7 @@
 
 usage: folders.py SCRATCH_FOLDER SCENARIO
 
-PATH must have idgen and strace. All scenarios but `locks` and `linked_lock` need root.
+PATH must have idgen and strace. All scenarios but `locks`, `linked_lock` and `mandatory_lock` need root.
 """
 
 import os
@@ -171,6 +171,24 @@ def lockout() -> None:
     report("root's sequences in a private and in a shared folder")
 
 
+def many_files() -> None:
+    """The check for a lockout takes no longer if the folder has more files."""
+    _, root = service_and_root()
+    trace = Path("trace").absolute()
+    traced = User(root.place, ["strace", f"--output={trace}", "--trace=%file", "idgen"])
+
+    def system_calls(files: int) -> int:
+        for number in range(files):
+            Path(root.place, "sequences.d", f"unused{number}.lock").touch()
+        traced.ok("sequence", "create", f"beside{files}")
+        return len(trace.read_text().splitlines())
+
+    fewer = system_calls(2_000)
+    more = system_calls(6_000)
+    assert more < 1.1 * fewer, (fewer, more)
+    report("root's command in a folder with many files")
+
+
 def earlier_folder() -> None:
     """A store's user is warned of a state folder that it can see but not read."""
     service, _ = service_and_root()
@@ -202,7 +220,33 @@ def locks() -> None:
     report("locks that exclude nobody")
 
 
-SCENARIOS = [as_owner, with_group, strict_umask, readable, linked_lock, move, lockout, earlier_folder, backup, locks]
+def mandatory_lock() -> None:
+    """On SMB, even a lock's holder cannot open the locked file again and read it."""
+    user = User(str(Path("state").absolute()))
+    user.ok("sequence", "create", "orders")
+    first = int(user.ok("sequence", "next", "orders"))
+
+    [lock] = Path(user.place, "sequences.d").glob("orders*.lock")
+    failing_reads = ["--follow-forks", f"--trace-path={lock}", "--inject=read:error=EACCES"]
+    writer = User(user.place, ["strace", "--output=/dev/null", *failing_reads, "idgen"])
+    assert int(writer.ok("sequence", "next", "orders")) > first
+    report("a lock file that cannot be read")
+
+
+SCENARIOS = [
+    as_owner,
+    with_group,
+    strict_umask,
+    readable,
+    linked_lock,
+    move,
+    lockout,
+    many_files,
+    earlier_folder,
+    backup,
+    locks,
+    mandatory_lock,
+]
 
 with running_in(sys.argv[1]):
     {scenario.__name__: scenario for scenario in SCENARIOS}[sys.argv[2]]()

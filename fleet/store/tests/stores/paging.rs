@@ -98,6 +98,20 @@ fn redis_is_scanned_if_the_user_may_do_that() {
     assert!(rights.remedy.as_ref().unwrap().contains("+hscan"));
 }
 
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn a_redis_without_hscan_is_listed_and_checked() {
+    let redis = Redis::with(&["--rename-command", "HSCAN", "renamed"]);
+    let store = works(&redis.address());
+    assert_lists_once(&redis.address(), &[]);
+
+    redis.send("ACL SETUSER default -scan");
+    let findings = store.check();
+    let names_denied_command =
+        findings.iter().any(|finding| finding.fact.contains("may not run SCAN"));
+    assert!(names_denied_command, "{findings:?}");
+}
+
 /// The server changes between two pages. No entry from before that may be in the result.
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]

@@ -172,6 +172,17 @@ async fn postgres_a_later_migration_warns_of_an_earlier_grant() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a PostgreSQL: scripts/test schemas"]
+async fn postgres_a_migration_starts_although_pg_roles_is_hidden() {
+    let (mut trial, owner) = with_owner().await;
+    trial.run("REVOKE SELECT ON pg_roles FROM PUBLIC").await;
+    trial.database.address = owner;
+    assert!(trial.database.session().await.run("SELECT FROM pg_roles").await.is_err());
+
+    advance_to(&mut trial.begin(&[]).await, Phase::Verified).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_views_warn_of_an_accepted_text_reference() {
     let notes = "CREATE TABLE notes (owner_type text, owner_id text); INSERT INTO notes VALUES ('a b', '1')";
     let trial = Trial::new(Engine::Postgres, &format!("{PAIR}; {notes}")).await;

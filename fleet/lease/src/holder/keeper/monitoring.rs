@@ -48,18 +48,9 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
         observations.has_asked_for_reserve = health.is_some();
 
         let is_missing = health.is_some_and(|health| health.block.is_none());
-        if !is_missing {
-            observations.reserve_missing_since = None;
-            observations.is_missing_reserve_reported = false;
+        if !observations.take_reserve_warning(is_missing, SystemClock.monotonic()) {
             return;
         }
-
-        let now = SystemClock.monotonic();
-        let since = *observations.reserve_missing_since.get_or_insert(now);
-        if now.saturating_sub(since) < RESERVE_GRACE || observations.is_missing_reserve_reported {
-            return;
-        }
-        observations.is_missing_reserve_reported = true;
         drop(observations);
 
         #[cfg(feature = "tracing")]
@@ -105,5 +96,43 @@ impl<G: ErasedGenerator + 'static> LeaseProbe for LeaseState<G> {
             clock_offset_seconds: clock_offset
                 .and_then(|offset| offset.recent_seconds(&SystemClock)),
         })
+    }
+}
+
+impl Observations {
+    /// Notes whether the reserve is missing at the monotonic time `now`. Returns `true` once each time
+    /// that it stays missing for [`RESERVE_GRACE`].
+    fn take_reserve_warning(&mut self, is_missing: bool, now: Duration) -> bool {
+        if !is_missing {
+            self.reserve_missing_since = None;
+            self.is_missing_reserve_reported = false;
+            return false;
+        }
+
+        let since = *self.reserve_missing_since.get_or_insert(now);
+        if now.saturating_sub(since) < RESERVE_GRACE || self.is_missing_reserve_reported {
+            return false;
+        }
+        self.is_missing_reserve_reported = true;
+        true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_reserve_is_reported_once_after_20_seconds() {
+        let mut observations = Observations::default();
+        let mut warned_at = Vec::new();
+
+        for second in 100..200 {
+            let is_missing = second != 150;
+            if observations.take_reserve_warning(is_missing, Duration::from_secs(second)) {
+                warned_at.push(second);
+            }
+        }
+        assert_eq!(warned_at, [120, 171]);
     }
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use idgen_lease::PerProcess;
-use idgen_range::{Sequences, State, Status};
+use idgen_range::{Reviewer, Sequences, State, Status};
 
 use crate::inherited::Inherited;
 use crate::labels::{Label, Labelled};
@@ -44,6 +44,9 @@ struct Group {
     /// The open handles, by serial number. Each has only this sequence open.
     handles: BTreeMap<u64, Sequences>,
     counts: Arc<PerProcess<Mutex<Counts>>>,
+    /// Shared by all groups of a store. Otherwise each handle would start a thread and send a request
+    /// during a scrape.
+    reviewer: Reviewer,
 }
 
 /// Keeps a group's counter from decreasing. Prometheus would treat a decrease as a restart, and
@@ -67,12 +70,18 @@ impl SequenceHandles {
         let counts = Arc::default();
         let groups = self.0.lock();
         let serial = groups.read(|groups| groups.next_serial);
+        let reviewer = groups.read(|groups| groups.reviewer_of(store)).unwrap_or_default();
 
         groups.update(|groups| {
             let group = groups.by_key.entry(key.clone()).or_insert_with(|| {
                 let label = groups.labels.free_label(name);
                 groups.labels.insert(&label, ());
-                Group { label, handles: BTreeMap::new(), counts: Arc::clone(&counts) }
+                Group {
+                    label,
+                    handles: BTreeMap::new(),
+                    counts: Arc::clone(&counts),
+                    reviewer: reviewer.clone(),
+                }
             });
             group.handles.insert(serial, handle.clone());
             groups.next_serial += 1;
@@ -82,7 +91,11 @@ impl SequenceHandles {
 
     /// Returns one status for each group that this process has opened or used.
     pub(crate) fn statuses(&self) -> Vec<Status> {
-        self.0.lock().read(|groups| groups.by_key.values().filter_map(Group::status).collect())
+        self.0.lock().read(|groups| {
+            let statuses = groups.by_key.values().filter_map(Group::status).collect();
+            groups.start_due_reviews();
+            statuses
+        })
     }
 }
 
@@ -109,9 +122,27 @@ impl WatchedSequence {
     }
 }
 
+impl Groups {
+    fn reviewer_of(&self, store: &str) -> Option<Reviewer> {
+        let lowest = Key { store: store.into(), name: String::new() };
+        let (key, group) = self.by_key.range(lowest..).next()?;
+        (key.store == store).then(|| group.reviewer.clone())
+    }
+
+    /// Compares a sample of each store's sequences with that store, in the background.
+    fn start_due_reviews(&self) {
+        let all: Vec<_> = self.by_key.iter().collect();
+        for of_store in all.chunk_by(|(one, _), (next, _)| one.store == next.store) {
+            let (_, first) = of_store[0];
+            first.reviewer.review(of_store.iter().flat_map(|(_, group)| group.handles.values()));
+        }
+    }
+}
+
 impl Group {
     fn status(&self) -> Option<Status> {
-        let mut status = self.handles.values().flat_map(Sequences::statuses).reduce(merge)?;
+        let mut status =
+            self.handles.values().flat_map(Sequences::cached_statuses).reduce(merge)?;
         status.name = self.label.text();
 
         let mut counts = lock(self.counts.here());

@@ -3,15 +3,18 @@
 
 #![allow(clippy::unwrap_used, reason = "a failed step of a test should panic")]
 
-use std::sync::Arc;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::thread::ThreadId;
 use std::time::Duration;
 
 use idgen_core::clock::{Clock, ClockTicks, Disciplined, NtpState, ScriptedClock, SystemClock};
 use idgen_core::generator::{Builder, Generator, Shared};
 use idgen_core::{FillError, GenerateError, Id, Scheme, Stall, UnixTime};
 use idgen_lease::{FileStore, Lease, SystemDisk};
-use idgen_metrics::{Meter, Metered, Metrics, Outcome};
-use idgen_range::{FileSequences, Options, Sequences};
+use idgen_metrics::{Meter, Metered, Metrics, Outcome, WatchedSequence};
+use idgen_range::{Entry, Error, FileSequences, Options, SequenceStore, Sequences};
+use idgen_rig::wait_until;
 use idgen_snowflake::Snowflake;
 
 const SCHEME: Scheme = Scheme::of::<Snowflake>();
@@ -282,6 +285,78 @@ fn an_exhausted_sequence_alerts_and_comes_first() {
     let snapshot = process.metrics.snapshot();
     assert_eq!(snapshot.sequences[0].name, "b");
     assert_eq!(snapshot.alerts()[0].subjects, ["b"]);
+}
+
+/// A folder that records the thread of each read.
+#[derive(Debug)]
+struct TracedFolder {
+    files: FileSequences,
+    readers: Mutex<Vec<ThreadId>>,
+}
+
+impl SequenceStore for TracedFolder {
+    fn read(&self, key: &str) -> Result<Entry, Error> {
+        self.readers.lock().unwrap().push(std::thread::current().id());
+        self.files.read(key)
+    }
+
+    fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
+        self.files.replace(read, text)
+    }
+
+    fn entries(&self) -> Result<Vec<Entry>, Error> {
+        self.files.entries()
+    }
+}
+
+/// Opens 20 sequences, each with its own handle, as the language packages do.
+fn watch_handles(metrics: &Metrics, path: &Path) -> (Arc<TracedFolder>, Vec<WatchedSequence>) {
+    let store =
+        Arc::new(TracedFolder { files: FileSequences::new(path), readers: Mutex::default() });
+    let mut watched = Vec::new();
+    for number in 0..20 {
+        let name = format!("tenant{number}");
+        let handle = Sequences::new(store.clone(), Options::new().timeout(600 * SECOND));
+        handle.open_or_create(&name).unwrap();
+        watched.push(metrics.watch_sequence(path.to_str().unwrap(), &name, &handle));
+    }
+
+    store.readers.lock().unwrap().clear();
+    (store, watched)
+}
+
+#[test]
+fn a_scrape_reads_two_sequences_of_each_store_on_one_thread() {
+    let metrics = Process::new().metrics;
+    let root = tempfile::tempdir().unwrap();
+    let stores = ["b", "a"].map(|name| watch_handles(&metrics, &root.path().join(name)));
+    assert_eq!(metrics.snapshot().sequences_open, 40);
+
+    for (store, watched) in stores {
+        watched.iter().for_each(WatchedSequence::close);
+        wait_until("the background reads have ended", || Arc::strong_count(&store) == 1);
+
+        let readers = store.readers.lock().unwrap();
+        assert_eq!(*readers, [readers[0]; 2]);
+    }
+}
+
+#[test]
+fn a_loss_in_the_sample_is_reported_for_every_handle() {
+    let metrics = Process::new().metrics;
+    let folder = tempfile::tempdir().unwrap();
+    let (store, watched) = watch_handles(&metrics, folder.path());
+    std::fs::remove_dir_all(folder.path().join("sequences.d")).unwrap();
+
+    wait_until("all sequences have an error", || {
+        let sequences = metrics.snapshot().sequences;
+        sequences.iter().filter(|status| status.error.is_some()).count() == watched.len()
+    });
+
+    // Each review has its own thread. Samples alone would have taken ten reviews.
+    let mut readers = store.readers.lock().unwrap().clone();
+    readers.dedup();
+    assert!(readers.len() < 5, "{readers:?}");
 }
 
 #[test]

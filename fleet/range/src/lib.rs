@@ -76,6 +76,8 @@ pub use name::{MAX_NAME_BYTES, check_name};
 pub use options::Options;
 pub use run::{MAX_NUMBER, Run};
 pub use sequence::Sequence;
+#[doc(hidden)]
+pub use sequences::Reviewer;
 pub use sequences::Sequences;
 pub use status::{State, Status};
 pub use store::{Entry, SequenceStore};

@@ -199,6 +199,10 @@ impl Sequence {
         self.lock().status(None, self.0.ledger.clock.monotonic())
     }
 
+    pub(crate) fn ledger(&self) -> &Arc<Ledger> {
+        &self.0.ledger
+    }
+
     /// Takes note of a read of the record, and returns whether the sequence's state has changed.
     /// Contacts the store only if the read disagrees with what this process knows.
     pub(crate) fn review(&self, read: Read) -> Result<bool, Error> {

@@ -26,7 +26,7 @@ use crate::sequence::{InheritedSequences, Sequence};
 use crate::status::Status;
 use crate::store::SequenceStore;
 use crate::workers::Workers;
-use review::Reviews;
+pub use review::Reviewer;
 
 type ByName = HashMap<Box<str>, Sequence>;
 
@@ -46,7 +46,7 @@ pub struct Sequences {
     open: Arc<PerProcess<RwLock<ByName>>>,
     inherited: InheritedSequences,
     memory: Arc<PerProcess<Mutex<Memory>>>,
-    reviews: Arc<PerProcess<Mutex<Reviews>>>,
+    reviewer: Reviewer,
 }
 
 impl Sequences {
@@ -372,7 +372,7 @@ impl Sequences {
             open: Arc::default(),
             inherited: InheritedSequences::default(),
             memory: Arc::default(),
-            reviews: Arc::default(),
+            reviewer: Reviewer::default(),
         }
     }
 

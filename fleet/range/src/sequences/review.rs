@@ -7,7 +7,9 @@
 
 use core::time::Duration;
 use std::collections::HashMap;
-use std::sync::{MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use idgen_lease::PerProcess;
 
 use super::Sequences;
 use crate::error::Error;
@@ -23,9 +25,13 @@ const SAMPLE: usize = 2;
 const PAUSE: Duration = Duration::from_secs(10);
 const PAUSE_WITH_ERROR: Duration = Duration::from_secs(1);
 
+/// Schedules the reviews of one store. Clones share the schedule. This serves idgen's own crates.
+#[derive(Clone, Debug, Default)]
+pub struct Reviewer(Arc<PerProcess<Mutex<Reviews>>>);
+
 /// The reviews of one process.
 #[derive(Default)]
-pub(super) struct Reviews {
+struct Reviews {
     is_running: bool,
     /// The monotonic time at which the last review ended.
     ended: Option<Duration>,
@@ -42,27 +48,21 @@ impl Sequences {
     /// that is stopped as a precaution still issues the numbers in its buffer.
     #[must_use]
     pub fn statuses(&self) -> Vec<Status> {
-        let mut open = self.in_use();
-        open.extend(self.inherited.in_use());
-        open.sort_by(|one, other| one.name().cmp(other.name()));
-        open.dedup_by(|one, other| one.name() == other.name());
+        let open = self.used_by_this_process();
+        let all = open.iter().map(Sequence::cached_status).collect();
 
-        let all: Vec<_> = open.iter().map(Sequence::cached_status).collect();
-        let has_error = all.iter().any(|status| status.error.is_some());
-        let pause = if has_error { PAUSE_WITH_ERROR } else { PAUSE };
-
-        let mut reviews = self.reviews();
-        let is_due = reviews.ended.is_none_or(|ended| now() >= ended + pause);
-        if is_due && !reviews.is_running && !open.is_empty() {
-            reviews.is_running = true;
-            reviews.count += 1;
-            let review = Review(self.clone());
-            let round = reviews.count;
-            drop(reviews);
+        if let Some(review) = self.reviewer.begin_if_due(open) {
             // Ignore a failure of the store. The next review tries again.
-            self.workers.run(move || drop(review.run(open, round)));
+            self.workers.run(move || drop(review.run()));
         }
         all
+    }
+
+    /// Like [`statuses`](Self::statuses), but leaves the reviews to the caller's [`Reviewer`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn cached_statuses(&self) -> Vec<Status> {
+        self.used_by_this_process().iter().map(Sequence::cached_status).collect()
     }
 
     /// How many numbers this process has issued from the open sequences, and from those that it has
@@ -77,45 +77,102 @@ impl Sequences {
             .fold(dropped, u64::saturating_add)
     }
 
+    fn used_by_this_process(&self) -> Vec<Sequence> {
+        let mut open = self.in_use();
+        open.extend(self.inherited.in_use());
+        open.sort_by(|one, other| one.name().cmp(other.name()));
+        open.dedup_by(|one, other| one.name() == other.name());
+        open
+    }
+}
+
+impl Reviewer {
+    /// Starts one background review for all these handles of one store, if a review is due.
+    pub fn review<'a>(&self, handles: impl IntoIterator<Item = &'a Sequences>) {
+        let open = handles.into_iter().flat_map(Sequences::used_by_this_process).collect();
+        if let Some(review) = self.begin_if_due(open) {
+            // If the thread cannot start or the store fails, the next review tries again.
+            let _ = idgen_fork::spawn("idgen-range", move || drop(review.run()));
+        }
+    }
+
+    fn begin_if_due(&self, open: Vec<Sequence>) -> Option<Review> {
+        let pause = if open.iter().any(is_failing) { PAUSE_WITH_ERROR } else { PAUSE };
+
+        let mut reviews = self.reviews();
+        let is_due = reviews.ended.is_none_or(|ended| now() >= ended + pause);
+        if !is_due || reviews.is_running || open.is_empty() {
+            return None;
+        }
+
+        reviews.is_running = true;
+        reviews.count += 1;
+        Some(Review { reviewer: self.clone(), open, round: reviews.count })
+    }
+
     fn reviews(&self) -> MutexGuard<'_, Reviews> {
-        self.reviews.here().lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.here().lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// A review that has begun. It ends when this value is dropped, even if the store panics.
-struct Review(Sequences);
+struct Review {
+    reviewer: Reviewer,
+    open: Vec<Sequence>,
+    round: usize,
+}
 
 impl Review {
-    fn run(&self, open: Vec<Sequence>, round: usize) -> Result<(), Error> {
-        let ledger = &self.0.ledger;
-        let (failing, healthy): (Vec<_>, Vec<_>) =
-            open.into_iter().partition(|sequence| sequence.cached_status().error.is_some());
+    fn run(&self) -> Result<(), Error> {
+        let (failing, healthy): (Vec<_>, Vec<_>) = self.open.iter().cloned().partition(is_failing);
 
         let mut has_changed = false;
-        for sequence in sample(&failing, round).chain(sample(&healthy, round)) {
-            has_changed |= sequence.review(ledger.read(sequence.name()))?;
+        for sequence in sample(&failing, self.round).chain(sample(&healthy, self.round)) {
+            has_changed |= review_one(sequence)?;
         }
         let sample_was_complete = failing.len() <= SAMPLE && healthy.len() <= SAMPLE;
         if !has_changed || sample_was_complete {
             return Ok(());
         }
 
-        let mut reads: HashMap<_, _> = ledger.read_all()?.into_iter().collect();
-        for sequence in failing.iter().chain(&healthy) {
-            let name = sequence.name();
-            let unknown = || Err(Error::Unknown { name: name.into() });
-            sequence.review(reads.remove(&key(name)).unwrap_or_else(unknown))?;
-        }
-        Ok(())
+        // Handles may have different logins, so each reads the records of its own sequences.
+        let all = [failing, healthy].concat();
+        all.chunk_by(|one, next| Arc::ptr_eq(one.ledger(), next.ledger())).try_for_each(review_all)
     }
 }
 
 impl Drop for Review {
     fn drop(&mut self) {
-        let mut reviews = self.0.reviews();
+        let mut reviews = self.reviewer.reviews();
         reviews.is_running = false;
         reviews.ended = Some(now());
     }
+}
+
+fn is_failing(sequence: &Sequence) -> bool {
+    sequence.cached_status().error.is_some()
+}
+
+/// Reviews a sequence, and returns whether its state has changed.
+fn review_one(sequence: &Sequence) -> Result<bool, Error> {
+    sequence.review(sequence.ledger().read(sequence.name()))
+}
+
+/// Reviews sequences that share a ledger.
+fn review_all(sequences: &[Sequence]) -> Result<(), Error> {
+    let ledger = match sequences {
+        [] => return Ok(()),
+        [only] => return review_one(only).map(drop),
+        [first, ..] => first.ledger(),
+    };
+
+    let mut reads: HashMap<_, _> = ledger.read_all()?.into_iter().collect();
+    for sequence in sequences {
+        let name = sequence.name();
+        let unknown = || Err(Error::Unknown { name: name.into() });
+        sequence.review(reads.remove(&key(name)).unwrap_or_else(unknown))?;
+    }
+    Ok(())
 }
 
 /// Up to [`SAMPLE`] sequences. Each round continues where the previous one ended.

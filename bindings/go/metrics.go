@@ -24,7 +24,17 @@ func Metrics() string {
 // labelled gives each of several subjects with one name its own label: orders, orders#2 and so on.
 type labelled[T any] struct {
 	mutex    sync.Mutex
-	subjects map[string]T
+	subjects map[string]numbered[T]
+
+	// searchFrom has the number at which the search for a name's free label starts. All lower numbers are taken.
+	searchFrom map[string]int
+}
+
+// numbered is a subject with the parts of its label. Numbers count from 1.
+type numbered[T any] struct {
+	subject T
+	name    string
+	number  int
 }
 
 // add creates a subject with the lowest free label.
@@ -32,23 +42,37 @@ func (l *labelled[T]) add(name string, create func(label string) T) T {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if l.subjects == nil {
-		l.subjects = map[string]T{}
+		l.subjects = map[string]numbered[T]{}
+		l.searchFrom = map[string]int{}
 	}
 
-	label := name
-	for number := 2; ; number++ {
-		if _, isTaken := l.subjects[label]; !isTaken {
-			l.subjects[label] = create(label)
-			return l.subjects[label]
+	for number := max(l.searchFrom[name], 1); ; number++ {
+		label := name
+		if number > 1 {
+			label += "#" + strconv.Itoa(number)
 		}
-		label = name + "#" + strconv.Itoa(number)
+		if _, isTaken := l.subjects[label]; isTaken {
+			continue
+		}
+
+		subject := create(label)
+		l.subjects[label] = numbered[T]{subject: subject, name: name, number: number}
+		l.searchFrom[name] = number + 1
+		return subject
 	}
 }
 
 func (l *labelled[T]) remove(label string) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
+	removed := l.subjects[label]
 	delete(l.subjects, label)
+
+	if removed.number == 1 {
+		delete(l.searchFrom, removed.name)
+	} else if removed.number < l.searchFrom[removed.name] {
+		l.searchFrom[removed.name] = removed.number
+	}
 }
 
 func (l *labelled[T]) sorted() (subjects []T) {
@@ -61,7 +85,7 @@ func (l *labelled[T]) sorted() (subjects []T) {
 	slices.Sort(labels)
 
 	for _, label := range labels {
-		subjects = append(subjects, l.subjects[label])
+		subjects = append(subjects, l.subjects[label].subject)
 	}
 	return subjects
 }

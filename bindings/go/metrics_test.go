@@ -35,6 +35,25 @@ func TestOnlyMeasuredGeneratorsCountCallsAndCloseFreesTheLabel(t *testing.T) {
 	equal(t, scrape(`idgen_ids_total{generator="sonyflake-v2"}`), "1")
 }
 
+func TestTheLowestFreeLabelIsFoundWithoutTryingAllOthers(t *testing.T) {
+	var labels labelled[string]
+	add := func() string { return labels.add("orders", func(label string) string { return label }) }
+	for range 1000 {
+		add()
+	}
+
+	labels.remove("orders#7")
+	labels.remove("orders#500")
+	equal(t, add(), "orders#7")
+	labels.remove("orders")
+	for _, expected := range []string{"orders", "orders#500", "orders#1001"} {
+		equal(t, add(), expected)
+	}
+
+	// Each label that is tried allocates a string.
+	equal(t, testing.AllocsPerRun(100, func() { add() }) < 100, true)
+}
+
 func TestTheRateCoversFiveFinishedSeconds(t *testing.T) {
 	var c calls
 	for tenth := range 200 {

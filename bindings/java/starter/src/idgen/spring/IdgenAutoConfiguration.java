@@ -119,8 +119,8 @@ public class IdgenAutoConfiguration {
     @ConditionalOnClass(MeterBinder.class)
     static class Micrometer {
         @Bean
-        MeterBinder idgenMeters(Generators generators) {
-            return new Meters(generators);
+        MeterBinder idgenMeters(Generators generators, IdgenProperties properties) {
+            return new Meters(generators, properties.metrics());
         }
     }
 }

@@ -13,7 +13,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param node Node id of the default generator. The default is any free one.
  * @param spread Whether the default generator distributes id % n evenly at low rates.
  * @param maxWait How long a call may wait for an id.
- * @param metrics Whether generators are measured, if Micrometer is present.
+ * @param metrics Whether generators and the clock are measured, if Micrometer is present.
  * @param generators Additional generators, by name.
  * @param sequences Sequences to open at startup, by name.
  */

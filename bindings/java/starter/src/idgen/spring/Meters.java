@@ -13,14 +13,16 @@ import java.util.function.Function;
 import java.util.function.ToDoubleFunction;
 
 /** Passes the library's metrics to Micrometer. In Prometheus they get their usual names back. */
-record Meters(Generators generators) implements MeterBinder {
+record Meters(Generators generators, boolean includesProcess) implements MeterBinder {
     private static final String LATENCY = "idgen_generation_latency_seconds";
     /** The threshold of the rule IdgenLatencyHigh. */
     private static final double SLOW_SECONDS = 1e-5;
 
     @Override
     public void bindTo(MeterRegistry registry) {
-        ProcessMeters.bindTo(registry);
+        if (includesProcess) {
+            ProcessMeters.bindTo(registry);
+        }
         generators.all().forEach((name, ids) -> bind(registry, Tags.of("generator", name), ids, Ids::metrics));
         generators.watchSequences((name, it) -> bind(registry, Tags.of("sequence", name), it, Sequence::metrics));
     }

@@ -33,7 +33,7 @@ final class ProcessMeters {
         var current = new Samples(Ids.allMetrics());
         copySkew(current);
         previous = current;
-        return current.ofProcess.get("idgen_sequences_open");
+        return current.ofProcess.getOrDefault("idgen_sequences_open", 0.0);
     }
 
     /** Gives each new sample the value in its bucket that is closest to their mean. */
@@ -43,7 +43,7 @@ final class ProcessMeters {
         int copied = 0;
         for (var bucket : current.buckets(SKEW + "_bucket").entrySet()) {
             long upperBound = nanos(bucket.getKey());
-            double added = bucket.getValue() - previous.buckets(SKEW + "_bucket").get(bucket.getKey());
+            double added = bucket.getValue() - previous.buckets(SKEW + "_bucket").getOrDefault(bucket.getKey(), 0.0);
             while (copied < added) {
                 skew.record(Duration.ofNanos(Math.min(Math.max(mean, lowerBound + 1), upperBound)));
                 copied++;
@@ -53,7 +53,7 @@ final class ProcessMeters {
     }
 
     private double increase(Samples current, String metric) {
-        return current.ofProcess.get(metric) - previous.ofProcess.get(metric);
+        return current.ofProcess.getOrDefault(metric, 0.0) - previous.ofProcess.getOrDefault(metric, 0.0);
     }
 
     private static long nanos(double seconds) {

@@ -15,6 +15,10 @@ use super::evidence::{EVIDENCE_NOTE, RESTORE_NOTE};
 use super::records::micros;
 use crate::paging::PAGE_SIZE;
 
+/// Ends each query that lists records. Without a LIMIT, MySQL's `sql_select_limit` setting silently
+/// cuts the result short. We cannot change that setting on a connection from the program's pool.
+const ALL_ROWS: &str = "LIMIT 9223372036854775807";
+
 /// The store's SQL statements, with a `?` for each parameter, or `$1` and so on for PostgreSQL.
 pub(crate) struct Statements {
     /// Creates the tables that do not exist yet.
@@ -97,7 +101,7 @@ impl Statements {
             "format, realm, longest_window, max_skew, server_skew, incarnation, server, first_seen";
         let nodes = format!(
             "SELECT first_node, bits, stamp, mark, term, written, holder FROM {prefix}_nodes \
-             WHERE namespace = ? AND last_node >= ? AND first_node <= ?"
+             WHERE namespace = ? AND last_node >= ? AND first_node <= ? {ALL_ROWS}"
         );
         let may_update_block = format!(
             "node.namespace = ? AND node.first_node = ? AND node.bits = ? AND node.stamp = ? \
@@ -143,8 +147,8 @@ impl Statements {
                 "UPDATE {prefix}_namespaces SET format = ?, incarnation = ?, server = ?, \
                  first_seen = {first_seen} WHERE namespace = ? AND incarnation = ? AND {write_suffix}"
             ),
-            namespaces: format!("SELECT namespace FROM {prefix}_namespaces"),
-            used_namespaces: format!("SELECT DISTINCT namespace FROM {prefix}_nodes"),
+            namespaces: format!("SELECT namespace FROM {prefix}_namespaces {ALL_ROWS}"),
+            used_namespaces: format!("SELECT DISTINCT namespace FROM {prefix}_nodes {ALL_ROWS}"),
             any_node: format!("SELECT bits FROM {prefix}_nodes WHERE namespace = ? LIMIT 1"),
             note: format!("SELECT realm FROM {prefix}_namespaces WHERE namespace = ?"),
             add_note: format!(
@@ -176,7 +180,8 @@ impl Statements {
             sequence: format!("{sequences} LEFT JOIN {prefix}_sequences ON name = ?"),
             sequences: format!(
                 "{sequences} LEFT JOIN (SELECT name, record FROM {prefix}_sequences \
-                 WHERE name > ? ORDER BY name LIMIT {PAGE_SIZE}) AS listed ON 1 = 1 ORDER BY name"
+                 WHERE name > ? ORDER BY name LIMIT {PAGE_SIZE}) AS listed ON 1 = 1 \
+                 ORDER BY name {ALL_ROWS}"
             ),
             add_sequence: format!(
                 "INSERT INTO {prefix}_sequences (record, name) \

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use idgen_lease::{Store, Wanted};
-use idgen_range::{Error, Options, Sequences};
+use idgen_range::{Error, Options, SequenceStore, Sequences};
 use idgen_rig::{MySql, free_port, wait_until};
 use idgen_store::RemoteStore;
 use idgen_store::check::Level;
 
 use crate::real_servers::certificates;
-use crate::{ask, failure, node, now, realm, take, works};
+use crate::{apart, ask, failure, node, now, realm, take, works};
 
 pub(crate) const GTIDS: [&str; 2] = ["--gtid-mode=ON", "--enforce-gtid-consistency=ON"];
 
@@ -51,6 +51,23 @@ fn works_without_autocommit_and_with_a_log_of_statements(server: &MySql) {
         }
         server.execute("SET GLOBAL autocommit = 1, GLOBAL binlog_format = ROW");
     }
+}
+
+fn reads_every_record_despite_a_select_limit(server: &MySql) {
+    let address = server.empty_database("limited");
+    let store = works(&address);
+    let _holds = [(); 3].map(|()| take(&store, Wanted::Any { bits: 0 }));
+    sequences(&address).create("invoices", 1).unwrap();
+
+    let count_records = || {
+        let store = apart(&address);
+        [store.nodes(&realm()).unwrap().len(), store.entries().unwrap().len()]
+    };
+    let all = count_records();
+
+    server.execute("SET GLOBAL sql_select_limit = 1");
+    assert_eq!(count_records(), all);
+    server.execute("SET GLOBAL sql_select_limit = DEFAULT");
 }
 
 /// The pool would keep a renewal in an open transaction, and roll it back later.
@@ -101,6 +118,7 @@ fn mariadb_with_unusual_settings_and_as_a_replica() {
     assert!(facts(&durable, Level::Ok).contains("durable=true fits"));
     server.execute("SET GLOBAL sync_binlog = 0, GLOBAL rpl_semi_sync_master_enabled = OFF");
     works_without_autocommit_and_with_a_log_of_statements(&server);
+    reads_every_record_despite_a_select_limit(&server);
     reading_a_restarted_replica_logs_nothing(server, "@@gtid_binlog_state");
 }
 
@@ -109,6 +127,7 @@ fn mariadb_with_unusual_settings_and_as_a_replica() {
 fn oracles_mysql_with_unusual_settings_and_as_a_replica() {
     let server = MySql::oracles(&GTIDS);
     works_without_autocommit_and_with_a_log_of_statements(&server);
+    reads_every_record_despite_a_select_limit(&server);
     reading_a_restarted_replica_logs_nothing(server, "@@global.gtid_executed");
 }
 

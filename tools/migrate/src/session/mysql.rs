@@ -76,6 +76,7 @@ pub(super) async fn connect(address: &Address) -> Result<Session, Error> {
     // - lift the timeouts for idle and slow sessions, because the operator's lock would be lost if
     //   the server ended the session;
     // - use UTC;
+    // - return every row of a query;
     // - let each statement see what other sessions have committed;
     // - remove the SQL modes that change the meaning of string literals, or that refuse to alter a
     //   table with zero dates;
@@ -90,6 +91,7 @@ pub(super) async fn connect(address: &Address) -> Result<Session, Error> {
     let settings = format!(
         "SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, time_zone = '+00:00', \
         wait_timeout = 31536000, net_read_timeout = 3600, net_write_timeout = 3600, \
+        sql_select_limit = 18446744073709551615, \
         {server_specific}, sql_mode = CONCAT(REGEXP_REPLACE(@@sql_mode, \
         'NO_BACKSLASH_ESCAPES|EMPTY_STRING_IS_NULL|NO_ZERO_DATE|NO_ZERO_IN_DATE|TRADITIONAL', \
          'STRICT_ALL_TABLES'), ',STRICT_ALL_TABLES')"

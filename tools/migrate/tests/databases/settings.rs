@@ -1,7 +1,7 @@
 //! Tests the server's users and global settings. The tests run one at a time, on a separate server.
 
 use idgen_migrate::plan::Settings;
-use idgen_migrate::session::Engine;
+use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Migration, Phase};
 
 use crate::course::advance_to;
@@ -93,4 +93,16 @@ async fn mariadb_an_operator_with_rights_on_one_database_widens_a_key() {
     trial
         .run("INSERT INTO p (id) VALUES (1 << 40); INSERT INTO a (id, p) VALUES (2, 1 << 40)")
         .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
+async fn mariadb_a_select_limit_hides_no_rows() {
+    // The limit would disturb the other tests on a shared server.
+    let server = idgen_rig::MySql::mariadb(&[]);
+    let address = server.empty_database("shop");
+    server.execute("SET GLOBAL sql_select_limit = 1");
+
+    let mut session = Session::connect(&address).await.unwrap();
+    assert_eq!(session.rows("SELECT 1 UNION SELECT 2", &[]).await.unwrap().len(), 2);
 }

@@ -70,7 +70,8 @@ typedef struct idgen_options {
     const char *store;
     bool has_node; /* whether to lease `node`, instead of any free node id */
     uint64_t node;
-    uint32_t max_wait_ms; /* how long a call may wait for an id; the default is 1,000 */
+    /* How long a call may wait for an id. The default is 1,000, and up to 5,000 after a fork or a freeze. */
+    uint32_t max_wait_ms;
 } idgen_options;
 
 /* Opens a generator. `scheme` is a name such as "snowflake", or the path of a configuration file. `options` may be

@@ -36,7 +36,11 @@ impl Database {
             Some(Kind::MySql) => {
                 let options = mysql::options(address)?;
                 let mut database = Self::MySql(mysql::connect(&options).await.map_err(failed)?);
-                database.run("SET lock_wait_timeout = 5, autocommit = 1").await?;
+
+                // The server's default for `sql_select_limit` could silently hide counters.
+                let settings = "SET lock_wait_timeout = 5, autocommit = 1, \
+                    sql_select_limit = 18446744073709551615";
+                database.run(settings).await?;
                 Ok(database)
             }
             _ => Err("the address must begin with postgres:// or mysql://".into()),

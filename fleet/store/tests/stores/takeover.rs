@@ -134,6 +134,19 @@ fn leaf_gets_no_more_ranges() {
 }
 
 #[test]
+#[ignore = "needs MariaDB: scripts/test stores"]
+fn a_select_limit_hides_no_leaf_tag() {
+    let server = idgen_rig::MySql::mariadb(&[]);
+    let address = server.empty_database("leaf");
+    server.execute(
+        "CREATE TABLE leaf.tags (biz_tag varchar(128), max_id bigint); \
+         INSERT INTO leaf.tags VALUES ('a', 10), ('b', 20); SET GLOBAL sql_select_limit = 1",
+    );
+
+    assert_eq!(Source::leaf_table(&address, "tags").stop().unwrap().counters.len(), 2);
+}
+
+#[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn a_counter_of_redis_fails_instead_of_repeating() {
     let (url, key) = (env::var("IDGEN_TEST_REDIS").unwrap(), &format!("old:{}", process::id()));

@@ -11,6 +11,7 @@ import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.ToDoubleFunction;
+import java.util.function.ToLongFunction;
 
 /** Passes the library's metrics to Micrometer. In Prometheus they get their usual names back. */
 record Meters(Generators generators, boolean includesProcess) implements MeterBinder {
@@ -30,13 +31,13 @@ record Meters(Generators generators, boolean includesProcess) implements MeterBi
     private static <T> void bind(MeterRegistry registry, Tags tags, T handle, Function<T, String> text) {
         new Samples(text.apply(handle)).ofHandle.keySet().forEach(metric -> {
             String name = metric.replaceAll("_(total|seconds_sum)$", "").replace('_', '.');
-            ToDoubleFunction<T> value = it -> read(text.apply(it), metric);
+            ToDoubleFunction<T> value = it -> Samples.read(text.apply(it), metric);
             if (metric.endsWith("_total")) {
                 FunctionCounter.builder(name, handle, value).tags(tags).register(registry);
             } else if (metric.endsWith("_sum")) {
                 String count = metric.replace("_sum", "_count");
-                FunctionTimer.builder(name, handle, it -> (long) read(text.apply(it), count), value, TimeUnit.SECONDS)
-                    .tags(tags).register(registry);
+                ToLongFunction<T> calls = ids -> (long) Samples.read(text.apply(ids), count);
+                FunctionTimer.builder(name, handle, calls, value, TimeUnit.SECONDS).tags(tags).register(registry);
             } else if (metric.equals(LATENCY + "_count")) {
                 // A function timer has no buckets, so the rule reads idgen_generation_slow_calls_total instead.
                 FunctionCounter.builder("idgen.generation.slow.calls", handle, ids -> slowCalls(text.apply(ids)))
@@ -45,10 +46,6 @@ record Meters(Generators generators, boolean includesProcess) implements MeterBi
                 Gauge.builder(name, handle, value).tags(tags).register(registry);
             }
         });
-    }
-
-    private static double read(String text, String metric) {
-        return new Samples(text).ofHandle.getOrDefault(metric, Double.NaN);
     }
 
     private static double slowCalls(String text) {

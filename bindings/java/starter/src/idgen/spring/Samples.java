@@ -22,6 +22,17 @@ final class Samples {
             .forEach(sample -> add(sample.group(1), sample.group(2), number(sample.group(3))));
     }
 
+    /** Returns one metric of a handle, or NaN. A scrape calls this for each meter, so it parses only that line. */
+    static double read(String text, String metric) {
+        int newline = text == null ? -1 : text.indexOf("\n" + metric + "{");
+        if (newline < 0) {
+            return Double.NaN;
+        }
+
+        var sample = SAMPLE.matcher(text);
+        return sample.find(newline) ? number(sample.group(3)) : Double.NaN;
+    }
+
     /** Returns the cumulative counts of a histogram, by their upper bounds in seconds. */
     NavigableMap<Double, Double> buckets(String metric) {
         return buckets.computeIfAbsent(metric, missing -> new TreeMap<>());

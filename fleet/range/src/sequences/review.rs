@@ -49,9 +49,10 @@ impl Sequences {
     #[must_use]
     pub fn statuses(&self) -> Vec<Status> {
         let open = self.used_by_this_process();
-        let all = open.iter().map(Sequence::cached_status).collect();
+        let all: Vec<_> = open.iter().map(Sequence::cached_status).collect();
+        let has_error = all.iter().any(|status| status.error.is_some());
 
-        if let Some(review) = self.reviewer.begin_if_due(open) {
+        if let Some(review) = self.reviewer.begin_if_due(open, has_error) {
             // Ignore a failure of the store. The next review tries again.
             self.workers.run(move || drop(review.run()));
         }
@@ -89,15 +90,17 @@ impl Sequences {
 impl Reviewer {
     /// Starts one background review for all these handles of one store, if a review is due.
     pub fn review<'a>(&self, handles: impl IntoIterator<Item = &'a Sequences>) {
-        let open = handles.into_iter().flat_map(Sequences::used_by_this_process).collect();
-        if let Some(review) = self.begin_if_due(open) {
+        let open: Vec<_> = handles.into_iter().flat_map(Sequences::used_by_this_process).collect();
+        let has_error = open.iter().any(is_failing);
+
+        if let Some(review) = self.begin_if_due(open, has_error) {
             // If the thread cannot start or the store fails, the next review tries again.
             let _ = idgen_fork::spawn("idgen-range", move || drop(review.run()));
         }
     }
 
-    fn begin_if_due(&self, open: Vec<Sequence>) -> Option<Review> {
-        let pause = if open.iter().any(is_failing) { PAUSE_WITH_ERROR } else { PAUSE };
+    fn begin_if_due(&self, open: Vec<Sequence>, has_error: bool) -> Option<Review> {
+        let pause = if has_error { PAUSE_WITH_ERROR } else { PAUSE };
 
         let mut reviews = self.reviews();
         let is_due = reviews.ended.is_none_or(|ended| now() >= ended + pause);
@@ -162,6 +165,7 @@ fn review_one(sequence: &Sequence) -> Result<bool, Error> {
 fn review_all(sequences: &[Sequence]) -> Result<(), Error> {
     let ledger = match sequences {
         [] => return Ok(()),
+        // In the language packages, each handle has one sequence, and must not list the whole store.
         [only] => return review_one(only).map(drop),
         [first, ..] => first.ledger(),
     };

@@ -29,7 +29,7 @@ record Meters(Generators generators, boolean includesProcess) implements MeterBi
     }
 
     private static <T> void bind(MeterRegistry registry, Tags tags, T handle, Function<T, String> text) {
-        new Samples(text.apply(handle)).ofHandle.keySet().forEach(metric -> {
+        new Samples(text.apply(handle)).handleMetrics.forEach(metric -> {
             String name = metric.replaceAll("_(total|seconds_sum)$", "").replace('_', '.');
             ToDoubleFunction<T> value = it -> Samples.read(text.apply(it), metric);
             if (metric.endsWith("_total")) {

@@ -30,6 +30,7 @@ final class ProcessMeters {
     }
 
     private synchronized double readOpenSequences() {
+        // There are no samples if a test has mocked the static methods of Ids, so missing values count as 0.
         var current = new Samples(Ids.allMetrics());
         copySkew(current);
         previous = current;

@@ -1,8 +1,10 @@
 package idgen.spring;
 
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 
@@ -11,8 +13,8 @@ final class Samples {
     private static final Pattern SAMPLE = Pattern.compile("(?m)^(\\w+)(\\{.*})? (\\S+)$");
     private static final Pattern BOUND = Pattern.compile("[{,]le=\"([^\"]+)\"");
 
-    /** The samples of a generator or a sequence, by metric. */
-    final Map<String, Double> ofHandle = new LinkedHashMap<>();
+    /** The names of the metrics that belong to a generator or a sequence. */
+    final Set<String> handleMetrics = new LinkedHashSet<>();
     final Map<String, Double> ofProcess = new LinkedHashMap<>();
     private final Map<String, NavigableMap<Double, Double>> buckets = new LinkedHashMap<>();
 
@@ -44,7 +46,7 @@ final class Samples {
         } else if (metric.endsWith("_bucket")) {
             BOUND.matcher(labels).results().forEach(bound -> buckets(metric).put(number(bound.group(1)), value));
         } else {
-            ofHandle.put(metric, value);
+            handleMetrics.add(metric);
         }
     }
 

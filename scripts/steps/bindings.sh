@@ -104,7 +104,7 @@ step_pythons() {
         if [[ $package == *freethreading* ]]; then build_wheel "$programs/python"; else build_wheel; fi
         new_venv "$scratch/venv" "$programs/python" -c bindings/python/requirements.txt pytest "$wheel"
         PYTHONPYCACHEPREFIX=$scratch/cache run timeout --foreground 600 "$scratch/venv/bin/pytest" --quiet \
-            bindings/python/tests/test_{vectors,ids}.py $(form '' bindings/python/tests/test_processes.py)
+            bindings/python/tests/test_{vectors,ids,exit}.py $(form '' bindings/python/tests/test_processes.py)
     done
 }
 

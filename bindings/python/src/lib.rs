@@ -9,6 +9,8 @@ mod call;
 mod derived;
 mod fast;
 mod ids;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod parking;
 mod process;
 mod public;
 mod scheme;

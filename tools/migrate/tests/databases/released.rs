@@ -228,6 +228,41 @@ async fn mariadb_a_last_phase_without_triggers_is_finished_safely() {
     a_last_phase_without_triggers_is_finished_safely(Engine::MariaDb).await;
 }
 
+/// Finishes the widening, the declared reference and the partitioned table in tests/pinned.
+async fn migrations_of_the_second_format_are_finished(engine: Engine) {
+    let kinds: &[&str] = match engine {
+        Engine::Postgres => &["declared", "widening", "partitioned"],
+        Engine::MariaDb => &["declared", "widening"],
+        Engine::Sqlite => &["declared"],
+    };
+    for &kind in kinds {
+        let file = dump_file(engine, &fixtures().with_file_name("pinned"), kind);
+        let database = load(engine, &file).await;
+        let mut session = database.session().await;
+        let mut migration =
+            Migration::open(&database.address, "customers", quick_options()).await.unwrap();
+        run(&mut session, "INSERT INTO orders (number, customer_id) VALUES (40, 3)").await;
+        advance_to(&mut migration, Phase::Contracted).await;
+
+        let new = if kind == "widening" { "" } else { "_new" };
+        let wide = format!(
+            "INSERT INTO customers (id{new}, name) VALUES (4294967296, 'wide'); \
+             INSERT INTO orders (number, customer_id{new}) VALUES (50, 4294967296)"
+        );
+        run(&mut session, &wide).await;
+        let buyers =
+            format!("SELECT c.name FROM orders JOIN customers c ON c.id{new} = customer_id{new}");
+        assert_eq!(rows(&mut session, &buyers).await, ["a", "b", "b", "c", "wide"], "{kind}");
+
+        if kind == "declared" {
+            let subjects = "SELECT c.name FROM notes JOIN customers c ON c.id_new = about_id_new";
+            assert_eq!(rows(&mut session, subjects).await, ["c"]);
+            let others = "SELECT about_id_new FROM notes WHERE about = 'order'";
+            assert_eq!(rows(&mut session, others).await, ["10"]);
+        }
+    }
+}
+
 async fn with_accepted_findings(engine: Engine) -> (Database, Migration) {
     let database =
         load(engine, &dump_file(engine, &fixtures().join(STORED_TEXTS), "accepted")).await;
@@ -284,6 +319,7 @@ every_engine!(
     a_migration_goes_on_to_the_end,
     a_migration_goes_back,
     numbers_go_on_in_segments,
+    migrations_of_the_second_format_are_finished,
     a_new_plan_has_the_stored_findings_and_fingerprint,
     accepted_findings_close_no_gate,
     the_history_and_the_errors_of_triggers_keep_their_words

@@ -102,7 +102,9 @@ def mariadb() -> None:
     wrong_login(user)
     with mistake("another database", user.changed("/shop", "/mysql"), "connect to the database", user):
         pass
-    for setting in ("read_only", "tx_read_only"):
+    # MariaDB 11.1 has given the second setting a new name.
+    renamed = server.ask("SHOW VARIABLES LIKE 'transaction_read_only'")
+    for setting in ("read_only", "transaction_read_only" if renamed else "tx_read_only"):
         server.ask(f"SET GLOBAL {setting} = 1")
         with mistake(f"a primary with {setting}", user, f"because {setting} is on") as remedy:
             server.ask(part_of(remedy, "`(.*)`"))
@@ -113,6 +115,33 @@ def mariadb() -> None:
     occupy("first", user)
     with mistake("a limit on connections", user, "raise the user's max_user_connections"):
         server.ask("ALTER USER app WITH MAX_USER_CONNECTIONS 2")
+
+
+def mariadb_logins() -> None:
+    server = MariaDb("server", "--plugin-load-add=auth_ed25519")
+    server.ask(f"CREATE DATABASE shop; GRANT ALL ON shop.* TO app IDENTIFIED VIA ed25519 USING PASSWORD('{PASSWORD}')")
+    user = User(f"mysql://app:{PASSWORD}@127.0.0.1:{server.port}/shop")
+    assert "mysql_native_password" in failure_of_migration(user)
+    with mistake("an account with ed25519", user, "ed25519.*mysql_native_password"):
+        server.ask(f"ALTER USER app IDENTIFIED VIA mysql_native_password USING PASSWORD('{PASSWORD}')")
+        user.set_up()
+
+
+def mariadb_certificate() -> None:
+    """It needs MariaDB 11.4 or later."""
+    server = MariaDb("server")
+    server.ask(f"CREATE DATABASE shop; GRANT ALL ON shop.* TO app IDENTIFIED BY '{PASSWORD}'")
+    encrypted = User(f"mysql://app:{PASSWORD}@127.0.0.1:{server.port}/shop?ssl-mode=REQUIRED")
+    encrypted.set_up()
+    verified = encrypted.changed("REQUIRED", "VERIFY_IDENTITY")
+    assert "automatic certificate" in failure_of_migration(verified)
+    with mistake("the automatic certificate", verified, "automatic certificate.*ssl-mode=REQUIRED", encrypted):
+        pass
+
+
+def failure_of_migration(user: User) -> str:
+    command = ["idgen", "migrate", "status", "--database", user.place]
+    return subprocess.run(command, capture_output=True, text=True, check=False).stderr
 
 
 def galera() -> None:
@@ -162,6 +191,13 @@ def redis() -> None:
         with mistake("a limit on connections", user, "raise maxclients"):
             admin.sendall(b"CONFIG SET maxclients 100\r\n")
             assert b"OK" in admin.recv(100)
+
+
+def redis_commands() -> None:
+    for command in ("SCRIPT", "EVALSHA", "SCAN"):
+        server = Redis(f"without-{command}", f"rename-command {command} ''")
+        done = User(f"redis://127.0.0.1:{server.port}").run("store", "setup")
+        assert "rename-command" in done.stdout + done.stderr and "network" not in done.stderr, done
 
 
 def sentinels() -> None:
@@ -426,6 +462,7 @@ def users() -> None:
 
 
 SCENARIOS: list[Callable[[], None]] = [postgres, mariadb, galera, redis, sentinels, cluster, cluster_with_tls]
+SCENARIOS += [mariadb_logins, mariadb_certificate, redis_commands]
 SCENARIOS += [etcd, etcds, zookeeper, zookeepers, kubernetes, files, full_disk, users]
 
 with running_in(sys.argv[1]):

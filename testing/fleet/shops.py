@@ -118,7 +118,8 @@ class MariaDatabase(Database):
         return self.server.ask(f"USE {self.name}; {statements}")
 
     def run(self, line: str) -> Done:
-        return super().run(line.replace(" ", f" --no-defaults -h127.0.0.1 -P{self.server.port} -uroot ", 1))
+        # Newer clients warn if they encrypt a login without a password.
+        return super().run(line.replace(" ", f" --no-defaults --skip-ssl -h127.0.0.1 -P{self.server.port} -uroot ", 1))
 
 
 class SqliteDatabase(Database):

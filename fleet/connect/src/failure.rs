@@ -3,13 +3,15 @@
 use std::io::{Error, ErrorKind};
 
 use crate::address::Address;
+use crate::logins::mariadb_advice;
 
 /// Prepares a connection error for display: removes the password, and suggests a fix if idgen has
-/// rejected a certificate. A network error keeps its kind.
+/// rejected a certificate or lacks a login method. A network error keeps its kind.
 #[must_use]
 pub fn explained(address: &Address, error: sqlx::Error) -> sqlx::Error {
-    let advice =
-        certificate_advice(&error).map_or_else(String::new, |advice| format!("; {advice}"));
+    let of_mariadb = mariadb_advice(address, &error.to_string());
+    let advice = of_mariadb.or_else(|| certificate_advice(&error));
+    let advice = advice.map_or_else(String::new, |advice| format!("; {advice}"));
     let text = match &error {
         sqlx::Error::Io(cause) => cause.to_string(),
         error => error.to_string(),
@@ -21,6 +23,17 @@ pub fn explained(address: &Address, error: sqlx::Error) -> sqlx::Error {
         sqlx::Error::Io(cause) => Error::new(cause.kind(), shown).into(),
         _ => sqlx::Error::Configuration(shown.into()),
     }
+}
+
+/// Returns the way out, if a write has failed because the session's transactions are read-only.
+#[doc(hidden)]
+#[must_use]
+pub fn read_only_advice(error: &sqlx::Error) -> Option<&'static str> {
+    let code = error.as_database_error()?.code()?;
+    (code == "25006").then_some(
+        "; use the address of the primary, or turn off its default_transaction_read_only (on \
+         MariaDB and MySQL, transaction_read_only or tx_read_only)",
+    )
 }
 
 /// Adds the server's name to the error if nothing listens there. Preserves the error kind.

@@ -20,6 +20,7 @@ mod escapes;
 mod failure;
 mod home;
 mod kind;
+mod logins;
 #[cfg(feature = "mysql")]
 pub mod mysql;
 mod options;
@@ -44,8 +45,10 @@ mod warning;
 
 pub use address::Address;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
-pub use failure::explained;
+pub use failure::{explained, read_only_advice};
 pub use kind::Kind;
+#[doc(hidden)]
+pub use logins::mariadb_advice;
 pub use options::Options;
 pub use parts::{Parts, with_port};
 pub use spelling::kind_of;

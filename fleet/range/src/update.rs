@@ -49,7 +49,10 @@ pub(crate) fn update<T>(
         }
 
         if SystemClock.monotonic().saturating_sub(begun) >= timeout {
-            let why = format!("other processes kept the record {key} busy for {timeout:?}");
+            let why = format!(
+                "the record '{key}' could not be written within {timeout:?}, because the store is \
+                 slow or other processes keep the record busy"
+            );
             return Err(Error::unavailable(why));
         }
 

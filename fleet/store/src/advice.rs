@@ -75,6 +75,13 @@ const ADVICE: &[(&[&str], Advice)] = &[
              shows whether the server has restarted, and so may have lost writes",
         ),
     ),
+    (
+        &["unknown command"],
+        Text(
+            "idgen needs this command, so remove its rename-command from the server's \
+             configuration, or connect without the proxy that lacks it",
+        ),
+    ),
     (&["'select' command"], Text("allow the user +select, which every database but 0 needs")),
     (&["db index is out of range"], Text("correct the database number in the address")),
     (&["row-level security"], RowSecurity),
@@ -199,6 +206,10 @@ pub(crate) const NO_SPACE: &str = "compact and defragment etcd, or raise its --q
 impl Advice {
     /// The advice for a client library's error with this text.
     fn for_failure(text: &str, address: &Address) -> Self {
+        if let Some(advice) = idgen_connect::mariadb_advice(address, text) {
+            return Text(advice);
+        }
+
         let text = text.to_lowercase();
         let mentions = |phrases: &[&str]| phrases.iter().any(|phrase| text.contains(phrase));
 

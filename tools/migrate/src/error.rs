@@ -222,6 +222,8 @@ fn way_out(source: &sqlx::Error) -> &'static str {
             "; give the reference the collation of the key with `ALTER TABLE … MODIFY`, and run this \
              command again"
         }
+        #[cfg(any(feature = "postgres", feature = "mysql"))]
+        Some(_) => idgen_connect::read_only_advice(source).unwrap_or_default(),
         _ => "",
     }
 }

@@ -20,7 +20,7 @@ use tokio::sync::{Mutex, MutexGuard, OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use super::engine::{Batch, NO_VALUES, is_read_only};
+use super::engine::{Batch, Ending, NO_VALUES, is_read_only};
 use super::leftovers::{Leftovers, MOST_BACKENDS, UNSEEN_FOR};
 use super::opening::{Open, OpenConnection, connect_with_retries, open, recording_errors};
 use super::{Engine, Row};
@@ -99,7 +99,7 @@ impl<DB: Engine> Connections<DB> {
                 let permit = permit.map_err(|_| sqlx::Error::PoolClosed)?;
                 let connection = connect_with_retries(|| pool.acquire()).await?;
                 let loan = Some(Loan::ProgramPool { connection, permit });
-                Ok(Lent { loan, is_new: false, is_in_transaction: false })
+                Ok(Lent { loan, is_new: false, transaction: None })
             }
         }
     }
@@ -132,7 +132,7 @@ impl<DB: Engine> Dedicated<DB> {
         let is_new = !open.has_swept;
         open.has_swept = true;
         let loan = Some(Loan::Dedicated { open, slot, leftovers: &self.leftovers });
-        let lent = Lent { loan, is_new, is_in_transaction: false };
+        let lent = Lent { loan, is_new, transaction: None };
         if is_new { self.wait_for_leftovers(lent).await } else { Ok(lent) }
     }
 
@@ -211,7 +211,8 @@ pub(super) struct Lent<'a, DB: Engine> {
     loan: Option<Loan<'a, DB>>,
     /// Whether this is the connection's first request. It may lead to a restarted server.
     pub(super) is_new: bool,
-    is_in_transaction: bool,
+    /// If a transaction is open, the statements that end it.
+    transaction: Option<Ending>,
 }
 
 enum Loan<'a, DB: Engine> {
@@ -220,11 +221,14 @@ enum Loan<'a, DB: Engine> {
 }
 
 impl<'a, DB: Engine> Lent<'a, DB> {
-    /// Prepares the connection for one transaction that writes.
-    pub(super) async fn before_write(&mut self) -> sqlx::Result<()> {
+    /// Prepares the connection for one transaction that writes. Returns the statements that end it.
+    pub(super) async fn before_write(&mut self) -> sqlx::Result<Ending> {
         match &mut self.loan {
             Some(Loan::ProgramPool { connection, .. }) => DB::configure_write(connection).await,
-            _ => Ok(()),
+            Some(Loan::Dedicated { open: Open { refusal: Some(why), .. }, .. }) => {
+                Err(sqlx::Error::Configuration(Refusal(why.clone()).into()))
+            }
+            _ => Ok(DB::ENDING),
         }
     }
 
@@ -274,25 +278,25 @@ impl<'a, DB: Engine> Lent<'a, DB> {
     /// Begins a transaction, and runs these statements in it. Their rows come last in the result,
     /// after those of `DB::BEGIN`.
     pub(super) async fn begin(&mut self, statements: &Batch<'_>) -> sqlx::Result<Vec<Vec<Row>>> {
-        self.before_write().await?;
-        self.is_in_transaction = true;
+        self.transaction = Some(self.before_write().await?);
         let all = [&[(DB::BEGIN, NO_VALUES)], statements].concat();
         DB::batch(self, &all).await
     }
 
     /// Ends the transaction with these statements.
     pub(super) async fn commit(&mut self, statements: &Batch<'_>) -> sqlx::Result<()> {
-        let all = [statements, &[(DB::COMMIT, NO_VALUES)]].concat();
+        let ending = self.transaction.unwrap_or(DB::ENDING);
+        let all = [statements, &[(ending.commit, NO_VALUES)]].concat();
         DB::batch(self, &all).await?;
-        self.is_in_transaction = false;
+        self.transaction = None;
         Ok(())
     }
 
     /// Rolls the transaction back, unless it was committed.
     pub(super) async fn roll_back(&mut self) -> sqlx::Result<()> {
-        if self.is_in_transaction {
-            DB::rows(self, DB::ROLLBACK, &[]).await?;
-            self.is_in_transaction = false;
+        if let Some(ending) = self.transaction {
+            DB::rows(self, ending.rollback, &[]).await?;
+            self.transaction = None;
         }
         Ok(())
     }
@@ -336,7 +340,7 @@ impl<DB: Engine> Drop for Lent<'_, DB> {
             Some(Loan::ProgramPool { mut connection, permit }) => {
                 // The program's next query must not find our transaction or our running statement.
                 // So the connection returns to the pool only after it has answered.
-                let sql = if self.is_in_transaction { DB::ROLLBACK } else { "SELECT ''" };
+                let sql = self.transaction.map_or("SELECT ''", |ending| ending.rollback);
                 tokio::spawn(async move {
                     let answer = timeout(UNSEEN_FOR, DB::rows(&mut connection, sql, &[])).await;
                     if !matches!(answer, Ok(Ok(_))) {

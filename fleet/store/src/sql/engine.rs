@@ -9,7 +9,7 @@ use sqlx::{Connection, Database};
 use super::evidence::EvidenceSource;
 use crate::check::Concern;
 use crate::check::hosts::Hosts;
-use crate::client::{Answer, Pending};
+use crate::client::{Answer, Pending, Refusal};
 
 /// The server's process or thread for a connection that we have given up, as the server still shows
 /// it.
@@ -17,6 +17,22 @@ pub(crate) struct Backend {
     /// The number that identifies the connection: see [`Engine::configure`].
     pub(super) tag: u64,
     pub(super) is_busy: bool,
+}
+
+/// A connection of our own, after [`Engine::configure`].
+#[derive(Default)]
+pub(crate) struct Configured {
+    /// The number by which [`Engine::sweep`] finds its backend. With `None`, it gets a random one.
+    pub(super) tag: Option<u64>,
+    /// Why it must not write, if the server has kept a harmful setting.
+    pub(super) refusal: Option<String>,
+}
+
+/// The statements that end a transaction of [`Engine::BEGIN`], and with it its time limits.
+#[derive(Clone, Copy)]
+pub(crate) struct Ending {
+    pub(super) commit: &'static str,
+    pub(super) rollback: &'static str,
 }
 
 /// Statements with their values.
@@ -37,9 +53,8 @@ pub(crate) trait Engine: Database + EvidenceSource {
     /// a vanished client holds no lock. It must fail a statement that waits 1 s for a row's lock.
     const BEGIN: &'static str;
 
-    /// End that transaction, and with it its time limits.
-    const COMMIT: &'static str = "COMMIT";
-    const ROLLBACK: &'static str = "ROLLBACK";
+    /// Ends that transaction, unless [`configure_write`](Self::configure_write) says otherwise.
+    const ENDING: Ending = Ending { commit: "COMMIT", rollback: "ROLLBACK" };
 
     /// The time after which the server closes an idle connection of our own, if it does.
     const IDLE_LIMIT: Option<Duration> = None;
@@ -73,6 +88,12 @@ pub(crate) trait Engine: Database + EvidenceSource {
     /// The type of text columns of up to 1,000 bytes. It must compare byte by byte.
     const LONG_TEXT: &'static str = "text";
 
+    /// The end of each `CREATE TABLE`.
+    const TABLE_OPTIONS: &'static str = "";
+
+    /// A query that returns a setting's name and value if it would override `TABLE_OPTIONS`.
+    const OVERRIDES_TABLE_OPTIONS: Option<&'static str> = None;
+
     /// The suffix for a statement that is passed to [`run_update`](Self::run_update). The default
     /// makes the statement return a row if it changed anything.
     const REPORT_CHANGE: &'static str = " RETURNING CAST(1 AS bigint)";
@@ -102,6 +123,17 @@ pub(crate) trait Engine: Database + EvidenceSource {
         _is_chosen: bool,
     ) -> Pending<'a, ()> {
         Box::pin(async move {
+            if let Some(sql) = Self::OVERRIDES_TABLE_OPTIONS
+                && let Some(row) = Self::rows(connection, sql, &[]).await?.first()
+                && let [Some(setting), Some(value)] = row.texts()
+            {
+                let why = format!(
+                    "with {setting} = {value}, idgen's tables would lack row locks, so two clients \
+                     could take one node id; clear that setting while idgen creates its tables"
+                );
+                return Err(Refusal(why).into());
+            }
+
             // `CREATE TABLE` takes no condition. So a query before it fails on a read-only server.
             let guard = format!("SELECT CASE WHEN {} THEN '' END", Self::WRITABLE);
             for sql in schema::<Self>(prefix).split_terminator(";\n") {
@@ -143,10 +175,9 @@ pub(crate) trait Engine: Database + EvidenceSource {
     }
 
     /// Changes the settings of a new connection of our own, if the server's defaults may not suit
-    /// idgen. Returns its *tag*: the number by which [`sweep`](Self::sweep) finds its backend.
-    /// With `None`, the connection gets a random tag.
-    fn configure(_connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<Option<u64>>> {
-        Box::pin(async { Ok(None) })
+    /// idgen.
+    fn configure(_connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<Configured>> {
+        Box::pin(async { Ok(Configured::default()) })
     }
 
     /// Lists the backends with these tags, and tells them to end where that is safe. Returns `None`
@@ -159,16 +190,17 @@ pub(crate) trait Engine: Database + EvidenceSource {
     }
 
     /// Like [`configure`](Self::configure) for a connection from the program's pool, whose settings
-    /// must stay. It affects only the next transaction.
-    fn configure_write(_connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<()>> {
-        Box::pin(async { Ok(()) })
+    /// must stay. It affects only the next transaction, and returns the statements that end it.
+    fn configure_write(_connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<Ending>> {
+        Box::pin(async { Ok(Self::ENDING) })
     }
 
-    /// The SQL that updates one record if a condition holds, and returns the server's time.
-    fn update(prefix: &str, changes: &str, condition: &str) -> String {
+    /// The SQL that updates one record, and returns the server's time. The condition `record` finds
+    /// the row `node` by its key, and `guards` may also use its namespace's row `space`.
+    fn update(prefix: &str, changes: &str, record: &str, guards: &str) -> String {
         format!(
             "UPDATE {prefix}_nodes AS node SET {changes}, written = {now} \
-             FROM {prefix}_namespaces AS space WHERE {condition} RETURNING written",
+             FROM {prefix}_namespaces AS space WHERE {record} AND {guards} RETURNING written",
             now = Self::NOW
         )
     }
@@ -230,7 +262,8 @@ pub(super) fn schema<DB: Engine>(prefix: &str) -> String {
         DB::token_table_sql(prefix),
     ];
 
-    statements.iter().filter(|sql| !sql.is_empty()).map(|sql| format!("{sql};\n")).collect()
+    let statements = statements.iter().filter(|sql| !sql.is_empty());
+    statements.map(|sql| format!("{sql}{};\n", DB::TABLE_OPTIONS)).collect()
 }
 
 /// Where a connection finds the tables of a prefix that begins with a schema.
@@ -256,9 +289,16 @@ pub(crate) struct OtherTables {
 
 /// Whether the server aborted a transaction because it conflicted with another.
 pub(super) fn is_conflict(error: &sqlx::Error) -> bool {
-    let code = error.as_database_error().and_then(|error| error.code());
+    let Some(error) = error.as_database_error() else { return false };
+    #[cfg(feature = "mysql")]
+    if let Some(error) = error.try_downcast_ref::<sqlx::mysql::MySqlDatabaseError>()
+        && error.number() == 1020
+    {
+        // With `innodb_snapshot_isolation`, a row has changed since the statement's snapshot.
+        return true;
+    }
     // A serialization failure, or a deadlock.
-    matches!(code.as_deref(), Some("40001" | "40P01"))
+    matches!(error.code().as_deref(), Some("40001" | "40P01"))
 }
 
 /// Whether a statement has waited for a lock as long as it may.

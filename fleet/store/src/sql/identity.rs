@@ -294,7 +294,10 @@ impl Examined {
     async fn next_repair<DB: Engine>(&self, prefix: &str) -> Result<Option<Repair>, Fault> {
         let writable = DB::WRITABLE;
         let update = |change: &str| {
-            format!("UPDATE {prefix}_server SET {change} WHERE token = ? AND {writable}")
+            // With MySQL's `sql_safe_updates`, the condition must include the key.
+            format!(
+                "UPDATE {prefix}_server SET {change} WHERE one = 1 AND token = ? AND {writable}"
+            )
         };
         let new_token = Value::from(crate::random()?);
         let old_token = self.live.number(TOKEN).map_or(Value::Null, Value::Number);

@@ -3,15 +3,36 @@
 use core::time::Duration;
 
 use futures_util::future::BoxFuture;
+use idgen_connect::mysql::session::{self, Purpose};
 use sqlx::{Executor, MySql};
 
-use super::engine::{Backend, Batch, Engine, Row, Value, results};
+use super::engine::{Backend, Batch, Configured, Ending, Engine, Row, Value, results};
 use super::evidence::CANARY_COLUMN;
 use crate::client::Refusal;
 
-/// Reads whether the session commits each write, and whether the server logs statements.
+/// Reads whether the session commits each write, whether the server logs statements, and whether a
+/// bare COMMIT does more than commit.
 const SELECT_MODES: &str = "SELECT CAST(@@autocommit AS SIGNED), \
-    CAST(@@log_bin AND @@binlog_format = 'STATEMENT' AS SIGNED)";
+    CAST(@@log_bin AND @@binlog_format = 'STATEMENT' AS SIGNED), \
+    CAST(CONCAT(@@completion_type) IN ('CHAIN', 'RELEASE') AS SIGNED) LIMIT 1";
+
+/// Builds the statements that end a transaction with these words, and undo `Engine::BEGIN`.
+macro_rules! ending {
+    ($words:literal) => {
+        Ending { commit: ending!("COMMIT", $words), rollback: ending!("ROLLBACK", $words) }
+    };
+    ($verb:literal, $words:literal) => {
+        concat!(
+            $verb,
+            $words,
+            "; SET SESSION wait_timeout = @idgen_idle, innodb_lock_wait_timeout = @idgen_lock"
+        )
+    };
+}
+
+/// For a session whose `completion_type` would begin another transaction, or close the connection.
+/// Other sessions do without these words, because Vitess may lack them.
+const EXPLICIT_ENDING: Ending = ending!(" AND NO CHAIN NO RELEASE");
 
 /// A client that renews a lease updates the block's record, and only reads the namespace's record.
 /// At the default isolation level, that read would take a lock too. A client that acquires a block
@@ -36,6 +57,14 @@ impl Engine for MySql {
     const NOW: &'static str = super::MYSQL_NOW;
     const TEXT: &'static str = "varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
     const LONG_TEXT: &'static str = "varchar(1000) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
+
+    // Only InnoDB has row locks, and only its newer row formats allow keys of this length.
+    const TABLE_OPTIONS: &'static str = " ENGINE = InnoDB ROW_FORMAT = DYNAMIC";
+    const OVERRIDES_TABLE_OPTIONS: Option<&'static str> = Some(
+        "SHOW VARIABLES WHERE variable_name = 'enforce_storage_engine' \
+         AND LENGTH(value) > 0 AND value <> 'InnoDB'",
+    );
+
     const REPORT_CHANGE: &'static str = "";
     const IDLE_LIMIT: Option<Duration> = Some(Duration::from_secs(IDLE_SECONDS));
 
@@ -51,14 +80,11 @@ impl Engine for MySql {
         Some("SELECT '' FROM DUAL WHERE CONCAT(@@read_only) NOT IN ('0', 'OFF')");
 
     // MySQL cannot set time limits for one transaction. So `BEGIN` saves and changes those of the
-    // session, and `COMMIT` and `ROLLBACK` restore them.
+    // session, and `ENDING` restores them.
     const BEGIN: &'static str = "SET @idgen_idle = @@session.wait_timeout, \
         @idgen_lock = @@session.innodb_lock_wait_timeout; \
-        SET SESSION wait_timeout = 10, innodb_lock_wait_timeout = 1; BEGIN";
-    const COMMIT: &'static str =
-        "COMMIT; SET SESSION wait_timeout = @idgen_idle, innodb_lock_wait_timeout = @idgen_lock";
-    const ROLLBACK: &'static str =
-        "ROLLBACK; SET SESSION wait_timeout = @idgen_idle, innodb_lock_wait_timeout = @idgen_lock";
+        SET SESSION wait_timeout = 10, innodb_lock_wait_timeout = 1; START TRANSACTION";
+    const ENDING: Ending = ending!("");
 
     const CONNECTION_LIMIT: &'static str = "SELECT \
         IF(own BETWEEN 1 AND most, 'max_user_connections', 'max_connections'), \
@@ -81,7 +107,7 @@ impl Engine for MySql {
     fn token_table_sql(prefix: &str) -> String {
         format!(
             "CREATE TABLE IF NOT EXISTS {prefix}_server \
-             (one bigint PRIMARY KEY, token bigint NOT NULL, {CANARY_COLUMN}) ENGINE = InnoDB"
+             (one bigint PRIMARY KEY, token bigint NOT NULL, {CANARY_COLUMN})"
         )
     }
 
@@ -108,35 +134,35 @@ impl Engine for MySql {
     }
 
     /// Returns `CONNECTION_ID()` as the tag by which `sweep` finds this connection later.
-    fn configure(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<Option<u64>>> {
+    fn configure(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<Configured>> {
         Box::pin(async {
-            // Without `autocommit`, a write would never become durable. MySQL 8 and later would
-            // show a table's time of change from a cache, and that time is part of the evidence.
-            // Only those versions run the `/*!80003 … */` comment, which turns the cache off.
+            // MySQL 8 and later would show a table's time of change from a cache, and that time is
+            // part of the evidence. Only those versions run the `/*!80003 … */` comment, which turns
+            // the cache off.
             let settings = format!(
-                "SET /*!80003 information_schema_stats_expiry = 0, */ autocommit = 1, \
+                "SET /*!80003 information_schema_stats_expiry = 0, */ \
                  wait_timeout = {IDLE_SECONDS}, lock_wait_timeout = 10, innodb_lock_wait_timeout = 10; \
-                 SET SESSION {READ_COMMITTED}; {SELECT_MODES}, CAST(CONNECTION_ID() AS SIGNED)"
+                 SET SESSION {READ_COMMITTED}"
             );
-            let row = Self::rows(connection, &settings, &[]).await?.pop().unwrap_or_default();
-            let [_autocommit, logs_statements, connection_id] = row.columns();
+            let prepared = session::prepare(connection, Purpose::Store, &settings).await?;
+            crate::request::restart_timeout();
 
-            if is_true(logs_statements) {
+            if prepared.logs_statements {
                 // Such a server refuses writes at `READ COMMITTED`, so go back to the default
                 // level.
                 let usual = "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ";
                 Self::rows(connection, &format!("{usual}; {SET_ORIGIN}"), &[]).await?;
             }
-            Ok(connection_id.unsigned())
+            Ok(Configured { tag: prepared.id, refusal: prepared.refusal })
         })
     }
 
     /// Prepares a connection from the program's pool for one transaction. The session's settings
     /// belong to the program, so this fails if `autocommit` is off instead of turning it on.
-    fn configure_write(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<()>> {
+    fn configure_write(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<Ending>> {
         Box::pin(async {
             let modes = Self::rows(connection, SELECT_MODES, &[]).await?.pop().unwrap_or_default();
-            let [autocommit, logs_statements] = modes.columns();
+            let [autocommit, logs_statements, has_completion] = modes.columns();
             if !is_true(autocommit) {
                 let why = "the pool's connections commit no write; run `SET autocommit = 1` in its \
                     `after_connect`, or connect by an address";
@@ -148,7 +174,9 @@ impl Engine for MySql {
             } else {
                 format!("SET {READ_COMMITTED}")
             };
-            Self::rows(connection, &setting, &[]).await.map(drop)
+            Self::rows(connection, &setting, &[]).await?;
+
+            Ok(if is_true(has_completion) { EXPLICIT_ENDING } else { Self::ENDING })
         })
     }
 
@@ -184,10 +212,12 @@ impl Engine for MySql {
 
     /// MySQL's `UPDATE` has no `RETURNING`. To return the server's time anyway, the statement
     /// passes it to `LAST_INSERT_ID()`, whose value is sent with the statement's result.
-    fn update(prefix: &str, changes: &str, condition: &str) -> String {
+    ///
+    /// The key must be outside of the subquery, or the server reads every record.
+    fn update(prefix: &str, changes: &str, record: &str, guards: &str) -> String {
         format!(
             "UPDATE {prefix}_nodes AS node SET {changes}, written = LAST_INSERT_ID({now}) \
-             WHERE EXISTS (SELECT 1 FROM {prefix}_namespaces AS space WHERE {condition})",
+             WHERE {record} AND EXISTS (SELECT 1 FROM {prefix}_namespaces AS space WHERE {guards})",
             now = Self::NOW
         )
     }

@@ -12,7 +12,7 @@ use idgen_core::clock::{Clock, SystemClock};
 use sqlx::{Connection, Database};
 use tokio::time::timeout;
 
-use super::Engine;
+use super::engine::{Configured, Engine};
 use crate::request::LastConnectError;
 
 /// How long an attempt may take. It outlives a request that times out, so that a slow
@@ -62,8 +62,9 @@ pub(super) fn recording_errors<DB: Engine>(
 /// A connection of our own.
 pub(super) struct Open<DB: Engine> {
     pub(super) connection: DB::Connection,
-    /// See [`Engine::configure`].
+    /// See [`Configured`].
     pub(super) tag: u64,
+    pub(super) refusal: Option<String>,
     /// When it was last used, by the monotonic clock.
     pub(super) used: Duration,
     /// Whether it has shown that no earlier backend of this process is busy.
@@ -80,8 +81,9 @@ pub(super) async fn open<DB: Engine>(
         let login_tag = if must_sweep { Some(random) } else { None };
         let mut connection = connect_with_retries(|| host(login_tag)).await?;
 
-        let tag = DB::configure(&mut connection).await?.unwrap_or(random);
-        Ok(Open { connection, tag, used: SystemClock.monotonic(), has_swept: false })
+        let Configured { tag, refusal } = DB::configure(&mut connection).await?;
+        let tag = tag.unwrap_or(random);
+        Ok(Open { connection, tag, refusal, used: SystemClock.monotonic(), has_swept: false })
     };
     timeout(OPEN_WITHIN, attempt).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
 }

@@ -190,9 +190,10 @@ impl Engine for Postgres {
         values: &'a [Value],
     ) -> BoxFuture<'a, sqlx::Result<Option<i64>>> {
         Box::pin(async move {
-            // `SET LOCAL` needs no `BEGIN` here: the statements of one message form one
-            // transaction.
-            let sql = format!("SET LOCAL lock_timeout = '10s'; {sql}");
+            // These settings need no `BEGIN`: the statements of one message form one transaction.
+            let sql = format!(
+                "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '10s'; {sql}"
+            );
             Ok(Self::rows(connection, &sql, values).await?.first().and_then(|row| row.number(0)))
         })
     }

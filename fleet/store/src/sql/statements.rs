@@ -78,7 +78,7 @@ impl Statements {
             // The SET clause.
             new_stamp.into(),
             new_mark.into(),
-            // The condition, which is `may_update_block` below.
+            // The conditions `unchanged_block` and `may_update_block` below.
             namespace.to_string().into(),
             update.block.first().into(),
             i64::from(update.block.bits()).into(),
@@ -103,9 +103,10 @@ impl Statements {
             "SELECT first_node, bits, stamp, mark, term, written, holder FROM {prefix}_nodes \
              WHERE namespace = ? AND last_node >= ? AND first_node <= ? {ALL_ROWS}"
         );
+        let unchanged_block = "node.namespace = ? AND node.first_node = ? AND node.bits = ? \
+            AND node.stamp = ? AND node.mark = ?";
         let may_update_block = format!(
-            "node.namespace = ? AND node.first_node = ? AND node.bits = ? AND node.stamp = ? \
-             AND node.mark = ? AND space.namespace = node.namespace AND space.incarnation = ? \
+            "space.namespace = node.namespace AND space.incarnation = ? \
              AND space.server = {identity} AND {now} >= ? AND {writable} AND {durable}"
         );
 
@@ -176,7 +177,7 @@ impl Statements {
                  first_node, bits, last_node) \
                  SELECT ?, ?, ?, ?, ?, ?, ?, ?, ? FROM (SELECT 1 AS one) AS one WHERE {writable}"
             ),
-            update: DB::update(prefix, "stamp = ?, mark = ?", &may_update_block),
+            update: DB::update(prefix, "stamp = ?, mark = ?", unchanged_block, &may_update_block),
             sequence: format!("{sequences} LEFT JOIN {prefix}_sequences ON name = ?"),
             sequences: format!(
                 "{sequences} LEFT JOIN (SELECT name, record FROM {prefix}_sequences \

@@ -33,6 +33,8 @@ mod real_postgres;
 #[cfg(unix)]
 mod real_servers;
 mod redirects;
+#[cfg(unix)]
+mod renewals;
 mod rest;
 #[cfg(unix)]
 mod restores;
@@ -42,6 +44,8 @@ mod sentinels;
 #[cfg(unix)]
 mod sequences;
 mod server;
+#[cfg(unix)]
+mod settings;
 mod takeover;
 #[cfg(unix)]
 mod workers;

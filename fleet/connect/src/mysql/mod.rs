@@ -1,5 +1,8 @@
 //! Connects to MariaDB and MySQL.
 
+#[doc(hidden)]
+pub mod session;
+
 use sqlx::mysql::{MySqlConnectOptions, MySqlSslMode};
 use sqlx::{Connection as _, MySqlConnection};
 

@@ -1,10 +1,13 @@
 //! Connects to the database that contains the counter to be stopped. Closing the connection
 //! releases all its locks.
 
+use idgen_connect::mysql::session::{self, Purpose};
 use idgen_connect::postgres::{Connector, set_search_path};
 use idgen_connect::{Address, Kind, explained, mysql};
-use sqlx::{Executor, MySql, MySqlConnection, PgConnection, Postgres};
+use sqlx::{Executor, MySql, MySqlConnection, PgConnection, Postgres, Row as _};
 
+use super::report::Mode;
+use super::role::Role;
 use crate::client::Fault;
 use crate::sql::{Engine, Row, Value};
 
@@ -16,32 +19,40 @@ pub(super) enum Database {
 impl Database {
     /// Connects, and sets a lock timeout of 5 s. While this connection waits for a lock, the
     /// applications that use the counter queue up behind it, so the wait must be short.
-    pub(super) async fn connect(address: &Address) -> Result<Self, Fault> {
+    pub(super) async fn connect(address: &Address, mode: Mode) -> Result<(Self, Role), Fault> {
         let failed = |error| explained(address, error);
         match address.kind() {
             Some(Kind::Postgres) => {
                 let connector = Connector::new(&address.without_schema())?;
-                let mut database = Self::Postgres(connector.connect().await.map_err(failed)?);
+                let mut connection = connector.connect().await.map_err(failed)?;
+                let role = postgres_role(&mut connection).await?;
 
                 // Set everything for one transaction only, so that a pooler passes nothing on.
+                // Without `row_security`, a policy that would hide counters causes an error.
                 let is_local = true;
                 let settings = format!(
                     "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '5s'; \
-                     SET LOCAL synchronous_commit = on; {}",
+                     SET LOCAL idle_in_transaction_session_timeout = '20s'; \
+                     SET LOCAL synchronous_commit = on; SET LOCAL row_security = off; {}",
                     set_search_path(address, is_local)
                 );
-                database.run(&settings).await?;
-                Ok(database)
+                connection.execute(settings.as_str()).await?;
+                Ok((Self::Postgres(connection), role))
             }
             Some(Kind::MySql) => {
                 let options = mysql::options(address)?;
-                let mut database = Self::MySql(mysql::connect(&options).await.map_err(failed)?);
+                let mut connection = mysql::connect(&options).await.map_err(failed)?;
 
-                // The server's default for `sql_select_limit` could silently hide counters.
-                let settings = "SET lock_wait_timeout = 5, autocommit = 1, \
-                    sql_select_limit = 18446744073709551615";
-                database.run(settings).await?;
-                Ok(database)
+                let settings = "SET lock_wait_timeout = 5; \
+                    SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED";
+                let prepared =
+                    session::prepare(&mut connection, Purpose::AppTables, settings).await?;
+                if let (Mode::Stop, Some(why)) = (mode, prepared.refusal) {
+                    return Err(why.into());
+                }
+
+                let role = mysql_role(&mut connection).await?;
+                Ok((Self::MySql(connection), role))
             }
             _ => Err("the address must begin with postgres:// or mysql://".into()),
         }
@@ -78,5 +89,49 @@ impl Database {
             }
         };
         self.text(sql, &[name]).await
+    }
+}
+
+async fn postgres_role(connection: &mut PgConnection) -> sqlx::Result<Role> {
+    if has_rows::<Postgres>(connection, "SELECT '' WHERE pg_is_in_recovery()").await? {
+        return Ok(Role::Replica);
+    }
+
+    let subscriptions = "SELECT '' FROM pg_subscription JOIN pg_database ON pg_database.oid = subdbid \
+        WHERE subenabled AND datname = current_database()";
+    let is_replicating = unless_refused(has_rows::<Postgres>(connection, subscriptions).await)?;
+    Ok(Role::of_database(is_read_only::<Postgres>(connection).await?, is_replicating))
+}
+
+async fn mysql_role(connection: &mut MySqlConnection) -> sqlx::Result<Role> {
+    // Only MariaDB has this counter, and it shows it to every user. MySQL's statement needs the
+    // privilege REPLICATION CLIENT.
+    let running = MySql::rows(connection, "SHOW GLOBAL STATUS LIKE 'Slaves_running'", &[]).await;
+    let is_replicating = match unless_refused(running)?.first() {
+        Some(row) => row.text(1) != Some("0"),
+        None => {
+            let channels = unless_refused(connection.fetch_all("SHOW REPLICA STATUS").await)?;
+            let mut states =
+                channels.iter().map(|row| row.try_get_unchecked("Replica_SQL_Running"));
+            states.any(|state: sqlx::Result<&str>| matches!(state, Ok("Yes")))
+        }
+    };
+    Ok(Role::of_database(is_read_only::<MySql>(connection).await?, is_replicating))
+}
+
+async fn is_read_only<DB: Engine>(connection: &mut DB::Connection) -> sqlx::Result<bool> {
+    let Some(sql) = DB::READ_ONLY else { return Ok(false) };
+    has_rows::<DB>(connection, sql).await
+}
+
+async fn has_rows<DB: Engine>(connection: &mut DB::Connection, sql: &str) -> sqlx::Result<bool> {
+    Ok(!DB::rows(connection, sql, &[]).await?.is_empty())
+}
+
+/// Treats a status that the user may not read as an empty one.
+fn unless_refused<T: Default>(status: sqlx::Result<T>) -> sqlx::Result<T> {
+    match status {
+        Err(sqlx::Error::Database(_)) => Ok(T::default()),
+        status => status,
     }
 }

@@ -25,7 +25,7 @@ pub(super) async fn inspect_or_stop(
         return Err(rule.into());
     }
 
-    let mut database = Database::connect(address).await?;
+    let (mut database, role) = Database::connect(address, mode).await?;
     let moved = format!("{table}{SUFFIX}");
     let (found, was_stopped) = match (database.find(table).await?, database.find(&moved).await?) {
         (Some(found), None) => (found, false),
@@ -39,6 +39,7 @@ pub(super) async fn inspect_or_stop(
     // Read the table before renaming it. The read fails if the table is not one of Leaf's, so an
     // unrelated table is never renamed.
     let mut counters = read(&mut database, &found).await?;
+    role.check(mode, was_stopped)?;
     if mode == Mode::Stop && !was_stopped {
         database.run(&format!("ALTER TABLE {found} RENAME TO {moved}")).await?;
         // Leaf may have reserved more numbers since the first read.
@@ -47,7 +48,7 @@ pub(super) async fn inspect_or_stop(
     }
 
     let effect = format!("the table {table} is renamed to {moved}, so Leaf gets no new ranges");
-    Ok(Report { counters, was_stopped, effect })
+    Ok(Report { counters, was_stopped, effect, warnings: role.warnings() })
 }
 
 /// Reads the counter of each tag. Each counter continues at `max_id + 1`. Leaf itself issues only

@@ -21,14 +21,16 @@ mod database;
 mod leaf;
 mod redis;
 mod report;
+mod role;
 mod sequence;
 
 use core::fmt;
 use core::time::Duration;
 
-use idgen_connect::{Address, kind_of};
+use idgen_connect::{Address, kind_of, read_only_advice};
 use idgen_lease::StoreError;
 
+use crate::client::Fault;
 use crate::runtime;
 use report::Mode;
 pub use report::{Counter, Report};
@@ -97,9 +99,9 @@ impl Source {
     /// begin.
     ///
     /// # Errors
-    /// In the same cases as [`inspect`](Self::inspect). Also if the user has no permission to
-    /// change the source, or if another transaction keeps it locked for 5 s. It is safe to repeat
-    /// the call.
+    /// In the same cases as [`inspect`](Self::inspect). Also if the server is a replica, if the
+    /// user has no permission to change the source, or if another transaction keeps it locked for
+    /// 5 s. It is safe to repeat the call.
     pub fn stop(&self) -> Result<Report, StoreError> {
         self.inspect_or_stop(Mode::Stop, "stop the old counter")
     }
@@ -131,7 +133,14 @@ impl Source {
                 Kind::Leaf => leaf::inspect_or_stop(&old, &name, mode).await,
             }
         });
-        report.map_err(|fault| failed(address.shown(), address.without_password(fault)))
+        report.map_err(|fault| failed(address.shown(), address.without_password(advised(fault))))
+    }
+}
+
+fn advised(fault: Fault) -> Fault {
+    match fault.downcast_ref().and_then(read_only_advice) {
+        Some(advice) => format!("{fault}{advice}").into(),
+        None => fault,
     }
 }
 

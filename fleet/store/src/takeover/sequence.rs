@@ -34,10 +34,11 @@ pub(super) async fn inspect_or_stop(
     headroom: u64,
     mode: Mode,
 ) -> Result<Report, Fault> {
-    let mut database = Database::connect(address).await?;
+    let (mut database, role) = Database::connect(address, mode).await?;
     let quoted =
         database.find(name).await?.ok_or_else(|| format!("there is no sequence {name}"))?;
     let mut settings = read(&mut database, name, &quoted).await?;
+    role.check(mode, settings.maximum_before_stop().is_some())?;
 
     if mode == Mode::Stop {
         let lock = match database {
@@ -70,7 +71,7 @@ pub(super) async fn inspect_or_stop(
 
     let effect =
         format!("the database's sequence {name} ends at {new_maximum}, and nextval fails after it");
-    Ok(Report { counters: vec![counter], was_stopped, effect })
+    Ok(Report { counters: vec![counter], was_stopped, effect, warnings: role.warnings() })
 }
 
 impl Settings {

@@ -5,6 +5,8 @@ use std::sync::mpsc;
 use std::{env, process, thread};
 
 use idgen_range::Stride;
+#[cfg(unix)]
+use idgen_rig::{MySql, Postgres, Redis, wait_until};
 use idgen_store::takeover::{Counter, Source};
 use sqlx::{AnyConnection, Connection, Executor, Row};
 
@@ -134,16 +136,18 @@ fn leaf_gets_no_more_ranges() {
 }
 
 #[test]
+#[cfg(unix)]
 #[ignore = "needs MariaDB: scripts/test stores"]
 fn a_select_limit_hides_no_leaf_tag() {
-    let server = idgen_rig::MySql::mariadb(&[]);
+    let server = MySql::mariadb(&[]);
     let address = server.empty_database("leaf");
-    server.execute(
-        "CREATE TABLE leaf.tags (biz_tag varchar(128), max_id bigint); \
-         INSERT INTO leaf.tags VALUES ('a', 10), ('b', 20); SET GLOBAL sql_select_limit = 1",
-    );
+    server.execute(&format!(
+        "USE leaf; {COUNTERS}; SET GLOBAL sql_select_limit = 1, \
+         GLOBAL sql_mode = 'EMPTY_STRING_IS_NULL,PAD_CHAR_TO_FULL_LENGTH'"
+    ));
 
-    assert_eq!(Source::leaf_table(&address, "tags").stop().unwrap().counters.len(), 2);
+    let counters = Source::leaf_table(&address, "tags").stop().unwrap().counters;
+    assert_eq!(Vec::from_iter(counters.iter().map(|counter| &counter.name)), ["a", "b"]);
 }
 
 #[test]
@@ -160,4 +164,110 @@ fn a_counter_of_redis_fails_instead_of_repeating() {
         let mut connection = connect();
         move || redis::cmd("INCR").arg(key).query(&mut connection).ok()
     });
+}
+
+#[cfg(unix)]
+const COUNTERS: &str = "CREATE TABLE tags (biz_tag char(20), max_id bigint); \
+    INSERT INTO tags VALUES ('a', 10), ('b', 20)";
+
+#[cfg(unix)]
+#[track_caller]
+fn assert_refused_as_replica(source: &Source) {
+    let error = source.stop().unwrap_err().to_string();
+    assert!(error.contains("use the address of the primary"), "{error}");
+
+    let report = source.inspect().unwrap();
+    assert!(!report.was_stopped && report.warnings[0].contains("is a replica"), "{report:?}");
+}
+
+/// `replicate` is the statement that connects to the primary, without its port.
+#[cfg(unix)]
+fn stops_no_counter_on_a_replica(primary: &MySql, replica: &MySql, replicate: &str) {
+    replica.execute(&format!("{replicate} = {}; START REPLICA", primary.port));
+    primary.execute("GRANT ALL ON *.* TO app@localhost");
+    primary
+        .execute(&format!("CREATE DATABASE leaf; USE leaf; {COUNTERS}; CREATE TABLE done (n int)"));
+    wait_until("the replica has the tables", || {
+        let done = "SELECT count(*) FROM information_schema.tables WHERE table_name = 'done'";
+        replica.query(done) == "1"
+    });
+    let [on_primary, on_replica] =
+        [primary, replica].map(|server| Source::leaf_table(&server.address("leaf"), "tags"));
+
+    assert_eq!(on_primary.inspect().unwrap().warnings, [""; 0]);
+    assert!(on_replica.inspect().unwrap().warnings[0].contains("replicates from"));
+    replica.execute("SET GLOBAL read_only = 1");
+    assert_refused_as_replica(&on_replica);
+
+    // An operator may freeze the primary first.
+    primary.execute("SET GLOBAL read_only = 1");
+    assert!(on_primary.stop().unwrap().warnings[0].contains("is read-only"));
+
+    // Once the replica shows the stopped counter, a takeover through it changes nothing.
+    wait_until("the replica has the change", || {
+        on_replica.inspect().is_ok_and(|report| report.was_stopped)
+    });
+    assert!(on_replica.stop().unwrap().was_stopped);
+}
+
+#[test]
+#[cfg(unix)]
+#[ignore = "needs MariaDB: scripts/test stores"]
+fn mariadb_stops_no_counter_on_a_replica() {
+    let primary = MySql::mariadb(&[]);
+    let replica = MySql::mariadb(&["--server-id=2"]);
+    let replicate = "CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_USER = 'root', MASTER_PORT";
+    stops_no_counter_on_a_replica(&primary, &replica, replicate);
+
+    replica.execute("CREATE SEQUENCE leaf.orders");
+    assert_refused_as_replica(&Source::database_sequence(&replica.address("leaf"), "orders", 0));
+}
+
+#[test]
+#[cfg(unix)]
+#[ignore = "needs MySQL: scripts/test mysql"]
+fn oracles_mysql_stops_no_counter_on_a_replica() {
+    let primary = MySql::oracles(&[]);
+    let replica = MySql::oracles(&["--server-id=2"]);
+    let replicate =
+        "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_USER = 'root', SOURCE_PORT";
+    stops_no_counter_on_a_replica(&primary, &replica, replicate);
+}
+
+#[test]
+#[cfg(unix)]
+#[ignore = "needs PostgreSQL: scripts/test stores"]
+fn postgres_stops_no_counter_on_a_standby_and_hides_no_tag() {
+    let primary = Postgres::start();
+    let address = primary.address();
+    let hidden = "CREATE ROLE leaf LOGIN; GRANT CREATE ON SCHEMA public TO leaf; \
+        ALTER TABLE tags OWNER TO leaf, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; \
+        CREATE POLICY only_a ON tags USING (biz_tag = 'a')";
+    session(&address)(&format!("{COUNTERS}; {hidden}")).unwrap();
+
+    let standby = Postgres::standby_of(&address);
+    assert_refused_as_replica(&Source::leaf_table(&standby.address(), "tags"));
+
+    let error = Source::leaf_table(&address.replace("idgen@", "leaf@"), "tags").stop().unwrap_err();
+    assert!(error.to_string().contains("row-level security"), "{error}");
+    let report = Source::leaf_table(&address, "tags").inspect().unwrap();
+    assert!(!report.was_stopped && report.warnings.is_empty(), "{report:?}");
+}
+
+#[test]
+#[cfg(unix)]
+#[ignore = "needs Redis: scripts/test stores"]
+fn redis_stops_no_counter_on_a_writable_replica() {
+    let primary = Redis::start();
+    primary.send("SET orders 2");
+    let replica = primary.lagging_replica();
+    replica.send("CONFIG SET replica-read-only no");
+    replica.send("ACL SETUSER old on >secret ~* +get +set +evalsha +script");
+
+    let address = replica.address().replace("//", "//old:secret@");
+    assert_refused_as_replica(&Source::redis_counter(&address, "orders"));
+    assert_eq!(
+        Source::redis_counter(&primary.address(), "orders").stop().unwrap().warnings,
+        [""; 0]
+    );
 }

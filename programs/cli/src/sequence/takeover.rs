@@ -93,6 +93,7 @@ pub(super) fn run(action: &Action, site: &Site) -> Result<(), Failure> {
     source.warnings().iter().for_each(|warning| note(warning));
 
     let report = source.inspect().map_err(|error| failure(&error))?;
+    report.warnings.iter().for_each(|warning| note(warning));
     report.counters.iter().for_each(|counter| target.note_wider_stride(counter));
     let report = site.checked(target.adjusted(report))?;
     let checked = report.counters.iter().map(|counter| target.check(counter, report.was_stopped));

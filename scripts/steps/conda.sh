@@ -55,7 +55,7 @@ migrations_on_mysql() {
         IDGEN_TEST_MIGRATE_ROWS=200 tests tools/migrate --ignored --test-threads 6 \
             course::mariadb::sequence_to rollback::mariadb::a_rollback_restores_all renamed::mariadb \
             ending::mariadb afterwards::mariadb copied::mariadb_only only_mysql_an_expression \
-            altered::mariadb cascades::mariadb::
+            altered::mariadb cascades::mariadb:: server_defaults::only_mysql
         return
     fi
     new_mysql "logging-$1" IDGEN_TEST_MYSQL_LOGGING

@@ -128,7 +128,7 @@ impl Live {
         let mut connection = self.connection.lock().await;
         let mut session = match connection.session.take() {
             Some(session) => session,
-            None => Session::connect(&self.address).await?.answering_within(ANSWER_WITHIN),
+            None => Session::connect_own(&self.address).await?.answering_within(ANSWER_WITHIN),
         };
 
         let has_reported_recently = connection.reported && self.age() <= STALE_AFTER;

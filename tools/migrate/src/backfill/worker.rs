@@ -128,7 +128,7 @@ async fn connect(pass: &Pass, part: &Part<'_>) -> Result<Session, Error> {
         // A single statement may read the whole table here, so set no fixed timeout.
         Session::connect_for_long(&pass.address).await?
     } else {
-        Session::connect(&pass.address).await?.answering_within(pass.options.answer_within)
+        Session::connect_own(&pass.address).await?.answering_within(pass.options.answer_within)
     };
     session.enable_async_commit().await?;
     Ok(session)

@@ -48,7 +48,7 @@ impl Migration {
     /// # }
     /// ```
     pub async fn start(address: &str, wish: &Wish, options: Options) -> Result<Self, Error> {
-        let mut session = Session::connect(address).await?;
+        let mut session = Session::connect_own(address).await?;
         let plan = survey(&mut session, wish, &*options.clock).await?;
         drop(session);
         Self::begin(address, &plan, options).await

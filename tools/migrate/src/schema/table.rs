@@ -84,9 +84,9 @@ impl Column {
 
     /// Whether an identity, an AUTO_INCREMENT or a sequence fills the column.
     pub(crate) fn is_counted(&self) -> bool {
-        self.default
-            .as_ref()
-            .is_some_and(|default| default == "identity" || default.contains("nextval("))
+        let Some(default) = &self.default else { return false };
+        // With `quote_all_identifiers`, PostgreSQL shows the function's name in quotes.
+        default == "identity" || default.contains("nextval(") || default.contains("\"nextval\"(")
     }
 
     /// The type of the stored values. For a domain, this is the underlying type.

@@ -57,7 +57,7 @@ impl Segments {
     /// # Errors
     /// If there are no settings under this name, or the database cannot be reached.
     pub async fn join(address: &str, name: &str) -> Result<Self, Error> {
-        let mut session = Session::connect(address).await?.answering_within(ANSWER_WITHIN);
+        let mut session = Session::connect_own(address).await?.answering_within(ANSWER_WITHIN);
         let Kept { source, size, .. } = change::load(&mut session, name).await?;
         Ok(Self {
             address: address.into(),
@@ -127,7 +127,7 @@ impl Segments {
     async fn take(&self, connection: &mut Option<Session>) -> Result<Vec<Run>, Error> {
         let mut session = match connection.take() {
             Some(session) => session,
-            None => Session::connect(&self.address).await?.answering_within(ANSWER_WITHIN),
+            None => Session::connect_own(&self.address).await?.answering_within(ANSWER_WITHIN),
         };
 
         // Put the session back only after success. If the call fails or is cancelled, a transaction

@@ -78,7 +78,7 @@ impl Change {
         }
         gate::check_accepted_names(&options)?;
 
-        let mut session = Session::connect(address).await?;
+        let mut session = Session::connect_own(address).await?;
         store::prepare(&mut session).await?;
         let sql = session.sql();
         let table = sql.own_name("segment");
@@ -117,7 +117,7 @@ impl Change {
     /// If there is no switch of this name.
     pub async fn open(address: &str, name: &str, options: Options) -> Result<Self, Error> {
         gate::check_accepted_names(&options)?;
-        let mut session = Session::connect(address).await?;
+        let mut session = Session::connect_own(address).await?;
         let kept = load(&mut session, name).await?;
         Ok(Self { session, name: name.into(), kept, options })
     }

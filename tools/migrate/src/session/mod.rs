@@ -93,6 +93,18 @@ impl Session {
         in_time(Patience::Within(CONNECT_TIMEOUT), Self::open(address)).await
     }
 
+    /// Like `connect`, for a session that runs only this crate's statements. They need the isolation
+    /// level `READ COMMITTED` even outside of a transaction, whereas an app's own statements must
+    /// keep PostgreSQL's default.
+    pub(crate) async fn connect_own(address: &str) -> Result<Self, Error> {
+        let mut session = Self::connect(address).await?;
+        if session.engine() == Engine::Postgres {
+            let set = session.run("SET default_transaction_isolation = 'read committed'");
+            in_time(Patience::Within(CONNECT_TIMEOUT), set).await?;
+        }
+        Ok(session)
+    }
+
     fn new(connection: Box<dyn Driver>) -> Self {
         Self { connection, patience: Patience::Endless, is_mysql: false, begin_reading: None }
     }
@@ -155,7 +167,7 @@ impl Session {
     /// second connection polls the server. The session gives up only if the server is unreachable
     /// or no longer lists the first connection.
     pub(crate) async fn connect_for_long(address: &str) -> Result<Self, Error> {
-        let mut session = Self::connect(address).await?;
+        let mut session = Self::connect_own(address).await?;
         let Some(queries) = &session.connection.facts().connection else { return Ok(session) };
 
         let id = session.number(queries.id, &[]).await?;

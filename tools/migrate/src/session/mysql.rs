@@ -4,9 +4,10 @@ use std::borrow::Cow;
 
 use futures_util::future::BoxFuture;
 use idgen_connect::Address;
+use idgen_connect::mysql::session::{self, Purpose};
 use sqlx::error::DatabaseError;
 use sqlx::mysql::{MySqlConnection, MySqlDatabaseError, MySqlRow};
-use sqlx::{Executor as _, MySql, Row as _};
+use sqlx::{MySql, Row as _};
 
 use super::driver::{Codes, Connection, Facts, driver, take_lock};
 use super::{Engine, Row, Session, Value, connection_error, invalid_address_error};
@@ -55,6 +56,8 @@ fn code(error: &dyn DatabaseError) -> Option<String> {
 struct Connected {
     connection: MySqlConnection,
     is_mysql: bool,
+    /// Why this session must change nothing, if the server has kept a harmful setting.
+    refusal: Option<String>,
 }
 
 /// Connects to the server. A MySQL that is too old is refused before anything is changed.
@@ -63,7 +66,8 @@ pub(super) async fn connect(address: &Address) -> Result<Session, Error> {
     let options = idgen_connect::mysql::options(address).map_err(invalid_address_error)?;
     let mut connection = idgen_connect::mysql::connect(&options).await.map_err(failed())?;
 
-    let version = sqlx::query_scalar("SELECT CAST(VERSION() AS CHAR)");
+    // The LIMIT overrides `sql_select_limit`, which may be 0.
+    let version = sqlx::query_scalar("SELECT CAST(VERSION() AS CHAR) LIMIT 1");
     let version: String = version.fetch_one(&mut connection).await.map_err(failed())?;
     let is_mysql = !is_mariadb(&version);
     if is_mysql && !is_recent_mysql(&version) {
@@ -76,35 +80,36 @@ pub(super) async fn connect(address: &Address) -> Result<Session, Error> {
     // - lift the timeouts for idle and slow sessions, because the operator's lock would be lost if
     //   the server ended the session;
     // - use UTC;
-    // - return every row of a query;
     // - let each statement see what other sessions have committed;
-    // - remove the SQL modes that change the meaning of string literals, or that refuse to alter a
-    //   table with zero dates;
-    // - on MySQL, read current counters from the catalog, and never cut a list of names short.
+    // - refuse a value that does not fit its column;
+    // - on MySQL, read current counters from the catalog.
     let server_specific = if is_mysql {
-        "max_execution_time = 0, transaction_isolation = 'READ-COMMITTED', \
-        information_schema_stats_expiry = 0, group_concat_max_len = 1048576"
+        "max_execution_time = 0, information_schema_stats_expiry = 0"
     } else {
         "idle_transaction_timeout = 0, idle_readonly_transaction_timeout = 0, \
-        idle_write_transaction_timeout = 0, max_statement_time = 0, tx_isolation = 'READ-COMMITTED'"
+        idle_write_transaction_timeout = 0, max_statement_time = 0"
     };
     let settings = format!(
         "SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, time_zone = '+00:00', \
         wait_timeout = 31536000, net_read_timeout = 3600, net_write_timeout = 3600, \
-        sql_select_limit = 18446744073709551615, \
-        {server_specific}, sql_mode = CONCAT(REGEXP_REPLACE(@@sql_mode, \
-        'NO_BACKSLASH_ESCAPES|EMPTY_STRING_IS_NULL|NO_ZERO_DATE|NO_ZERO_IN_DATE|TRADITIONAL', \
-         'STRICT_ALL_TABLES'), ',STRICT_ALL_TABLES')"
+        {server_specific}, sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES'); \
+        SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED"
     );
-    connection.execute(settings.as_str()).await.map_err(failed())?;
+    let prepared = session::prepare(&mut connection, Purpose::AppTables, &settings);
+    let refusal = prepared.await.map_err(failed())?.refusal;
 
-    Ok(Session { is_mysql, ..Session::new(Box::new(Connected { connection, is_mysql })) })
+    Ok(Session { is_mysql, ..Session::new(Box::new(Connected { connection, is_mysql, refusal })) })
 }
 
 /// Tries to take the operator's lock, which is a named lock of the server. Lock names are shared by
 /// all databases on the server and have at most 64 characters. So the lock's name is a hash of the
 /// database's name and the migration's name.
 async fn try_lock(connected: &mut Connected, name: &str) -> Result<Option<String>, Error> {
+    // Only commands that change a migration take the lock.
+    if let Some(why) = &connected.refusal {
+        return Err(Error::Schema(why.clone()));
+    }
+
     // MySQL 9.6 has no `sha1`. On MariaDB we keep using `sha1` for compatibility: earlier releases
     // of idgen must compute the same lock name.
     let lock = match connected.is_mysql {

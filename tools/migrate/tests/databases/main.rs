@@ -75,6 +75,8 @@ mod rowid;
 mod saved;
 mod segments;
 mod server;
+#[cfg(unix)]
+mod server_defaults;
 mod settings;
 mod several;
 mod shop;

@@ -49,7 +49,34 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
             (error 1665): set it to ROW or MIXED";
         plan.findings.push(Finding::stop(RIGHTS, what));
     }
+
+    // The session has turned this setting on, unless the server forbids that.
+    if session.number("SELECT @@explicit_defaults_for_timestamp", &[]).await? == 0 {
+        for table in &plan.tables {
+            plan.findings.extend(timestamp_without_default(session, &table.name).await?);
+        }
+    }
     Ok(())
+}
+
+/// Returns a finding if the table's first timestamp is NOT NULL, and has no default. Without
+/// `explicit_defaults_for_timestamp`, each ALTER TABLE makes such a column follow the clock.
+async fn timestamp_without_default(
+    session: &mut Session,
+    table: &str,
+) -> Result<Option<Finding>, Error> {
+    let query = format!(
+        "SELECT IF(is_nullable = 'NO' AND column_default IS NULL AND extra NOT LIKE '%update%', column_name, NULL) \
+         FROM information_schema.columns WHERE {} AND data_type = 'timestamp' ORDER BY ordinal_position LIMIT 1",
+        describes_table(table)
+    );
+    let Some(column) = session.text(&query, &[]).await? else { return Ok(None) };
+
+    let what = format!(
+        "explicit_defaults_for_timestamp is off, so the migration would add ON UPDATE \
+         CURRENT_TIMESTAMP to {table}.{column}: turn that setting on"
+    );
+    Ok(Some(Finding::stop(RIGHTS, what)))
 }
 
 /// Brings the plan's properties up to date.

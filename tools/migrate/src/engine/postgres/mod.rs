@@ -71,7 +71,7 @@ const SCHEMA: &str = "idgen_migrate";
 static FACTS: Facts = Facts {
     syntax: Syntax { brackets_quote: false, quotes_of_code: &['\''] },
     rehearsing: rehearsing::QUERIES,
-    begin: "BEGIN",
+    begin: "BEGIN ISOLATION LEVEL READ COMMITTED",
     now: "floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint",
     uuid_type: ("uuid", Kind::Uuid),
     integer_type: "bigint",

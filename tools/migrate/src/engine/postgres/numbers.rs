@@ -11,12 +11,13 @@ use crate::session::Session;
 
 /// Finds the sequence that generates a column's values. Unless the column is an identity column,
 /// the query reads the sequence's name from the column's default. A serial column also owns a
-/// sequence, but its default might have been changed to use a different one.
+/// sequence, but its default might have been changed to use a different one. With
+/// `quote_all_identifiers`, the function's name is in quotes.
 const FIND_SEQUENCE: &str = "\
     SELECT CASE WHEN a.attidentity <> '' THEN pg_get_serial_sequence(?::text, ?::text) \
     ELSE (SELECT format('%I.%I', n.nspname, s.relname) FROM pg_class s JOIN pg_namespace n ON n.oid = s.relnamespace \
     WHERE s.oid = to_regclass(replace(substring(pg_get_expr(d.adbin, d.adrelid) \
-    from 'nextval\\(''((?:[^'']|'''')+)'''), '''''', ''''))) END AS sequence_name, a.attidentity::text AS identity_kind, \
+    from 'nextval\"?\\(''((?:[^'']|'''')+)'''), '''''', ''''))) END AS sequence_name, a.attidentity::text AS identity_kind, \
     pg_get_expr(d.adbin, d.adrelid) AS default_sql FROM pg_attribute a \
     LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum \
     WHERE a.attrelid = (?::text)::regclass AND a.attname = ?::text";
@@ -49,6 +50,11 @@ struct UsageRow {
     last_value: i64,
     seqmax: i64,
 }
+
+/// An expression that makes its transaction wait for the disk. With `synchronous_commit = off`, a crash
+/// could otherwise undo a reservation whose numbers an app already uses.
+const DURABLE: &str = "current_setting('synchronous_commit') IN ('on', 'remote_apply') \
+    OR set_config('synchronous_commit', 'on', true) = 'on'";
 
 impl Numbers for Postgres {
     /// Returns the counter's last number, and the greatest one that it can give this column.
@@ -114,7 +120,7 @@ impl Numbers for Postgres {
     /// after a failure is empty.
     fn take(&self, source: &Source, grant: &Grant) -> Result<(String, &'static str), Error> {
         let query = format!(
-            "WITH kept AS ({record} RETURNING name) SELECT nextval({sequence}::regclass) FROM kept, generate_series(1, {size})",
+            "WITH kept AS ({record} RETURNING {DURABLE}) SELECT nextval({sequence}::regclass) FROM kept, generate_series(1, {size})",
             record = grant.record,
             sequence = self.literal(sequence(source)?),
             size = grant.size

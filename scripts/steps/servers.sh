@@ -76,7 +76,8 @@ start_logging_mariadb() {
         "ALL ON *.* TO idgen@'127.0.0.1' WITH GRANT OPTION" --log-bin=log
 }
 
-# new_mariadb NAME VARIABLE GRANT [SETTING...]: starts a MariaDB, and exports its address.
+# new_mariadb NAME VARIABLE GRANT [SETTING...]: starts a MariaDB, and exports its address. It reads no
+# configuration file, unless `mariadb_defaults` has a flag that names one.
 new_mariadb() {
     local name=$1 variable=$2 grant=$3 data=$scratch/$1 port
     shift 3
@@ -97,9 +98,9 @@ new_mariadb() {
     printf '%s\n' "CREATE DATABASE idgen;" "CREATE USER idgen@'127.0.0.1';" \
         "GRANT ALL ON \`idgen%\`.* TO idgen@'127.0.0.1';" "GRANT $grant;" >"$data.sql"
     chmod 644 "$data.sql"
-    start "$name" "${as_server[@]}" mariadbd --no-defaults --datadir="$data" \
+    start "$name" "${as_server[@]}" mariadbd "${mariadb_defaults:---no-defaults}" --datadir="$data" \
         --bind-address=127.0.0.1 --port="$port" --socket="$data/socket" --skip-name-resolve \
-        --tmpdir="$data.tmp" \
+        --tmpdir="$data.tmp" --pid-file="$data/pid" \
         --init-file="$data.sql" --innodb-flush-log-at-trx-commit=0 "$@"
     wait_for "$name" listens "$port"
     export "$variable=mysql://idgen@127.0.0.1:$port/idgen"

@@ -1,5 +1,5 @@
 # The step `stores`: tests leases of node ids on shared stores such as Redis and etcd. Also the
-# steps `checks`, `restores` and `released`. Sourced by scripts/test.
+# steps `checks`, `restores`, `settings` and `released`. Sourced by scripts/test.
 
 step_stores() {
     start_redis
@@ -43,6 +43,7 @@ step_checks() {
     need_debian postgresql '/usr/lib/postgresql/*/bin/initdb'
     need_debian mariadb-server-core mariadb-install-db
     need_debian mariadb-client-core my_print_defaults
+    need_debian mariadb-server /usr/lib/mysql/plugin/auth_ed25519.so
     need_debian galera-4 /usr/lib/galera/libgalera_smm.so
     need_debian etcd-server etcd
     need_debian zookeeper /usr/share/zookeeper/bin/zkServer.sh
@@ -53,7 +54,7 @@ step_checks() {
     build_with_tests
     PATH=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1):$target_dir/debug:$PATH
     for scenario in zookeepers zookeeper etcds etcd redis sentinels cluster cluster_with_tls postgres \
-        mariadb galera files; do
+        redis_commands mariadb mariadb_logins galera files; do
         lending_test checks.py "$scenario"
     done
     run unshare --map-root-user --mount python3 -B testing/fleet/checks.py "$scratch" full_disk
@@ -89,6 +90,23 @@ step_restores() {
     for scenario in subscriber both_sealed replica unfit folder; do
         lending_test moves.py "$scenario"
     done
+}
+
+# step_settings: compares idgen's results under each setting of a SQL server with those under its defaults.
+step_settings() {
+    local mariadb
+    need_debian postgresql '/usr/lib/postgresql/*/bin/initdb'
+    need_debian mariadb-server-core mariadb-install-db
+    need_debian mariadb-client-core my_print_defaults
+    build_with_tests
+    PATH=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1):$target_dir/debug:$PATH
+    PATH=$PATH:$target_dir/debug/examples
+
+    # Both mostly wait, so they run side by side.
+    lending_test settings.py mariadb &
+    mariadb=$!
+    lending_test settings.py postgres
+    wait "$mariadb"
 }
 
 # step_released: runs the command of each release beside the present one, on every kind of store and

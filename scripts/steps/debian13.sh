@@ -1,0 +1,102 @@
+# The step `debian13`: runs our tests in a folder with Debian 13, on that release's servers. Sourced by
+# scripts/test.
+# shellcheck shell=bash disable=SC2154 # scripts/test sets the other variables
+
+step_debian13() {
+    local root=$target_dir/debian-13
+    ((EUID == 0)) || fail "only root can install Debian 13 into a folder"
+    need_debian debootstrap debootstrap
+    need_debian util-linux unshare
+    need_debian mount mount
+    # Debian 13 runs the programs that were built here, so it needs no compiler.
+    build_with_tests
+
+    if [[ ! -e $root/installed ]]; then
+        rm -rf "$root"
+        run debootstrap --variant=minbase trixie "$root"
+        touch "$root/installed"
+    fi
+    # The mounts are in a namespace of their own, and end with this command.
+    run unshare --mount bash -c 'source scripts/test; enter_debian13 "$@"' scripts/steps \
+        "$root" "$common" "$scratch" "$target_dir" "$thorough"
+}
+
+# enter_debian13 ROOT COMMON SCRATCH TARGET THOROUGH: shows our folders at the same paths inside ROOT.
+enter_debian13() {
+    local root=$1 folder
+    for folder in /dev /proc /sys "$PWD" "$4" "$2"; do
+        mkdir -p "$root$folder"
+        mount --rbind "$folder" "$root$folder"
+    done
+    cp /etc/hosts /etc/resolv.conf "$root/etc"
+    exec chroot "$root" env -C "$PWD" PATH=/usr/sbin:/usr/bin \
+        bash -c 'source scripts/test; on_debian13 "$@"' scripts/steps "${@:2}"
+}
+
+# on_debian13 COMMON SCRATCH TARGET THOROUGH: starts the servers as the other steps do, and runs the tests.
+on_debian13() {
+    local scenario
+    common=$1 target_dir=$3 thorough=$4
+    # These would name servers of the system outside.
+    unset "${!IDGEN_TEST_POSTGRES@}" "${!IDGEN_TEST_MYSQL@}" "${!IDGEN_TEST_REDIS@}" IDGEN_TEST_ETCD
+    own_scratch "${2##*/}/inside"
+    at_exit clean_up
+
+    need_debian mariadb-server /etc/mysql/mariadb.conf.d/50-server.cnf
+    need_debian mariadb-client mariadb-dump
+    need_debian python3 python3
+    need_debian openssl openssl
+    need_debian procps ps
+    need_debian pgbouncer /usr/sbin/pgbouncer
+    # shellcheck disable=SC2034 # new_mariadb reads it
+    local mariadb_defaults=--defaults-file=/etc/mysql/my.cnf
+    start_postgres
+    start_mariadb
+    start_redis
+    start_etcd
+    run mariadbd --version
+    run etcd --version
+    run "$scratch/redis-server" --version
+
+    start_together "$IDGEN_TEST_MYSQL?idgen=together"
+    local others=(--skip oracles_mysql --skip kubernetes --skip zookeeper --skip postgres --skip sqlite)
+    tests fleet/store --ignored --test-threads 4 mariadb redis etcd sentinel takeover:: "${others[@]}" \
+        --skip network:: $(form '--skip faults:: --skip fleet:: --skip outages:: --skip connections::' '')
+    migrations_on_debian13
+
+    enter_redis
+    PATH=$target_dir/debug:$PATH
+    for scenario in mariadb mariadb_logins mariadb_certificate etcd redis; do
+        lending_test checks.py "$scenario"
+    done
+    lending_test restores.py mariadb
+}
+
+# The short form runs the tests that guard a promise, and the thorough form all on MariaDB.
+migrations_on_debian13() {
+    local others=(--skip postgres --skip sqlite)
+    if ((thorough)); then
+        start_logging_mariadb
+        migration_tests mariadb "${others[@]}"
+    else
+        IDGEN_TEST_MIGRATE_RELEASES=${releases[-1]} \
+            migration_tests "${migration_promises[@]}" widening:: "${others[@]}" --skip thorough
+    fi
+}
+
+# start_together ADDRESS: five times, 48 processes start at once. Each must get a node id.
+start_together() {
+    local idgen=$target_dir/debug/idgen round worker workers store
+    store=$(run "$idgen" store setup "$1" | grep -oP "IDGEN_STORE='\K[^']*")
+    for round in 1 2 3 4 5; do
+        workers=()
+        for worker in $(seq 48); do
+            "$idgen" generate -n 1000 --store "$store" >"$scratch/together-$round-$worker" &
+            workers+=("$!")
+        done
+        for worker in "${workers[@]}"; do
+            wait "$worker" || fail "in round $round, a process got no node id"
+        done
+    done
+    [[ $(sort -u "$scratch"/together-* | wc -l) == $((5 * 48 * 1000)) ]] || fail "the processes have repeated ids"
+}

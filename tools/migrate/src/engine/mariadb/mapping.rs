@@ -8,7 +8,7 @@
 use super::alter::exclusive_step;
 use super::lookup::{has_table, triggers_of};
 use super::triggers::{self, OUTLIVES_COLUMNS};
-use super::{Dialect, MariaDb, own_name};
+use super::{Dialect, INNODB, MariaDb, own_name};
 use crate::engine::expected::Expected;
 use crate::engine::{Step, Work, mapping};
 use crate::schema::Plan;
@@ -33,7 +33,7 @@ pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
         return Vec::new();
     }
     let copy = format!(
-        "CREATE TABLE IF NOT EXISTS {mapping} (PRIMARY KEY (old_id)) ENGINE = InnoDB {pairs}",
+        "CREATE TABLE IF NOT EXISTS {mapping} (PRIMARY KEY (old_id)) {INNODB} {pairs}",
         mapping = mapping::table(plan),
         pairs = mapping::select(plan)
     );

@@ -43,6 +43,9 @@ use flavor::flavor;
 /// MariaDB's SQL.
 pub(super) struct MariaDb;
 
+/// The options of our own tables, which must not depend on the server's defaults.
+const INNODB: &str = "ENGINE = InnoDB ROW_FORMAT = DYNAMIC";
+
 static FACTS: Facts = Facts {
     syntax: Syntax { brackets_quote: false, quotes_of_code: &['\'', '"'] },
     rehearsing: rehearsing::QUERIES,
@@ -54,7 +57,7 @@ static FACTS: Facts = Facts {
     // With the privileges of its definer, the view would break when that user is dropped.
     replace_view: Some("CREATE OR REPLACE SQL SECURITY INVOKER VIEW"),
     long_text: "LONGTEXT",
-    table_options: " ENGINE = InnoDB CHARACTER SET utf8mb4",
+    table_options: " ENGINE = InnoDB ROW_FORMAT = DYNAMIC CHARACTER SET utf8mb4",
     table_upgrades: Some(
         "SELECT CONCAT('ALTER TABLE ', table_name, ' CONVERT TO CHARACTER SET utf8mb4') \
          FROM information_schema.tables WHERE table_schema = DATABASE() AND table_collation NOT LIKE 'utf8mb4%' \

@@ -4,7 +4,7 @@
 //! outlive an upgrade. Apps match them to handle the errors.
 
 use super::positions::Uuid;
-use super::{Dialect, MariaDb, flavor, own_name};
+use super::{Dialect, INNODB, MariaDb, flavor, own_name};
 use crate::engine::ids::{self, Pieces};
 use crate::engine::numbers::Numbers;
 use crate::schema::{Kind, Plan, Property, suffixed};
@@ -31,7 +31,7 @@ fn first(plan: &Plan) -> i64 {
 pub(super) fn create_sequence(plan: &Plan) -> String {
     if !flavor(plan).has_sequences {
         return format!(
-            "CREATE TABLE IF NOT EXISTS {} (n BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE = InnoDB",
+            "CREATE TABLE IF NOT EXISTS {} (n BIGINT AUTO_INCREMENT PRIMARY KEY) {INNODB}",
             sequence(plan)
         );
     }

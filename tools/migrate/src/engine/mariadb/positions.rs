@@ -9,7 +9,7 @@
 //! ends. Different connections use different rows where possible, so that they rarely wait for each
 //! other.
 
-use super::{MariaDb, own_name};
+use super::{INNODB, MariaDb, own_name};
 use crate::Error;
 use crate::engine::ids::{self, Pieces};
 use crate::schema::{Plan, Property};
@@ -37,7 +37,7 @@ pub(super) fn create(plan: &Plan, lanes: &Lanes) -> [String; 2] {
     let rows: Vec<_> = (0..shard_count(lanes)).map(|shard| format!("({shard}, 0)")).collect();
     [
         format!(
-            "CREATE TABLE IF NOT EXISTS {table} (shard INT PRIMARY KEY, last BIGINT NOT NULL) ENGINE = InnoDB"
+            "CREATE TABLE IF NOT EXISTS {table} (shard INT PRIMARY KEY, last BIGINT NOT NULL) {INNODB}"
         ),
         format!("INSERT IGNORE INTO {table} (shard, last) VALUES {}", rows.join(", ")),
     ]

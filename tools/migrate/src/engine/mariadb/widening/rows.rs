@@ -3,7 +3,7 @@
 //! In this SQL, `c` is the original, and `w` is its wide copy.
 
 use super::super::lookup::triggers_of;
-use super::super::{Dialect, MariaDb, flavor};
+use super::super::{Dialect, INNODB, MariaDb, flavor};
 use super::drift::Drift;
 use super::locks::{RELAX_SESSION, RESTORE_SESSION};
 use super::originals::{self, Originals};
@@ -209,7 +209,7 @@ pub(super) fn repair(plan: &Plan, originals: &Originals, table: usize) -> Step {
     ];
 
     let create = format!(
-        "CREATE TEMPORARY TABLE {keys} (PRIMARY KEY ({list})) SELECT {list} FROM {copy} LIMIT 0"
+        "CREATE TEMPORARY TABLE {keys} (PRIMARY KEY ({list})) {INNODB} SELECT {list} FROM {copy} LIMIT 0"
     );
     let setup = format!("{drop}; {create}; {RELAX_SESSION}");
     let restore = format!("{RESTORE_SESSION}; {drop}");

@@ -58,7 +58,6 @@ on_debian13() {
     run etcd --version
     run "$scratch/redis-server" --version
 
-    start_together "$IDGEN_TEST_MYSQL?idgen=together"
     local others=(--skip oracles_mysql --skip kubernetes --skip zookeeper --skip postgres --skip sqlite)
     tests fleet/store --ignored --test-threads 4 mariadb redis etcd sentinel takeover:: "${others[@]}" \
         --skip network:: $(form '--skip faults:: --skip fleet:: --skip outages:: --skip connections::' '')
@@ -70,6 +69,7 @@ on_debian13() {
         lending_test checks.py "$scenario"
     done
     lending_test restores.py mariadb
+    start_together "$IDGEN_TEST_MYSQL?idgen=together"
 }
 
 # The short form runs the tests that guard a promise, and the thorough form all on MariaDB.
@@ -85,6 +85,7 @@ migrations_on_debian13() {
 }
 
 # start_together ADDRESS: five times, 48 processes start at once. Each must get a node id.
+# They need both cores, so this step is in no queue.
 start_together() {
     local idgen=$target_dir/debug/idgen round worker workers store
     store=$(run "$idgen" store setup "$1" | grep -oP "IDGEN_STORE='\K[^']*")

@@ -46,6 +46,7 @@ on_debian13() {
     need_debian mariadb-client mariadb-dump
     need_debian python3 python3
     need_debian openssl openssl
+    need_debian curl curl
     need_debian procps ps
     need_debian pgbouncer /usr/sbin/pgbouncer
     # shellcheck disable=SC2034 # new_mariadb reads it

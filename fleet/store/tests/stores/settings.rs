@@ -8,12 +8,12 @@ use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
 use std::thread;
 
-use idgen_lease::{Store, Wanted};
+use idgen_lease::{Ask, Store, Wanted};
 use idgen_range::{Options, Sequences};
 use idgen_rig::{MySql, Postgres, wait_until};
 use idgen_store::RemoteStore;
 use sqlx::mysql::MySqlPoolOptions;
-use sqlx::{AnyConnection, Connection as _, Executor as _, MySqlPool};
+use sqlx::{Connection as _, Executor as _, MySqlConnection, MySqlPool};
 use tokio::runtime::Runtime;
 
 use crate::server::sql;
@@ -107,36 +107,44 @@ fn oracles_mysql_commits_whatever_its_defaults_are() {
     commits_under(&MySql::oracles(&[]), &OF_BOTH_SERVERS);
 }
 
-/// Lets a renewal wait for another transaction that changes the same row, and then commits that one.
-/// `waiting` is a query that returns a row once the renewal waits.
-fn renews_after_a_concurrent_write(store: RemoteStore, address: &str, waiting: impl Fn() -> bool) {
-    let mut hold = take(&declared(store), Wanted::This(node(7)));
+/// Renews while another transaction changes the record, and commits that one once the renewal waits.
+fn renews_after_a_concurrent_write(server: &MySql, store: RemoteStore, address: &str) {
+    let store = declared(store);
+    let _earlier = take(&store, Wanted::This(node(3)));
+    let mut hold = take(&store, Wanted::This(node(7)));
 
-    sqlx::any::install_default_drivers();
     let runtime = Runtime::new().unwrap();
-    let mut other = runtime.block_on(AnyConnection::connect(address)).unwrap();
-    runtime.block_on(other.execute("BEGIN; UPDATE idgen_nodes SET written = written + 1")).unwrap();
+    let mut other = runtime.block_on(MySqlConnection::connect(address)).unwrap();
+    let change = "BEGIN; UPDATE idgen_nodes SET written = written + 1 \
+        WHERE namespace = 'snowflake' AND first_node = 7 AND bits = 0";
+    runtime.block_on(other.execute(change)).unwrap();
 
-    let renewal = thread::spawn(move || hold.grant(ask()).map(drop));
-    wait_until("the renewal waits", || waiting() || renewal.is_finished());
+    let renewal = thread::spawn(move || hold.grant(ask()).map(|_| hold));
+    wait_until("the renewal waits", || {
+        let waits = server.query("SHOW STATUS LIKE 'Innodb_row_lock_current_waits'");
+        waits.ends_with('1') || renewal.is_finished()
+    });
     runtime.block_on(other.execute("COMMIT")).unwrap();
-    renewal.join().unwrap().unwrap();
+    let mut hold = renewal.join().unwrap().unwrap();
+
+    // Whether that has caused error 1020 depends on the server's plan, so also raise it once.
+    let trigger = "CREATE TRIGGER once BEFORE UPDATE ON idgen_nodes FOR EACH ROW \
+        IF @has_failed IS NULL THEN SET @has_failed = 1; SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020; END IF";
+    runtime.block_on(other.execute(trigger)).unwrap();
+    hold.grant(Ask { length: 100, ..ask() }).unwrap();
 }
 
 #[test]
 #[ignore = "needs MariaDB: scripts/test stores"]
 fn mariadb_with_snapshot_isolation_fails_no_renewal() {
-    // With a log of statements, the store stays at the level at which snapshots matter most.
-    let server = MySql::mariadb(&["--innodb-snapshot-isolation=ON", "--binlog-format=STATEMENT"]);
-    let waiting =
-        || server.query("SHOW STATUS LIKE 'Innodb_row_lock_current_waits'").ends_with('1');
-
+    let server =
+        MySql::mariadb(&["--innodb-snapshot-isolation=ON", "--log-bin-trust-function-creators"]);
     let own = server.empty_database("own");
-    renews_after_a_concurrent_write(apart(&own), &own, waiting);
+    renews_after_a_concurrent_write(&server, apart(&own), &own);
 
     let pooled = server.empty_database("pooled");
     let app = Pooled::new(&pooled);
-    renews_after_a_concurrent_write(app.store.clone(), &pooled, waiting);
+    renews_after_a_concurrent_write(&server, app.store.clone(), &pooled);
 }
 
 #[test]

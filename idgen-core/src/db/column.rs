@@ -44,6 +44,11 @@ pub enum ColumnError {
         /// The reason why the integer is not a valid id.
         reason: WordError,
     },
+    /// The value is NULL, and was not read as an `Option`.
+    Null {
+        /// The name of the scheme.
+        scheme: Name,
+    },
 }
 
 impl fmt::Display for ColumnError {
@@ -62,12 +67,16 @@ impl fmt::Display for ColumnError {
             ),
             Self::Kind { found, expected, scheme } => write!(
                 f,
-                "the column holds {found}, but a {scheme} id is {expected}; declare the table \
-                 STRICT"
+                "the column holds {found}, but a {scheme} id is {expected}; convert the stored \
+                 values, or read them as another type"
             ),
             Self::Word { word, scheme, reason } => write!(
                 f,
                 "the column holds {word} ({word:#x}), which is not a {scheme} id: {reason}"
+            ),
+            Self::Null { scheme } => write!(
+                f,
+                "the column holds NULL, which is not a {scheme} id; read it as an `Option`"
             ),
         }
     }

@@ -55,6 +55,8 @@ mod postgres {
     use std::io::Write;
 
     use super::{BigInt, FromSql, Id, IdScheme, Output, ToSql, column, deserialize, serialize};
+    use crate::Name;
+    use crate::db::ColumnError;
 
     /// Returns an error if the id is 2^63 or more.
     impl<S: IdScheme<Word = u64>> ToSql<BigInt, Pg> for Id<S> {
@@ -66,6 +68,7 @@ mod postgres {
     /// Returns an error if the value is not a valid id of the scheme.
     impl<S: IdScheme<Word = u64>> FromSql<BigInt, Pg> for Id<S> {
         fn from_sql(value: PgValue<'_>) -> deserialize::Result<Self> {
+            check_type::<S>(&value)?;
             Ok(column::from_signed(FromSql::<BigInt, Pg>::from_sql(value)?)?)
         }
     }
@@ -80,21 +83,40 @@ mod postgres {
     /// Returns an error if the value is not a valid id of the scheme.
     impl<S: IdScheme<Word = u128>> FromSql<Uuid, Pg> for Id<S> {
         fn from_sql(value: PgValue<'_>) -> deserialize::Result<Self> {
+            check_type::<S>(&value)?;
             Ok(column::from_bytes(value.as_bytes())?)
         }
+    }
+
+    /// Refuses the usual types whose values can have the length of an id. diesel trusts the
+    /// program's schema, and would return their raw bytes. Other types pass, because an element of an
+    /// array or a domain may have a type id of its own.
+    fn check_type<S: IdScheme>(value: &PgValue<'_>) -> Result<(), ColumnError> {
+        // The numbers are from `pg_type`, and never change.
+        let found = match value.get_oid().get() {
+            25 | 1042 | 1043 => "text",
+            701 => "a real number",
+            1114 | 1184 => "a timestamp",
+            1700 => "a NUMERIC",
+            _ => return Ok(()),
+        };
+        let expected = if column::is_integer::<S>() { "a BIGINT" } else { "a UUID" };
+        Err(ColumnError::Kind { found, expected, scheme: Name::new(S::NAME) })
     }
 }
 
 #[cfg(feature = "diesel-mysql")]
 mod mysql {
-    use diesel::mysql::{Mysql, MysqlValue};
+    use diesel::mysql::{Mysql, MysqlType, MysqlValue};
     use diesel::serialize::IsNull;
-    use diesel::sql_types::Unsigned;
+    use diesel::sql_types::{Double, Unsigned};
     use std::io::Write;
 
     use super::{
         BigInt, Binary, FromSql, Id, IdScheme, Output, ToSql, column, deserialize, serialize,
     };
+    use crate::Name;
+    use crate::db::ColumnError;
 
     /// Returns an error if the id is 2^63 or more. An `Unsigned<BigInt>` holds such ids.
     impl<S: IdScheme<Word = u64>> ToSql<BigInt, Mysql> for Id<S> {
@@ -106,6 +128,7 @@ mod mysql {
     /// Returns an error if the value is not a valid id of the scheme.
     impl<S: IdScheme<Word = u64>> FromSql<BigInt, Mysql> for Id<S> {
         fn from_sql(value: MysqlValue<'_>) -> deserialize::Result<Self> {
+            check_exact::<S>(&value)?;
             Ok(column::from_signed(FromSql::<BigInt, Mysql>::from_sql(value)?)?)
         }
     }
@@ -120,6 +143,7 @@ mod mysql {
     /// Returns an error if the value is not a valid id of the scheme.
     impl<S: IdScheme<Word = u64>> FromSql<Unsigned<BigInt>, Mysql> for Id<S> {
         fn from_sql(value: MysqlValue<'_>) -> deserialize::Result<Self> {
+            check_exact::<S>(&value)?;
             let number: u64 = FromSql::<Unsigned<BigInt>, Mysql>::from_sql(value)?;
             Ok(column::from_word(number.into())?)
         }
@@ -137,6 +161,32 @@ mod mysql {
         fn from_sql(value: MysqlValue<'_>) -> deserialize::Result<Self> {
             Ok(column::from_bytes(value.as_bytes())?)
         }
+    }
+
+    /// Refuses a number that has a fraction, or that is too large for its floating-point type to be
+    /// exact. diesel would convert it to an integer.
+    fn check_exact<S: IdScheme>(value: &MysqlValue<'_>) -> deserialize::Result<()> {
+        let is_exact = match value.value_type() {
+            MysqlType::Float => is_whole(value, f32::MANTISSA_DIGITS)?,
+            MysqlType::Double => is_whole(value, f64::MANTISSA_DIGITS)?,
+            MysqlType::Numeric => {
+                let mut decimals = value.as_bytes().iter().skip_while(|&&byte| byte != b'.');
+                decimals.all(|byte| matches!(byte, b'.' | b'0'))
+            }
+            _ => true,
+        };
+        if is_exact {
+            return Ok(());
+        }
+
+        let scheme = Name::new(S::NAME);
+        Err(ColumnError::Kind { found: "a real number", expected: "an integer", scheme }.into())
+    }
+
+    /// Returns whether a floating-point value is an integer of at most this many bits.
+    fn is_whole(value: &MysqlValue<'_>, bits: u32) -> deserialize::Result<bool> {
+        let number: f64 = FromSql::<Double, Mysql>::from_sql(value.clone())?;
+        Ok(number.fract() == 0.0 && number < f64::from(bits).exp2())
     }
 }
 

@@ -14,8 +14,8 @@
 //! and bytes are in big-endian order.
 //!
 //! **Invariant:** every id that is read is valid for its scheme. Reading any other value returns a
-//! [`ColumnError`] that shows the value. Writing an id of 2^63 or more as a signed integer returns
-//! an [`IntegerError`](crate::IntegerError).
+//! [`ColumnError`] that shows the value. NULL is an error too, unless you read an `Option`. Writing
+//! an id of 2^63 or more as a signed integer returns an [`IntegerError`](crate::IntegerError).
 
 mod column;
 #[cfg(any(feature = "diesel-postgres", feature = "diesel-mysql", feature = "diesel-sqlite"))]

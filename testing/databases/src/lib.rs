@@ -4,6 +4,8 @@
 //! Each library has one module in `tests/`, which checks each scheme on each database. The
 //! schemes come from the macro `each_scheme!` in `idgen/src/schemes.rs`.
 
+pub mod columns;
+
 use idgen::layout::Parts;
 use idgen::typed::Entity;
 use idgen::{Id, IdScheme, Scheme, UnixTime};

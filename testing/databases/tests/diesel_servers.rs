@@ -9,6 +9,7 @@ use diesel::prelude::*;
 use idgen::each_scheme;
 use idgen::snowflake::{Discord, Snowflake};
 use idgen::uuid::UuidV7;
+use idgen_databases::columns::Engine;
 use idgen_databases::{any, fits_signed};
 
 checks!(postgres_integers: PgConnection, u64, BigInt);
@@ -68,4 +69,38 @@ fn mysql_foreign_values_are_refused() {
     mysql_binary::refuses::<UuidV7>(db, "UUID()", "the column holds 36 bytes");
     let version = "x'00000000000040008000000000000000'";
     mysql_binary::refuses::<UuidV7>(db, version, "field 'ver' holds 4, but must hold 7");
+}
+
+#[test]
+#[ignore = "needs servers: scripts/test databases"]
+fn postgres_the_table_of_column_values() {
+    let db = &mut connect("IDGEN_TEST_POSTGRES");
+    each_scheme!(narrow S => postgres_integers::column_values::<S>(db, Engine::Postgres));
+    each_scheme!(full S => postgres_integers::column_values::<S>(db, Engine::Postgres));
+    each_scheme!(wide S => postgres_uuids::column_values::<S>(db, Engine::Postgres));
+}
+
+#[test]
+#[ignore = "needs servers: scripts/test databases"]
+fn mysql_the_table_of_column_values() {
+    let db = &mut connect("IDGEN_TEST_MYSQL");
+    each_scheme!(narrow S => mysql_integers::column_values::<S>(db, Engine::MySql));
+    each_scheme!(full S => mysql_unsigned::column_values::<S>(db, Engine::MySql));
+    each_scheme!(wide S => mysql_binary::column_values::<S>(db, Engine::MySql));
+}
+
+#[test]
+#[ignore = "needs servers: scripts/test databases"]
+fn mysql_whole_numbers_of_other_types_are_read() {
+    #[derive(QueryableByName)]
+    struct Row {
+        #[diesel(sql_type = diesel::sql_types::BigInt)]
+        id: idgen::Id<Snowflake>,
+    }
+
+    let db: &mut MysqlConnection = &mut connect("IDGEN_TEST_MYSQL");
+    for column in ["DECIMAL(20)", "DECIMAL(22, 2)", "DOUBLE", "FLOAT"] {
+        let select = diesel::sql_query(format!("SELECT CAST(700 AS {column}) AS id"));
+        assert_eq!(select.get_result::<Row>(db).unwrap().id.word(), 700, "{column}");
+    }
 }

@@ -1,8 +1,8 @@
 //! Lets sqlx read and write ids on SQLite, as an INTEGER or a BLOB of 16 bytes.
 //!
 //! **Invariant:** a value is read only if it has the storage class that ids are written with.
-//! Without this check, SQLite would silently convert the value: it reads most strings as the
-//! integer 0, and any string as bytes.
+//! Without this check, SQLite would silently convert the value: it reads NULL and most strings as
+//! the integer 0, and any string as bytes.
 
 use super::SqliteArguments;
 use super::sqlx::encode::IsNull;
@@ -45,6 +45,11 @@ impl<'q, S: IdScheme> Encode<'q, Sqlite> for Id<S> {
 /// Returns an error if the value is not a valid id of the scheme.
 impl<'r, S: IdScheme> Decode<'r, Sqlite> for Id<S> {
     fn decode(value: SqliteValueRef<'r>) -> Result<Self, BoxDynError> {
+        // For NULL, sqlx reports the column's declared type.
+        if value.is_null() {
+            return Err(ColumnError::Null { scheme: Name::new(S::NAME) }.into());
+        }
+
         let found = class(value.type_info().name());
         let expected = if column::is_integer::<S>() { "an integer" } else { "a blob" };
         if found != expected {

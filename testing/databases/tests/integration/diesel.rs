@@ -8,6 +8,7 @@ use diesel::prelude::*;
 use idgen::each_scheme;
 use idgen::snowflake::Snowflake;
 use idgen::uuid::UuidV7;
+use idgen_databases::columns::Engine;
 use idgen_databases::{any, fits_signed};
 
 checks!(sqlite_integers: SqliteConnection, u64, BigInt);
@@ -26,6 +27,14 @@ mod sqlite {
         each_scheme!(narrow S => sqlite_integers::all::<S>(db, "INTEGER", any));
         each_scheme!(full S => sqlite_integers::all::<S>(db, "INTEGER", fits_signed));
         each_scheme!(wide S => sqlite_blobs::all::<S>(db, "BLOB", any));
+    }
+
+    #[test]
+    fn the_table_of_column_values() {
+        let db = &mut connect();
+        each_scheme!(narrow S => sqlite_integers::column_values::<S>(db, Engine::Sqlite));
+        each_scheme!(full S => sqlite_integers::column_values::<S>(db, Engine::Sqlite));
+        each_scheme!(wide S => sqlite_blobs::column_values::<S>(db, Engine::Sqlite));
     }
 
     #[test]

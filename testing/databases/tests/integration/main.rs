@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
 mod binary_formats;
+mod columns;
 mod diesel;
 mod json_schemas;
 mod rusqlite;

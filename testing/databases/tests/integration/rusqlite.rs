@@ -5,8 +5,10 @@ use idgen::snowflake::Snowflake;
 use idgen::typed::TypedId;
 use idgen::uuid::UuidV7;
 use idgen::{Id, IdScheme};
+use idgen_databases::columns::{Engine, Reads, cases};
 use idgen_databases::{Order, edges, fits_signed, shuffled};
 use rusqlite::Connection;
+use rusqlite::types::FromSql;
 
 /// The ids that fit come back equal and in order, plain or typed. The others are refused.
 fn all<S: IdScheme>(column: &str) {
@@ -58,4 +60,26 @@ fn foreign_values_are_refused() {
         "x'00000000000040008000000000000000'",
         "field 'ver' holds 4, but must hold 7",
     );
+}
+
+fn read<T: FromSql>(db: &Connection, query: &str) -> Result<T, String> {
+    db.query_row(query, (), |row| Ok(row.get(0))).unwrap().map_err(|error| error.to_string())
+}
+
+fn column_values<S: IdScheme>(db: &Connection) {
+    for case in cases::<S>(Engine::Sqlite) {
+        db.execute_batch(&case.setup).unwrap();
+        case.check::<S>(Reads {
+            id: read(db, &case.query),
+            typed: read(db, &case.query),
+            optional_id: read(db, &case.query),
+            optional_typed: read(db, &case.query),
+        });
+    }
+}
+
+#[test]
+fn the_table_of_column_values() {
+    let db = &Connection::open_in_memory().unwrap();
+    each_scheme!(S => column_values::<S>(db));
 }

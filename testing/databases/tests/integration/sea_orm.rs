@@ -3,10 +3,14 @@
 use idgen::snowflake::{Discord, Snowflake};
 use idgen::typed::TypedId;
 use idgen::uuid::UuidV7;
-use idgen::{Id, IdScheme};
+use idgen::{Id, IdScheme, each_scheme};
+use idgen_databases::columns::{Engine, Reads, cases};
 use idgen_databases::{Order, address, edges, fits_signed, shuffled};
 use sea_orm::entity::prelude::*;
-use sea_orm::{Database, DbBackend, IntoActiveModel, QueryOrder, Schema, Set, Statement};
+use sea_orm::{
+    ConnectOptions, Database, DbBackend, IntoActiveModel, QueryOrder, Schema, Set, Statement,
+    TryGetable,
+};
 
 /// Defines an entity whose key is an id of the scheme, and its checks.
 macro_rules! entity {
@@ -94,4 +98,42 @@ async fn postgres() {
 async fn mysql() {
     let uuid = "x'00000000000040008000000000000000'";
     all(&address("IDGEN_TEST_MYSQL"), "CAST(-1 AS SIGNED)", uuid).await;
+}
+
+fn read<T: TryGetable>(row: &QueryResult) -> Result<T, String> {
+    row.try_get_by_index(0).map_err(|error| error.to_string())
+}
+
+async fn column_values<S: IdScheme>(db: &DatabaseConnection, engine: Engine) {
+    for case in cases::<S>(engine) {
+        db.execute_unprepared(&case.setup).await.unwrap();
+        let query = Statement::from_string(db.get_database_backend(), &case.query);
+        let row = &db.query_one_raw(query).await.unwrap().unwrap();
+        case.check::<S>(Reads {
+            id: read(row),
+            typed: read(row),
+            optional_id: read(row),
+            optional_typed: read(row),
+        });
+    }
+}
+
+async fn all_column_values(address: &str, engine: Engine) {
+    // A temporary table exists in only one connection.
+    let mut options = ConnectOptions::new(address);
+    options.max_connections(1);
+    let db = &Database::connect(options).await.unwrap();
+    each_scheme!(S => Box::pin(column_values::<S>(db, engine)).await);
+}
+
+#[tokio::test]
+async fn sqlite_the_table_of_column_values() {
+    all_column_values("sqlite::memory:", Engine::Sqlite).await;
+}
+
+#[tokio::test]
+#[ignore = "needs servers: scripts/test databases"]
+async fn servers_the_table_of_column_values() {
+    all_column_values(&address("IDGEN_TEST_POSTGRES"), Engine::Postgres).await;
+    all_column_values(&address("IDGEN_TEST_MYSQL"), Engine::MySql).await;
 }

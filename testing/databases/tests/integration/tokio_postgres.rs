@@ -7,8 +7,10 @@ use idgen::snowflake::Snowflake;
 use idgen::typed::TypedId;
 use idgen::uuid::UuidV7;
 use idgen::{Id, IdScheme};
+use idgen_databases::columns::{Engine, Reads, cases};
 use idgen_databases::{Order, address, edges, fits_signed, shuffled};
-use tokio_postgres::{Client, NoTls};
+use tokio_postgres::types::FromSqlOwned;
+use tokio_postgres::{Client, NoTls, Row};
 
 async fn connect() -> Client {
     let (client, connection) =
@@ -67,4 +69,28 @@ async fn foreign_values_are_refused() {
     refuses::<UuidV7>(db, "'0123456789abcdef'::text", "cannot convert between").await;
     let uuid = "'00000000-0000-4000-8000-000000000000'::uuid";
     refuses::<UuidV7>(db, uuid, "field 'ver' holds 4, but must hold 7").await;
+}
+
+fn read<T: FromSqlOwned>(row: &Row) -> Result<T, String> {
+    row.try_get(0).map_err(|error| error.source().unwrap().to_string())
+}
+
+async fn column_values<S: IdScheme>(db: &Client) {
+    for case in cases::<S>(Engine::Postgres) {
+        db.batch_execute(&case.setup).await.unwrap();
+        let row = &db.query_one(&case.query, &[]).await.unwrap();
+        case.check::<S>(Reads {
+            id: read(row),
+            typed: read(row),
+            optional_id: read(row),
+            optional_typed: read(row),
+        });
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs servers: scripts/test databases"]
+async fn the_table_of_column_values() {
+    let db = &connect().await;
+    each_scheme!(S => column_values::<S>(db).await);
 }

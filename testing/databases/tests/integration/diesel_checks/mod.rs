@@ -7,8 +7,10 @@ macro_rules! checks {
         mod $module {
             use diesel::connection::SimpleConnection;
             use diesel::prelude::*;
+            use diesel::sql_types::*;
             use idgen::typed::TypedId;
             use idgen::{Id, IdScheme};
+            use idgen_databases::columns::{Engine, Reads, cases};
             use idgen_databases::{
                 Order, after_begin, edges, generated, has_ranges, shuffled,
             };
@@ -143,6 +145,40 @@ macro_rules! checks {
                 if has_ranges::<S>() {
                     order::<S>(db, column, generated());
                     ranges::<S>(db);
+                }
+            }
+
+            #[derive(QueryableByName)]
+            struct Required<T> {
+                #[diesel(sql_type = $Sql)]
+                id: T,
+            }
+
+            #[derive(QueryableByName)]
+            struct Optional<T> {
+                #[diesel(sql_type = Nullable<$Sql>)]
+                id: Option<T>,
+            }
+
+            fn read<Row>(db: &mut $Connection, query: &str) -> Result<Row, String>
+            where
+                Row: QueryableByName<<$Connection as Connection>::Backend> + 'static,
+            {
+                diesel::sql_query(query).get_result(db).map_err(|error| format!("{error:?}"))
+            }
+
+            /// Reads each value of the table. It uses `sql_query`, because for a typed query MySQL's
+            /// client library converts a value before diesel sees it.
+            pub fn column_values<S: IdScheme<Word = $Word>>(db: &mut $Connection, engine: Engine) {
+                for case in cases::<S>(engine) {
+                    db.batch_execute(&case.setup).unwrap();
+                    let query = &case.query;
+                    case.check::<S>(Reads {
+                        id: read(db, query).map(|row: Required<_>| row.id),
+                        typed: read(db, query).map(|row: Required<_>| row.id),
+                        optional_id: read(db, query).map(|row: Optional<_>| row.id),
+                        optional_typed: read(db, query).map(|row: Optional<_>| row.id),
+                    });
                 }
             }
 

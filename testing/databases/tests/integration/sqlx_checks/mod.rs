@@ -8,6 +8,7 @@ use idgen::snowflake::{Discord, Snowflake};
 use idgen::typed::TypedId;
 use idgen::uuid::UuidV7;
 use idgen::{Id, IdScheme};
+use idgen_databases::columns::{Engine, Reads, cases};
 use idgen_databases::{
     Order, address, after_begin, any, edges, fits_signed, generated, has_ranges, shuffled,
 };
@@ -142,6 +143,24 @@ macro_rules! checks {
             }
         }
 
+        /// Reads each value of the table, from a prepared statement and from plain text.
+        pub async fn column_values<S: IdScheme>(db: &mut Db, engine: Engine) {
+            for case in cases::<S>(engine) {
+                sqlx::raw_sql(dynamic(&case.setup)).execute(&mut *db).await.unwrap();
+                let prepared = sqlx::query(dynamic(&case.query)).fetch_one(&mut *db).await;
+                let plain = sqlx::raw_sql(dynamic(&case.query)).fetch_one(&mut *db).await;
+
+                for row in [prepared.unwrap(), plain.unwrap()] {
+                    case.check::<S>(Reads {
+                        id: row.try_get(0).map_err(|error| error.to_string()),
+                        typed: row.try_get(0).map_err(|error| error.to_string()),
+                        optional_id: row.try_get(0).map_err(|error| error.to_string()),
+                        optional_typed: row.try_get(0).map_err(|error| error.to_string()),
+                    });
+                }
+            }
+        }
+
         /// Reading a value that is not an id gives an error with the value and the reason.
         pub async fn refuses<S: IdScheme>(db: &mut Db, value: &str, expected: &str) {
             for read in select::<S>(db, &format!("SELECT {value}")).await {
@@ -168,6 +187,13 @@ mod postgres {
 
     async fn connect() -> Db {
         Db::connect(&address("IDGEN_TEST_POSTGRES")).await.unwrap()
+    }
+
+    #[tokio::test]
+    #[ignore = "needs servers: scripts/test databases"]
+    async fn the_table_of_column_values() {
+        let db = &mut connect().await;
+        each_scheme!(S => column_values::<S>(db, Engine::Postgres).await);
     }
 
     #[tokio::test]
@@ -233,6 +259,13 @@ mod mysql {
 
     #[tokio::test]
     #[ignore = "needs servers: scripts/test databases"]
+    async fn the_table_of_column_values() {
+        let db = &mut connect().await;
+        each_scheme!(S => column_values::<S>(db, Engine::MySql).await);
+    }
+
+    #[tokio::test]
+    #[ignore = "needs servers: scripts/test databases"]
     async fn each_scheme_in_its_column() {
         each_scheme!(narrow S => all::<S>(&mut connect().await, "BIGINT", any).await);
         each_scheme!(narrow S => all::<S>(&mut connect().await, "BIGINT UNSIGNED", any).await);
@@ -282,6 +315,31 @@ mod sqlite {
 
     async fn connect() -> Db {
         Db::connect("sqlite::memory:").await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn the_table_of_column_values() {
+        let db = &mut connect().await;
+        each_scheme!(S => column_values::<S>(db, Engine::Sqlite).await);
+    }
+
+    #[tokio::test]
+    async fn errors_give_advice_that_applies() {
+        let db = &mut connect().await;
+        let setup = "CREATE TABLE item (id TEXT) STRICT; INSERT INTO item VALUES ('a')";
+        sqlx::raw_sql(setup).execute(&mut *db).await.unwrap();
+
+        for (query, advice) in [
+            ("SELECT id FROM item", "is a blob; convert the stored values"),
+            (
+                "SELECT max(id) FROM item WHERE 0",
+                "NULL, which is not a uuid-v7 id; read it as an `Option`",
+            ),
+        ] {
+            let read = sqlx::query_scalar::<_, Id<UuidV7>>(query).fetch_one(&mut *db).await;
+            let error = read.unwrap_err().to_string();
+            assert!(error.contains(advice), "{error}");
+        }
     }
 
     #[tokio::test]

@@ -218,6 +218,10 @@ pub trait Generator: Send + Sync {
     /// # Errors
     /// Returns an error if the batch cannot be completed. The ids generated so far are then lost;
     /// use `fill` to keep them.
+    ///
+    /// # Panics
+    /// Like [`Vec::with_capacity`], panics if the vector would exceed `isize::MAX` bytes, and aborts
+    /// the process if there is not enough memory. Limit a `count` that comes from a request.
     #[cfg(feature = "alloc")]
     fn generate_batch(&self, count: usize) -> Result<Vec<Id<Self::Scheme>>, FillError> {
         let mut batch = alloc::vec![Id::from_word_unchecked(Default::default()); count];

@@ -230,8 +230,15 @@ impl IntoIterator for ClockEvents {
     }
 }
 
-/// Receives the events of a disciplined clock. The thread that noticed an event calls the observer,
-/// and holds no lock meanwhile.
+/// Receives the events of a disciplined clock.
+///
+/// The observer runs on whichever thread reads the clock when the event is noticed: a thread of the
+/// program in the middle of generating an id, the ticker thread, or a lease's keeper thread. That
+/// thread may hold a generator's lock.
+///
+/// So an observer **must not generate ids**, not even through a logger that gives each entry an id.
+/// The call could wait forever. It should also return quickly, because id generation may wait for
+/// it. To do more, send the event to a thread of your own.
 pub trait ClockObserver: Send + Sync {
     /// Called for each event of the clock.
     fn happened(&self, event: ClockEvent) {

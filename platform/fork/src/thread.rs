@@ -71,15 +71,34 @@ mod posix {
     use std::ffi::{CString, c_void};
     use std::mem::MaybeUninit;
     use std::panic::{AssertUnwindSafe, catch_unwind};
+    use std::sync::atomic::{AtomicUsize, Ordering};
 
     use super::Job;
 
     /// The default of the standard library. That of musl is too small for the stores' clients.
     const STACK_BYTES: usize = 2 << 20;
 
+    /// The stack size of all our threads, or 0 before the first one. Background threads start further
+    /// threads, and reading the environment there could race with a `setenv` of the program. The value
+    /// guards no other memory, so `Relaxed` is enough.
+    static CHOSEN_STACK_BYTES: AtomicUsize = AtomicUsize::new(0);
+
+    /// Reads `RUST_MIN_STACK` once, as the standard library does.
+    fn stack_bytes() -> usize {
+        let chosen = CHOSEN_STACK_BYTES.load(Ordering::Relaxed);
+        if chosen != 0 {
+            return chosen;
+        }
+
+        let setting = std::env::var("RUST_MIN_STACK").ok().and_then(|bytes| bytes.parse().ok());
+        let bytes = setting.unwrap_or(STACK_BYTES).max(1);
+        CHOSEN_STACK_BYTES.store(bytes, Ordering::Relaxed);
+        bytes
+    }
+
     /// Returns the job if no thread was started.
     pub(super) fn start(name: &str, job: Job) -> Result<(), Job> {
-        let stack = std::env::var("RUST_MIN_STACK").ok().and_then(|bytes| bytes.parse().ok());
+        let stack = stack_bytes();
         let named = Box::into_raw(Box::new((CString::new(name).unwrap_or_default(), job)));
         let (mut thread, mut attributes) = (MaybeUninit::uninit(), MaybeUninit::uninit());
         let attributes = attributes.as_mut_ptr();
@@ -87,7 +106,6 @@ mod posix {
         // the thread if it was started, and otherwise this function.
         unsafe {
             if libc::pthread_attr_init(attributes) == 0 {
-                let stack = stack.unwrap_or(STACK_BYTES);
                 let is_started = libc::pthread_attr_setstacksize(attributes, stack) == 0
                     && libc::pthread_attr_setdetachstate(attributes, libc::PTHREAD_CREATE_DETACHED)
                         == 0

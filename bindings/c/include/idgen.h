@@ -225,7 +225,7 @@ idgen_status idgen_shard_of_key(const idgen_scheme *scheme, const void *key, siz
                                 idgen_error *error);
 
 /* Computes a name-based UUID: version 3 (MD5), 5 (SHA-1) or 8 (SHA-256). `space` is the namespace: "dns", "url",
- * "oid", "x500", or a UUID string. */
+ * "oid", "x500", or a UUID string. `id` may point into `name`. */
 idgen_status idgen_uuid_of_name(uint32_t version, const char *space, const void *name, size_t size, idgen_id *id,
                                 idgen_error *error);
 

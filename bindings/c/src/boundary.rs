@@ -1,15 +1,31 @@
 //! How arguments, results and errors cross between C and Rust.
 
 use std::ffi::{CStr, c_char, c_int};
-use std::mem::MaybeUninit;
+use std::marker::PhantomData;
+use std::ptr::NonNull;
 
 use idgen_binding::{Error, Kind, Language, TextBuf, guard};
 
 /// `idgen_status`.
 pub(crate) type Status = c_int;
 
-/// A pointer to an output. The caller may leave the memory uninitialised.
-pub(crate) type Out<'a, T> = Option<&'a mut MaybeUninit<T>>;
+/// A pointer to an output, or null.
+pub(crate) type Out<'a, T> = Option<Output<'a, T>>;
+
+/// A pointer from the caller to an output, which may be uninitialised. Rust code cannot construct one.
+///
+/// It is no `&mut`, because the caller may pass the same memory as an input.
+#[repr(transparent)]
+pub(crate) struct Output<'a, T>(NonNull<T>, PhantomData<&'a mut T>);
+
+impl<T> Output<'_, T> {
+    /// Writes the output. Do not call this while an input is borrowed.
+    #[inline(always)]
+    pub(crate) fn write(&mut self, value: T) {
+        // SAFETY: the header requires memory for a `T` that stays valid during the call.
+        unsafe { self.0.write(value) }
+    }
+}
 
 /// `IDGEN_MESSAGE_SIZE`.
 const MESSAGE_SIZE: usize = 1024;
@@ -188,7 +204,7 @@ pub(crate) fn free<T>(handle: Option<Box<T>>) {
 #[inline(never)]
 fn report(failure: Error, error: Out<'_, Failure>) -> Status {
     let status = number(failure.code);
-    if let Some(error) = error {
+    if let Some(mut error) = error {
         let text = failure.message_in(Language::C);
         let mut message = Message::new(&text);
         if failure.kind != failure.code {

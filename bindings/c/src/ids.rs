@@ -109,7 +109,7 @@ extern "C" fn idgen_generate_text(
 
 #[unsafe(no_mangle)]
 extern "C" fn idgen_try_generate(ids: Option<&Ids>, id: Out<'_, Id>) -> bool {
-    let (Some(ids), Some(out)) = (ids, id) else { return false };
+    let (Some(ids), Some(mut out)) = (ids, id) else { return false };
     let made = guard::<_, Error>(|| Ok(ids.try_generate()));
     made.ok().flatten().map(|id| out.write(id.into())).is_some()
 }
@@ -231,12 +231,12 @@ fn one<T>(
 ) -> Status {
     status(error, || {
         let ids = checked(ids, is_narrow)?;
-        let out = required(out, "the pointer for the result")?;
+        let mut out = required(out, "the pointer for the result")?;
 
         match ids.try_generate() {
             Some(id) => out.write(convert(ids, id)),
             None => out.write(convert(ids, wait(ids)?)),
-        };
+        }
         Ok(())
     })
 }

@@ -84,6 +84,11 @@ static void names(uint32_t version, const char *space, const char *name, const c
     OK(idgen_format(scheme, id, NULL, text, &error));
     CHECK(strcmp(text, expected) == 0);
     idgen_scheme_free(scheme);
+
+    idgen_id apart;
+    OK(idgen_uuid_of_name(version, space, &id, sizeof id, &apart, &error));
+    OK(idgen_uuid_of_name(version, space, &id, sizeof id, &id, &error));
+    CHECK(id.high == apart.high && id.low == apart.low);
 }
 
 static void invalid(const char *name, const char *text) {

@@ -156,10 +156,8 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
         && !is_confirmed
     {
         let name = name.clone();
-        let old = call
-            .service
-            .ask(&caller, Subject::Operator, move |all| Ok(all.status(&name).ok()))
-            .await?;
+        let old =
+            call.service.ask(&caller, Subject::Operator, move |all| found(all, &name)).await?;
         check_leap(old.as_ref(), next)?;
     }
 
@@ -190,6 +188,15 @@ pub(super) fn write_numbers(run: &Run, separator: u8, out: &mut Vec<u8>) {
     for number in run.numbers() {
         out.extend_from_slice(itoa::Buffer::new().format(number).as_bytes());
         out.push(separator);
+    }
+}
+
+/// Returns the status of a sequence, or `None` if the store has no usable record of it.
+fn found(sequences: &Sequences, name: &str) -> Result<Option<Status>, Error> {
+    match sequences.status(name) {
+        // The record may exist, and have a limit.
+        Err(error @ Error::Unavailable(_)) => Err(error),
+        status => Ok(status.ok()),
     }
 }
 

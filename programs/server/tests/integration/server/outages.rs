@@ -96,3 +96,30 @@ fn resuming_over_http_cannot_undo_a_proven_loss() {
     server.request("POST /v1/resume?nothing_was_lost=true", "", "").assert_refused(409, "stopped");
     server.get("/v1/sequences/a/numbers").assert_refused(409, "stopped");
 }
+
+#[test]
+fn a_leap_is_not_judged_while_the_record_cannot_be_read() {
+    use idgen_range::{FileSequences, Options, Sequences};
+
+    let server = Server::start("");
+    let store = FileSequences::new(server.folder.path().join("state"));
+    let folder = store.folder().to_owned();
+    let sequences = Sequences::new(std::sync::Arc::new(store), Options::new().limit(2_147_483_647));
+    sequences.create("a", 48_213).unwrap();
+    let set = |next: i64| server.request(&format!("PUT /v1/sequences/a?next={next}"), "", "");
+
+    let is_record = |name: &String| name.starts_with("a-") && name.ends_with(".record");
+    let files = fs::read_dir(&folder).unwrap();
+    let mut names = files.map(|file| file.unwrap().file_name().into_string().unwrap());
+    let record = folder.join(names.find(is_record).unwrap());
+    let aside = server.folder.path().join("aside");
+    fs::rename(&record, &aside).unwrap();
+    fs::create_dir(&record).unwrap();
+
+    // A check against the default limit would refuse the second number, and let the first one pass.
+    assert_eq!([set(2_147_480_000).status, set(i64::MAX).status], [503, 503]);
+
+    fs::remove_dir(&record).unwrap();
+    fs::rename(&aside, &record).unwrap();
+    set(2_147_480_000).assert_refused(409, "confirm_leap=true");
+}

@@ -163,6 +163,11 @@ def lockout() -> None:
     assert not locks_out(0o022, "set", "first", "100")
     assert locks_out(0o027, "set", "first", "200")
 
+    # After `mkdir` and `chown USER`, the folder has root's group, and its owner is not a member.
+    os.chown(folder, -1, 0)
+    assert not locks_out(0o022, "set", "first", "300")
+    assert locks_out(0o027, "set", "first", "400")
+
     shutil.rmtree(folder)
     output_of("install", "-d", "-m", "2770", "-g", SERVICE, str(folder))
     assert not locks_out(0o022, "create", "first")

@@ -107,10 +107,15 @@ pub(super) fn unusable_by_others(folder: &Path) -> BTreeSet<PathBuf> {
         return unusable;
     }
 
-    // `needed` is one octal digit of a mode. The folder's users are assumed to be in its group.
+    // The folder's users are assumed to be in its group. But `chown USER` leaves a folder in root's
+    // group, so that group counts only if it may write.
+    let is_group_used = state.gid() != ROOT || state.mode() & GROUP_WRITES != 0;
+
+    // `needed` is one octal digit of a mode.
     let denies = |path: &Path, needed: u32| {
         let Ok(file) = fs::symlink_metadata(path) else { return false };
-        let granted = if file.gid() == state.gid() { file.mode() >> 3 } else { file.mode() };
+        let has_group = is_group_used && file.gid() == state.gid();
+        let granted = if has_group { file.mode() >> 3 } else { file.mode() };
         file.uid() == user && granted & needed != needed
     };
 

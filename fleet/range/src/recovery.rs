@@ -75,7 +75,8 @@ pub struct Answers {
     /// One answer for each sequence that is [in doubt](Recovery::unanswered) or missing.
     pub issued: Vec<Issued>,
     /// How many numbers running processes may hold above the issued ones. The default covers 1,000
-    /// processes with the default [sizes](Options::sizes) of ranges.
+    /// processes with the default [sizes](Options::sizes) of ranges. It applies to every sequence,
+    /// so to lower it for one, use [`Issued::skip`].
     pub skip: Option<u64>,
     /// No process runs that could hold numbers, so that `skip` is 0 by default. The recovery of
     /// `idgen_store` refuses this while a process holds a node id.
@@ -101,13 +102,16 @@ pub struct Issued {
     pub stride: Option<Stride>,
     /// The limit, if the store has lost it.
     pub limit: Option<u64>,
+    /// How many numbers of this sequence running processes may hold. It overrides [`Answers::skip`].
+    /// It can be 0 once every process that uses this sequence has stopped.
+    pub skip: Option<u64>,
 }
 
 impl Issued {
     /// An answer about a sequence whose record the store still has.
     #[must_use]
     pub fn new(name: &str, greatest: u64) -> Self {
-        Self { name: name.into(), greatest, kind: None, stride: None, limit: None }
+        Self { name: name.into(), greatest, kind: None, stride: None, limit: None, skip: None }
     }
 }
 
@@ -154,6 +158,17 @@ impl Recovery {
     pub fn unanswered(&self, answers: &Answers) -> Vec<&Status> {
         // A cycle needs no answer, because it waits until all its numbers are free.
         self.in_doubt(answers).filter(|status| status.kind.as_cycle().is_none()).collect()
+    }
+
+    /// Returns how many numbers a sequence would skip if the answers chose no skip, or `None` if its
+    /// kind never skips. `planned` is its status from [`rehearse`](Self::rehearse).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn default_skip(&self, issued: &Issued, planned: &Status) -> Option<u64> {
+        let index = self.sequences.binary_search_by(|status| status.name.cmp(&issued.name));
+        let old = index.ok().map(|index| &self.sequences[index]);
+        let last_used = last_used(&planned.kind, issued.greatest, old);
+        most_buffered(&planned.kind, last_used / planned.stride.step())
     }
 
     /// Returns what [`run`](Self::run) would, and writes nothing.
@@ -220,7 +235,7 @@ impl Recovery {
         let mut round = 1;
         loop {
             for issued in &all_issued {
-                continue_above(store, issued, skip)?;
+                continue_above(store, issued, issued.skip.or(skip))?;
             }
 
             if answers.nothing_was_lost {
@@ -297,20 +312,23 @@ fn continue_above(
         ledger.set(name, setting, None).map(drop)
     };
 
-    // A stopped record may know of more reserved numbers than the operator has found.
-    let last_reserved = match old {
-        Some(old) if old.is_stale() => old.next.saturating_sub(1),
-        _ => 0,
-    };
-    let last_used = if kind.reuses_numbers() { greatest } else { greatest.max(last_reserved) };
-
-    match continue_after(last_used) {
+    match continue_after(last_used(kind, greatest, old)) {
         // The sequence is running, and is already above that number.
         Err(Error::Backwards { .. }) => Ok(()),
         // The sequence is stopped, and only accepts a number above its stored one.
         Err(Error::TooLow { .. }) => continue_after(ledger.read(name)?.record.next_number()),
         done => done,
     }
+}
+
+/// The greatest number that is known to be issued or reserved.
+fn last_used(kind: &Kind, greatest: u64, old: Option<&Status>) -> u64 {
+    // A stopped record may know of more reserved numbers than the operator has found.
+    let last_reserved = match old {
+        Some(old) if old.is_stale() => old.next.saturating_sub(1),
+        _ => 0,
+    };
+    if kind.reuses_numbers() { greatest } else { greatest.max(last_reserved) }
 }
 
 /// The first number after `last_used` that no process can have in its buffer. `skip` is the
@@ -330,8 +348,9 @@ fn first_safe_number(kind: &Kind, stride: Stride, last_used: u64, skip: Option<u
     }
 }
 
-/// How many numbers the buffers can reach beyond the `count` issued ones. It is `None` for ordered
-/// sequences, which have no buffer, and for cycles, which wait until all buffers have expired.
+/// How many numbers the buffers can reach beyond the `count` issued ones. Callers count from 0, since
+/// the first number may be lost. It is `None` for ordered sequences, which have no buffer, and for
+/// cycles, which wait until all buffers have expired.
 fn most_buffered(kind: &Kind, count: u64) -> Option<u64> {
     let Options { smallest, largest, .. } = Options::new();
     match kind {

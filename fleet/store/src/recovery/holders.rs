@@ -43,8 +43,8 @@ pub(super) fn check_stopped(store: &Source) -> Result<(), Error> {
 
     let why = format!(
         "not all processes are stopped: {holder} holds the node id {node_id} of {namespace}, and \
-         may hold numbers; stop it, or omit --all-stopped; if no running process uses these \
-         sequences, pass --skip 0 instead",
+         may hold numbers; stop it, or omit --all-stopped; for a sequence that no running \
+         process uses, add --skip 0 to its --issued answer instead",
         holder = node.holder.escape_debug(),
         node_id = node.first
     );

@@ -19,6 +19,8 @@ struct Known {
     stride: Option<Stride>,
     #[arg(long)]
     limit: Option<u64>,
+    #[arg(long)]
+    skip: Option<u64>,
     #[command(flatten)]
     kind: KindFlags,
 }
@@ -62,10 +64,11 @@ pub(super) fn issued_of(name: &str, text: &str) -> Result<Issued, Failure> {
         return Ok(Issued::new(name, greatest));
     }
 
-    let Known { greatest, plain, stride, limit, kind } = flags(text)?;
+    let Known { greatest, plain, stride, limit, skip, kind } = flags(text)?;
     let mut issued = Issued::new(name, greatest);
     issued.stride = stride;
     issued.limit = limit;
+    issued.skip = skip;
     issued.kind = kind.kind()?.or(plain.then_some(Kind::Plain));
     Ok(issued)
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use idgen::input::escaped;
+use idgen::lease::shell::quoted;
 use idgen::sequence::{Kind, Loss, MAX_NUMBER, Status, Stride};
 use idgen::store::recovery::{Answers, Issued, Recovery};
 
@@ -43,7 +44,8 @@ pub(super) fn findings(Recovery { lost_terms, found, .. }: &Recovery) -> String 
 
 /// Warns about an answer that may be a typo, and about skipped numbers that an application may not
 /// expect.
-pub(super) fn warn(Issued { name, greatest, .. }: &Issued, found: &[Status], planned: &[Status]) {
+pub(super) fn warn(issued: &Issued, found: &[Status], planned: &[Status]) {
+    let Issued { name, greatest, .. } = issued;
     let Some(new) = find(planned, name) else { return };
 
     // Find the last number that the store shows as reserved. It cannot be compared with the answer
@@ -67,15 +69,51 @@ pub(super) fn warn(Issued { name, greatest, .. }: &Issued, found: &[Status], pla
     }
     if (*greatest..next).contains(&MAX_INT_32) {
         note(&format!(
-            "'{name}' skips past {MAX_INT_32}, the maximum of a 32-bit column; see --skip"
+            "'{name}' skips past {MAX_INT_32}, the maximum of a 32-bit column; to avoid that, {}",
+            without_skip(issued)
         ));
     }
     if new.kind.is_widened_by(next) && next.ilog10() > (*greatest).max(1).ilog10() {
         note(&format!(
             "'{name}' skips to {next}, which has more digits than its format allows for, so its \
-             formatted numbers get longer; see --all-stopped and --skip"
+             formatted numbers get longer; to avoid that, {}",
+            without_skip(issued)
         ));
     }
+}
+
+/// Warns of each sequence for which `--skip` is less than the default.
+pub(super) fn warn_of_lowered_skips(recovery: &Recovery, answers: &Answers, planned: &[Status]) {
+    // With this flag, the default is 0.
+    if answers.all_stopped {
+        return;
+    }
+
+    for issued in &answers.issued {
+        if let Some(skip) = issued.skip.or(answers.skip)
+            && let Some(new) = find(planned, &issued.name)
+            && new.next <= new.limit
+            && let Some(default) = recovery.found.default_skip(issued, new)
+            && skip < default
+        {
+            note(&format!(
+                "--skip lowers the skip of '{}' from {default} to {skip}; its numbers repeat if a \
+                 running process holds more, so first stop every process that uses it",
+                escaped(&issued.name)
+            ));
+        }
+    }
+}
+
+/// Returns the advice for a sequence that cannot afford its skip. It changes no other sequence's.
+pub(super) fn without_skip(Issued { name, greatest, .. }: &Issued) -> String {
+    let name = escaped(name);
+    let answer = format!("{name}={greatest} --skip 0");
+    format!(
+        "stop every process that uses '{name}', and then add --skip 0 to its answer, as in \
+         --issued {}",
+        quoted(&answer)
+    )
 }
 
 /// Looks up a sequence in a list that is sorted by name.
@@ -115,6 +153,7 @@ pub(super) fn warn_of_original(holders: &[String]) {
 pub(super) fn savings(recovery: &Recovery, planned: &[Status], answers: &Answers) -> String {
     let mut stopped = answers.clone();
     stopped.skip = None;
+    stopped.issued.iter_mut().for_each(|issued| issued.skip = None);
     stopped.all_stopped = true;
     let others = recovery.found.rehearse(&stopped).unwrap_or_default();
 

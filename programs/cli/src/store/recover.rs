@@ -9,7 +9,10 @@ use idgen::sequence::{Error, Status};
 use idgen::store::recovery::{Answers, Issued, Recovery, Role};
 
 use super::answers::{issued, issued_in_file, issued_of};
-use super::plan::{findings, note_holders, outcome, savings, warn, warn_of_original};
+use super::plan::{
+    findings, note_holders, outcome, savings, warn, warn_of_lowered_skips, warn_of_original,
+    without_skip,
+};
 use super::{deployed, deployment, print};
 use crate::exit::{Failure, note};
 use crate::sequence::flags::Location;
@@ -44,7 +47,7 @@ const MOST_NAMES: usize = 20;
 pub(super) struct Arguments {
     /// The greatest number that a sequence has issued; for a dated one, the count in the current
     /// period. If the store has lost its record, add --plain or the flags of its kind, and any
-    /// --stride and --limit, within the same value
+    /// --stride and --limit, within the same value. A --skip there applies only to this sequence
     #[arg(long, value_name = "NAME=N")]
     issued: Vec<String>,
     /// Read values for --issued from this file, one per line
@@ -58,7 +61,8 @@ pub(super) struct Arguments {
     /// is refused while a process renews a node id
     #[arg(long)]
     all_stopped: bool,
-    /// How many numbers running processes may hold [default: 8 times the issued ones, plus 2000000]
+    /// How many numbers of each sequence running processes may hold [default: 8 times its greatest
+    /// number, plus 2000000]
     #[arg(long, value_name = "N", conflicts_with = "all_stopped")]
     skip: Option<u64>,
     /// Make ids wait for windows of this length, if the fleet voted for it and the address lacks it
@@ -124,6 +128,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     // Check the plan, and warn about it, before anything is written.
     let planned = rehearse(&site, &recovery, &answers)?;
     answers.issued.iter().for_each(|issued| warn(issued, &recovery.found.sequences, &planned));
+    warn_of_lowered_skips(&recovery, &answers, &planned);
     if answers.all_stopped && !answers.issued.is_empty() {
         note_holders(&site.checked(recovery.holders())?);
     }
@@ -254,11 +259,13 @@ fn rehearse(site: &Site, recovery: &Recovery, answers: &Answers) -> Result<Vec<S
     let Err(error @ Error::Exhausted { name, limit }) = &planned else {
         return site.checked(planned);
     };
-    let is_above_limit = |issued: &Issued| issued.name == *name && issued.greatest > *limit;
-    let mut tip = match answers.all_stopped || answers.issued.iter().any(is_above_limit) {
-        true => String::from("correct the answer"),
-        false => String::from("stop all processes and add --all-stopped, or pass a smaller --skip"),
+    let higher_limit = "add a higher --limit after the sequence's number";
+    let tip = match answers.issued.iter().find(|issued| issued.name == *name) {
+        Some(issued) if issued.greatest <= *limit && !answers.all_stopped => format!(
+            "{higher_limit}; or {}; or stop all processes and add --all-stopped",
+            without_skip(issued)
+        ),
+        _ => format!("correct the answer, or {higher_limit}"),
     };
-    tip += ", or add a higher --limit after the sequence's number";
     Err(Failure::data(error).tip(tip))
 }

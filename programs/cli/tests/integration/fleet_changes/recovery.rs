@@ -6,6 +6,7 @@ use idgen_rig::{Postgres, Redis, wait_until};
 use rustix::process::Signal;
 
 use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed};
+use crate::program::Run;
 
 /// `back_up` returns the function that takes the store back to that moment.
 fn recovers<F: FnOnce()>(arguments: &str, back_up: impl FnOnce() -> F) {
@@ -195,4 +196,45 @@ fn a_recovery_after_a_failover_warns_of_the_end_of_the_backlog() {
     machine.ok(&next);
     redis.send("CONFIG SET repl-backlog-ttl 1");
     wait_until("the warning comes true", || machine.run(&next).is_err());
+}
+
+#[test]
+fn the_tip_for_a_short_sequence_repeats_no_number_of_a_busy_one() {
+    let machine = Machine::new();
+    let store = format!("--store {}", machine.setup(&machine.sqlite("store")));
+    machine.ok(&format!("sequence create invoices --limit 999999 {store}"));
+    machine.ok(&format!("sequence create orders {store}"));
+    fs::copy(machine.path("store"), machine.path("backup")).unwrap();
+
+    // After the backup, a process has reserved a large range, and has issued only its start.
+    machine.ok(&format!("sequence next invoices -n 48 {store}"));
+    let reserved = parsed(&machine.ok(&format!("sequence next orders -n 800000 {store}")));
+    fs::copy(machine.path("backup"), machine.path("store")).unwrap();
+
+    let recover = format!("store recover --yes --none-missing {store} --issued orders=100000");
+    let refusal = machine.run(&format!("{recover} --issued invoices=48")).unwrap_err();
+    assert!(refusal.contains("stop every process that uses 'invoices'"), "{refusal}");
+    let (_, advised) = refusal.split_once("as in --issued ").unwrap();
+    let answer = advised.split(['\'', '"']).nth(1).unwrap().replace(' ', "·");
+
+    let done = machine.command(&format!("{recover} --issued {answer}")).run().exits(0);
+    assert!(done.stderr.contains("'invoices' from 2000384 to 0"), "{done:?}");
+    assert!(!done.stderr.contains("'orders'"), "{done:?}");
+    assert_eq!(machine.ok(&format!("sequence next invoices {store}")), "49\n");
+    assert!(parsed(&machine.ok(&format!("sequence next orders {store}")))[0] > reserved[799_999]);
+}
+
+#[test]
+fn a_skip_warns_of_each_default_that_it_lowers() {
+    let machine = Machine::new();
+    for sequence in ["small", "busy", "own", "strict --ordered"] {
+        machine.ok(&format!("sequence create {sequence}"));
+    }
+
+    let answers = "--issued small=10 --issued busy=1000000 --issued own=10·--skip·5000000";
+    let recover = format!("store recover --yes --skip 3000000 --issued strict=10 {answers}");
+    let done = machine.command(&recover).run().exits(0);
+    assert!(done.stdout.contains("own continues at 5000011"), "{done:?}");
+    assert!(done.stderr.contains("'busy' from 10000000 to 3000000"), "{done:?}");
+    assert_eq!(done.stderr.matches("lowers").count(), 1, "{done:?}");
 }

@@ -76,12 +76,17 @@ fn bars(row: &str, width: fn(char) -> usize) -> impl Iterator<Item = (usize, usi
     })
 }
 
-fn is_bar(character: char) -> bool {
+pub(crate) fn is_bar(character: char) -> bool {
     matches!(character, '|' | '│')
 }
 
 fn ends_with_bar(row: &str) -> bool {
     row.trim_end().ends_with(is_bar)
+}
+
+/// The width of a text in a terminal.
+pub(crate) fn width(text: &str) -> usize {
+    text.chars().map(columns).sum()
 }
 
 /// The width of a character in a terminal. Only the large blocks of wide characters count as wide.

@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 
 use crate::cells::Separator;
 use crate::column::Column;
+use crate::duckdb::is_row_of_types;
 use crate::encoding::{check_is_text, lenient};
 use crate::error::{Error, MAX_LINE_BYTES};
 use crate::header::{Line, is_single, named_column, numbered_column, only_column};
@@ -94,7 +95,7 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
 
     let assignment = assignment_length(text.line_at(0)?.unwrap_or_default());
     text.held.drain(..assignment);
-    let mut head = Head { text, lines: Vec::new(), offset: 0, number: 0, content };
+    let mut head = Head { text, lines: Vec::new(), offset: 0, number: 0, box_top: None, content };
     let Some(first) = head.first(1)?.first() else { return Ok(plain()) };
     let first = first.text.clone();
 
@@ -382,6 +383,8 @@ struct Head<'t, 'a> {
     /// `offset` is the byte offset of the next line to read. `number` counts the lines read so far.
     offset: usize,
     number: u64,
+    /// The number of the last line that was the upper border of a box.
+    box_top: Option<u64>,
     content: Content,
 }
 
@@ -432,7 +435,14 @@ impl Head<'_, '_> {
                 text += &" ".repeat(bytes.len().saturating_sub(text.len()));
             }
 
-            if !is_decoration(&text) && !is_comment(&text) {
+            if text.starts_with('┌') {
+                self.box_top = Some(self.number);
+            }
+            // DuckDB's types mark the line above as a header, just as an underline does.
+            let has_types =
+                self.box_top.is_some_and(|top| top + 2 == self.number) && is_row_of_types(&text);
+
+            if !is_decoration(&text) && !is_comment(&text) && !has_types {
                 self.lines.push(Line {
                     number: self.number,
                     text,
@@ -441,7 +451,7 @@ impl Head<'_, '_> {
                 });
             } else if let Some(above) = self.lines.last_mut()
                 && above.number + 1 == self.number
-                && is_rule(&text)
+                && (has_types || is_rule(&text))
             {
                 above.rule = Some(text);
             }

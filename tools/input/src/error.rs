@@ -128,6 +128,12 @@ pub enum Fault {
     /// The value also occurs in this line, which the reader has skipped as a header or a title.
     #[error("a duplicate of line {0}, unless that line is a header or a title")]
     LikeSkipped(u64),
+    /// A quoted cell is still open when its row exceeds [`MAX_LINE_BYTES`]. The reader continues with
+    /// the next line.
+    #[error(
+        "a quoted cell makes this row longer than the limit of 1 MiB, or its quote is not closed"
+    )]
+    LongCell,
 }
 
 fn no_column(wanted: Option<&str>, found: &[String], has_header: bool) -> String {

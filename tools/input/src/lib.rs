@@ -40,6 +40,7 @@ mod column;
 #[cfg(feature = "compressed")]
 mod compressed;
 mod detect;
+mod duckdb;
 mod encoding;
 mod error;
 mod escape;
@@ -52,6 +53,7 @@ mod link;
 mod log;
 #[doc(hidden)]
 pub mod memory;
+mod multiline;
 mod name;
 mod number;
 mod options;

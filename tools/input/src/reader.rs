@@ -198,7 +198,7 @@ impl<'a> Reader<'a> {
             _ if self.is_skipping => {}
             structure if line.len() > MAX_LINE_BYTES => {
                 if let Structure::Table(table) = structure {
-                    table.end(sink);
+                    table.end_before_long_line(sink);
                 }
                 sink.record(Record::invalid(number, unmarked(line), Fault::LongLine));
             }

@@ -5,12 +5,14 @@ use std::mem;
 
 use memchr::memmem;
 
-use crate::bars::{Borders, INNER_BAR, is_continued};
+use crate::bars::{Borders, INNER_BAR, is_continued, width};
 use crate::cells::{Quotes, Separator, closing_quote};
 use crate::column::Column;
+use crate::duckdb;
 use crate::encoding::lenient;
 use crate::error::{Fault, MAX_LINE_BYTES};
 use crate::header::is_single;
+use crate::multiline::Multiline;
 use crate::options::{Content, Options};
 use crate::record::{MIN_ROW_COLUMNS, Record, Sink, deliver};
 use crate::skip::Skip;
@@ -43,6 +45,14 @@ pub(crate) struct Table {
     may_continue: bool,
     /// Whether horizontal borders separate the rows. SQLite prints them if a cell has a line break.
     has_row_rules: bool,
+    /// The width of the last horizontal border.
+    rule_width: usize,
+    /// The last row of a table with borders, if the caller wants rows. The next line may continue it.
+    held: Option<Multiline>,
+    /// The number of the last header.
+    last_header: u64,
+    /// Whether the table is DuckDB's.
+    has_types: bool,
     pub(crate) warnings: Warnings,
 }
 
@@ -61,8 +71,10 @@ impl Table {
         let has_bars = matches!(column.separator, Separator::Bars { .. });
         let header = if has_bars { column.header.as_ref() } else { None };
         let borders = header.map(|(_, text)| Borders::of(text));
-        let has_row_rules = header.is_some_and(|(at, text)| {
-            ruled.iter().any(|(number, line)| *number > at + 2 && line != text)
+        // A prompt or a footer may follow a table's last border.
+        let has_row_rules = header.zip(borders.as_ref()).is_some_and(|((at, text), borders)| {
+            let mut later = ruled.iter().filter(|(number, line)| *number > at + 2 && line != text);
+            later.any(|(_, line)| borders.is_whole(line))
         });
         Self {
             column,
@@ -75,6 +87,10 @@ impl Table {
             borders,
             may_continue: false,
             has_row_rules,
+            rule_width: 0,
+            held: None,
+            last_header: 0,
+            has_types: false,
             warnings: Warnings::default(),
         }
     }
@@ -105,13 +121,67 @@ impl Table {
             }
         }
 
-        if self.skips(number, line, sink) {
-            self.may_continue &= !is_rule(&text);
+        if self.continues_held_row(&text) {
+            return;
+        }
+        self.release_held_row(sink);
+
+        let is_below_header = self.last_header > 0 && number == self.last_header + 1;
+        if is_below_header && duckdb::is_row_of_types(&text) {
+            self.has_types = true;
+            sink.skipped(number, Skip::Decoration);
+        } else if self.has_types && duckdb::is_footer(&text) {
+            sink.skipped(number, Skip::Decoration);
+        } else if self.skips(number, line, sink) {
+            if is_rule(&text) {
+                self.may_continue = false;
+                self.rule_width = width(&text);
+            }
         } else if self.borders.as_ref().is_some_and(|borders| borders.is_open(&text)) {
             self.open = Some(OpenRow { number, text: line.into(), broken_cells: 1 });
+        } else if let Some(borders) = &self.borders
+            && self.has_rows
+        {
+            self.held = Some(Multiline::new(number, line, &borders.masked(&text), self.rule_width));
         } else {
             self.bordered_row(number, line, sink);
         }
+    }
+
+    /// Appends the line to the held row if it continues that row. Returns whether it does.
+    fn continues_held_row(&mut self, line: &str) -> bool {
+        let (Some(held), Some(borders)) = (&mut self.held, &self.borders) else { return false };
+        let masked = borders.masked(line);
+
+        // SQLite has no mark. A line with a value is a row, so that a stray border cannot hide one.
+        let is_between_rules = self.has_row_rules
+            && borders.is_whole(line)
+            && self.column.cell(&masked).is_some_and(|cell| cell.is_empty());
+        let is_announced = held.announces(&masked) && width(line) <= self.rule_width;
+        let is_border = is_rule(line) && !line.starts_with([' ', '|', '│']);
+
+        let continues =
+            (is_between_rules || is_announced) && !is_border && held.bytes() <= MAX_LINE_BYTES;
+        if continues {
+            held.push(&masked);
+        }
+        continues
+    }
+
+    /// Reads the held row, now that it is complete.
+    fn release_held_row(&mut self, sink: &mut dyn Sink) {
+        let Some(held) = self.held.take() else { return };
+        let Multiline { number, further_lines, .. } = held;
+
+        if further_lines == 0 {
+            self.bordered_row(number, &held.first, sink);
+        } else {
+            self.row(number, number, held.into_row().as_bytes(), sink);
+            (1..=further_lines).for_each(|offset| sink.skipped(number + offset, Skip::Continued));
+        }
+
+        // psql's marks are used up, so a further line without a value is an error.
+        self.may_continue = self.has_row_rules;
     }
 
     fn bordered_row(&mut self, number: u64, row: &[u8], sink: &mut dyn Sink) {
@@ -147,13 +217,15 @@ impl Table {
                     return (open.number..number)
                         .for_each(|at| sink.skipped(at + 1, Skip::Continued));
                 }
-                Quotes::Stray => return self.read_separately(&open, sink),
+                Quotes::Stray => return self.read_separately(&open, None, sink),
                 Quotes::Open => open.broken_cells += 1,
             }
         }
 
-        if open.text.len() > MAX_LINE_BYTES || open.broken_cells > MAX_BROKEN_CELLS {
-            self.read_separately(&open, sink);
+        if open.text.len() > MAX_LINE_BYTES {
+            self.read_separately(&open, Some(Fault::LongCell), sink);
+        } else if open.broken_cells > MAX_BROKEN_CELLS {
+            self.read_separately(&open, None, sink);
         } else {
             self.open = Some(open);
         }
@@ -161,17 +233,29 @@ impl Table {
 
     /// Ends a row that is still open.
     pub(crate) fn end(&mut self, sink: &mut dyn Sink) {
+        self.release_held_row(sink);
         while let Some(open) = self.open.take() {
             match self.borders {
                 Some(_) => self.bordered_row(open.number, &open.text, sink),
-                None => self.read_separately(&open, sink),
+                None => self.read_separately(&open, None, sink),
             }
         }
     }
 
+    /// Like [`end`](Self::end), if the next line is too long to read. It may belong to the open row.
+    pub(crate) fn end_before_long_line(&mut self, sink: &mut dyn Sink) {
+        if self.borders.is_none()
+            && let Some(open) = self.open.take()
+        {
+            self.read_separately(&open, Some(Fault::LongCell), sink);
+        }
+        self.end(sink);
+    }
+
     /// Recovers from a stray quote that made several lines look like one row. Reports the first
-    /// line as invalid, and reads the others as separate rows.
-    fn read_separately(&mut self, open: &OpenRow, sink: &mut dyn Sink) {
+    /// line as invalid, and reads the others as separate rows. `fault` replaces the usual fault of
+    /// the first line.
+    fn read_separately(&mut self, open: &OpenRow, mut fault: Option<Fault>, sink: &mut dyn Sink) {
         let last = open.number + memchr::memchr_iter(b'\n', &open.text).count() as u64;
         for (line, number) in open.text.split(|&byte| byte == b'\n').zip(open.number..) {
             // Only the last line may open a cell again, which bounds the work.
@@ -182,7 +266,8 @@ impl Table {
                     && self.row(number, number, line, sink) == Quotes::Open)
             {
                 self.pass_on(line, sink);
-                sink.record(Record::invalid(number, line, Fault::OpenQuote(last)));
+                let fault = fault.take().unwrap_or(Fault::OpenQuote(last));
+                sink.record(Record::invalid(number, line, fault));
             }
         }
     }
@@ -218,6 +303,9 @@ impl Table {
             self.guessed.extend(cell.map(|cell| (number, cell)));
         }
 
+        if skip == Skip::Header {
+            self.last_header = number;
+        }
         self.has_ended = skip != Skip::Header && (self.has_ended || is_row_count(&text));
         let is_delimited = matches!(self.column.separator, Separator::Byte(_));
         match skip {

@@ -1,5 +1,6 @@
 //! Splits SQL into tokens, one byte at a time.
 
+use super::backslash::Backslash;
 use crate::encoding::lenient;
 use crate::error::{MAX_ID_BYTES, MAX_LINE_BYTES};
 
@@ -18,12 +19,23 @@ pub(super) enum Token {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Dialect {
     /// A backslash is an escape, except in `\'` before `,` or `)`, where the quote ends the string.
+    /// See also [`Lexer::has_foreign_names`].
     #[default]
     Unknown,
     /// A backslash is always an escape.
     MySql,
     /// A backslash is an ordinary character, as in PostgreSQL and SQLite.
     Standard,
+}
+
+/// What a backslash means in a string.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Escapes {
+    #[default]
+    Off,
+    On,
+    /// The dialect is unknown.
+    Guessed,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -57,8 +69,13 @@ pub(super) struct Lexer {
     /// The content of the last token, without quotes and escapes. It is cut after
     /// `MAX_LINE_BYTES + 1` bytes.
     pub(super) text: Vec<u8>,
-    /// Whether a backslash is an escape in the current string.
-    has_escapes: bool,
+    /// Whether a table's name was quoted as MySQL's tools never do. In an unknown dialect, backslashes
+    /// are then kept, except in `\'`. Each string still ends where it would without this evidence.
+    pub(super) has_foreign_names: bool,
+    /// What a backslash means in the current string.
+    escapes: Escapes,
+    /// What happened to a backslash in the last token, if that was a guess.
+    pub(super) backslash: Option<Backslash>,
     /// The delimiter of the current dollar-quoted string, such as `$body$`.
     tag: Vec<u8>,
     /// The database of the last `USE` or `\connect`; empty before the first.
@@ -83,7 +100,7 @@ impl Lexer {
             (State::Between, _) => return (self.begin(byte, is_word), true),
             // The prefix of a string literal: PostgreSQL's `E'…'`, or `N'…'`.
             (State::Word, b'\'') if self.is("e") || self.is("n") => {
-                self.has_escapes = self.is("e") || self.dialect != Dialect::Standard;
+                self.escapes = if self.is("e") { Escapes::On } else { self.escapes_of_dialect() };
                 self.text.clear();
                 State::Quoted(byte)
             }
@@ -105,12 +122,14 @@ impl Lexer {
                 self.keep(byte, State::BlockComment { is_after_star: byte == b'*' })
             }
             (State::Quoted(quote), _) if byte == quote => State::AfterQuote(quote),
-            (State::Quoted(quote), b'\\') if self.has_escapes => State::AfterBackslash(quote),
+            (State::Quoted(quote), b'\\') if self.escapes != Escapes::Off => {
+                State::AfterBackslash(quote)
+            }
             (State::Quoted(_), _) => self.keep(byte, self.state),
             (State::AfterBackslash(b'\''), b'\'') if self.dialect == Dialect::Unknown => {
                 State::AfterAmbiguousQuote
             }
-            (State::AfterBackslash(quote), _) => self.keep(unescaped(byte), State::Quoted(quote)),
+            (State::AfterBackslash(quote), _) => self.keep_escaped(byte, State::Quoted(quote)),
             (State::AfterQuote(quote), _) if byte == quote => self.keep(byte, State::Quoted(quote)),
             (State::AfterQuote(b'\''), _) => return self.end(Token::Text, false),
             (State::AfterQuote(_), _) => return self.end(Token::Name, false),
@@ -119,6 +138,9 @@ impl Lexer {
                 return self.end(Token::Text, false);
             }
             (State::AfterAmbiguousQuote, _) => {
+                if self.escapes == Escapes::Guessed {
+                    self.backslash = Some(Backslash::Decoded);
+                }
                 self.state = self.keep(b'\'', State::Quoted(b'\''));
                 return (None, false);
             }
@@ -145,6 +167,7 @@ impl Lexer {
 
     fn begin(&mut self, byte: u8, is_word: bool) -> Option<Token> {
         self.text.clear();
+        self.backslash = None;
         self.state = match byte {
             _ if is_word => self.keep(byte, State::Word),
             _ if byte.is_ascii_whitespace() || byte == 0x1A => State::Between,
@@ -156,7 +179,7 @@ impl Lexer {
                 if byte == b'`' {
                     self.learn(Dialect::MySql);
                 }
-                self.has_escapes = byte != b'`' && self.dialect != Dialect::Standard;
+                self.escapes = if byte == b'`' { Escapes::Off } else { self.escapes_of_dialect() };
                 State::Quoted(byte)
             }
             b'$' if self.dialect != Dialect::MySql => {
@@ -166,6 +189,14 @@ impl Lexer {
             _ => return Some(Token::Symbol(byte)),
         };
         None
+    }
+
+    fn escapes_of_dialect(&self) -> Escapes {
+        match self.dialect {
+            Dialect::Unknown => Escapes::Guessed,
+            Dialect::MySql => Escapes::On,
+            Dialect::Standard => Escapes::Off,
+        }
     }
 
     /// Sets the dialect, unless it is already known.
@@ -198,6 +229,22 @@ impl Lexer {
             self.text.push(byte);
         }
         next
+    }
+
+    /// Appends what a backslash and this byte stand for. Returns `next`.
+    fn keep_escaped(&mut self, byte: u8, next: State) -> State {
+        if self.escapes != Escapes::Guessed {
+            return self.keep(unescaped(byte), next);
+        }
+
+        if self.has_foreign_names {
+            self.backslash = Some(Backslash::Kept);
+            self.keep(b'\\', next);
+            self.keep(byte, next)
+        } else {
+            self.backslash = Some(Backslash::Decoded);
+            self.keep(unescaped(byte), next)
+        }
     }
 
     /// Ends the token. `is_used` is false if the current byte is not part of it.

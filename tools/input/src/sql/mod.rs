@@ -3,6 +3,7 @@
 //! The values come from `INSERT … VALUES` and from `COPY … FROM stdin`. `CREATE TABLE` gives the
 //! names of the columns if an `INSERT` has none. All other statements are skipped.
 
+mod backslash;
 mod definition;
 mod lexer;
 mod row;

@@ -4,9 +4,11 @@
 //! PostgreSQL's `COPY`. Only the selected cell is kept. All cells are hashed, so that the caller
 //! can check whether two rows with the same id are equal.
 
+use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hasher};
 
-use super::lexer::{Token, unescaped};
+use super::backslash::Backslash;
+use super::lexer::{Lexer, Token, unescaped};
 use crate::error::{Fault, MAX_LINE_BYTES};
 use crate::options::Content;
 use crate::record::{MIN_ROW_COLUMNS, Record, Sink, deliver};
@@ -42,6 +44,8 @@ pub(super) struct Row {
     is_escaped: bool,
     /// The warnings about all rows so far.
     pub(super) warnings: Warnings,
+    /// For each guess about a backslash, the first line in which it has changed the selected cell.
+    pub(super) backslashes: BTreeMap<Backslash, u64>,
 }
 
 impl Row {
@@ -62,12 +66,20 @@ impl Row {
         self.hash.write_u8(0xFF);
     }
 
-    /// Adds a token of `INSERT` to the current cell.
-    pub(super) fn token(&mut self, token: Token, text: &[u8]) {
+    /// Adds the lexer's last token of `INSERT` to the current cell.
+    pub(super) fn token(&mut self, token: Token, lexer: &Lexer) {
         let Some(place) = self.place else { return };
+        let text = &*lexer.text;
         self.hash.write(text);
         if place.index != self.index || self.cell.len() > MAX_LINE_BYTES {
             return;
+        }
+
+        // Only MySQL has `_binary`.
+        if let Some(backslash) = lexer.backslash
+            && self.cell != b"_binary"
+        {
+            self.backslashes.entry(backslash).or_insert(self.number);
         }
 
         // A further token after a string makes the cell an expression, such as `'…'::uuid`. Restore

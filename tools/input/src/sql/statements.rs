@@ -154,7 +154,9 @@ impl Dump {
     }
 
     pub(crate) fn note(&self) -> Option<String> {
-        self.selection.note()
+        let backslashes = self.row.backslashes.iter().map(|(kind, &line)| kind.warning(line));
+        let notes: Vec<_> = self.selection.note().into_iter().chain(backslashes).collect();
+        (!notes.is_empty()).then(|| notes.join("; also, "))
     }
 
     pub(crate) fn warnings(&self) -> &Warnings {
@@ -280,8 +282,17 @@ impl Dump {
         token: Token,
         sink: &mut dyn Sink,
     ) -> Result<State, Error> {
-        let is = |keyword: &str| token == Token::Word && self.lexer.is(keyword);
         let expects_name = self.table.is_empty() || self.table.ends_with('.');
+
+        // Backticks also give a `Name`, but they have settled the dialect.
+        self.lexer.has_foreign_names |= match token {
+            Token::Symbol(b'[') => expects_name,
+            Token::Symbol(b'.') => self.last_token == Some(Token::Name),
+            Token::Name => self.table.ends_with('.'),
+            _ => false,
+        };
+
+        let is = |keyword: &str| token == Token::Word && self.lexer.is(keyword);
         match token {
             _ if self.table.is_empty() && BEFORE_NAME.into_iter().any(is) => {}
             _ if self.table.len() > 4 * MAX_ID_BYTES => return Ok(State::Skipped),
@@ -370,7 +381,7 @@ impl Dump {
             Token::Symbol(b')' | b']') if self.depth > 1 => self.depth -= 1,
             _ => {}
         }
-        self.row.token(token, &self.lexer.text);
+        self.row.token(token, &self.lexer);
         State::Row
     }
 

@@ -53,6 +53,14 @@ impl Format {
             .is_some_and(|scheme| scheme.text == Form::Uuid && scheme.layout.width() == 128)
     }
 
+    /// If the format's first ids came from a counter, returns the least id that did not, and a note
+    /// that says so.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn counted_ids(&self) -> Option<(u128, &'static str)> {
+        self.habits.counted_below
+    }
+
     /// Returns -log2 of the probability of this spelling, or `None` if the format never uses it.
     pub(crate) fn spelling_cost(&self, spelling: Spelling) -> Option<f64> {
         if let Some(&(_, cost)) = self.spellings.iter().find(|(usual, _)| *usual == spelling) {

@@ -53,7 +53,7 @@ pub use format::Format;
 pub use guesser::{Guesser, put_layout_first};
 pub use known::{find, formats, own_name};
 pub use presets::PRESETS;
-pub use reading::{Reading, read};
+pub use reading::{Reading, doubt_about_form, read};
 pub use spelling::{Spelling, Text};
 pub use uuid::{Swap, uuid_kind};
 pub use verdict::{Certainty, Verdict};

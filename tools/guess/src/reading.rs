@@ -98,8 +98,39 @@ pub fn read<'f>(format: &'f Format, text: Text<'_>, now: UnixTime) -> Option<Rea
         best.note =
             Some(format!("read as {form}; if it is decimal with leading zeros, specify the form"));
     }
+    if best.note.is_none()
+        && text.form.is_none()
+        && let (Some(scheme), Spelling::Form(form)) = (&format.scheme, best.spelling)
+    {
+        best.note = doubt_about_form(scheme, text.id, form);
+    }
     best.note_far_future(now);
     Some(best)
+}
+
+/// Returns a warning if a text is valid in this guessed form, but probably is no id of the scheme.
+///
+/// A scheme such as ULID has no constant bits, so a row number is a valid id in decimal, and an id that
+/// has lost four characters is one in base 62.
+#[doc(hidden)]
+#[must_use]
+pub fn doubt_about_form(scheme: &Scheme, text: &str, form: Form) -> Option<String> {
+    if form == scheme.text || scheme.layout.width() != 128 {
+        return None;
+    }
+
+    // Only one word in 300 million is this short, and one in 50,000 has only one letter case.
+    let has_both_cases = text.contains(char::is_uppercase) && text.contains(char::is_lowercase);
+    let suspicion = match form {
+        Form::Decimal if text.len() <= 30 => "a plain number",
+        Form::Base58 | Form::Base62 if !has_both_cases => "a truncated id",
+        _ => return None,
+    };
+    Some(format!(
+        "read as {form}, although {} ids are written in {}, so it may be {suspicion}; if the form \
+         is right, specify it",
+        scheme.name, scheme.text
+    ))
 }
 
 /// A text that may be an id, with the integers that it may encode.

@@ -315,8 +315,10 @@ impl<'a> Text<'a> {
     }
 
     fn time(&mut self, span: &Span) {
-        if let (Some(from), Some(to)) = (span.from, span.to) {
-            self.row("time", &format!("{from} to {to}"));
+        match (span.from, span.to) {
+            (Some(from), Some(to)) => self.row("time", &format!("{from} to {to}")),
+            (None, Some(to)) => self.row("time", &format!("until {to}")),
+            (_, None) => {}
         }
     }
 

@@ -190,8 +190,12 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
     let bar = bar(&inputs);
     let mut checker =
         Checker::new(scheme, with_notation(&options, notation)).watched(watch(bar.clone()));
+    let mut doubt = None;
     for input in &mut inputs {
         let format = format(arguments, &scheme, guess.as_ref(), input);
+        if doubt.is_none() && requested.is_some() && form.is_none() {
+            doubt = scheme::doubt_about_form(&scheme, format, input);
+        }
         input.check(&mut checker, format).map_err(data)?;
     }
 
@@ -232,11 +236,12 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
         scheme,
         guess,
         other_kinds,
-        caution: caution.map(Into::into),
+        caution: doubt.or(caution.map(Into::into)),
         layouts: Vec::new(),
         number_range,
     }
     .without_false_versions(&sample)
+    .without_false_times()
     .without_false_causes(scheme::is_public(&inputs, &scheme, notation)))
 }
 

@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use idgen::Scheme;
 use idgen::layout::{Field, Kind};
+use idgen_guess::Format;
 use idgen_verify::{AnyText, Cause, Event, EventKind, Moment, Place, Report, Rounded, Sample};
 use serde::Serialize;
 
@@ -71,6 +72,32 @@ impl Outcome {
 
         *versions = Vec::new();
         *profile = None;
+        self
+    }
+
+    /// Removes the times that the report has decoded from serial numbers, such as Twitter's first ids,
+    /// and adds a warning instead.
+    pub(super) fn without_false_times(mut self) -> Self {
+        let format = idgen_guess::find(self.scheme.name.as_str());
+        let format = format.filter(|format| format.scheme == Some(self.scheme));
+        let Some((least_timed, note)) = format.and_then(Format::counted_ids) else { return self };
+        let Some(first_time) = self.scheme.time(least_timed) else { return self };
+
+        let Report { span: whole, nodes, profile, .. } = &mut self.report;
+        let Some(span) = whole else { return self };
+        if span.to.is_some_and(|to| to < first_time) {
+            *whole = None;
+            *profile = None;
+            nodes.clear();
+            self.caution = Some(note.into());
+        } else if span.from.is_some_and(|from| from < first_time) {
+            span.from = None;
+            self.caution = Some(format!(
+                "two kinds of ids in one set: the small ones look like serial numbers, and {note}. \
+                 They distort the ticks, gaps, nodes and charts; to get those right, omit the ids \
+                 below {least_timed}"
+            ));
+        }
         self
     }
 

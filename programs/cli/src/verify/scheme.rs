@@ -310,6 +310,21 @@ pub(super) fn has_serial_part(sample: &Sample) -> bool {
     digits.iter().any(|&digits| digits <= 9) && digits.iter().any(|&digits| digits >= 16)
 }
 
+/// Returns a warning if the first records of a file fit the scheme only in an unlikely text form.
+pub(super) fn doubt_about_form(
+    scheme: &Scheme,
+    format: idgen_verify::Format,
+    input: &Input,
+) -> Option<String> {
+    let idgen_verify::Format::Text(form) = format else { return None };
+    let mut valid =
+        input.first.iter().flatten().filter(|id| scheme.parse_as(&id.text, form).is_ok());
+    valid.find_map(|id| {
+        let doubt = idgen_guess::doubt_about_form(scheme, &id.text, form)?;
+        Some(format!("'{}' was {doubt}", excerpt(&id.text)))
+    })
+}
+
 /// Returns the smallest and the largest id, if the ids are plain numbers and the sample has all of
 /// them.
 pub(super) fn number_range(scheme: &Scheme, sample: &Sample) -> Option<RangeInclusive<u64>> {

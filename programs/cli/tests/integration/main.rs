@@ -4,6 +4,7 @@
 
 mod bench;
 mod command;
+mod doubts;
 #[cfg(all(feature = "migrate", feature = "stores", feature = "serve"))]
 mod every_tool;
 mod exports;

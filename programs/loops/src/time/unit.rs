@@ -2,6 +2,7 @@
 
 use idgen::UnixTime;
 
+use super::written::Written;
 use super::{Refusal, SECOND, refusal};
 
 /// The years 1980 to 2286 in Unix seconds. In this range, a number can have only one unit of Unix time.
@@ -100,9 +101,27 @@ impl Number {
         (nanos < END).then(|| UnixTime::from_nanos(nanos))
     }
 
-    /// Returns a warning if the number was read as `time`, but is more likely .NET ticks. Ticks
-    /// from the years 1970 to 2100 look like Unix nanoseconds from around 1990.
+    /// Returns a warning if the number was read as `time`, but more likely means another.
     pub(super) fn warning(self, text: &str, time: UnixTime) -> Option<String> {
+        self.warning_of_hour(text, time).or_else(|| self.warning_of_ticks(text, time))
+    }
+
+    /// A date and an hour from the years 1970 to 2100 look like Unix seconds from 2032 to 2036.
+    fn warning_of_hour(self, text: &str, time: UnixTime) -> Option<String> {
+        if text.len() != 10 || !(1970..=2100).contains(&(self.whole / 1_000_000)) {
+            return None;
+        }
+
+        let with_minutes = format!("{text}00");
+        let hour = super::civil(Written::compact(&with_minutes)?.seconds);
+        Some(format!(
+            "'{text}' was read as Unix seconds, which gives {time}; as a date and an hour it is \
+             {hour}; for that, write {with_minutes}, or else pass --time-unit s"
+        ))
+    }
+
+    /// .NET ticks from the years 1970 to 2100 look like Unix nanoseconds from around 1990.
+    fn warning_of_ticks(self, text: &str, time: UnixTime) -> Option<String> {
         let ticks =
             Some(self).filter(|number| number.whole >= 10_u64.pow(17))?.recent(Unit::Dotnet)?;
         Some(format!(

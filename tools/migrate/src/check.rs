@@ -101,8 +101,11 @@ pub(crate) const CONVERSION: &str = "conversion";
 /// On SQLite, all new ids have the storage class of their column.
 pub(crate) const STORAGE: &str = "storage";
 
+/// The new id of a row is the old id of another row.
+pub(crate) const OVERLAP: &str = "overlap";
+
 /// Checks that only warn.
-const WARNINGS: [&str; 1] = [ROWID];
+const WARNINGS: [&str; 2] = [ROWID, OVERLAP];
 
 /// Findings and checks that cannot be accepted.
 pub(crate) const FIRM: [&str; 6] = [DEPENDENTS, DEFAULTS, OPERATORS, DOMAINS, ROOM, RIGHTS];

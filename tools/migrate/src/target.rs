@@ -302,6 +302,11 @@ impl Lanes {
         Ok(self.scheme.pack(Parts { tick, ..Parts::default() })?)
     }
 
+    /// Returns the last tick that the layout can hold.
+    pub(crate) fn last_tick(&self) -> u64 {
+        u64::MAX.checked_shr(u64::BITS - self.scheme.layout.tick_bits()).unwrap_or(0)
+    }
+
     /// Tells from an id's node id whether the backfill, a trigger or the app made it.
     #[must_use]
     pub fn maker(&self, word: u128) -> Maker {

@@ -225,7 +225,7 @@ fn row_checks_of_all_engines(state: &State, from: Phase, to: Phase) -> &'static 
 
 /// Runs the slow checks that `asked` names.
 ///
-/// - `MISSING`: every row has its new id.
+/// - `MISSING`: every row has its new id. This also warns if a new id is another row's old id.
 /// - `REFERENCES`: in every referring row, the old id and the new id point to the same row.
 /// - `UNLINKED`: no column without a foreign key holds old ids.
 /// - `CONVERSION` and `STORAGE`: SQLite's flexible typing has damaged no id.
@@ -254,6 +254,9 @@ pub(crate) async fn run_row_checks(
         }
     }
 
+    if asks(MISSING) {
+        checks.extend(survey::overlap::warning(session, &state.plan).await?);
+    }
     if asks(REFERENCES) {
         let repeated = survey::repeated_keys(session, &state.plan).await?;
         checks.extend(repeated.map(|what| Check::new(DUPLICATES, false, what)));

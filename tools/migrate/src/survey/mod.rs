@@ -16,6 +16,7 @@ mod links;
 mod losses;
 mod naming;
 mod order;
+pub(crate) mod overlap;
 mod polymorphic;
 mod rows;
 mod running;

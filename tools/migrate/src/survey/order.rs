@@ -1,13 +1,13 @@
 //! Decides in which order the old rows get their new ids, and which column provides the time in
 //! those ids.
 //!
-//! `believed` is the range of plausible times of creation, in Unix milliseconds.
+//! `believed` is the range of times that the new ids of old rows may contain, in Unix milliseconds.
 
 use idgen_core::clock::Clock;
 use serde::Deserialize;
 
-use super::Wish;
 use super::rows::can_hold_time;
+use super::{Wish, overlap};
 use crate::engine::dialect;
 use crate::schema::{Column, Finding, Kind, Order, Plan, words_of};
 use crate::session::Session;
@@ -53,20 +53,21 @@ pub(super) async fn find_order(
     clock: &dyn Clock,
 ) -> Result<(Order, Vec<Finding>), Error> {
     let now = millis::of_instant(clock.wall());
+    let epoch = plan.target.epoch_millis;
+    let earliest = overlap::earliest_millis(session, plan).await?.min(now).max(epoch);
     if let Some(source) = &wish.source {
-        let from = plan.target.epoch_millis.max(source.epoch_millis);
+        let from = earliest.max(source.epoch_millis);
         return Ok((Order::Id { source: source.clone(), believed: (from, now) }, Vec::new()));
     }
 
-    let believed = (plan.target.epoch_millis, now);
     let (column, findings) = match wish.created.as_deref() {
         // An empty name is how the operator asks for the order of the keys.
         Some("") => (None, Vec::new()),
         Some(name) => (Some(find_column(columns, name, plan)?), Vec::new()),
-        None => guess_time_column(session, columns, plan, believed).await?,
+        None => guess_time_column(session, columns, plan, (epoch, now)).await?,
     };
     let order = match column {
-        Some(column) => Order::Time { column: column.clone(), believed },
+        Some(column) => Order::Time { column: column.clone(), believed: (earliest, now) },
         None => Order::Key { millis: now },
     };
     Ok((order, findings))
@@ -86,7 +87,7 @@ async fn guess_time_column<'a>(
     session: &mut Session,
     columns: &[&'a Column],
     plan: &Plan,
-    believed: (i64, i64),
+    plausible: (i64, i64),
 ) -> Result<(Option<&'a Column>, Vec<Finding>), Error> {
     let table = &plan.root().name;
     let is_candidate = |column: &&Column| {
@@ -101,7 +102,7 @@ async fn guess_time_column<'a>(
     let mut chosen = None;
     for column in candidates {
         others.retain(|other| other.name != column.name);
-        let Some(fault) = reason_to_skip(session, plan, column, believed).await? else {
+        let Some(fault) = reason_to_skip(session, plan, column, plausible).await? else {
             chosen = Some(column);
             break;
         };

@@ -61,7 +61,8 @@ struct TimeSummary {
     too_late: i64,
 }
 
-/// Checks that every row has a time in `column`, and counts the times outside `from..=to`.
+/// Checks that every row has a time in `column`, and counts the outlying times. Those rows get the
+/// time `from` or `to`.
 async fn check_creation_times(
     session: &mut Session,
     plan: &mut Plan,
@@ -86,8 +87,9 @@ async fn check_creation_times(
         at = sql.millis(&sql.quote(&column.name), column),
         table = sql.table(plan, 0)
     );
-    let Some(times) = session.row_as::<TimeSummary>(&query, &[from.into(), to.into()]).await?
-    else {
+    // `from` may be slightly after the epoch, but a time in between is no sign of a wrong column.
+    let plausible = [plan.target.epoch_millis.into(), to.into()];
+    let Some(times) = session.row_as::<TimeSummary>(&query, &plausible).await? else {
         return Ok(());
     };
     if times.without_time > 0 {
@@ -302,7 +304,7 @@ async fn check_times_in_old_ids(
     let tick = |millis| source.timebase().nearest_tick(UnixTime::from_millis(millis));
 
     let edges = [
-        Edge { tick: tick(from), is_outside: "<", order: "ASC", bound: from },
+        Edge { tick: tick(plan.target.epoch_millis), is_outside: "<", order: "ASC", bound: from },
         // Ids from this tick on are too late to be plausible. If the layout cannot hold this tick,
         // there are no such ids. `least_of` then fails, and the loop skips this entry.
         Edge { tick: tick(to).saturating_add(1), is_outside: ">=", order: "DESC", bound: to },

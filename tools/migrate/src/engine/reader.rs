@@ -6,7 +6,7 @@ use serde::Deserialize;
 use super::Side;
 use super::fired::Firing;
 use crate::Error;
-use crate::schema::{Catalog, Plan};
+use crate::schema::{Catalog, Column, Plan};
 use crate::session::Session;
 
 /// Marks an object among `Method::dependents` that must be replaced, because dropping it would
@@ -81,6 +81,15 @@ pub(crate) trait Reader {
     /// Whether a trigger of this name exists, but this user may not see it.
     fn hides_trigger<'a>(&self, _session: &'a mut Session, _name: &'a str) -> Answer<'a, bool> {
         Box::pin(async { Ok(false) })
+    }
+
+    /// Returns the server's time zone if it is not UTC, and `column` stores times without a zone.
+    fn local_zone<'a>(
+        &self,
+        _session: &'a mut Session,
+        _column: &'a Column,
+    ) -> Answer<'a, Option<String>> {
+        Box::pin(async { Ok(None) })
     }
 
     /// Describes the app's triggers that would miss or misread an UPDATE that sets only new ids.

@@ -10,6 +10,7 @@ mod comparison;
 pub(crate) mod conflict;
 pub(crate) mod conversion;
 mod dangling;
+mod frameworks;
 mod graph;
 mod hint;
 mod links;
@@ -154,7 +155,7 @@ pub async fn survey_with(
     let mut plan = running::check_conflict(running.clone(), &key, planned)?;
     check_name(&plan.name)?;
 
-    // Choose the order of the new ids. Findings about unused time columns are listed further down.
+    // Choose the order of the new ids. Findings about time columns are listed further down.
     let mut time_column_findings = Vec::new();
     if plan.widens() {
         widening::check(session, &plan, wish).await?;
@@ -201,7 +202,7 @@ pub async fn survey_with(
     let left = rows::numbers_left(session, &plan).await?;
     let cheaper = rows::advice_on_random_uuids(session, &plan).await?;
     plan.findings.extend(left.into_iter().chain(cheaper));
-    plan.findings.extend(rails_warning(&catalog, &plan));
+    plan.findings.extend(frameworks::findings(&catalog, &plan));
     plan.findings.extend(text_references::warnings(&catalog, &plan).into_iter().map(Finding::care));
     unlinked::find(session, &catalog, &mut plan).await?;
     Ok(plan)
@@ -223,21 +224,6 @@ async fn ledger_warnings(session: &mut Session, plan: &Plan) -> Result<Vec<Findi
         ))
     };
     Ok(session.texts(&query).await?.iter().map(warning).collect())
-}
-
-/// Returns a finding if the database belongs to a Rails app. Rails reads its keys and columns from the
-/// catalog, so the old version has to change before the migration does.
-fn rails_warning(catalog: &Catalog, plan: &Plan) -> Option<Finding> {
-    let is_rails = catalog.tables.iter().any(|table| table.name == "ar_internal_metadata");
-    if !is_rails || plan.widens() {
-        return None;
-    }
-
-    Some(Finding::care(
-        "the database belongs to a Rails app, which would use the new columns by itself and can \
-         then lose updates: before you advance, set primary_key and ignored_columns in the model \
-         of each table of this plan (docs/guides/migration/orms.md)",
-    ))
 }
 
 /// Finds a table by its name, and returns it with its key column.

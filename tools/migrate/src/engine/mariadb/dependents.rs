@@ -15,12 +15,32 @@ use crate::Error;
 use crate::check::{DEPENDENTS, READERS};
 use crate::engine::fired::{self, Fired, Firing};
 use crate::engine::reader::{Answer, Dependents, Reader, SAFEGUARD};
-use crate::schema::{Catalog, Index, Plan, Reference, suffixed};
+use crate::schema::{Catalog, Column, Index, Plan, Reference, suffixed};
 use crate::session::Session;
+
+/// Selects the server's time zone if it differs from UTC in winter or in summer.
+const LOCAL_ZONE: &str = "
+SELECT IF(@@global.time_zone = 'SYSTEM', @@system_time_zone, @@global.time_zone)
+FROM (SELECT UTC_TIMESTAMP() AS t UNION SELECT UTC_TIMESTAMP() - INTERVAL 6 MONTH) seasons
+WHERE CONVERT_TZ(t, '+00:00', @@global.time_zone) <> t LIMIT 1";
 
 impl Reader for MariaDb {
     fn catalog<'a>(&self, session: &'a mut Session) -> Answer<'a, Catalog> {
         Box::pin(catalog::read(session))
+    }
+
+    fn local_zone<'a>(
+        &self,
+        session: &'a mut Session,
+        column: &'a Column,
+    ) -> Answer<'a, Option<String>> {
+        Box::pin(async {
+            // A TIMESTAMP is stored in UTC.
+            if !column.sql_type.starts_with("datetime") {
+                return Ok(None);
+            }
+            session.text(LOCAL_ZONE, &[]).await
+        })
     }
 
     fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>> {

@@ -11,14 +11,14 @@
 use super::partitions::tree_of;
 use super::{
     Dialect, Postgres, SCHEMA, catalog, checks, digest, fired, names, policies, recreated, steps,
-    stored_rows,
+    stored_rows, time_zone,
 };
 use crate::Error;
 use crate::check::{DEPENDENTS, LOST};
 use crate::engine::fired::Firing;
 use crate::engine::reader::{self, Answer, Dependents, Reader};
 use crate::engine::{SAFEGUARD, Side};
-use crate::schema::{Catalog, Plan};
+use crate::schema::{Catalog, Column, Plan};
 use crate::session::Session;
 
 /// The object ids of the integer types with fewer than 64 bits, and of their arrays.
@@ -27,6 +27,14 @@ const NARROW: &str = "'{int2,int4,_int2,_int4}'::regtype[]::oid[]";
 impl Reader for Postgres {
     fn catalog<'a>(&self, session: &'a mut Session) -> Answer<'a, Catalog> {
         Box::pin(catalog::read(session))
+    }
+
+    fn local_zone<'a>(
+        &self,
+        session: &'a mut Session,
+        column: &'a Column,
+    ) -> Answer<'a, Option<String>> {
+        Box::pin(time_zone::local_zone(session, column))
     }
 
     fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>> {

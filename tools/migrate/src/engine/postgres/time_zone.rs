@@ -1,0 +1,58 @@
+//! Finds the time zone in which the app's sessions fill a `timestamp` column.
+//!
+//! Our driver asks for UTC when it connects, so the session cannot show the server's own setting.
+
+use crate::Error;
+use crate::schema::Column;
+use crate::session::Session;
+
+/// Lists the zones that are set for this database or for roles. `is_general` marks one that replaces
+/// the server's setting for all roles.
+const OVERRIDES: &str = "
+SELECT substr(setting, length('timezone=') + 1) AS zone, setrole = 0 AS is_general
+FROM pg_db_role_setting, unnest(setconfig) AS setting
+WHERE setting ILIKE 'timezone=%' AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
+ORDER BY setrole, setdatabase DESC";
+
+#[derive(serde::Deserialize)]
+struct Override {
+    zone: String,
+    is_general: bool,
+}
+
+/// Only a superuser may read this view.
+const CONFIGURED: &str =
+    "SELECT setting FROM pg_file_settings WHERE lower(name) = 'timezone' ORDER BY seqno DESC LIMIT 1";
+
+const NAMES_OF_UTC: [&str; 7] = ["UTC", "UCT", "GMT", "GREENWICH", "UNIVERSAL", "ZULU", ""];
+
+pub(super) async fn local_zone(
+    session: &mut Session,
+    column: &Column,
+) -> Result<Option<String>, Error> {
+    if !column.stored_type().ends_with("without time zone") {
+        return Ok(None);
+    }
+
+    let overrides: Vec<Override> = session.rows_as(OVERRIDES, &[]).await?;
+    let uses_server_zone = !overrides.iter().any(|setting| setting.is_general);
+    let mut zones: Vec<_> = overrides.into_iter().map(|setting| setting.zone).collect();
+    if uses_server_zone {
+        zones.extend(server_zone(session).await?);
+    }
+    Ok(zones.into_iter().find(|zone| !is_utc(zone)))
+}
+
+async fn server_zone(session: &mut Session) -> Result<Option<String>, Error> {
+    if let Ok(Some(zone)) = session.text(CONFIGURED, &[]).await {
+        return Ok(Some(zone));
+    }
+    // `initdb` gives the log the same zone as the sessions.
+    session.text("SELECT current_setting('log_timezone')", &[]).await
+}
+
+/// Whether a zone is UTC, with or without an offset of zero.
+fn is_utc(zone: &str) -> bool {
+    let zone = zone.to_ascii_uppercase();
+    NAMES_OF_UTC.contains(&zone.trim_start_matches("ETC/").trim_end_matches(['+', '-', '0', ':']))
+}

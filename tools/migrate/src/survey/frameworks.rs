@@ -1,0 +1,71 @@
+//! Warns of what a web framework does by itself, if the database belongs to one of its apps.
+
+use crate::engine::dialect;
+use crate::schema::{Catalog, Finding, Kind, Plan};
+
+/// Returns what the operator must change in the app's models.
+pub(super) fn findings(catalog: &Catalog, plan: &Plan) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    if has_table(catalog, "ar_internal_metadata") {
+        findings.extend(rails_columns(plan));
+    }
+    if is_django(catalog) {
+        findings.extend(django_integer_fields(plan));
+    }
+    findings
+}
+
+pub(super) fn is_django(catalog: &Catalog) -> bool {
+    has_table(catalog, "django_content_type") || has_table(catalog, "django_migrations")
+}
+
+fn has_table(catalog: &Catalog, name: &str) -> bool {
+    catalog.tables.iter().any(|table| table.name == name)
+}
+
+/// Rails reads its keys and columns from the catalog, so the old version has to change before the
+/// migration does.
+fn rails_columns(plan: &Plan) -> Option<Finding> {
+    // A widening that copies whole tables adds no column to the app's tables.
+    if plan.table_copies().is_some() {
+        return None;
+    }
+
+    if plan.widens() {
+        return Some(Finding::care(format!(
+            "the database belongs to a Rails app, and a process that starts during the widening \
+             caches {new}, and fails after the last phase until it restarts: before you advance, set \
+             ignored_columns in the model of each table of this plan (docs/guides/migration/orms.md)",
+            new = plan.key().new
+        )));
+    }
+    Some(Finding::care(
+        "the database belongs to a Rails app, which would use the new columns by itself and can \
+         then lose updates: before you advance, set primary_key and ignored_columns in the model \
+         of each table of this plan (docs/guides/migration/orms.md)",
+    ))
+}
+
+/// Django gives a foreign key the type of its target, but a column such as `object_id` has a field
+/// of its own.
+fn django_integer_fields(plan: &Plan) -> Vec<Finding> {
+    if plan.target.is_uuid() || plan.keep_key {
+        return Vec::new();
+    }
+
+    let mut findings = Vec::new();
+    for carrier in &plan.carriers[1..] {
+        let column = &carrier.column;
+        let is_narrow =
+            column.kind == Kind::Integer && dialect(plan.engine).greatest(column) < i64::MAX.into();
+        if is_narrow && plan.references_through(carrier).next().is_none() {
+            findings.push(Finding::care(format!(
+                "{table}.{column} gets 64-bit ids: if it is an IntegerField in Django, make it a \
+                 BigIntegerField, or filters silently find no rows (docs/guides/migration/orms.md#django)",
+                table = plan.tables[carrier.table].name,
+                column = column.name
+            )));
+        }
+    }
+    findings
+}

@@ -111,6 +111,14 @@ pub(crate) trait Method: Sync {
         Vec::new()
     }
 
+    /// Returns the steps that create the twin of the index `original`.
+    fn create_twin(&self, plan: &Plan, original: &Index) -> Vec<Step> {
+        match self.adoption_steps() {
+            Some(adopting) => adopting.add_index(plan, &plan.twin_index(original)),
+            None => Vec::new(),
+        }
+    }
+
     /// Whether the migration has set the default of `column`, the old or new column of a carrier.
     fn has_placeholder(&self, _plan: &Plan, _carrier: &Carrier, _column: &Column) -> bool {
         false

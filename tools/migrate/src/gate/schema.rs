@@ -125,8 +125,10 @@ fn with_advice<'a>(
     differences: impl Iterator<Item = &'a Difference>,
 ) -> Option<String> {
     let mut by_advice = BTreeMap::<_, ChangeGroup>::new();
+    let mut twins = Vec::new();
     for difference in differences {
         if let Some(advice) = advice(state, difference) {
+            twins.extend(difference.restores_twin.as_deref());
             let group = by_advice.entry(advice).or_default();
             group.needs_adoption |= matches!(difference.remedy, Remedy::Adopt | Remedy::Restore);
             group.changes.push(describe(difference));
@@ -138,7 +140,18 @@ fn with_advice<'a>(
     let mut all = Vec::from_iter(by_advice);
     all.sort_by_key(|(_, group)| group.needs_adoption);
     let each = all.iter().map(|(advice, group)| advised(&group.changes.join(", "), advice));
-    each.reduce(|all, next| format!("{all}; {next}"))
+    let advice = each.reduce(|all, next| format!("{all}; {next}"))?;
+    if twins.is_empty() {
+        return Some(advice);
+    }
+
+    // An ORM drops the indexes that it does not know. An adoption would then
+    // drop the app's own indexes too.
+    Some(format!(
+        "{advice}; if the app still needs these indexes, as when an ORM has dropped their twins, do \
+         not adopt, but run: {}; then try again",
+        twins.join("; ")
+    ))
 }
 
 /// Returns the `idgen migrate adopt` command for this migration, in backticks for a message.

@@ -104,6 +104,10 @@ impl Method for WiderKey {
         repairs::steps(plan, repair)
     }
 
+    fn create_twin(&self, plan: &Plan, original: &Index) -> Vec<Step> {
+        create_index(plan, &plan.twin_index(original))
+    }
+
     fn expected_triggers(&self, plan: &Plan, _: [Phase; 2]) -> Vec<Expected> {
         expected::of_widening(plan)
     }

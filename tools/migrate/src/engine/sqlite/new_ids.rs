@@ -93,6 +93,10 @@ impl Method for NewIds {
         changes::unlike_their_twins(plan, catalog)
     }
 
+    fn create_twin(&self, plan: &Plan, original: &Index) -> Vec<Step> {
+        vec![steps::create_twin(plan, original)]
+    }
+
     fn expected_triggers(&self, plan: &Plan, _: [Phase; 2]) -> Vec<Expected> {
         triggers::expected(plan)
     }

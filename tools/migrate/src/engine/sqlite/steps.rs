@@ -150,14 +150,16 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
 /// Returns the steps that build the twin of each index, and then switch the triggers to
 /// `Stage::Enforced`.
 pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut steps = Vec::new();
-    for original in &plan.indexes {
-        let IndexSql { name, sql } = index::twin(plan, original);
-        let done = twin_exists(plan, original, &name);
-        steps.push(index_step(original.table, &name, sql).unless(done));
-    }
+    let mut steps: Vec<_> =
+        plan.indexes.iter().map(|original| create_twin(plan, original)).collect();
     steps.push(switch_triggers(plan, lanes, Stage::Enforced)?);
     Ok(steps)
+}
+
+pub(super) fn create_twin(plan: &Plan, original: &Index) -> Step {
+    let IndexSql { name, sql } = index::twin(plan, original);
+    let done = twin_exists(plan, original, &name);
+    index_step(original.table, &name, sql).unless(done)
 }
 
 fn switch_triggers(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Step, Error> {

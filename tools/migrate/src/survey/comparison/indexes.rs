@@ -250,16 +250,18 @@ impl Comparison<'_> {
 
         let [original_subject, twin_subject] = subjects;
         let subject = if changed == Changed::Twin { twin_subject } else { original_subject };
+        let has_lost_twin =
+            changed == Changed::Twin && matches!(object_state, ObjectState::Removed);
+        let restores_twin = if has_lost_twin { self.twin_statement(&planned.index) } else { None };
+
         let obstacle = match is_shared {
             true => Some("another migration shares it"),
             false => self.obstacle(&planned.index, changed, &object_state, foreign_keys),
         };
         if let Some(obstacle) = obstacle {
             let change = format!("{} ({obstacle})", object_state.describe());
-            return Some(
-                Difference::new(subject, change, Remedy::Undo)
-                    .blocking_rollback_from(blocks_rollback_from),
-            );
+            let difference = Difference::new(subject, change, Remedy::Undo);
+            return Some(Difference { blocks_rollback_from, restores_twin, ..difference });
         }
 
         // If the twin went with its column, there is nothing to rename or drop on that side. So
@@ -268,10 +270,14 @@ impl Comparison<'_> {
             self.catalog.index(&self.plan.tables[table], &self.plan.twin_name(name)).is_some();
         let has_nothing_to_repair = is_damaged && !has_twin && changed == Changed::Original;
         let sides = if has_nothing_to_repair { Changed::Both } else { changed };
-        Some(
-            self.follow_index(subject, planned, sides, object_state)
-                .blocking_rollback_from(blocks_rollback_from),
-        )
+        let difference = self.follow_index(subject, planned, sides, object_state);
+        Some(Difference { blocks_rollback_from, restores_twin, ..difference })
+    }
+
+    /// Returns the statement that creates the twin of an index. It works without the statements
+    /// before it, which only shorten its lock on a partitioned table.
+    fn twin_statement(&self, original: &Index) -> Option<String> {
+        self.plan.method().create_twin(self.plan, original).pop()?.sql.pop()
     }
 
     /// Says why the migration cannot follow this change of an index, if it cannot.

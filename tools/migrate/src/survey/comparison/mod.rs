@@ -53,6 +53,8 @@ pub(crate) struct Difference {
     pub(crate) advice: Option<String>,
     /// The original that an adoption drops, because the app has dropped its twin.
     pub(crate) drops: Option<String>,
+    /// The statement that undoes the change, if the app has dropped the twin of an index.
+    pub(crate) restores_twin: Option<String>,
     /// How the plan must change to follow this difference.
     pub(crate) edit: Option<Edit>,
     /// How the database must change to follow it.
@@ -95,6 +97,7 @@ impl Difference {
             blocks_rollback_from: &[],
             advice: None,
             drops: None,
+            restores_twin: None,
             edit: None,
             repairs: Repairs::default(),
             addition: None,

@@ -51,7 +51,8 @@ pub(super) fn started(plan: &Plan) -> String {
     if !accepted.is_empty() {
         let _ = write!(text, "\n  you accepted:\n{}", listed(&accepted, FEW));
     }
-    text + &findings(&to_do, FEW)
+    // List every to-do, because the plan of a running migration cannot be printed again.
+    text + &findings(&to_do, usize::MAX)
 }
 
 fn title(plan: &Plan) -> String {

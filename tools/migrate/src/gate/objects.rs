@@ -8,7 +8,8 @@ use crate::check::{COLUMNS, Check, DEPENDENTS, LOST, MISSING, READERS, UNLINKED}
 use crate::engine::{self, OUTDATED, SAFEGUARD, Side, UNREAD, dialect};
 use crate::schema::{self, Plan};
 use crate::session::Session;
-use crate::{Error, plural, survey};
+use crate::survey::{self, Likelihood};
+use crate::{Error, plural};
 
 /// Looks for objects that depend on the old columns. Returns one check for each of three kinds:
 ///
@@ -129,28 +130,36 @@ pub(super) async fn no_unlinked_references(
 ) -> Result<Check, Error> {
     let catalog = dialect(plan.engine).catalog(session).await?;
     let mut closing = Vec::new();
+    let mut to_do = Vec::new();
     let mut others = Vec::new();
     for suspect in survey::suspects(session, &catalog, plan).await? {
         let description = format!("{} {}", suspect.name, suspect.why);
-        let closes_gate = suspect.is_likely && !plan.has_blocking_finding(UNLINKED, &suspect.name);
-        if closes_gate {
-            closing.push(description);
-        } else {
-            others.push(description);
+        let is_accepted = plan.has_blocking_finding(UNLINKED, &suspect.name);
+        match suspect.likelihood {
+            Likelihood::Likely if !is_accepted => closing.push(description),
+            Likelihood::Probable => to_do.push(description),
+            _ => others.push(description),
         }
     }
 
-    let found = match (&closing[..], &others[..]) {
-        ([], []) => "a sample of each column without a foreign key shows no reference".into(),
-        ([], _) => format!("these columns keep their values: {}", others.join("; ")),
-        _ => format!(
+    let is_open = closing.is_empty();
+    let urgent = [closing, to_do].concat();
+    let mut found = Vec::new();
+    if !urgent.is_empty() {
+        found.push(format!(
             "{columns}: no foreign key leads to such a column, so it would {harm}; {advice}",
-            columns = closing.join(", "),
+            columns = urgent.join(", "),
             harm = plan.goal().unlinked_harm,
             advice = plan.goal().unlinked_advice
-        ),
-    };
-    Ok(Check::new(UNLINKED, closing.is_empty(), found))
+        ));
+    }
+    if is_open && !others.is_empty() {
+        found.push(format!("these columns keep their values: {}", others.join("; ")));
+    }
+    if found.is_empty() {
+        found.push("a sample of each column without a foreign key shows no reference".into());
+    }
+    Ok(Check::new(UNLINKED, is_open, found.join("; ")))
 }
 
 /// Checks that each table has the same rows as its copy, if a widening copies whole tables.

@@ -18,7 +18,7 @@ use crate::check::{COLUMNS, CONVERSION, INSTANCES, KEY_DEFAULT, OLD_WRITERS, REA
 use crate::engine::{Blocking, dialect, statements};
 use crate::schema::{Finding, Plan, Risk, full_name};
 use crate::session::{Session, shortened};
-use crate::survey::{Links, Wish, survey_with};
+use crate::survey::{Likelihood, Links, Wish, survey_with, suspects};
 use crate::{Error, Migration, Options, Phase};
 use answers::{Answer, MOST_ROWS, Question, ask};
 
@@ -84,6 +84,7 @@ impl Rehearsal {
         let obstacles =
             stops.map(|finding| format!("{} ({})", finding.what, finding.name)).collect();
         let mut report = Self { obstacles, ..Self::default() };
+        report.list_probable_references(&mut session, &plan).await?;
 
         // Record the state before. Asking twice shows which answers vary by themselves.
         let mut questions = report.questions(&mut session, &plan).await?;
@@ -147,6 +148,26 @@ impl Rehearsal {
     #[must_use]
     pub fn is_clean(&self) -> bool {
         self.obstacles.is_empty() && self.differences.iter().all(|difference| difference.planned)
+    }
+
+    /// Lists the plan's to-dos about columns without a foreign key as unchecked. Such a column keeps
+    /// its values, so no comparison shows that its references are cut off.
+    async fn list_probable_references(
+        &mut self,
+        session: &mut Session,
+        plan: &Plan,
+    ) -> Result<(), Error> {
+        let catalog = session.sql().catalog(session).await?;
+        for suspect in suspects(session, &catalog, plan).await? {
+            if suspect.likelihood == Likelihood::Probable {
+                self.unchecked.push(format!(
+                    "{name} {why}, but is not migrated: pass --reference or --dismiss for it",
+                    name = suspect.name,
+                    why = suspect.why
+                ));
+            }
+        }
+        Ok(())
     }
 
     /// Returns a question for each view and routine that can be called safely. Lists the others as

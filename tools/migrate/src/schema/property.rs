@@ -106,6 +106,9 @@ pub(crate) enum Property<'a> {
     Subject(&'a str, &'a str),
     /// The plan records the subjects of its findings.
     HasSubjects,
+    /// The plan has searched for references in every spelling of a UUID. Earlier releases searched
+    /// only for the spelling of a text key.
+    SearchedSpellings,
     /// An adoption is unfinished. The stored text is the JSON of the plan's earlier `Extent`.
     Adopting,
     /// Another migration shares this index and uses our suffix. The stored text ends the names of
@@ -179,6 +182,7 @@ impl Property<'_> {
             Self::NarrowSequence => "narrow-sequence".into(),
             Self::Subject(name, subject) => format!("subject {name} {subject}"),
             Self::HasSubjects => "has-subjects".into(),
+            Self::SearchedSpellings => "searched-spellings".into(),
             Self::Adopting => "adopting".into(),
             Self::Mark(table, index) => format!("mark {table} {index}"),
             Self::Variant(table, index) => format!("variant {table} {index}"),

@@ -34,7 +34,7 @@ pub(crate) use dangling::dangling_indirectly;
 pub use links::Links;
 pub(crate) use links::{HISTORY_ADVICE, dismiss};
 pub(crate) use rows::{check_old_ids, has_backfilled_ids, repeated_keys};
-pub(crate) use unlinked::suspects;
+pub(crate) use unlinked::{Likelihood, suspects};
 
 use idgen_core::clock::Clock;
 use idgen_core::{IdScheme, Scheme};

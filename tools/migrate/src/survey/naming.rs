@@ -30,6 +30,27 @@ pub(super) fn is_named_after(column: &str, table: &str, key: &str) -> bool {
     })
 }
 
+/// Whether a column's name has the form `TABLE_WORD_id`, as `issue_from_id` has for `issues`. It does
+/// not count if one of `tables` is named WORD or TABLE_WORD, as `roles` is for `user_role_id`.
+pub(super) fn is_named_after_with_role(column: &str, root: &Table, tables: &[Table]) -> bool {
+    let words = words_of(column);
+    let [noun @ .., _role, id] = &words[..] else { return false };
+    if id != "id" || !is_named_after(&format!("{}_id", noun.join("_")), &root.name, "id") {
+        return false;
+    }
+
+    // All tables may share a prefix, as `wp_terms` and `wp_term_taxonomy` do.
+    let prefix = words_of(&root.name).into_iter().next();
+    !tables.iter().any(|table| {
+        let mut words = words_of(&table.name);
+        if words.first() == prefix.as_ref() {
+            words.remove(0);
+        }
+        let unprefixed = Table::new(None, words.join("_"));
+        names_whole_table(column, table) || names_whole_table(column, &unprefixed)
+    })
+}
+
 /// Whether a column's name is just the table's last word and `id`, as `owner_id` is for
 /// `crate_owners`.
 pub(super) fn is_named_after_noun(column: &str, table: &str) -> bool {

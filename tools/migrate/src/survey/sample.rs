@@ -19,11 +19,14 @@ const VALUES: usize = 1_000;
 const LONGEST: usize = 100;
 
 /// The distinct values of a column.
+#[derive(Default)]
 pub(super) struct Sample {
     /// How many values were read, except for 0.
     pub(super) values: usize,
     /// The values that are old ids.
     pub(super) ids: Vec<String>,
+    /// Whether all of these are UUIDs that the key stores in another spelling.
+    pub(super) is_respelled: bool,
 }
 
 /// Whether a column is an array, or is a text or JSON whose name ends in `ids`.
@@ -79,12 +82,26 @@ pub(super) async fn sample(
     // Many schemas write 0 for "no row", so it is not evidence for or against a reference.
     read.retain(|value| value != "0");
 
-    let matching_ids = old_ids(session, plan, read.iter().map(String::as_str)).await?;
+    let mut matching_ids = old_ids(session, plan, read.iter().map(String::as_str)).await?;
+    let mut is_respelled = false;
+    // Django, for example, stores a key as 32 digits, but a generic reference with hyphens.
+    if matching_ids.is_empty() && key.kind == Kind::Text {
+        let uuids = read.iter().filter(|value| is_uuid(value));
+        let respelled: Vec<_> = uuids.flat_map(|uuid| spellings(uuid)).collect();
+        matching_ids = old_ids(session, plan, respelled.iter().map(String::as_str)).await?;
+        is_respelled = !matching_ids.is_empty();
+    }
+
     let values = read.len();
-    Ok(Sample {
-        values,
-        ids: read.into_iter().filter(|value| matching_ids.contains(&normalized(value))).collect(),
-    })
+    read.retain(|value| matching_ids.contains(&normalized(value)));
+    Ok(Sample { values, ids: read, is_respelled })
+}
+
+/// Returns a UUID with and without hyphens, in both letter cases.
+fn spellings(uuid: &str) -> [String; 4] {
+    let digits = normalized(uuid);
+    let hyphenated = [0..8, 8..12, 12..16, 16..20, 20..32].map(|group| &digits[group]).join("-");
+    [digits.to_uppercase(), hyphenated.to_uppercase(), digits, hyphenated]
 }
 
 /// Splits lists such as `{1,2}`, `[1, 2]` or YAML's `--- - 1` into their distinct items.

@@ -11,11 +11,13 @@
 //!
 //! A polymorphic column is judged once for each type, also after some of its types are declared.
 
+use std::cmp::Reverse;
+
 use idgen_core::shell::quoted;
 
 use super::hint::{Hint, hint, is_carrier};
 use super::links::{HISTORY_ADVICE, full_name, misfit};
-use super::naming::{is_named_after_user, may_name_a_row, names_a_category, names_a_person};
+use super::naming::{is_named_after_user, is_named_after_with_role, may_name_a_row, names_a_category, names_a_person};
 use super::polymorphic::{Meaning, Type, guess_type_column, read_types};
 use super::sample::{Sample, is_list, maximum_is_near_last_id, sample};
 use super::text_references::{self, is_text};
@@ -40,8 +42,9 @@ pub(crate) struct Suspect {
     /// The argument for `--reference` and `--dismiss`.
     // Stored text: the subject of an `unlinked` finding, which the last gate looks up in the plan.
     pub(crate) name: String,
-    /// Whether the evidence is strong enough to block the migration.
-    pub(crate) is_likely: bool,
+    pub(crate) likelihood: Likelihood,
+    /// How many distinct values of the sample are old ids.
+    matches: usize,
     /// The evidence, worded to follow the column's name in a message, such as "could not be read".
     pub(crate) why: String,
     /// What the operator can do if it is a reference.
@@ -52,15 +55,19 @@ pub(crate) struct Suspect {
 struct Evidence {
     /// `:TYPE_COLUMN=VALUE` if only the rows of one type were read, and otherwise empty.
     of_type: String,
-    is_likely: bool,
+    likelihood: Likelihood,
     why: String,
-    /// Whether some sampled values match no row.
-    has_unmatched: bool,
+    sample: Sample,
 }
 
 impl Evidence {
-    fn new(is_likely: bool, why: String) -> Self {
-        Self { of_type: String::new(), is_likely, why, has_unmatched: false }
+    /// Creates the evidence about a column of which no value was read.
+    fn new(likelihood: Likelihood, why: String) -> Self {
+        Self { of_type: String::new(), likelihood, why, sample: Sample::default() }
+    }
+
+    fn is_likely(&self) -> bool {
+        self.likelihood == Likelihood::Likely
     }
 
     fn for_whole_column(self) -> Self {
@@ -68,31 +75,39 @@ impl Evidence {
     }
 }
 
-/// Adds a finding for each likely reference without a foreign key, and a note for each doubtful one.
+/// Adds a finding for each column that may be a reference without a foreign key.
 pub(super) async fn find(
     session: &mut Session,
     catalog: &Catalog,
     plan: &mut Plan,
 ) -> Result<(), Error> {
-    for Suspect { name, is_likely, why, advice } in suspects(session, catalog, plan).await? {
-        if is_likely {
-            let harm = plan.goal().unlinked_harm;
-            let root = &plan.root().name;
-            let what = format!(
-                "{name} {why}: no foreign key leads to it, so it would {harm}; if it is a reference \
-                 to {root}, {advice}; otherwise exclude it with --dismiss"
-            );
-            plan.stop_at(UNLINKED, &name, what);
-        } else {
-            plan.findings
-                .push(Finding::note(format!("{name} {why}: if it is a reference, {advice}")));
+    plan.set(Property::SearchedSpellings, plan.key().column.kind == Kind::Text);
+
+    let harm = plan.goal().unlinked_harm;
+    let root = plan.root().name.clone();
+    let mut to_do = Vec::new();
+    for Suspect { name, likelihood, why, advice, .. } in suspects(session, catalog, plan).await? {
+        let warning = format!(
+            "{name} {why}: no foreign key leads to it, so it would {harm}; if it is a reference \
+             to {root}, {advice}; otherwise exclude it with --dismiss"
+        );
+        match likelihood {
+            Likelihood::Likely => plan.stop_at(UNLINKED, &name, warning),
+            Likelihood::Probable => to_do.push(Finding::care(warning)),
+            Likelihood::Possible | Likelihood::Unlikely => {
+                let note = format!("{name} {why}: if it is a reference, {advice}");
+                plan.findings.push(Finding::note(note));
+            }
         }
     }
+
+    // A short plan shows only its first findings, and no later check enforces these.
+    plan.findings.splice(..0, to_do);
     Ok(())
 }
 
 /// Examines every column and type that has no foreign key, and that the operator has neither
-/// declared nor dismissed.
+/// declared nor dismissed. The strongest suspects come first.
 pub(crate) async fn suspects(
     session: &mut Session,
     catalog: &Catalog,
@@ -128,20 +143,29 @@ pub(crate) async fn suspects(
             // The operator may lack the privilege to read this table. That must not prevent a plan,
             // so the column is reported as unread, and judged by its name alone.
             Err(_) => {
-                let is_likely = matches!(hint, Hint::NamedAfterRoot | Hint::Polymorphic { .. });
-                vec![Evidence::new(is_likely, "could not be read".into())]
+                let likelihood = match hint {
+                    Hint::NamedAfterRoot | Hint::Polymorphic { .. } => Likelihood::Likely,
+                    _ => Likelihood::Possible,
+                };
+                vec![Evidence::new(likelihood, "could not be read".into())]
             }
         };
 
         found.retain(|evidence| !is_dismissed(&evidence.of_type));
         // A widening changes the whole column, so one type is enough.
         if plan.widens() {
-            let first_likely = found.iter().position(|evidence| evidence.is_likely);
+            let first_likely = found.iter().position(Evidence::is_likely);
             let strongest = found.into_iter().nth(first_likely.unwrap_or(0));
             found = Vec::from_iter(strongest.map(Evidence::for_whole_column));
         }
         suspects.extend(found.into_iter().map(|evidence| candidate.suspect(evidence)));
     }
+
+    // The operator has to resolve every likely suspect, so those keep the order of the catalog.
+    suspects.sort_by_key(|suspect| match suspect.likelihood {
+        Likelihood::Likely => Reverse((suspect.likelihood, 0)),
+        _ => Reverse((suspect.likelihood, suspect.matches)),
+    });
     Ok(suspects)
 }
 
@@ -213,12 +237,14 @@ fn whole_digits(column: &Column) -> Option<u32> {
 }
 
 /// How strongly a sample suggests that its column is a reference.
-#[derive(Clone, Copy, PartialEq)]
-enum Likelihood {
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Likelihood {
     /// The column is not mentioned.
     Unlikely,
     /// The column gets a note.
     Possible,
+    /// The column is a to-do, but closes no gate.
+    Probable,
     /// The column blocks the migration until the operator declares, dismisses or accepts it.
     Likely,
 }
@@ -256,7 +282,7 @@ impl Candidate<'_> {
         // its type column, and sample only the rows of our type. Since that is a guess, the
         // evidence still names the whole column.
         if matches!(hint, Hint::NamedLikeReference)
-            && !found.as_ref().is_some_and(|evidence| evidence.is_likely)
+            && !found.as_ref().is_some_and(Evidence::is_likely)
             && let Some((types, row_type)) =
                 guess_type_column(session, catalog, plan, table, column).await?
         {
@@ -276,16 +302,30 @@ impl Candidate<'_> {
         let sample = sample(session, plan, table, column, "1 = 1").await?;
         if matches!(hint, Hint::NamedAfterRoot) && sample.values == 0 {
             let why = format!("is named like a reference to {}, but is empty", plan.root().name);
-            return Ok(Some(Evidence::new(false, why)));
+            return Ok(Some(Evidence::new(Likelihood::Possible, why)));
         }
 
-        let likelihood = self.likelihood(session, hint, &sample).await?;
+        let mut likelihood = self.likelihood(session, hint, &sample).await?;
+        if nearly_all_match(&sample) && self.is_reference_with_role() {
+            likelihood = likelihood.max(Likelihood::Probable);
+        }
         if likelihood == Likelihood::Unlikely {
             return Ok(None);
         }
-        let is_likely = likelihood == Likelihood::Likely;
-        let evidence = Evidence::new(is_likely, self.describe_matches(is_likely, &sample));
-        Ok(Some(Evidence { has_unmatched: sample.ids.len() < sample.values, ..evidence }))
+
+        let why = self.describe_matches(likelihood == Likelihood::Likely, &sample);
+        Ok(Some(Evidence { of_type: String::new(), likelihood, why, sample }))
+    }
+
+    /// Whether the column is part of an index, and is named like `issue_from_id`. That is no proof,
+    /// because the app may keep the roles of a `user_role_id` in its code.
+    fn is_reference_with_role(self) -> bool {
+        let Self { catalog, plan, table, column } = self;
+        let is_in_index =
+            catalog.indexes_of(table).any(|found| found.index.columns.contains(&column.name));
+        is_in_index
+            && !column.is_counted()
+            && is_named_after_with_role(&column.name, plan.root(), &catalog.tables)
     }
 
     /// Judges a column by its name, and by the share of its sampled values that are old ids.
@@ -316,8 +356,7 @@ impl Candidate<'_> {
             return Ok(Likelihood::Likely);
         }
 
-        let nearly_all_match = ids * 10 >= sample.values * 9;
-        if !nearly_all_match {
+        if !nearly_all_match(sample) {
             return Ok(Likelihood::Unlikely);
         }
         self.likelihood_if_nearly_all_match(session, hint, sample).await
@@ -384,16 +423,16 @@ impl Candidate<'_> {
             }
             _ => String::new(),
         };
+        // References to deleted rows stay behind and match no id, so half of the values are enough.
+        let is_likely = is_certain || sample.ids.len() * 2 >= sample.values;
         Ok(Some(Evidence {
             of_type: match &row_type.value {
                 Some(value) => format!(":{}={value}", types.name),
                 None => String::new(),
             },
-            // References to deleted rows stay behind and match no id, so half of the values are
-            // enough.
-            is_likely: is_certain || sample.ids.len() * 2 >= sample.values,
+            likelihood: if is_likely { Likelihood::Likely } else { Likelihood::Possible },
             why: self.describe_matches(is_certain, &sample) + &doubt,
-            has_unmatched: sample.ids.len() < sample.values,
+            sample,
         }))
     }
 
@@ -420,7 +459,7 @@ impl Candidate<'_> {
         })
     }
 
-    fn describe_matches(self, is_certain: bool, Sample { values, ids }: &Sample) -> String {
+    fn describe_matches(self, is_certain: bool, Sample { values, ids, .. }: &Sample) -> String {
         let holds = if is_certain { "holds" } else { "may hold" };
         format!(
             "{holds} ids of {root} ({matches} of {values} sampled)",
@@ -429,7 +468,7 @@ impl Candidate<'_> {
         )
     }
 
-    fn suspect(self, Evidence { of_type, is_likely, why, has_unmatched }: Evidence) -> Suspect {
+    fn suspect(self, Evidence { of_type, mut likelihood, why, sample }: Evidence) -> Suspect {
         let Self { catalog, plan, table, column } = self;
         let is_ambiguous =
             catalog.tables.iter().filter(|other| other.name == table.name).count() > 1;
@@ -441,9 +480,18 @@ impl Candidate<'_> {
             name = quoted(&format!("{name}{of_type}")).to_string();
         }
 
+        // The plan of an earlier release could not report this column, so it must not close a gate.
+        if sample.is_respelled && !plan.has(Property::SearchedSpellings) {
+            likelihood = likelihood.min(Likelihood::Probable);
+        }
+
         let is_polymorphic = !of_type.is_empty();
+        let has_unmatched = sample.ids.len() < sample.values;
         let advice = if is_list(column) {
             plan.goal().list_advice.into()
+        } else if sample.is_respelled && is_text(column) {
+            // A declared reference must equal its key.
+            format!("dismiss it, and {}", text_references::advice())
         } else if is_polymorphic && is_text(column) && plan.key().column.kind != Kind::Text {
             // Other tables may need the column's type, even if SQLite would allow a declaration.
             format!("dismiss it, and {}", text_references::advice())
@@ -456,8 +504,12 @@ impl Candidate<'_> {
         } else {
             "migrate it with --reference".into()
         };
-        Suspect { name, is_likely, why, advice }
+        Suspect { name, likelihood, matches: sample.ids.len(), why, advice }
     }
+}
+
+fn nearly_all_match(sample: &Sample) -> bool {
+    !sample.ids.is_empty() && sample.ids.len() * 10 >= sample.values * 9
 }
 
 fn is_distinctive(sample: &Sample) -> bool {

@@ -9,6 +9,7 @@ mod node_ids;
 mod overview;
 mod plan;
 mod rehearse;
+mod repair;
 mod segments;
 mod show;
 mod views;
@@ -124,6 +125,9 @@ enum Action {
     /// On PostgreSQL, create or refresh a schema of views in which the new ids have the old column
     /// names, for the next version of an app
     Views(views::Arguments),
+    /// Print the SQL that replaces the old ids in a text column, such as Django's object_id, without
+    /// running it
+    Repair(repair::Arguments),
     /// After the last phase, give the new columns, indexes and foreign keys the old names
     Rename(ending::Rename),
     /// Forget a migration that has ended, or has only been planned; the audit trail stays
@@ -264,6 +268,7 @@ async fn act(address: &str, action: &Action) -> Result<(), Failure> {
         Action::Headroom(arguments) => headroom::run(address, arguments).await,
         Action::Adopt(arguments) => adopt::run(address, arguments).await,
         Action::Rename(arguments) => ending::rename(address, arguments).await,
+        Action::Repair(arguments) => repair::run(address, arguments).await,
         Action::Views(arguments) => views::run(address, arguments).await,
         Action::Plan(arguments) => plan::show(address, arguments).await,
         Action::Rehearse(arguments) => rehearse::run(address, arguments).await,

@@ -16,6 +16,7 @@ use super::method::Method;
 use super::numbers::Numbers;
 use super::reader::{Answer, Reader};
 use super::rehearsing::Rehearsing;
+use super::repairing::Repairing;
 use super::step::Step;
 use super::tokens::Syntax;
 use super::viewing::Viewing;
@@ -24,7 +25,7 @@ use crate::session::Session;
 use crate::target::{Lanes, Target};
 
 /// The SQL that differs between database engines.
-pub(crate) trait Dialect: Reader + Numbers + Sync {
+pub(crate) trait Dialect: Reader + Numbers + Repairing + Sync {
     /// The engine's flags and SQL fragments.
     fn facts(&self) -> &'static Facts;
 

@@ -30,12 +30,14 @@ mod postgres;
 mod programs;
 mod reader;
 mod rehearsing;
+mod repairing;
 mod shape;
 mod side;
 #[cfg(feature = "sqlite")]
 mod sqlite;
 mod step;
 mod table_copies;
+pub(crate) mod text_repair;
 mod tokens;
 pub(crate) mod viewing;
 

@@ -1,5 +1,5 @@
-//! What an operator does around the last phase: dismiss a column, export the mapping, rename the
-//! new columns to the old names, and forget the migration.
+//! What an operator does around the last phase: dismiss a column, repair ids stored as text, export
+//! the mapping, rename the new columns to the old names, and forget the migration.
 //!
 //! A *gate* is the set of checks that must pass before a phase. A *widening* is a migration that
 //! keeps the ids, and only makes their columns 64 bits wide.
@@ -7,6 +7,7 @@
 use idgen_input::escaped;
 
 use super::Migration;
+use crate::engine::text_repair::Direction;
 use crate::engine::{Step, dialect, lookup, mapping};
 use crate::{Done, Error, Phase, gate, runner, store, survey, verify};
 
@@ -58,6 +59,67 @@ impl Migration {
             return Ok(None);
         }
         self.if_exists(lookup::view(&self.state.plan)).await
+    }
+
+    /// Returns an SQL script that replaces the old ids in a text column with their new ids, and the
+    /// warnings about it. This method changes nothing.
+    ///
+    /// Write `column` as for [`dismiss`](Self::dismiss). The ids of deleted rows move to `spare`,
+    /// another column of the same table. The script is safe to repeat, and changes no row if it
+    /// fails.
+    ///
+    /// # Errors
+    /// - The migration has no [lookup](Self::lookup), or an id is both an old and a new one.
+    /// - The column is polymorphic, and `column` names no type.
+    /// - One of the two columns is missing, holds no text, is too short, or is NOT NULL.
+    /// - The table has no transactions.
+    pub async fn repair_script(
+        &mut self,
+        column: &str,
+        spare: &str,
+    ) -> Result<(String, Vec<String>), Error> {
+        self.require_lookup().await?;
+        let plan = &self.state.plan;
+        survey::text_repair::script(&mut self.session, plan, column, spare, Direction::Forward)
+            .await
+    }
+
+    /// Like [`repair_script`](Self::repair_script), but the script restores the old ids. Run it before
+    /// a rollback.
+    ///
+    /// # Errors
+    /// As for [`repair_script`](Self::repair_script), or if the last phase has begun.
+    pub async fn undo_repair_script(
+        &mut self,
+        column: &str,
+        spare: &str,
+    ) -> Result<(String, Vec<String>), Error> {
+        if self.state.phase == Phase::Contracted || self.state.is_contracting() {
+            return Err(Error::Schema(format!(
+                "the last phase of {} drops the old ids, so they would match no row; keep the new ids",
+                self.state.plan.name
+            )));
+        }
+
+        self.require_lookup().await?;
+        let plan = &self.state.plan;
+        survey::text_repair::script(&mut self.session, plan, column, spare, Direction::Undo).await
+    }
+
+    async fn require_lookup(&mut self) -> Result<(), Error> {
+        if self.lookup().await?.is_some() {
+            return Ok(());
+        }
+
+        let plan = &self.state.plan;
+        let reason = if plan.widens() {
+            "a widening changes no id, so there is nothing to repair"
+        } else if self.state.phase < Phase::Verified {
+            "advance it to verified first"
+        } else {
+            "replace the ids with the pairs that `idgen migrate export` prints"
+        };
+        Err(Error::Schema(format!("{} has no lookup from old to new ids; {reason}", plan.name)))
     }
 
     async fn if_exists(&mut self, table: String) -> Result<Option<String>, Error> {

@@ -7,7 +7,7 @@
 use idgen_core::shell::quoted;
 use serde::Deserialize;
 
-use super::text_references::RECIPE;
+use super::text_references::GUIDE;
 use crate::check::{CONVERSION, Check};
 use crate::engine::{dialect, keeps_value_condition};
 use crate::schema::{Carrier, Finding, Plan};
@@ -124,7 +124,8 @@ async fn describe_changes(
 
 fn advice_to_dismiss(plan: &Plan, carrier: &Carrier) -> String {
     format!(
-        "pass --dismiss {} instead of --reference, and replace its ids yourself ({RECIPE})",
+        "pass --dismiss {} instead of --reference, and replace its ids with `idgen migrate repair` \
+         ({GUIDE})",
         quoted(&name(plan, carrier))
     )
 }

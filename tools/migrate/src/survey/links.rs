@@ -138,7 +138,19 @@ pub(super) async fn record(
 
 /// Records in the plan that the column `name`, or one of its types, holds no ids of the migrated table.
 pub(crate) fn dismiss(catalog: &Catalog, plan: &mut Plan, name: &str) -> Result<(), Error> {
-    // Split `table.column:type_column=value` before the colon. The value may contain colons too.
+    let (table, column, of_type) = find_column_and_type(catalog, name)?;
+    // Stored text: the last gate looks this name up in the plan.
+    plan.set(Property::Dismissed(&(full_name(table, column) + of_type)), true);
+    Ok(())
+}
+
+/// Finds the column of `table.column` or `table.column:type_column=value`. Also returns the part from
+/// the colon on, which may be empty.
+pub(super) fn find_column_and_type<'a>(
+    catalog: &'a Catalog,
+    name: &'a str,
+) -> Result<(&'a Table, &'a Column, &'a str), Error> {
+    // The value may contain colons too.
     let colon = name.split_once('=').and_then(|(left, _)| left.rfind(':'));
     let (name, of_type) = name.split_at(colon.unwrap_or(name.len()));
 
@@ -146,9 +158,7 @@ pub(crate) fn dismiss(catalog: &Catalog, plan: &mut Plan, name: &str) -> Result<
         catalog.all_columns().filter(|(table, column)| has_name(table, column, name)),
         name,
     )?;
-    // Stored text: the last gate looks this name up in the plan.
-    plan.set(Property::Dismissed(&(full_name(table, column) + of_type)), true);
-    Ok(())
+    Ok((table, column, of_type))
 }
 
 /// Returns `schema.table.column`, or `table.column` on an engine without schemas.

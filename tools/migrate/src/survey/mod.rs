@@ -24,6 +24,7 @@ mod running;
 mod sample;
 pub(crate) mod sharing;
 pub(crate) mod text_references;
+pub(crate) mod text_repair;
 pub(crate) mod triggers;
 mod unlinked;
 mod widening;

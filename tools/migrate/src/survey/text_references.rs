@@ -1,23 +1,25 @@
 //! Advice on references that an app stores as text, such as Django's `object_id`. They stay outside
-//! the migration, and the operator replaces their ids with the manual's recipe.
+//! the migration, and the operator replaces their ids with `idgen migrate repair`.
 
 use super::hint::is_carrier;
 use super::sample::is_list;
 use crate::check::UNLINKED;
 use crate::schema::{Catalog, Column, Kind, Plan, Property, Table, full_name};
 
-pub(super) const RECIPE: &str = "docs/guides/migration/references.md#ids-stored-as-text";
+pub(super) const GUIDE: &str = "docs/guides/migration/references.md#ids-stored-as-text";
 
 pub(super) fn is_text(column: &Column) -> bool {
     // MariaDB's TEXT cannot be a key, so it has no kind of its own.
     column.kind == Kind::Text || (column.kind == Kind::Other && column.sql_type.contains("text "))
 }
 
-/// Says how to repair such a column, and what happens until then.
+/// Says how to repair such a column, and what happens until then. It names the command without its
+/// arguments, because the command for a polymorphic column needs a type that we may not know.
 pub(super) fn advice() -> String {
     format!(
-        "replace its ids as soon as the old version has stopped ({RECIPE}); until then, the next \
-         version misses these rows or fails on them, and its deletes leave orphans"
+        "replace its ids with `idgen migrate repair` as soon as the old version has stopped ({GUIDE}); \
+         until then, the next version misses these rows or fails on them, and its deletes leave \
+         orphans"
     )
 }
 

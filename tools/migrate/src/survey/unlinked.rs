@@ -17,7 +17,9 @@ use idgen_core::shell::quoted;
 
 use super::hint::{Hint, hint, is_carrier};
 use super::links::{HISTORY_ADVICE, full_name, misfit};
-use super::naming::{is_named_after_user, is_named_after_with_role, may_name_a_row, names_a_category, names_a_person};
+use super::naming::{
+    is_named_after_user, is_named_after_with_role, may_name_a_row, names_a_category, names_a_person,
+};
 use super::polymorphic::{Meaning, Type, guess_type_column, read_types};
 use super::sample::{Sample, is_list, maximum_is_near_last_id, sample};
 use super::text_references::{self, is_text};

@@ -27,6 +27,7 @@ mod rehearsing;
 mod repairs;
 mod server;
 mod steps;
+mod text_repair;
 mod triggers;
 mod widening;
 

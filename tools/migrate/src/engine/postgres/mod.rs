@@ -48,6 +48,7 @@ mod spelling;
 mod steps;
 mod stored_rows;
 mod template;
+mod text_repair;
 mod time_zone;
 mod trial;
 mod triggers;

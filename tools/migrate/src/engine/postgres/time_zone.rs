@@ -21,8 +21,7 @@ struct Override {
 }
 
 /// Only a superuser may read this view.
-const CONFIGURED: &str =
-    "SELECT setting FROM pg_file_settings WHERE lower(name) = 'timezone' ORDER BY seqno DESC LIMIT 1";
+const CONFIGURED: &str = "SELECT setting FROM pg_file_settings WHERE lower(name) = 'timezone' ORDER BY seqno DESC LIMIT 1";
 
 const NAMES_OF_UTC: [&str; 7] = ["UTC", "UCT", "GMT", "GREENWICH", "UNIVERSAL", "ZULU", ""];
 

@@ -19,6 +19,7 @@ mod rekey;
 mod search_indexes;
 mod steps;
 mod table;
+mod text_repair;
 mod tokens;
 mod triggers;
 mod words;

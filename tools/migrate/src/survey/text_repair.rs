@@ -1,0 +1,272 @@
+//! Checks that the ids in a text column can be replaced safely, and returns the script that does it.
+//!
+//! See [`crate::engine::text_repair`] for the script and its terms.
+
+use idgen_core::UnixTime;
+
+use super::frameworks::is_django;
+use super::hint::is_carrier;
+use super::links::find_column_and_type;
+use super::polymorphic::{guess_type_column, type_column};
+use super::sample::is_uuid;
+use super::text_references::is_text;
+use crate::Error;
+use crate::engine::lookup;
+use crate::engine::text_repair::{Direction, Form, Forms, TextRepair};
+use crate::schema::{Carrier, Catalog, Column, Kind, Order, Plan, Table};
+use crate::session::Session;
+
+/// How many old ids are read to see whether they are UUIDs.
+const SAMPLE: usize = 100;
+
+/// Returns the script and its warnings. `name` is `table.column`, with `:type_column=value` if the
+/// column is polymorphic. The migration's lookup must exist.
+pub(crate) async fn script(
+    session: &mut Session,
+    plan: &Plan,
+    name: &str,
+    spare: &str,
+    direction: Direction,
+) -> Result<(String, Vec<String>), Error> {
+    let catalog = session.sql().catalog(session).await?;
+    let (table, column, of_type) = find_column_and_type(&catalog, name)?;
+    let of_type = match of_type.strip_prefix(':').and_then(|of_type| of_type.split_once('=')) {
+        Some((name, value)) => Some((find_type_column(&catalog, table, name, value)?, value)),
+        None => None,
+    };
+    let spare = find_sibling(&catalog, table, spare).ok_or_else(|| {
+        Error::Schema(format!(
+            "{} has no column {spare}; add it as a nullable text column, for the ids of deleted rows",
+            table.name
+        ))
+    })?;
+
+    let mut repair = TextRepair {
+        plan,
+        direction,
+        table: table.clone(),
+        column,
+        spare,
+        of_type,
+        unique_with: unique_with(&catalog, table, column),
+        forms: read_forms(session, plan).await?,
+        adds_hyphens: is_django(&catalog),
+    };
+    check_type_is_given(session, &catalog, &repair).await?;
+    check_columns(&repair)?;
+    check_lengths(session, &repair).await?;
+    check_transactions(session, &mut repair.table).await?;
+    check_ids_are_distinct(session, &repair).await?;
+
+    Ok((repair.script(), warnings(session, &repair).await?))
+}
+
+fn find_sibling<'a>(catalog: &'a Catalog, table: &Table, name: &str) -> Option<&'a Column> {
+    let mut all = catalog.all_columns();
+    all.find(|(other, column)| other.is_same(table) && column.name == name).map(|(_, found)| found)
+}
+
+fn find_type_column<'a>(
+    catalog: &'a Catalog,
+    table: &Table,
+    name: &str,
+    value: &str,
+) -> Result<&'a Column, Error> {
+    let column = find_sibling(catalog, table, name).ok_or_else(|| {
+        Error::Schema(format!("{} has no column {name}; check its spelling", table.name))
+    })?;
+    if column.kind == Kind::Integer && value.parse::<i64>().is_err() {
+        return Err(Error::Schema(format!("{name} holds integers; replace '{value}' with one")));
+    }
+    Ok(column)
+}
+
+/// Lists the other columns of each unique index that includes `column`.
+fn unique_with<'a>(catalog: &'a Catalog, table: &Table, column: &Column) -> Vec<Vec<&'a str>> {
+    let mut lists = Vec::new();
+    for found in &catalog.indexes {
+        let index = &found.index;
+        // The columns of an INCLUDE come last, and are no part of the key.
+        let key_length = if found.unique_by > 0 { found.unique_by } else { index.columns.len() };
+        let key = &index.columns[..key_length.min(index.columns.len())];
+        if index.unique && catalog.tables[index.table].is_same(table) && key.contains(&column.name)
+        {
+            lists.push(
+                key.iter().filter(|name| **name != column.name).map(String::as_str).collect(),
+            );
+        }
+    }
+    lists
+}
+
+async fn read_forms(session: &mut Session, plan: &Plan) -> Result<Forms, Error> {
+    let sql = session.sql();
+    let lookup = lookup::view(plan);
+    let kind = plan.key().column.kind;
+
+    if kind == Kind::Integer {
+        let query = format!("SELECT {} FROM {lookup}", sql.read("max(old_id)", kind));
+        let greatest = session.text(&query, &[]).await?.and_then(|id| id.parse::<u128>().ok());
+        // The newest rows may have been deleted, so leave room above the greatest id.
+        let beyond_old = greatest.unwrap_or(0) * 2 + 1;
+        return Ok(Forms::new(plan, Form::Integer, least_new_id(plan)?, beyond_old));
+    }
+
+    let query = format!("SELECT {} FROM {lookup} LIMIT {SAMPLE}", sql.read("old_id", kind));
+    let has_uuids = kind == Kind::Uuid || session.texts(&query).await?.iter().any(|id| is_uuid(id));
+    let form = if has_uuids { Form::Uuid } else { Form::Other };
+    Ok(Forms::new(plan, form, least_new_id(plan)?, 0))
+}
+
+/// Returns the least id that the migration can have given to a row. The lookup cannot tell, because
+/// that row may have been deleted.
+fn least_new_id(plan: &Plan) -> Result<u128, Error> {
+    let (Order::Time { believed: (earliest, _), .. }
+    | Order::Id { believed: (earliest, _), .. }
+    | Order::Key { millis: earliest }) = plan.order;
+    let earliest = UnixTime::from_millis(earliest);
+    let lanes = plan.target.lanes()?;
+
+    // A UUID ends in scattered bits, so its first position is no lower bound.
+    if plan.target.is_uuid() {
+        return Ok(lanes.least_of(lanes.timebase().nearest_tick(earliest))?);
+    }
+    Ok(lanes.backfilled(lanes.begin(earliest))?)
+}
+
+/// Fails if the column is polymorphic, and the operator has named no type.
+async fn check_type_is_given(
+    session: &mut Session,
+    catalog: &Catalog,
+    TextRepair { plan, table, column, of_type, .. }: &TextRepair<'_>,
+) -> Result<(), Error> {
+    if of_type.is_some() {
+        return Ok(());
+    }
+    let found = match type_column(catalog, table, column) {
+        None => {
+            guess_type_column(session, catalog, plan, table, column).await?.map(|(found, _)| found)
+        }
+        named => named,
+    };
+    let Some(Column { name: types, .. }) = found else { return Ok(()) };
+
+    let name = format!("{}.{}", table.name, column.name);
+    Err(Error::Schema(format!(
+        "{name} has the type column {types}, so it may hold ids of other tables; write \
+         {name}:{types}=VALUE, with the value that stands for {root}",
+        root = plan.root().name
+    )))
+}
+
+fn check_columns(repair: &TextRepair<'_>) -> Result<(), Error> {
+    let TextRepair { plan, table, column, spare, of_type, .. } = repair;
+    if spare == column || of_type.is_some_and(|(types, _)| types == *spare) {
+        return Err(Error::Schema(format!(
+            "{} cannot be the spare column too; add a separate one",
+            spare.name
+        )));
+    }
+
+    for column in [column, spare] {
+        let fault = if is_carrier(plan, table, column) {
+            "is part of the migration, which replaces its ids; choose a column outside it".into()
+        } else if !is_text(column) {
+            format!("is of type {}; a repair needs text columns", column.sql_type)
+        } else if !column.nullable {
+            "is NOT NULL, but the id of a deleted row moves between the column and its spare; make \
+             it nullable"
+                .into()
+        } else {
+            continue;
+        };
+        return Err(Error::Schema(format!("{}.{} {fault}", table.name, column.name)));
+    }
+    Ok(())
+}
+
+/// Fails if a column is too short. Outside strict mode, MariaDB would silently cut the ids.
+async fn check_lengths(session: &mut Session, repair: &TextRepair<'_>) -> Result<(), Error> {
+    let TextRepair { plan, table, column, spare, forms, direction, .. } = repair;
+    if !session.sql().facts().enforces_types {
+        return Ok(());
+    }
+
+    let (longest_target, source) = match direction {
+        Direction::Forward => (longest_new_id(plan)?, forms.old),
+        Direction::Undo => {
+            let longest = session.number(&repair.longest_target_query(), &[]).await?;
+            (usize::try_from(longest).unwrap_or(0), forms.new)
+        }
+    };
+    let longest_dead = source.longest().min(column.room().unwrap_or(usize::MAX));
+
+    for (column, needed) in [(column, longest_target), (spare, longest_dead)] {
+        if let Some(room) = column.room().filter(|room| *room < needed) {
+            return Err(Error::Schema(format!(
+                "{}.{} holds only {room} characters; widen it to at least {needed}",
+                table.name, column.name
+            )));
+        }
+    }
+    Ok(())
+}
+
+fn longest_new_id(plan: &Plan) -> Result<usize, Error> {
+    let lanes = plan.target.lanes()?;
+    Ok(lanes.scheme().format(lanes.least_of(lanes.last_tick())?).to_string().len())
+}
+
+async fn check_transactions(session: &mut Session, table: &mut Table) -> Result<(), Error> {
+    match session.sql().inspect_for_repair(session, table).await? {
+        None => Ok(()),
+        Some(engine) => Err(Error::Schema(format!(
+            "{} has the engine {engine}, so an error would leave it half repaired; convert it to \
+             InnoDB first",
+            table.name
+        ))),
+    }
+}
+
+async fn check_ids_are_distinct(
+    session: &mut Session,
+    repair: &TextRepair<'_>,
+) -> Result<(), Error> {
+    let Some(id) = session.text(&repair.ambiguous_id_query(), &[]).await? else { return Ok(()) };
+    Err(Error::Schema(format!(
+        "{id} occurs twice among the old and the new ids of {root}, so a repair cannot tell which \
+         row it means; before the last phase, you can {start_again}",
+        root = repair.plan.root().name,
+        start_again = repair.plan.goal().starting_again
+    )))
+}
+
+async fn warnings(session: &mut Session, repair: &TextRepair<'_>) -> Result<Vec<String>, Error> {
+    let TextRepair { plan, table, column, spare, of_type, .. } = repair;
+    let mut warnings = Vec::new();
+    if let Some((types, value)) = of_type
+        && session.row(&repair.any_row_query(), &[]).await?.is_none()
+    {
+        warnings.push(format!(
+            "no row of {} has the {} '{value}'; check its spelling",
+            table.name, types.name
+        ));
+    }
+
+    // The engines find the triggers that fire when a plan's new columns change. So ask about a plan
+    // whose new columns are the two that the script assigns.
+    let assigned = [column, spare].map(|column| Carrier {
+        table: 0,
+        column: (*column).clone(),
+        new: column.name.clone(),
+    });
+    let update = Plan { tables: vec![table.clone()], carriers: assigned.into(), ..(*plan).clone() };
+    for firing in session.sql().fired(session, &update).await? {
+        warnings.push(format!(
+            "the script fires {}, as if the app had made the update; disable it meanwhile if that \
+             does harm",
+            firing.trigger
+        ));
+    }
+    Ok(warnings)
+}

@@ -148,8 +148,8 @@ fn with_advice<'a>(
     // An ORM drops the indexes that it does not know. An adoption would then
     // drop the app's own indexes too.
     Some(format!(
-        "{advice}; if the app still needs these indexes, as when an ORM has dropped their twins, do \
-         not adopt, but run: {}; then try again",
+        "{advice}; if the app still needs these indexes, as when an ORM has dropped their twins, \
+         instead run: {}; then try again",
         twins.join("; ")
     ))
 }

@@ -2,6 +2,8 @@
 //!
 //! Our driver asks for UTC when it connects, so the session cannot show the server's own setting.
 
+use serde::Deserialize;
+
 use crate::Error;
 use crate::schema::Column;
 use crate::session::Session;
@@ -14,14 +16,16 @@ FROM pg_db_role_setting, unnest(setconfig) AS setting
 WHERE setting ILIKE 'timezone=%' AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
 ORDER BY setrole, setdatabase DESC";
 
-#[derive(serde::Deserialize)]
+#[derive(Deserialize)]
 struct Override {
     zone: String,
     is_general: bool,
 }
 
-/// Only a superuser may read this view.
-const CONFIGURED: &str = "SELECT setting FROM pg_file_settings WHERE lower(name) = 'timezone' ORDER BY seqno DESC LIMIT 1";
+/// Reads the zone from the server's command line or its configuration. Only a superuser may do that.
+const CONFIGURED: &str = r#"
+SELECT coalesce(substring(pg_read_file('postmaster.opts') FROM '["-][Tt]ime[Zz]one=([^"]*)'),
+    (SELECT setting FROM pg_file_settings WHERE lower(name) = 'timezone' ORDER BY seqno DESC LIMIT 1))"#;
 
 const NAMES_OF_UTC: [&str; 7] = ["UTC", "UCT", "GMT", "GREENWICH", "UNIVERSAL", "ZULU", ""];
 

@@ -53,8 +53,10 @@ mod mint;
 mod mysql;
 mod names;
 mod obstacles;
+mod old_apps;
 mod orms;
 mod outlying;
+mod overlap;
 mod partitions;
 mod polymorphic;
 #[cfg(unix)]
@@ -69,6 +71,7 @@ mod rehearsal;
 mod rekeyed;
 mod released;
 mod renamed;
+mod repair;
 mod rights;
 mod rollback;
 mod rowid;

@@ -6,6 +6,7 @@ mod first_time;
 mod last_release;
 #[cfg(feature = "stores")]
 mod node_ids;
+mod old_apps;
 mod rowid;
 #[cfg(unix)]
 mod terminal;

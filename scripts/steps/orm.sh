@@ -28,6 +28,7 @@ step_orm() {
     for app in rails hibernate; do
         run python testing/apps/orm/ledger.py "$target_dir/debug/idgen" "$IDGEN_TEST_POSTGRES" "$scratch/$app"
     done
+    run python testing/apps/orm/ledger.py "$target_dir/debug/idgen" "$IDGEN_TEST_POSTGRES" "$scratch/rails" bigint
     run python testing/apps/orm/ledger.py "$target_dir/debug/idgen" "$IDGEN_TEST_MYSQL" "$scratch/rails"
     for address in "$IDGEN_TEST_POSTGRES" "$IDGEN_TEST_MYSQL" "sqlite:$scratch/orm.db"; do
         run python testing/apps/orm/compare.py "$target_dir/debug/idgen" "$address"

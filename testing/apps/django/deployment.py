@@ -7,6 +7,8 @@ usage: deployment.py IDGEN ADDRESS SCHEME
 
 import copy
 import os
+import re
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -14,13 +16,14 @@ from typing import Any
 
 import manual
 from django.apps import apps
-from django.db import connection
+from django.db import IntegrityError, connection
 from project import DISMISSALS, install, migrate, migrate_json
 
 IDGEN, ADDRESS, SCHEME = sys.argv[1:]
 HAS_VIEWS = ADDRESS.startswith("postgres")
 TEXT_TABLES = ("notes", "django_admin_log")
-ADD_SPARE, COPY_PAIRS, REPAIR_TEXT, REVERSE_TEXT = manual.blocks("references.md", "Ids stored as text")
+HAS_TAGS = SCHEME == "snowflake"
+ADD_SPARE, PRINT_REPAIR = manual.blocks("references.md", "Ids stored as text")
 ADD_HISTORY, FILL_HISTORY, REVERSE_HISTORY = manual.blocks("references.md", "History tables")
 UUID_TYPES = {"postgresql": "uuid", "mysql": "BINARY(16)", "sqlite": "BLOB"}
 
@@ -45,11 +48,16 @@ def next_version(*functions: str) -> None:
     subprocess.run([sys.executable, script, IDGEN, SCHEME, *functions], env=environment, check=True)
 
 
+def user_type() -> str:
+    [(content_type,)] = rows("SELECT id FROM django_content_type WHERE model = 'user'")
+    return str(content_type)
+
+
 def check_advice() -> None:
     plan = migrate_json("plan", "users", "--to", SCHEME)
     stops = {finding["what"].split(".")[0]: finding["what"] for finding in plan["plan"]["findings"] if finding["name"]}
-    assert stops.keys() == {*TEXT_TABLES, "history"}, stops
-    assert all("#ids-stored-as-text" in stops[table] for table in TEXT_TABLES), stops
+    assert stops.keys() == {*TEXT_TABLES, "history", *(["tags"] if HAS_TAGS else [])}, stops
+    assert all("idgen migrate repair" in stops[table] for table in TEXT_TABLES), stops
     assert "#history-tables" in stops["history"], stops
     if SCHEME == "uuid-v7":
         assert f"{UUID_TYPES[connection.vendor]} columns" in str(plan["breakages"])
@@ -72,22 +80,54 @@ def prepare_tables() -> None:
 def advance_for_deployment() -> None:
     migrate("advance", "users", "--to", "verified" if HAS_VIEWS else "swapped", "--accept=shadow")
     if HAS_VIEWS:
-        assert migrate("views", "users").stderr.count("#ids-stored-as-text") == len(TEXT_TABLES)
+        assert migrate("views", "users").stderr.count("idgen migrate repair") == len(TEXT_TABLES)
     run(FILL_HISTORY)
 
+    lookup = "idgen_migrate.lookup_users" if HAS_VIEWS else "idgen_migrate_lookup_users"
+    old_ids, new_ids = zip(*rows(f"SELECT old_id, new_id FROM {lookup}"), strict=True)
+    assert set(old_ids).isdisjoint(new_ids)
 
-def apply_twice(text_recipe: str, history_recipe: str) -> None:
-    [(content_type,)] = rows("SELECT id FROM django_content_type WHERE model = 'user'")
-    results = []
-    for _ in range(2):
-        # A new session has no temporary table.
+
+def repair_scripts(*flags: str) -> dict[str, str]:
+    """Runs the manual's command for each table with a text reference."""
+    command = PRINT_REPAIR.removeprefix("idgen migrate").split(">")[0].replace("=7", f"={user_type()}")
+    return {table: migrate(*shlex.split(command.replace("notes", table)), *flags).stdout for table in TEXT_TABLES}
+
+
+def run_repair(table: str, script: str) -> int:
+    """Runs a script as the manual says, and returns how many duplicates had to be deleted."""
+    before = rows(f"SELECT * FROM {table}")
+    try:
+        connection.cursor().execute(script)
+    except IntegrityError:
+        # This ends the script's failed transaction.
         connection.close()
-        run(manual.variant(COPY_PAIRS, connection.vendor, SCHEME))
-        for table in TEXT_TABLES:
-            run(text_recipe.replace("notes", table).replace("= 7", f"= {content_type}"))
+    else:
+        return 0
+    assert rows(f"SELECT * FROM {table}") == before
+
+    [query] = re.findall(r"^-- (SELECT .*);$", script, re.MULTILINE)
+    duplicates = rows(f"SELECT max(id) FROM ({query}) pairs GROUP BY idgen_result")
+    for (key,) in duplicates:
+        run(f"DELETE FROM {table} WHERE id = {key};")
+    connection.cursor().execute(script)
+    return len(duplicates)
+
+
+def apply_twice(scripts: dict[str, str], history_recipe: str, duplicates: int = 0) -> None:
+    results = []
+    for expected in (duplicates, 0):
+        assert sum(run_repair(table, script) for table, script in scripts.items()) == expected
         run(history_recipe)
         results.append([rows(f"SELECT * FROM {table}") for table in (*TEXT_TABLES, "history")])
     assert results[0] == results[1]
+
+
+def start() -> None:
+    tags = [f"--reference=tags.object_id:content_type_id={user_type()}"] if HAS_TAGS else []
+    findings = str(migrate_json("start", "users", "--to", SCHEME, *DISMISSALS, *tags)["plan"]["findings"])
+    assert findings.count("idgen migrate repair") == len(TEXT_TABLES)
+    assert ("BigIntegerField" in findings) == (HAS_TAGS and connection.vendor != "sqlite"), findings
 
 
 def history() -> set[tuple[Any, ...]]:
@@ -101,19 +141,21 @@ def main() -> None:
     install(IDGEN, ADDRESS)
     import records as old_version  # Models can be imported only now.
 
+    old_version.write_old_users()
     old_version.write()
+    if HAS_TAGS:
+        old_version.write_tag()
     check_advice()
     prepare_tables()
-    plan = migrate_json("start", "users", "--to", SCHEME, *DISMISSALS)
-    assert str(plan["plan"]["findings"]).count("#ids-stored-as-text") == len(TEXT_TABLES)
+    start()
 
     advance_for_deployment()
-    next_version("write", "delete_old_user")
+    next_version("write", "delete_old_user", *(["write_tag"] if HAS_TAGS else []))
     kept = history()
-    apply_twice(REPAIR_TEXT, FILL_HISTORY)
+    apply_twice(repair_scripts(), FILL_HISTORY, duplicates=1)
     next_version("check")
 
-    apply_twice(REVERSE_TEXT, REVERSE_HISTORY)
+    apply_twice(repair_scripts("--undo"), REVERSE_HISTORY)
     if HAS_VIEWS:
         migrate("views", "--drop", "--yes")
     migrate("rollback", "users", "--to", "planned", "--yes")
@@ -123,7 +165,8 @@ def main() -> None:
     next_version("write")
     old_version.write()
     kept |= history()
-    apply_twice(REPAIR_TEXT, FILL_HISTORY)
+    scripts = repair_scripts()
+    apply_twice(scripts, FILL_HISTORY, duplicates=1)
 
     migrate("advance", "users", "--to", "contracted", "--yes", "--quiet=0s", "--accept=shadow", "--accept=key-default")
     if HAS_VIEWS:
@@ -133,8 +176,11 @@ def main() -> None:
     next_version("write", "check")
 
     # The newest users are not in the lookup, and a late repair must leave their records alone.
-    apply_twice(REPAIR_TEXT, FILL_HISTORY)
-    next_version("check")
+    apply_twice(scripts, FILL_HISTORY)
+    next_version("check", "update_history")
+
+    os.environ["PEOPLE_LATER_FIELDS"] = "1"
+    next_version("add_fields", "write", "check")
     assert kept <= history(), kept - history()
     print(f"{connection.vendor}, {SCHEME}: every record leads to its subject, and {len(kept)} history rows are intact")
 

@@ -1,8 +1,14 @@
 """Sets Django up for the database in IDGEN_DATABASE, and runs idgen on it."""
 
+import atexit
+import importlib
 import json
 import os
+import shutil
 import subprocess
+import sys
+import tempfile
+from pathlib import Path
 from typing import Any
 from urllib.parse import unquote, urlsplit
 
@@ -35,17 +41,18 @@ def database() -> dict[str, Any]:
 
 def configure(idgen: str, next_scheme: str | None = None) -> None:
     """Loads the old version of the app, or the next version if its scheme is given."""
+    sys.path.append(os.environ["PEOPLE_MIGRATIONS"])
     settings.configure(
         DATABASES={"default": database()},
         INSTALLED_APPS=[*(f"django.contrib.{app}" for app in CONTRIB), "people"],
-        # The tables are created straight from the models.
-        MIGRATION_MODULES=dict.fromkeys(CONTRIB),
+        MIGRATION_MODULES={"people": "people_migrations"},
         AUTH_USER_MODEL="people.User",
         DEFAULT_AUTO_FIELD="django.db.models.AutoField",
         PASSWORD_HASHERS=["django.contrib.auth.hashers.MD5PasswordHasher"],
         SECRET_KEY="test",
         IDGEN=idgen,
         NEXT_SCHEME=next_scheme,
+        HAS_LATER_FIELDS="PEOPLE_LATER_FIELDS" in os.environ,
     )
     django.setup()
 
@@ -55,6 +62,12 @@ def install(idgen: str, address: str) -> None:
     name = f"idgen_django_{os.getpid()}"
     is_file = address.startswith("sqlite:")
     os.environ["IDGEN_DATABASE"] = f"{address}.{name}" if is_file else address
+
+    # Every version of the app adds its migrations to one temporary package.
+    folder = os.environ["PEOPLE_MIGRATIONS"] = tempfile.mkdtemp()
+    atexit.register(shutil.rmtree, folder)
+    Path(folder, "people_migrations").mkdir()
+    Path(folder, "people_migrations/__init__.py").touch()
     configure(idgen)
 
     if not is_file:
@@ -62,7 +75,14 @@ def install(idgen: str, address: str) -> None:
         connection.close()
         connection.settings_dict["NAME"] = name
         os.environ["IDGEN_DATABASE"] = urlsplit(address)._replace(path=name).geturl()
-    call_command("migrate", run_syncdb=True, verbosity=0)
+    change_schema()
+
+
+def change_schema(*, fake: bool = False) -> None:
+    """Writes a migration for what has changed in the app's models, and applies it."""
+    call_command("makemigrations", "people", interactive=False, verbosity=0)
+    importlib.invalidate_caches()
+    call_command("migrate", *(["people", "--fake"] if fake else []), verbosity=0)
 
 
 def migrate(*arguments: str) -> subprocess.CompletedProcess[str]:

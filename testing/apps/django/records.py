@@ -8,22 +8,51 @@ from uuid import uuid4
 from django.conf import settings
 from django.contrib.admin.models import CHANGE, LogEntry
 from django.contrib.auth.models import Group
+from django.contrib.contenttypes.models import ContentType
+from django.core.management.color import no_style
 from django.db import connection
-from people.models import History, Note, User
+from people.models import Customer, History, Note, Profile, Staff, TaggedItem, Ticket, User
+from project import change_schema
 from queries import QUERIES, newest_has_the_greatest_key, stored_user
+
+
+def write_old_users() -> None:
+    """Creates users from before the epoch, beside users whose keys are the snowflakes of tick 0."""
+    early = [User(pk=key, username=f"early {key}", date_joined="2018-03-01T10:00Z") for key in range(1, 11)]
+    later = [User(pk=key, username=f"later {key}") for key in range(4_190_205, 4_190_220)]
+    for user in User.objects.bulk_create(early + later):
+        Note.objects.create(subject=user, subject_name=user.username)
+    for statement in connection.ops.sequence_reset_sql(no_style(), [User]):
+        connection.cursor().execute(statement)
+
+
+def write_tag() -> None:
+    user = stored_user()
+    user.tags.create(subject_name=user.username)
+
+
+def write_ticket() -> None:
+    name = uuid4().hex
+    Customer.objects.create(username=name)
+    customer = Customer.objects.get(username=name)
+    profile = Profile.objects.create(user=customer.user_ptr)
+    Ticket.objects.create(staff=Staff.objects.get(username=name), customer=customer, profile=profile, subject_name=name)
 
 
 def write() -> None:
     """Runs all queries, and leaves records of an old user, a new one, a deleted one and a group."""
-    # This user is older than the epoch, and so gets a very short snowflake.
+    # This user is older than the epoch, and so gets a short snowflake.
     admin, _ = User.objects.get_or_create(username="admin", defaults={"date_joined": "2015-01-01T00:00Z"})
     leaving = stored_user()
     for subject in (admin, leaving, stored_user(), Group.objects.create(name=uuid4().hex)):
-        Note.objects.create(subject=subject, subject_name=str(subject))
+        # Before the repair, each version misses the other's note on the admin, and writes a second one.
+        content_type = ContentType.objects.get_for_model(subject)
+        Note.objects.get_or_create(content_type=content_type, object_id=subject.pk, subject_name=str(subject))
         LogEntry.objects.log_actions(admin.pk, [subject], CHANGE)
         if isinstance(subject, User):
             History.objects.create(user=subject, subject_name=str(subject))
     leaving.delete()
+    write_ticket()
 
     for query in QUERIES:
         # PostgreSQL has no max() for UUIDs.
@@ -49,6 +78,13 @@ def check() -> None:
     for event in History.objects.all():
         assert User.objects.filter(history=event).first() == living.get(event.subject_name), vars(event)
 
+    tickets = Ticket.objects.select_related("staff", "customer", "profile__user")
+    assert len(tickets) == Customer.objects.count() > 0
+    for ticket in tickets:
+        assert {user.username for user in (ticket.staff, ticket.customer, ticket.profile.user)} == {ticket.subject_name}
+    for tag in TaggedItem.objects.all():
+        assert list(living[tag.subject_name].tags.all()) == [tag], vars(tag)
+
     can_join = connection.vendor == "postgresql" or settings.NEXT_SCHEME != "uuid-v7"
     assert living["admin"].notes.exists()
     for user in User.objects.all():
@@ -56,3 +92,12 @@ def check() -> None:
         assert user.notes.count() == count
         joined = list(User.objects.filter(notes__subject_name=user.username))
         assert joined == ([user] * count if can_join else []), joined
+
+
+def update_history() -> None:
+    change_schema(fake=True)
+
+
+def add_fields() -> None:
+    change_schema()
+    assert Ticket.objects.filter(priority=0, staff__karma=0).count() == Ticket.objects.count() > 0

@@ -3,10 +3,11 @@
 Each client keeps a ledger of the writes that the app has acknowledged. No request may fail. Both versions must show
 what the ledger says, and so must the tables in the end.
 
-usage: ledger.py IDGEN ADDRESS FOLDER
+usage: ledger.py IDGEN ADDRESS FOLDER [bigint]
 
 FOLDER is a copy of `rails`, or of `hibernate` with its file `classpath`. On PostgreSQL, the app follows the steps
 with views, and two tables that a join table links change together. On MariaDB, it follows the steps without views.
+With `bigint`, a process of the old version starts during a widening, and must keep working after it.
 """
 
 import os
@@ -22,6 +23,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 IDGEN, SERVER, FOLDER = sys.argv[1], urlsplit(sys.argv[2]), Path(sys.argv[3])
+WIDENS = sys.argv[4:] == ["bigint"]
 ON_POSTGRES = SERVER.scheme != "mysql"
 IS_RAILS = FOLDER.name == "rails"
 NAME = f"idgen_{FOLDER.name}_{os.getpid()}"
@@ -47,6 +49,7 @@ def run(*command: str, text: str = "") -> str:
 def environment(version: str, role: str) -> dict[str, str]:
     return os.environ | {
         "VERSION": version,
+        "WIDENS": str(WIDENS),
         "DATABASE_URL": address(role).replace("mysql:", "mysql2:"),
         "IDGEN": IDGEN,
         "IDGEN_DATABASE": address(OWNER),
@@ -234,6 +237,20 @@ def without_views(stack: ExitStack, load: Load, old: App) -> App:
     return new
 
 
+def widen() -> None:
+    # Rails made 32-bit keys before version 5.1.
+    sql("ALTER TABLE users ALTER id TYPE integer")
+    assert "ignored_columns" in run(IDGEN, "migrate", "start", "users", "--to", "bigint")
+    run(IDGEN, "migrate", "advance", "users", "--to", "constrained")
+    with ExitStack() as stack:
+        client = Client(0, [App(stack, "old", OWNER)])
+        run(IDGEN, "migrate", "advance", "users", "--yes")
+        client.write("eager_load seed-1")
+        for _ in range(10):
+            client.turn()
+    print(f"{FOLDER.name}: a process that started during the widening has written {len(client.ledger)} users after it")
+
+
 def check_tables(ledger: dict[str, Entry]) -> None:
     new = "" if ON_POSTGRES else "_new"
     users = f"users u ON u.id{new} = user_id{new}"
@@ -255,6 +272,10 @@ def check_tables(ledger: dict[str, Entry]) -> None:
 
 def main() -> None:
     create_tables()
+    if WIDENS:
+        widen()
+        return
+
     # The clients stop before the processes do.
     with ExitStack() as processes, ExitStack() as clients:
         old = App(processes, "old", OWNER)

@@ -116,6 +116,11 @@ module Commands
     User.find_by!(name: name).teams.delete(Team.find_by!(name: team))
   end
 
+  # This query lists every column that the process has cached.
+  def eager_load(name)
+    User.eager_load(:tickets).find_by!(name: name)
+  end
+
   def show(name)
     user = User.find_by!(name: name)
     [user.id, user.plan, user.visits, *user.tickets.map(&:note).sort, *user.teams.map(&:name).sort].join(" ")
@@ -132,6 +137,11 @@ $stdin.each_line do |line|
   result = ActiveRecord::Base.transaction { Commands.public_send(command, *arguments) }
   puts command == "show" ? result : "done"
 rescue ActiveRecord::Deadlocked
+  retry
+rescue ActiveRecord::PreparedStatementCacheExpired
+  # As its plan says, a widening changes the result of a prepared statement. Rails then prepares it again.
+  raise unless ENV.fetch("WIDENS") == "True"
+
   retry
 rescue ActiveRecord::StatementInvalid => error
   # MariaDB's error 1412: a migration step rebuilt a table during this transaction.

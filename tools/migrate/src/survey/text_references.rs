@@ -17,9 +17,9 @@ pub(super) fn is_text(column: &Column) -> bool {
 /// arguments, because the command for a polymorphic column needs a type that we may not know.
 pub(super) fn advice() -> String {
     format!(
-        "replace its ids with `idgen migrate repair` as soon as the old version has stopped ({GUIDE}); \
-         until then, the next version misses these rows or fails on them, and its deletes leave \
-         orphans"
+        "replace its ids as soon as the old version has stopped (`idgen migrate repair` prints the SQL \
+         for a text column; see {GUIDE}); until then, the next version misses these rows or fails on \
+         them, and its deletes leave orphans"
     )
 }
 

@@ -51,20 +51,22 @@ async fn migrates_under(server: MySql, settings: &str) {
 
 const OF_BOTH_SERVERS: &str = "GLOBAL explicit_defaults_for_timestamp = 0, \
     GLOBAL completion_type = 2, GLOBAL sql_safe_updates = 1, GLOBAL max_join_size = 1, \
-    GLOBAL old_alter_table = 1, GLOBAL autocommit = 0, GLOBAL sql_quote_show_create = 0, \
+    GLOBAL autocommit = 0, GLOBAL sql_quote_show_create = 0, \
     GLOBAL default_storage_engine = MyISAM, GLOBAL default_tmp_storage_engine = MyISAM";
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a MariaDB: scripts/test migrate"]
 async fn mariadb_its_defaults_change_no_migration() {
-    let settings = format!("{OF_BOTH_SERVERS}, GLOBAL sql_mode = ORACLE");
+    let settings =
+        format!("{OF_BOTH_SERVERS}, GLOBAL sql_mode = ORACLE, GLOBAL alter_algorithm = COPY");
     migrates_under(MySql::mariadb(&[]), &settings).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a MySQL: scripts/test mysql"]
 async fn only_mysql_its_defaults_change_no_migration() {
-    migrates_under(MySql::oracles(&[]), OF_BOTH_SERVERS).await;
+    let settings = format!("{OF_BOTH_SERVERS}, GLOBAL old_alter_table = 1");
+    migrates_under(MySql::oracles(&[]), &settings).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -119,6 +119,8 @@ async fn mariadb_triggers_see_committed_ids_despite_an_old_snapshot() {
     advance_to(&mut migration, Phase::Backfilling).await;
     let mut old = database.session().await;
     run(&mut old, "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ").await;
+    // With this setting, the insert would fail with the retryable error 1020.
+    run(&mut old, "/*M! SET innodb_snapshot_isolation = OFF */").await;
     run(&mut old, "BEGIN").await;
     let unseen = format!(
         "SELECT count(*) FROM customers WHERE id = '{}' AND id_new IS NULL",

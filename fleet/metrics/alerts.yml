@@ -1,7 +1,9 @@
 # Prometheus alert rules for idgen. They need a scrape interval of 30 s or less.
 #
-# A quiet service does not fail in every minute. So the rules that count failures also fire if two
-# consecutive periods of three minutes each had some. One short burst meets neither condition.
+# The rules that count failures fire if the last minute had some, and so did the three minutes before
+# it. One short burst does not meet that condition. A quiet service does not fail in every minute, so
+# max_over_time keeps the alert firing for four more minutes. It works like keep_firing_for, which
+# older servers reject.
 groups:
   - name: idgen
     rules:
@@ -25,10 +27,10 @@ groups:
 
       - alert: IdgenGenerationFailing
         expr: >-
-          increase(idgen_generation_errors_total[1m]) > 0
-          or (increase(idgen_generation_errors_total[3m]) > 0
-            and increase(idgen_generation_errors_total[3m] offset 3m) > 0)
-        for: 1m
+          max_over_time((
+            increase(idgen_generation_errors_total[1m]) > 0
+            and increase(idgen_generation_errors_total[3m] offset 1m) > 0
+          )[4m:15s])
         labels: { severity: critical }
         annotations:
           summary: Calls to generate ids failed in the last minute
@@ -38,13 +40,16 @@ groups:
 
       - alert: IdgenRequestsFailing
         expr: >-
-          sum without (outcome) (rate(idgen_requests_total{outcome="failed"}[1m]))
-          / sum without (outcome) (rate(idgen_requests_total[1m])) > 0.01
-          or (sum without (outcome) (rate(idgen_requests_total{outcome="failed"}[3m]))
-            / sum without (outcome) (rate(idgen_requests_total[3m])) > 0.01
-            and sum without (outcome) (rate(idgen_requests_total{outcome="failed"}[3m] offset 3m))
-            / sum without (outcome) (rate(idgen_requests_total[3m] offset 3m)) > 0.01)
-        for: 1m
+          max_over_time((
+            sum without (outcome) (rate(idgen_requests_total{outcome="failed"}[1m]))
+              / sum without (outcome) (rate(idgen_requests_total[1m])) > 0.01
+            and (
+              sum without (outcome) (rate(idgen_requests_total{outcome="failed"}[1m] offset 1m))
+                / sum without (outcome) (rate(idgen_requests_total[1m] offset 1m)) > 0.01
+              or sum without (outcome) (rate(idgen_requests_total{outcome="failed"}[3m] offset 1m))
+                / sum without (outcome) (rate(idgen_requests_total[3m] offset 1m)) > 0.01
+            )
+          )[4m:15s])
         labels: { severity: critical }
         annotations:
           summary: Over 1% of the last minute's requests failed
@@ -233,13 +238,12 @@ groups:
       # A refused ticket costs no window, because the borrower takes another node id at once.
       - alert: IdgenBorrowersRefused
         expr: >-
-          rate(idgen_lending_refusals_total{code!="ticket_refused"}[1m]) > 0
-          or rate(idgen_requests_total{protocol="leases", outcome="denied"}[1m]) > 0
-          or (rate(idgen_lending_refusals_total{code!="ticket_refused"}[3m]) > 0
-            and rate(idgen_lending_refusals_total[3m] offset 3m) > 0)
-          or (rate(idgen_requests_total{protocol="leases", outcome="denied"}[3m]) > 0
-            and rate(idgen_requests_total[3m] offset 3m) > 0)
-        for: 2m
+          max_over_time((
+            rate(idgen_lending_refusals_total{code!="ticket_refused"}[1m]) > 0
+              and rate(idgen_lending_refusals_total[3m] offset 1m) > 0
+            or rate(idgen_requests_total{protocol="leases", outcome="denied"}[1m]) > 0
+              and rate(idgen_requests_total[3m] offset 1m) > 0
+          )[4m:15s])
         labels: { severity: critical }
         annotations:
           summary: Borrowers are refused

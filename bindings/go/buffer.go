@@ -31,7 +31,6 @@ type buffer struct {
 	size      int
 	ceiling   int
 	orderedAt time.Duration // monotonic
-	pause     time.Duration
 }
 
 type batch struct {
@@ -127,7 +126,7 @@ func (b *buffer) wait(ctx context.Context) (int64, error) {
 	}
 }
 
-// order fetches a batch in the background, after a pause if the last request has failed.
+// order fetches a batch in the background.
 func (b *buffer) order(now clock.Instant) {
 	if b.problem.Load() == nil {
 		switch lasted := now.Monotonic - b.orderedAt; {
@@ -139,24 +138,32 @@ func (b *buffer) order(now clock.Instant) {
 	}
 	b.orderedAt = now.Monotonic
 	b.pending = make(chan batch, 1)
-	go b.deliver(b.pending, b.size, b.pause)
+	go b.deliver(b.pending, b.size)
 }
 
-func (b *buffer) deliver(pending chan<- batch, count int, pause time.Duration) {
+// deliver repeats the request until it succeeds, all replicas refuse, or the sequence is closed. If
+// it left the retry to the next Take, an idle sequence would be reported as failing until then.
+func (b *buffer) deliver(pending chan<- batch, count int) {
 	life := b.sequence.life
-	sleep(life, pause)
-	numbers, all := fetch(life, b.sequence, count, parseNumber)
-	arrived := batch{count: count, numbers: numbers, failures: all}
-	isNewProblem := false
-	if all == nil {
-		b.problem.Store(nil)
-	} else {
-		isNewProblem = b.problem.Swap(&all) == nil
-	}
-	// A log handler may itself take a number, and wait for this batch.
-	pending <- arrived
-	if isNewProblem && life.Err() == nil && !arrived.isRefused() {
-		b.logger.Warn("idgen: cannot get numbers from any replica; retrying", "error", all)
+	for pause := firstPause; ; pause = nextPause(pause) {
+		numbers, all := fetch(life, b.sequence, count, parseNumber)
+		arrived := batch{count: count, numbers: numbers, failures: all}
+		isNewProblem := false
+		if all == nil {
+			b.problem.Store(nil)
+		} else {
+			isNewProblem = b.problem.Swap(&all) == nil
+		}
+
+		if all == nil || arrived.isRefused() || life.Err() != nil {
+			pending <- arrived
+			return
+		}
+		if isNewProblem {
+			// A log handler may itself take a number, and wait for this batch.
+			go b.logger.Warn("idgen: cannot get numbers from any replica; retrying", "error", all)
+		}
+		sleep(life, pause)
 	}
 }
 
@@ -165,16 +172,12 @@ func (b *buffer) collect(arrived batch) {
 	switch {
 	case arrived.failures == nil:
 		b.numbers = append(b.numbers, arrived.numbers...)
-		b.pause = 0
 	case arrived.isRefused():
 		// The batch may exceed a limit of the server, or the rest of the sequence.
 		b.size = max(arrived.count/4, 1)
-		b.pause = 0
 		if arrived.failures[0].code == "too_many_ids" {
 			b.ceiling = b.size
 		}
-	default:
-		b.pause = nextPause(b.pause)
 	}
 }
 

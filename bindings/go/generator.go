@@ -109,6 +109,7 @@ func OpenAs[T Integer](ctx context.Context, namespace string, options ...Option)
 			}
 		})
 	}
+	recordOpen(namespace, err)
 	if err != nil {
 		l.stop()
 		// The program may exit next, so let the keeper release its ticket first.

@@ -126,10 +126,10 @@ func (m *meter) export(out *exposition) {
 	end := m.layout.Time(AnyID(m.layout.TickMask))
 	out.gauge("idgen_layout_end_timestamp_seconds", labels, float64(end.Unix()), "Unix time of the layout's last tick.")
 
-	if _, hasLease := m.inner.source.(*lease); hasLease {
+	if m.hasLease() {
 		health := m.health()
 		out.gauge("idgen_lease_remaining_seconds", labels, health.Left.Seconds(), "How long ids can be issued without another renewal.")
-		out.gauge("idgen_lease_healthy", labels, oneIf(health.Err == nil), "0 if the last renewal failed or there is no window, otherwise 1.")
+		exportLeaseHealth(out, m.label, health.Err == nil)
 	}
 
 	if m.isMeasured {
@@ -138,6 +138,16 @@ func (m *meter) export(out *exposition) {
 		m.mutex.Unlock()
 		calls.export(out, labels)
 	}
+}
+
+func (m *meter) hasLease() bool {
+	_, hasLease := m.inner.source.(*lease)
+	return hasLease
+}
+
+func exportLeaseHealth(out *exposition, label string, isHealthy bool) {
+	help := "0 if the last attempt to get or renew the lease failed or there is no window, otherwise 1."
+	out.gauge("idgen_lease_healthy", labelPair("generator", label), oneIf(isHealthy), help)
 }
 
 func (c *calls) export(out *exposition, labels string) {

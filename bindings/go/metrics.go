@@ -13,12 +13,25 @@ import (
 //
 // If IDGEN_METRICS is 1 or true when a generator is opened, its calls are also counted and timed.
 func Metrics() string {
+	out := exposition{isOpenMetrics: true}
+	return out.ofProcess()
+}
+
+// PrometheusMetrics returns the same metrics as [Metrics] in Prometheus' own text format, which
+// client_golang can parse. Its content type is "text/plain; version=0.0.4".
+func PrometheusMetrics() string {
 	var out exposition
-	for _, m := range generatorMeters.sorted() {
-		m.export(&out)
+	return out.ofProcess()
+}
+
+func (e *exposition) ofProcess() string {
+	meters := generatorMeters.sorted()
+	for _, m := range meters {
+		m.export(e)
 	}
-	exportSequences(&out)
-	return out.String()
+	exportFailedOpens(e, meters)
+	exportSequences(e)
+	return e.String()
 }
 
 // labelled gives each of several subjects with one name its own label: orders, orders#2 and so on.
@@ -91,7 +104,10 @@ func (l *labelled[T]) sorted() (subjects []T) {
 }
 
 // exposition collects samples, and keeps those of a metric together, as the format demands.
-type exposition struct{ families []*family }
+type exposition struct {
+	isOpenMetrics bool
+	families      []*family
+}
 
 type family struct {
 	name string
@@ -122,7 +138,11 @@ func (e *exposition) gauge(name, labels string, value float64, help string) {
 }
 
 func (e *exposition) counter(name, labels string, count uint64, help string) {
-	e.family(strings.TrimSuffix(name, "_total"), "counter", help).sample("_total", labels, float64(count))
+	if e.isOpenMetrics {
+		e.family(strings.TrimSuffix(name, "_total"), "counter", help).sample("_total", labels, float64(count))
+	} else {
+		e.family(name, "counter", help).sample("", labels, float64(count))
+	}
 }
 
 func (e *exposition) String() string {
@@ -130,7 +150,10 @@ func (e *exposition) String() string {
 	for _, f := range e.families {
 		text.WriteString(f.text.String())
 	}
-	return text.String() + "# EOF\n"
+	if e.isOpenMetrics {
+		text.WriteString("# EOF\n")
+	}
+	return text.String()
 }
 
 var labelEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)

@@ -2,7 +2,12 @@ package idgen
 
 import (
 	"context"
+	"io"
+	"log/slog"
+	"net/http"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -61,4 +66,90 @@ func TestTheRateCoversFiveFinishedSeconds(t *testing.T) {
 	}
 	equal(t, c.rate(19*time.Second), 10)
 	equal(t, c.rate(24*time.Second), 2)
+}
+
+func TestPrometheusFormatNamesCountersWithTheirSuffix(t *testing.T) {
+	t.Setenv("IDGEN_METRICS", "1")
+	g := must(OpenFixedAs[int64](Twitter, 904))
+	defer g.Close()
+	for range 10_000 {
+		must(g.Generate(background))
+	}
+	equal(t, scrape(`idgen_ids_total{generator="twitter"}`), "10000")
+
+	text := PrometheusMetrics()
+	equal(t, strings.Contains(text, "# HELP idgen_ids_total Ids issued.\n# TYPE idgen_ids_total counter\n"), true)
+	equal(t, strings.Contains(text, "\n"+`idgen_ids_total{generator="twitter"} 10000`), true)
+	equal(t, strings.Contains(text, "# EOF"), false)
+	equal(t, strings.Contains(Metrics(), "# TYPE idgen_ids counter\n"), true)
+}
+
+func TestAFailedOpenIsAnUnhealthyLease(t *testing.T) {
+	t.Setenv("IDGEN_TOKEN", "a-token")
+	store := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
+	quiet := WithLogger(slog.New(slog.NewTextHandler(io.Discard, nil)))
+	const series = `idgen_lease_healthy{generator="unopened"}`
+	defer recordOpen("unopened", nil)
+
+	cancelled, cancel := context.WithCancel(background)
+	cancel()
+	_, err := Open(cancelled, "unopened", WithStore(store), quiet)
+	wraps(t, err, context.Canceled)
+	equal(t, scrape(series), "")
+
+	brief, cancel := context.WithTimeout(background, 100*time.Millisecond)
+	defer cancel()
+	_, err = Open(brief, "unopened", WithStore(store), quiet)
+	wraps(t, err, ErrUnavailable)
+	equal(t, scrape(series), "0")
+
+	recordOpen("unopened", nil)
+	equal(t, scrape(series), "")
+}
+
+func TestAFirstFailedOpenLasts20SecondsAndAFurtherOneFiveMinutes(t *testing.T) {
+	var failures openFailures
+	isExported := func(second time.Duration) bool { return len(failures.labels(second*time.Second)) == 1 }
+
+	failures.record("orders", 0)
+	equal(t, isExported(19) && !isExported(20), true)
+	failures.record("orders", 120*time.Second)
+	equal(t, isExported(419) && !isExported(420), true)
+	failures.record("orders", 420*time.Second)
+	equal(t, isExported(439) && !isExported(440), true)
+}
+
+func TestAFailedPrefetchIsRetriedWithoutATake(t *testing.T) {
+	var isDown atomic.Bool
+	store := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		switch count, _ := strconv.Atoi(r.URL.Query().Get("count")); {
+		case r.Method == http.MethodGet:
+			_, _ = io.WriteString(w, `{"kind": "plain"}`)
+		case isDown.Load():
+			w.WriteHeader(http.StatusServiceUnavailable)
+		default:
+			_, _ = io.WriteString(w, `{"values": [`+strings.Repeat(`"1", `, count-1)+`"1"]}`)
+		}
+	})
+	quiet := WithLogger(slog.New(slog.NewTextHandler(io.Discard, nil)))
+	sequence := must(OpenSequence(background, "prefetched", WithStore(store), quiet))
+	defer sequence.Close()
+	awaitReady := func(wanted string) {
+		for deadline := time.Now().Add(time.Minute); scrape(`idgen_sequence_ready{sequence="prefetched"}`) != wanted; {
+			if time.Now().After(deadline) {
+				t.Fatal("idgen_sequence_ready has not become", wanted)
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+	}
+
+	must(sequence.Take(background))
+	isDown.Store(true)
+	for range smallestBatch - 1 {
+		must(sequence.Take(background))
+	}
+	awaitReady("0")
+
+	isDown.Store(false)
+	awaitReady("1")
 }

@@ -156,6 +156,8 @@ step_c() {
     run "$scratch/vectors"
     compile_c bindings/c/tests/handles.c "${shared[@]}"
     run timeout --foreground 300 "$scratch/handles" "$IDGEN_STATE"
+    compile_c bindings/c/tests/metrics.c "${shared[@]}"
+    run "$scratch/metrics" "$IDGEN_STATE"
     c_borrows "${shared[@]}"
     compile_c bindings/c/bench.c "${shared[@]}" -luuid
     c_from_go

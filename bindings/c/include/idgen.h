@@ -288,7 +288,10 @@ void idgen_public_free(idgen_public *ids);
  * IDGEN_METRICS=1 to include per-call metrics. Do not modify the string, and free it with idgen_metrics_free. */
 idgen_status idgen_metrics(const char **text, idgen_error *error);
 
-/* Frees a string from idgen_metrics. */
+/* Like idgen_metrics, in Prometheus' own text format (text/plain; version=0.0.4). */
+idgen_status idgen_prometheus_metrics(const char **text, idgen_error *error);
+
+/* Frees a string from idgen_metrics or idgen_prometheus_metrics. */
 void idgen_metrics_free(const char *text);
 
 /* ---- logging ---- */

@@ -1,4 +1,4 @@
-//! `idgen_metrics`.
+//! `idgen_metrics` and `idgen_prometheus_metrics`.
 
 use std::ffi::{CString, c_char};
 use std::ptr;
@@ -7,16 +7,28 @@ use idgen_binding::{Error, Kind};
 
 use crate::boundary::{Failure, Out, Status, answer, deep};
 
-/// A `char *` that `idgen_metrics` has allocated, or null.
+/// A `char *` that `export` has allocated, or null.
 #[repr(transparent)]
 struct OwnedText(*mut c_char);
 
 #[unsafe(no_mangle)]
-extern "C" fn idgen_metrics(mut text: Out<'_, OwnedText>, error: Out<'_, Failure>) -> Status {
+extern "C" fn idgen_metrics(text: Out<'_, OwnedText>, error: Out<'_, Failure>) -> Status {
+    export(idgen_binding::metrics, text, error)
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_prometheus_metrics(
+    text: Out<'_, OwnedText>,
+    error: Out<'_, Failure>,
+) -> Status {
+    export(idgen_binding::prometheus_metrics, text, error)
+}
+
+fn export(encode: fn() -> String, mut text: Out<'_, OwnedText>, error: Out<'_, Failure>) -> Status {
     if let Some(text) = &mut text {
         text.write(OwnedText(ptr::null_mut()));
     }
-    answer(text, error, || match CString::new(deep(idgen_binding::metrics)) {
+    answer(text, error, || match CString::new(deep(encode)) {
         Ok(metrics) => Ok(OwnedText(metrics.into_raw())),
         Err(error) => Err(Error::new(Kind::Internal, error)),
     })

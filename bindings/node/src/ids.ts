@@ -146,7 +146,17 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
   /** Returns the next id for this shard. It waits like `generateAsync`. */
   async generateForAsync(shard: Integer): Promise<T> {
     const id = this.#native.tryGenerateFor(integer("shard", shard)) as T | null;
-    return id ?? (await this.forShard(shard).generateAsync());
+    if (id !== null) {
+      return id;
+    }
+    let ofShard: Ids<T>;
+    try {
+      ofShard = this.forShard(shard);
+    } catch {
+      // This call fails at once for the same reason, and counts in the metrics.
+      return this.generateFor(shard);
+    }
+    return await ofShard.generateAsync();
   }
 
   /**

@@ -7,7 +7,7 @@ export {
   isIdgenError,
 } from "./arguments.js";
 export { type Health, Ids, type IdsOptions } from "./ids.js";
-export { afterRestore, metrics, shared } from "./process.js";
+export { afterRestore, metrics, prometheusMetrics, shared } from "./process.js";
 export { PublicIds, type PublicIdsOptions } from "./public.js";
 export { ulid, uuid4, uuid7, uuidOfName } from "./random.js";
 export { type Form, type Inspection, type Range, Scheme } from "./scheme.js";

@@ -81,6 +81,7 @@ interface Native {
   afterRestore(): void;
   closeAll(): void;
   metrics(): string;
+  prometheusMetrics(): string;
   openIds(scheme: string, settings: Settings, variables: Variables): Promise<NativeIds>;
   randomIds(scheme: string): NativeIds;
   idsForTest(scheme: string, seed: bigint, isBigint: boolean): NativeIds;

@@ -50,3 +50,8 @@ export function afterRestore(): void {
 export function metrics(): string {
   return native().metrics();
 }
+
+/** Returns the same metrics as `metrics`, in Prometheus' own text format (`text/plain; version=0.0.4`). */
+export function prometheusMetrics(): string {
+  return native().prometheusMetrics();
+}

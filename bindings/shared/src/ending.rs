@@ -11,6 +11,8 @@ use idgen::clock::{Clock, SystemClock};
 use idgen::lease::PerProcess;
 use idgen::metrics::Meter;
 
+use crate::metrics;
+
 /// How long a lease waits for its store when it is closed.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -34,7 +36,7 @@ pub(crate) struct Ending {
 impl Ending {
     pub(crate) fn close(&self) {
         if let Some(meter) = &self.meter {
-            meter.close();
+            metrics::close_meter(meter);
         }
 
         let begun = SystemClock.monotonic();

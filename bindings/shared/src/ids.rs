@@ -6,20 +6,18 @@ mod without_store;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
-use idgen::clock::{Clock as _, SystemClock};
 use idgen::generator::ErasedGenerator;
-use idgen::metrics::{Metered, OpenedGenerator};
+use idgen::metrics::{Handle as _, Meter, OpenedGenerator};
 use idgen::succession::Succession;
-use idgen::{AnyIds, GenerateError, Place, Recipe, lease};
+use idgen::{AnyIds, GenerateError, OpenError, Place, Recipe, lease};
 
 use crate::ending::Ending;
 use crate::exit::{Close, Listed};
 use crate::options::widened;
 use crate::origin::{self, Home};
 use crate::sharers::Sharers;
-use crate::{Error, Health, Options, Pending, Scheme, TextBuf, log, metrics};
+use crate::{Error, Health, Kind, Options, Pending, Scheme, TextBuf, log, metrics};
 
 /// How many ids [`Ids::fill`] generates at a time. They fit in the CPU's L1 cache.
 const CHUNK: usize = 1_024;
@@ -33,13 +31,10 @@ struct Shared {
     ids: AnyIds,
     /// It guards no other memory: the lease itself stops ids when it is closed.
     is_closed: AtomicBool,
-    /// Whether the handle is closed or measured. With one flag for both, metrics cost nothing when off.
-    skips_fast_path: AtomicBool,
     listed: Listed,
     bits: u8,
     /// The predecessor in the configuration file.
     succession: Option<Succession>,
-    measured: Option<Metered<AnyIds>>,
     /// `None` if the scheme needs no store.
     home: Option<Arc<Home>>,
     sharers: Arc<Sharers>,
@@ -73,7 +68,11 @@ impl Ids {
             if let Some(origin) = options.origin.take() {
                 let environment = crate::Environment::current();
                 let finding = Pending::blocking(move || origin::store_of(&origin));
-                options.store = finding.within(environment).await?;
+                let found = finding.within(environment).await;
+                if matches!(&found, Err(error) if error.kind == Kind::Unavailable) {
+                    metrics::of_process().open_failed(recipe.scheme.name.as_str());
+                }
+                options.store = found?;
             }
 
             let home = recipe.needs_node().then(|| Home::new(options.store.as_deref()));
@@ -92,6 +91,9 @@ impl Ids {
             };
             let is_lender = matches!(&home, Some(Ok(home)) if home.is_lender());
             let opened = AnyIds::open_adjusted(recipe, place, adjusted).await;
+            if let Err(OpenError::Lease(lease::LeaseError::Store(_))) = &opened {
+                metrics::of_process().open_failed(recipe.scheme.name.as_str());
+            }
             let ids = opened.map_err(|error| Error::of_opening(error, is_lender))?;
 
             let counts_calls = is_measured.unwrap_or_else(metrics::are_calls_measured);
@@ -101,10 +103,11 @@ impl Ids {
                 probe: ids.lease_probe(),
                 counts_calls,
             });
-            let measured = counts_calls.then(|| Metered::new(ids.clone(), meter.clone()));
+            let ids = if counts_calls { ids.with_meter(meter.clone()) } else { ids };
+
             let home = home.transpose()?;
             let ending = Ending { ids, place: home.as_ref().map(Home::place), meter: Some(meter) };
-            Ok(Self::new(ending, recipe.succession, measured, home))
+            Ok(Self::new(ending, recipe.succession, home))
         })
     }
 
@@ -115,24 +118,17 @@ impl Ids {
     /// Returns an error if the scheme is unknown.
     pub fn for_test(scheme: &str, seed: u64) -> Result<Self, Error> {
         let ending = Ending { ids: AnyIds::for_test(scheme, seed)?, place: None, meter: None };
-        Ok(Self::new(ending, None, None, None))
+        Ok(Self::new(ending, None, None))
     }
 
-    fn new(
-        ending: Ending,
-        succession: Option<Succession>,
-        measured: Option<Metered<AnyIds>>,
-        home: Option<Home>,
-    ) -> Self {
+    fn new(ending: Ending, succession: Option<Succession>, home: Option<Home>) -> Self {
         let ids = ending.ids.clone();
         Self::listed(Shared {
             bits: ids.scheme().layout.width(),
             ids,
             is_closed: false.into(),
-            skips_fast_path: measured.is_some().into(),
             listed: Listed::default(),
             succession,
-            measured,
             home: home.map(Arc::new),
             sharers: Arc::new(Sharers::one()),
             owner: None,
@@ -177,7 +173,7 @@ impl Ids {
     #[inline(always)]
     pub fn try_generate(&self) -> Option<u128> {
         // A handle with an owner has data, and so always gets to `try_again`, which checks the owner.
-        if !self.0.skips_fast_path.load(Ordering::Relaxed)
+        if !self.0.is_closed.load(Ordering::Relaxed)
             && let Some(id) = self.0.ids.try_generate_word_now()
         {
             return Some(id);
@@ -204,11 +200,7 @@ impl Ids {
         if self.is_closed() || out.is_empty() {
             return 0;
         }
-        let filled = match &self.0.measured {
-            Some(ids) => ids.try_fill_words(out),
-            None => self.0.ids.try_fill_words(out),
-        };
-        filled.inspect_err(|_| self.enlist()).unwrap_or(0)
+        self.0.ids.try_fill_words(out).inspect_err(|_| self.enlist()).unwrap_or(0)
     }
 
     /// Makes `count` ids, and passes them to `write` in order, up to 1,024 at a time. If there is no
@@ -288,11 +280,23 @@ impl Ids {
         Ok(Health::of(&self.0.ids))
     }
 
+    /// Whether the handle's calls are counted and timed.
+    #[must_use]
+    pub fn is_measured(&self) -> bool {
+        self.0.ids.metered().is_some()
+    }
+
     /// This handle's metrics in the OpenMetrics text format. Empty unless the handle is measured.
     #[must_use]
     pub fn metrics(&self) -> String {
-        let Some(ids) = &self.0.measured else { return String::new() };
+        let Some(ids) = self.0.ids.metered() else { return String::new() };
         metrics::of_process().encode_meter(ids.meter())
+    }
+
+    /// This handle's `generator` label in [`metrics`](crate::metrics()). `None` for a test handle.
+    #[must_use]
+    pub fn metrics_label(&self) -> Option<String> {
+        self.0.ending.meter.as_ref().map(Meter::label)
     }
 
     /// Whether a call would get an id now.
@@ -339,56 +343,31 @@ impl Ids {
     }
 
     async fn fill_async(&self, out: &mut [u128]) -> Result<(), Error> {
-        let begun = self.begin_call()?;
-        let filled = self.0.ids.fill_words_async(out).await;
-        self.end_call(begun, filled.map(|()| &*out).map_err(|failed| failed.error))
+        self.begin_call()?;
+        self.end_call(self.0.ids.fill_words_async(out).await.map_err(|failed| failed.error))
     }
 
-    /// Prepares a call that may wait. Returns the monotonic time if the handle is measured.
-    fn begin_call(&self) -> Result<Option<Duration>, Error> {
+    /// Prepares a call that may wait.
+    fn begin_call(&self) -> Result<(), Error> {
         self.check_open()?;
         self.enlist();
-        Ok(self.0.measured.as_ref().map(|_| SystemClock.monotonic()))
+        Ok(())
     }
 
-    /// Counts the result of such a call. It fails if the handle was closed meanwhile.
-    fn end_call(
-        &self,
-        begun: Option<Duration>,
-        made: Result<&[u128], GenerateError>,
-    ) -> Result<(), Error> {
-        if let Some((ids, begun)) = self.0.measured.as_ref().zip(begun) {
-            match made {
-                Ok(made) => ids.meter().issued(made, SystemClock.monotonic().saturating_sub(begun)),
-                Err(_) => ids.meter().failed(),
-            }
-        }
+    /// Converts the result of such a call. It fails if the handle was closed meanwhile.
+    fn end_call<T>(&self, made: Result<T, GenerateError>) -> Result<T, Error> {
         self.check_open()?;
-        made.map(drop).map_err(|error| Error::of_call(error, self.0.ids.scheme()))
+        made.map_err(|error| Error::of_call(error, self.0.ids.scheme()))
     }
 
     #[cold]
     #[inline(never)]
     fn try_again(&self, out: &mut u128) -> bool {
-        let made = if self.0.skips_fast_path.load(Ordering::Relaxed) {
-            self.try_measured()
-        } else if self.owner().0.is_closed.load(Ordering::Relaxed) {
-            None
-        } else {
-            self.enlist();
-            self.0.ids.try_generate_word().ok()
-        };
-        made.inspect(|&id| *out = id).is_some()
-    }
-
-    #[cold]
-    #[inline(never)]
-    fn try_measured(&self) -> Option<u128> {
         if self.is_closed() {
-            return None;
+            return false;
         }
-        let made = self.0.measured.as_ref()?.try_generate();
-        made.inspect_err(|_| self.enlist()).ok().map(|id| id.word())
+        self.enlist();
+        self.0.ids.try_generate_word().inspect(|&id| *out = id).is_ok()
     }
 
     fn check_open(&self) -> Result<(), Error> {
@@ -406,20 +385,15 @@ impl Ids {
 impl Shared {
     /// Makes later calls fail, and returns whether the handle was open.
     fn mark_closed(&self) -> bool {
-        self.skips_fast_path.store(true, Ordering::Relaxed);
         !self.is_closed.swap(true, Ordering::Relaxed)
     }
 
     /// The state of another open handle on this lease and meter.
     fn on_same_lease(&self, ids: AnyIds) -> Self {
-        let meter = self.measured.as_ref().map(Metered::meter);
-        let measured = meter.map(|meter| Metered::new(ids.clone(), meter.clone()));
         Self {
             ids,
             is_closed: false.into(),
-            skips_fast_path: measured.is_some().into(),
             listed: Listed::default(),
-            measured,
             home: self.home.clone(),
             sharers: Arc::clone(&self.sharers),
             owner: None,

@@ -29,7 +29,7 @@
 //! - Serialise a handle as its options and [origin](Ids::origin). In the receiving process, open it
 //!   once and [share](Ids::share) it among identical copies.
 //! - Forward [`log`] events to the language's logging system.
-//! - Export [`metrics()`].
+//! - Export [`metrics()`] and [`prometheus_metrics`].
 //! - Pass the tests in `bindings/vectors.json`.
 //!
 //! # What a package can rely on
@@ -68,7 +68,7 @@ pub use idgen::sequence::Run;
 pub use idgen::text::{Form, TextBuf};
 pub use idgen_fork::without_signals;
 pub use ids::Ids;
-pub use metrics::metrics;
+pub use metrics::{metrics, metrics_with_closed, prometheus_metrics};
 pub use options::Options;
 pub use pending::{Pending, SLICE};
 pub use public::PublicIds;

@@ -142,9 +142,7 @@ impl Sequence {
     /// The metrics in the OpenMetrics text format.
     #[must_use]
     pub fn metrics(&self) -> String {
-        let metrics = idgen::metrics::Metrics::new();
-        metrics.watch_sequences(&self.0.all);
-        metrics.encode()
+        metrics::of_process().encode_sequence(&self.0.all)
     }
 
     /// Takes `count` consecutive numbers. `count` must be at least 1.
@@ -215,7 +213,7 @@ impl Close for Shared {
         if self.is_closed.swap(true, Ordering::Relaxed) {
             return Ok(());
         }
-        self.watched.close();
+        metrics::close_sequence(&self.watched);
 
         // A forked child that has not used the handle has nothing to give back.
         if !self.listed.is_here() {

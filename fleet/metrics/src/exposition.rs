@@ -22,6 +22,10 @@ use crate::snapshot::Snapshot;
 /// The HTTP content type of the text from [`Metrics::encode`](crate::Metrics::encode).
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
+/// The HTTP content type of the text from
+/// [`Metrics::encode_prometheus`](crate::Metrics::encode_prometheus).
+pub const PROMETHEUS_CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
+
 /// A metric that has one value for each `T`.
 struct Metric<T> {
     name: &'static str,
@@ -105,11 +109,6 @@ const GENERATOR: &[Metric<GeneratorSnapshot>] = &[
         value: Value::Gauge(|generator| Some(generator.lease.as_ref()?.time_left?.as_secs_f64())),
     },
     Metric {
-        name: "idgen_lease_healthy",
-        help: "0 if the last renewal failed or the node id was lost, otherwise 1.",
-        value: Value::Gauge(|generator| Some(generator.lease.as_ref()?.error.is_none().into())),
-    },
-    Metric {
         name: "idgen_store_clock_offset_seconds",
         help: "Lower bound on how far the system clock is ahead of the store's clock.",
         value: Value::Gauge(|generator| generator.lease.as_ref()?.store_clock_offset_seconds),
@@ -139,6 +138,13 @@ const GENERATOR: &[Metric<GeneratorSnapshot>] = &[
         value: Value::Gauge(|generator| Some(generator.is_unsettled.into())),
     },
 ];
+
+/// Each subject is a label, and whether its lease is healthy.
+const LEASE_HEALTH: &[Metric<(String, bool)>] = &[Metric {
+    name: "idgen_lease_healthy",
+    help: "0 if the last attempt to get or renew the lease failed or the node id was lost, otherwise 1.",
+    value: Value::Gauge(|&(_, is_healthy)| Some(is_healthy.into())),
+}];
 
 const SEQUENCE: &[Metric<Status>] = &[
     Metric {
@@ -230,22 +236,74 @@ fn of_reserve(generator: &GeneratorSnapshot, read: fn(&ReserveHealth) -> f64) ->
 }
 
 pub(crate) fn to_text(snapshot: Snapshot) -> String {
-    #[derive(Debug)]
-    struct Scrape(Snapshot);
+    text_of(move |out| encode(&snapshot, out))
+}
 
-    impl Collector for Scrape {
-        fn encode(&self, mut out: DescriptorEncoder<'_>) -> fmt::Result {
-            encode(&self.0, &mut out)
+/// Encodes only the per-call metrics of one generator.
+pub(crate) fn calls_to_text(generator: GeneratorSnapshot) -> String {
+    text_of(move |out| {
+        encode_table(CALLS, [&generator], |generator| ("generator", &generator.namespace), out)
+    })
+}
+
+/// Encodes only the metrics of one sequence.
+pub(crate) fn sequence_to_text(sequence: Status) -> String {
+    text_of(move |out| {
+        encode_table(SEQUENCE, [&sequence], |sequence| ("sequence", &sequence.name), out)
+    })
+}
+
+/// Converts our OpenMetrics text to Prometheus' text format, which has no end marker, and in which
+/// a counter's help and type have the suffix `_total`.
+pub(crate) fn in_prometheus_format(open_metrics: &str) -> String {
+    let counters: Vec<_> = open_metrics
+        .lines()
+        .filter_map(|line| line.strip_prefix("# TYPE ")?.strip_suffix(" counter"))
+        .collect();
+
+    let mut text = String::with_capacity(open_metrics.len());
+    for line in open_metrics.lines() {
+        let mut words = line.splitn(4, ' ');
+        match [words.next(), words.next(), words.next(), words.next()] {
+            [Some("#"), Some("EOF"), ..] => continue,
+            [Some("#"), Some(keyword), Some(name), Some(rest)] if counters.contains(&name) => {
+                text.extend(["# ", keyword, " ", name, "_total ", rest]);
+            }
+            _ => text.push_str(line),
         }
+        text.push('\n');
     }
+    text
+}
 
+fn text_of(
+    encode: impl Fn(&mut DescriptorEncoder<'_>) -> fmt::Result + Send + Sync + 'static,
+) -> String {
     let mut registry = Registry::default();
-    registry.register_collector(Box::new(Scrape(snapshot)));
+    registry.register_collector(Box::new(Scrape(encode)));
 
     let mut encoded = String::new();
     let written = text::encode(&mut encoded, &registry);
     debug_assert!(written.is_ok(), "writing to a string cannot fail");
     encoded
+}
+
+/// Makes a collector of a function.
+struct Scrape<F>(F);
+
+impl<F> Collector for Scrape<F>
+where
+    F: Fn(&mut DescriptorEncoder<'_>) -> fmt::Result + Send + Sync + 'static,
+{
+    fn encode(&self, mut out: DescriptorEncoder<'_>) -> fmt::Result {
+        self.0(&mut out)
+    }
+}
+
+impl<F> fmt::Debug for Scrape<F> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Scrape").finish_non_exhaustive()
+    }
 }
 
 pub(crate) fn encode(snapshot: &Snapshot, out: &mut DescriptorEncoder<'_>) -> fmt::Result {
@@ -257,6 +315,7 @@ pub(crate) fn encode(snapshot: &Snapshot, out: &mut DescriptorEncoder<'_>) -> fm
         encode_table(CALLS, measured, |generator| ("generator", &generator.namespace), out)?;
     }
     encode_table(GENERATOR, generators, |generator| ("generator", &generator.namespace), out)?;
+    encode_lease_health(snapshot, out)?;
 
     let help = "Open sequences. At most 1,000 have series of their own.";
     out.encode_descriptor("idgen_sequences_open", help, None, MetricType::Gauge)?
@@ -281,6 +340,16 @@ fn encode_table<'a, T: 'a>(
         }
     }
     Ok(())
+}
+
+fn encode_lease_health(snapshot: &Snapshot, out: &mut DescriptorEncoder<'_>) -> fmt::Result {
+    let open = snapshot.generators.iter().filter_map(|generator| {
+        Some((generator.namespace.clone(), generator.lease.as_ref()?.error.is_none()))
+    });
+    let failed = snapshot.failed_opens.iter().map(|label| (label.clone(), false));
+
+    let leases: Vec<_> = open.chain(failed).collect();
+    encode_table(LEASE_HEALTH, &leases, |(label, _)| ("generator", label), out)
 }
 
 fn encode_clock(clock: &ClockSnapshot, out: &mut DescriptorEncoder<'_>) -> fmt::Result {

@@ -48,6 +48,7 @@ mod clock;
 mod collisions;
 mod counter_rate;
 mod exposition;
+mod failed_opens;
 mod gossip;
 mod histogram;
 mod history;
@@ -64,7 +65,7 @@ mod snapshot;
 
 pub use alerts::{ALERT_RULES, Alert, Severity};
 pub use clock::ClockSnapshot;
-pub use exposition::CONTENT_TYPE;
+pub use exposition::{CONTENT_TYPE, PROMETHEUS_CONTENT_TYPE};
 pub use gossip::GossipSnapshot;
 pub use histogram::Histogram;
 pub use history::{Activity, History};

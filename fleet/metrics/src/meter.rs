@@ -284,6 +284,19 @@ impl Meter {
         self.0.setup.lock().update(|setup| setup.namespace = Some(namespace));
     }
 
+    /// Returns the value of the label `generator`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn label(&self) -> String {
+        self.0.label.text()
+    }
+
+    /// Identifies the meter, and is the same for all its clones.
+    #[inline]
+    pub(crate) fn address(&self) -> usize {
+        Arc::as_ptr(&self.0).addr()
+    }
+
     /// The label without its suffix.
     pub(crate) fn name(&self) -> &str {
         &self.0.label.name

@@ -15,6 +15,7 @@ use prometheus_client::encoding::DescriptorEncoder;
 
 use crate::clock::{ProcessClockIfStarted, ReportingClock, SampledClock};
 use crate::exposition;
+use crate::failed_opens::FailedOpens;
 use crate::gossip::{GossipSnapshot, Source};
 use crate::inherited::Inherited;
 use crate::meter::{Meter, Meters, OpenedGenerator};
@@ -35,6 +36,7 @@ use crate::snapshot::{MAX_SEQUENCES, Snapshot, most_urgent};
 pub struct Metrics {
     clock: Arc<SampledClock>,
     meters: Arc<Meters>,
+    failed_opens: Arc<FailedOpens>,
     sequence_handles: Arc<SequenceHandles>,
     sources: Arc<Inherited<Sources>>,
 }
@@ -76,12 +78,16 @@ impl Metrics {
         Self {
             clock,
             meters: Arc::default(),
+            failed_opens: Arc::default(),
             sequence_handles: Arc::default(),
             sources: Arc::default(),
         }
     }
 
     /// Wraps a generator so that it reports to the meter of `namespace`.
+    ///
+    /// This does not export the generator's lease, so for an `AnyIds`, call its `measured` method
+    /// instead.
     pub fn measure<G: ErasedGenerator>(&self, namespace: &str, generator: G) -> Metered<G> {
         let meter = self.meter(namespace, generator.scheme());
         Metered::new(generator, meter)
@@ -100,7 +106,15 @@ impl Metrics {
     #[doc(hidden)]
     #[must_use]
     pub fn open_meter(&self, generator: &OpenedGenerator<'_>) -> Meter {
+        self.failed_opens.forget(generator.name);
         self.meters.open(generator, &self.clock)
+    }
+
+    /// Records that a handle with this name could not be opened because its store failed. For a
+    /// while, the name is exported as an unhealthy lease.
+    #[doc(hidden)]
+    pub fn open_failed(&self, name: &str) {
+        self.failed_opens.record(name, self.clock.monotonic());
     }
 
     /// Frees the labels of generators whose lease was closed without [`Meter::close`].
@@ -172,23 +186,38 @@ impl Metrics {
         let mut in_use = sources.sequences.as_ref().map(Sequences::statuses).unwrap_or_default();
         in_use.extend(self.sequence_handles.statuses());
 
+        // An open handle reports the state of its own lease.
+        let generators: Vec<_> = self.meters.all().iter().map(Meter::snapshot).collect();
+        let mut failed_opens = self.failed_opens.labels(self.clock.monotonic());
+        failed_opens.retain(|label| {
+            !generators.iter().any(|open| open.namespace == *label && open.lease.is_some())
+        });
+
         Snapshot {
             clock: self.clock.snapshot(),
-            generators: self.meters.all().iter().map(Meter::snapshot).collect(),
+            generators,
             requests: sources.requests.values().map(Requests::snapshot).collect(),
             sequences_open: in_use.len(),
             numbers_issued: sources.sequences.as_ref().map_or(0, Sequences::issued),
             numbers_rate: in_use.iter().fold(0.0, |sum, sequence| sum + sequence.rate),
             sequences: most_urgent(in_use, MAX_SEQUENCES),
             gossip: sources.gossip.and_then(|source| source.0()),
+            failed_opens,
         }
     }
 
-    /// Encodes all metrics as the response to a Prometheus scrape. The format is
-    /// [`CONTENT_TYPE`](crate::CONTENT_TYPE).
+    /// Encodes all metrics as the response to a Prometheus scrape, in the OpenMetrics text format.
+    /// Serve it with [`CONTENT_TYPE`](crate::CONTENT_TYPE).
     #[must_use]
     pub fn encode(&self) -> String {
         exposition::to_text(self.snapshot())
+    }
+
+    /// Encodes all metrics in Prometheus' own text format, which the `prometheus` crate also
+    /// writes. Serve it with [`PROMETHEUS_CONTENT_TYPE`](crate::PROMETHEUS_CONTENT_TYPE).
+    #[must_use]
+    pub fn encode_prometheus(&self) -> String {
+        exposition::in_prometheus_format(&self.encode())
     }
 
     /// Encodes only the clock and this meter, whose label then has no suffix.
@@ -201,6 +230,28 @@ impl Metrics {
         let mut snapshot = Self::empty(Arc::clone(&self.clock)).snapshot();
         snapshot.generators.push(generator);
         exposition::to_text(snapshot)
+    }
+
+    /// Encodes only the clock and this handle of a sequence. It shares its checks of the store with
+    /// all other handles.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn encode_sequence(&self, handle: &Sequences) -> String {
+        self.sequence_handles.review_once_in(self.clock.second());
+
+        let mut snapshot = Self::empty(Arc::clone(&self.clock)).snapshot();
+        snapshot.sequences = handle.cached_statuses();
+        snapshot.sequences_open = snapshot.sequences.len();
+        exposition::to_text(snapshot)
+    }
+
+    /// Encodes the last values of a meter that is about to be closed. Returns `None` if it is already
+    /// closed, or counts no calls.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn encode_last_calls(meter: &Meter) -> Option<String> {
+        let generator = meter.is_registered().then(|| meter.snapshot())?;
+        generator.counts_calls.then(|| exposition::calls_to_text(generator))
     }
 }
 

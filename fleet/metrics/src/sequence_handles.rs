@@ -3,6 +3,7 @@
 //!
 //! The handles of one sequence in one store form a *group*, and are exported as one sequence.
 
+use core::sync::atomic::{AtomicU64, Ordering};
 use core::time::Duration;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -10,12 +11,18 @@ use std::sync::{Arc, Mutex};
 use idgen_lease::PerProcess;
 use idgen_range::{Reviewer, Sequences, State, Status};
 
+use crate::exposition;
 use crate::inherited::Inherited;
 use crate::labels::{Label, Labelled};
 use crate::lock::lock;
 
 #[derive(Debug, Default)]
-pub(crate) struct SequenceHandles(Inherited<Groups>);
+pub(crate) struct SequenceHandles {
+    groups: Inherited<Groups>,
+    /// The second of monotonic time from which `review_once_in` looks for due reviews again. It
+    /// guards no other memory.
+    next_look: AtomicU64,
+}
 
 /// Keeps a handle in the metrics until it is [closed](Self::close). This serves idgen's own crates.
 #[derive(Debug)]
@@ -68,7 +75,7 @@ impl SequenceHandles {
     ) -> WatchedSequence {
         let key = Key { store: store.into(), name: name.into() };
         let counts = Arc::default();
-        let groups = self.0.lock();
+        let groups = self.groups.lock();
         let serial = groups.read(|groups| groups.next_serial);
         let reviewer = groups.read(|groups| groups.reviewer_of(store)).unwrap_or_default();
 
@@ -91,18 +98,37 @@ impl SequenceHandles {
 
     /// Returns one status for each group that this process has opened or used.
     pub(crate) fn statuses(&self) -> Vec<Status> {
-        self.0.lock().read(|groups| {
+        self.groups.lock().read(|groups| {
             let statuses = groups.by_key.values().filter_map(Group::status).collect();
             groups.start_due_reviews();
             statuses
         })
     }
+
+    /// Starts the reviews that are due, unless that was already done in this second. A scrape by
+    /// Spring reads each handle several times, and each look visits all handles.
+    pub(crate) fn review_once_in(&self, second: u64) {
+        if self.next_look.fetch_max(second + 1, Ordering::Relaxed) <= second {
+            self.groups.lock().read(Groups::start_due_reviews);
+        }
+    }
 }
 
 impl WatchedSequence {
+    /// Encodes the last values of the handle's group, if closing the handle will remove them from
+    /// the metrics.
+    #[must_use]
+    pub fn encode_if_last(&self) -> Option<String> {
+        let status = self.registry.groups.lock().read(|groups| {
+            let group = groups.by_key.get(&self.key)?;
+            if group.handles.keys().eq([&self.serial]) { group.status() } else { None }
+        });
+        status.map(exposition::sequence_to_text)
+    }
+
     /// Removes the handle. Its numbers still count while another handle of its group is open.
     pub fn close(&self) {
-        let groups = self.registry.0.lock();
+        let groups = self.registry.groups.lock();
         groups.read(|groups| {
             if let Some(group) = groups.by_key.get(&self.key)
                 && let Some(handle) = group.handles.get(&self.serial)

@@ -34,6 +34,8 @@ pub struct Snapshot {
     pub numbers_rate: f64,
     /// The fleet, if the process takes part in gossip.
     pub gossip: Option<GossipSnapshot>,
+    /// The labels of the handles that the packages have recently failed to open.
+    pub(crate) failed_opens: Vec<String>,
 }
 
 impl Snapshot {

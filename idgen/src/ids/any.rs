@@ -1,9 +1,13 @@
 //! `AnyIds`: the handle for a scheme that is chosen at run time.
 
+#[cfg(feature = "metrics")]
+mod metered;
 mod opening;
 mod shards;
 
 use std::fmt;
+#[cfg(feature = "metrics")]
+use std::sync::Arc;
 use std::time::Duration;
 
 use idgen_core::clock::Gap;
@@ -13,9 +17,13 @@ use idgen_core::layout::WordError;
 use idgen_core::succession::Succession;
 use idgen_core::{FillError, GenerateError, ParseIdError, Scheme, Stall};
 use idgen_lease::{Health, ReserveHealth};
+#[cfg(feature = "metrics")]
+use idgen_metrics::Metered;
 
 use super::any_id::{AnyId, interned};
 use super::backend::Backend;
+#[cfg(feature = "metrics")]
+use super::boxed;
 use super::data::Data;
 use super::installed;
 
@@ -48,6 +56,11 @@ pub struct AnyIds {
     /// The scheme that the handle was opened with.
     scheme: &'static Scheme,
     data: Data,
+    /// In a measured handle, each call is passed to this wrapper around a bare handle, which has
+    /// the real data. Our own `data` then yields no values. The fast path already has to check
+    /// that, so an unmeasured id pays nothing for this field.
+    #[cfg(feature = "metrics")]
+    metered: Option<Arc<Metered<AnyIds>>>,
 }
 
 impl AnyIds {
@@ -72,7 +85,10 @@ impl AnyIds {
     /// # Errors
     /// Returns the same errors as [`generate`](Self::generate).
     pub async fn generate_async(&self) -> Result<AnyId, GenerateError> {
-        let values = self.data.values_in(self.scheme)?;
+        let Ok(values) = self.data.values() else {
+            return_if_measured!(self, ids => boxed::generate(ids).await);
+            return Err(self.data.missing_value(self.scheme));
+        };
         Ok(self.id(values.put_into(self.backend.word_async().await?)))
     }
 
@@ -115,6 +131,7 @@ impl AnyIds {
     /// # Errors
     /// Returns the same errors as [`generate_batch`](Self::generate_batch).
     pub async fn fill_words_async(&self, out: &mut [u128]) -> Result<(), FillError> {
+        return_if_measured!(self, ids => boxed::fill_words(ids, out).await);
         let values = self.data.values_of_batch(self.scheme, out.len())?;
         let filled = self.backend.fill_async(out).await;
         values.put_into_all(out);
@@ -129,10 +146,16 @@ impl AnyIds {
         out: &mut [u128],
         max_wait: impl Fn(Stall) -> Duration,
     ) -> Result<usize, GenerateError> {
-        let values = self.data.values_in(self.scheme)?;
-        let made = self.backend.fill_part_async(out, max_wait).await?;
-        values.put_into_all(&mut out[..made]);
-        Ok(made)
+        return_if_measured!(self, ids => metered::fill_part(ids, out, max_wait).await);
+        self.fill_part_unmeasured(out, max_wait).await
+    }
+
+    /// Returns whether the handle has a value for each data field that its ids need.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_all_data(&self) -> bool {
+        return_if_measured!(self, ids => ids.generator().has_all_data());
+        self.data.values().is_ok()
     }
 
     /// Parses an id from a string in the scheme's default encoding.
@@ -271,8 +294,41 @@ impl AnyIds {
     #[cold]
     #[inline(never)]
     fn wait_for_word(&self) -> Result<u128, GenerateError> {
-        let values = self.data.values_in(self.scheme)?;
+        let Ok(values) = self.data.values() else {
+            return_if_measured!(self, ids => ids.generate().map(|id| id.word()));
+            return Err(self.data.missing_value(self.scheme));
+        };
         Ok(values.put_into(self.backend.word()?))
+    }
+
+    async fn fill_part_unmeasured(
+        &self,
+        out: &mut [u128],
+        max_wait: impl Fn(Stall) -> Duration,
+    ) -> Result<usize, GenerateError> {
+        let values = self.data.values_in(self.scheme)?;
+        let made = self.backend.fill_part_async(out, max_wait).await?;
+        values.put_into_all(&mut out[..made]);
+        Ok(made)
+    }
+
+    /// The rest of `try_generate_word`, for a handle whose data yields no values.
+    #[cold]
+    #[inline(never)]
+    fn try_without_values(&self) -> Result<u128, Stall> {
+        return_if_measured!(self, ids => ids.try_generate_word());
+        Ok(self.data.values()?.put_into(self.backend.try_word()?))
+    }
+
+    /// Creates a handle that is not measured.
+    const fn bare(backend: Backend<AnyGenerator>, scheme: &'static Scheme, data: Data) -> Self {
+        Self {
+            backend,
+            scheme,
+            data,
+            #[cfg(feature = "metrics")]
+            metered: None,
+        }
     }
 
     #[inline(always)]
@@ -294,6 +350,7 @@ impl ErasedGenerator for AnyIds {
 
     #[inline]
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
+        return_if_measured!(self, ids => ids.try_fill_words(out));
         let values = self.data.values()?;
         let made = self.backend.try_fill(out)?;
         values.put_into_all(&mut out[..made]);
@@ -302,6 +359,7 @@ impl ErasedGenerator for AnyIds {
 
     #[inline]
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
+        return_if_measured!(self, ids => ids.fill_words(out));
         let values = self.data.values_of_batch(self.scheme, out.len())?;
         let filled = self.backend.fill(out);
         values.put_into_all(out);
@@ -310,7 +368,7 @@ impl ErasedGenerator for AnyIds {
 
     #[inline(always)]
     fn try_generate_word(&self) -> Result<u128, Stall> {
-        let values = self.data.values()?;
+        let Ok(values) = self.data.values() else { return self.try_without_values() };
         Ok(values.put_into(self.backend.try_word()?))
     }
 

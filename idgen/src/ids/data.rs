@@ -125,6 +125,14 @@ impl Data {
         }))
     }
 
+    /// Returns data that never yields values, so that no fast path applies.
+    #[cfg(feature = "metrics")]
+    pub(super) fn never_complete() -> Self {
+        const NO_SUCH_FIELD: &Field = &Field::new(Kind::Data, 1);
+        let missing = Some(NO_SUCH_FIELD);
+        Self(Some(Fields { values: Values::default(), missing, is_blank: false, shards: None }))
+    }
+
     /// Whether each id needs data from the caller.
     #[inline(always)]
     pub(super) const fn is_needed(&self) -> bool {
@@ -202,7 +210,7 @@ impl Data {
     }
 
     #[cold]
-    fn missing_value(&self, scheme: &Scheme) -> GenerateError {
+    pub(super) fn missing_value(&self, scheme: &Scheme) -> GenerateError {
         match self.0.and_then(|fields| fields.missing) {
             Some(field) if is_shard(field) => NoShardError::new(scheme.name, None, None).into(),
             field => FieldError::missing(scheme.name, field.map(Field::name)).into(),

@@ -1,14 +1,12 @@
-//! Connects `Ids` and `AnyIds` to `Metered`, which measures their calls.
+//! Starts measuring `Ids` and `AnyIds`.
 
 use std::sync::Weak;
 
-use idgen_core::generator::{ErasedGenerator, Generator};
-use idgen_core::{GenerateError, Id, IdScheme, Scheme, Stall};
+use idgen_core::{IdScheme, Scheme};
 use idgen_lease::{LeaseProbe, Leased};
-use idgen_metrics::{Handle, Meter, Metered, Metrics, OpenedGenerator};
+use idgen_metrics::{Meter, Metered, Metrics, OpenedGenerator};
 
 use super::any::AnyIds;
-use super::any_id::AnyId;
 use super::typed::Ids;
 
 impl<S: IdScheme> Ids<S> {
@@ -18,6 +16,10 @@ impl<S: IdScheme> Ids<S> {
     /// Call this once, and clone the result. If the label is already in use, it gets a suffix, as
     /// in `orders#2`. The series are removed when the lease is closed, or the last clone of the
     /// result is dropped.
+    ///
+    /// The result dereferences to a handle that is measured too, so you can pass it as `&Ids`, or
+    /// [install](Metered::install) it. A handle that was cloned or installed before this call stays
+    /// unmeasured.
     ///
     /// # Example
     /// ```
@@ -33,9 +35,9 @@ impl<S: IdScheme> Ids<S> {
     /// ```
     #[must_use]
     pub fn measured(self, metrics: &Metrics, name: &str) -> Metered<Self> {
-        let probe = self.backend.lease().map(Leased::probe);
+        let probe = self.backend().lease().map(Leased::probe);
         let meter = open_meter(metrics, name, *self.scheme(), probe);
-        Metered::new(self, meter)
+        Metered::of_bare(self.to_bare(), meter)
     }
 }
 
@@ -45,7 +47,7 @@ impl AnyIds {
     #[must_use]
     pub fn measured(self, metrics: &Metrics, name: &str) -> Metered<Self> {
         let meter = open_meter(metrics, name, *self.scheme(), self.lease_probe());
-        Metered::new(self, meter)
+        Metered::of_bare(self.to_bare(), meter)
     }
 
     /// Returns the probe from which a meter reads the state of the lease.
@@ -53,58 +55,6 @@ impl AnyIds {
     #[must_use]
     pub fn lease_probe(&self) -> Option<Weak<dyn LeaseProbe>> {
         self.backend.lease().map(Leased::probe)
-    }
-}
-
-impl<S: IdScheme> Handle for Ids<S> {
-    fn in_shard(&self, shard: u64) -> Result<Self, GenerateError> {
-        self.for_shard(shard)
-    }
-
-    fn with_value(&self, field: &str, value: u64) -> Result<Self, GenerateError> {
-        self.with_field(field, value)
-    }
-
-    #[inline]
-    fn try_issue(&self) -> Result<Id<S>, Stall> {
-        self.try_generate()
-    }
-
-    fn issue_async(&self) -> impl Future<Output = Result<Id<S>, GenerateError>> + Send {
-        self.generate_async()
-    }
-
-    fn try_issue_into(&self, ids: &mut Vec<Id<S>>, most: usize) -> Result<(), Stall> {
-        let mut part = vec![Id::stamped(S::Word::default()); most];
-        let made = self.try_fill(&mut part)?;
-        ids.extend(&part[..made]);
-        Ok(())
-    }
-}
-
-impl Handle for AnyIds {
-    fn in_shard(&self, shard: u64) -> Result<Self, GenerateError> {
-        self.for_shard(shard)
-    }
-
-    fn with_value(&self, field: &str, value: u64) -> Result<Self, GenerateError> {
-        self.with_field(field, value)
-    }
-
-    #[inline]
-    fn try_issue(&self) -> Result<AnyId, Stall> {
-        self.try_generate()
-    }
-
-    fn issue_async(&self) -> impl Future<Output = Result<AnyId, GenerateError>> + Send {
-        self.generate_async()
-    }
-
-    fn try_issue_into(&self, ids: &mut Vec<AnyId>, most: usize) -> Result<(), Stall> {
-        let mut words = vec![0; most];
-        let made = self.try_fill_words(&mut words)?;
-        ids.extend(self.ids(&words[..made]));
-        Ok(())
     }
 }
 

@@ -1,8 +1,21 @@
 //! The handles `Ids` and `AnyIds`: one type and one set of calls for every scheme.
 
+/// Returns from the calling method with this result if the handle is measured. `$metered` is then
+/// the wrapper around its bare clone.
+macro_rules! return_if_measured {
+    ($handle:expr, $metered:ident => $result:expr) => {
+        #[cfg(feature = "metrics")]
+        if let Some($metered) = $handle.metered() {
+            return $result;
+        }
+    };
+}
+
 mod any;
 mod any_id;
 mod backend;
+#[cfg(feature = "metrics")]
+mod boxed;
 mod builder;
 mod clock;
 mod data;

@@ -48,7 +48,7 @@ impl<S: IdScheme> Ids<S> {
     pub fn observe(&self, remote: Id<S>) -> Result<(), ObserveError> {
         // Asserting here makes the compiler's error point at the caller's line.
         const { Observed::assert_causal::<S>() };
-        observe(&self.backend, Observed::of(remote), None)
+        observe(self.backend(), Observed::of(remote), None)
     }
 }
 

@@ -1,18 +1,26 @@
 //! `Ids<S>`: the handle for a scheme that is known at compile time.
 
 mod inlined;
+#[cfg(feature = "metrics")]
+mod metered;
 mod opening;
 
 use std::fmt;
+#[cfg(feature = "metrics")]
+use std::sync::Arc;
 
 use idgen_core::clock::Gap;
 use idgen_core::generator::{BoxedGenerate, Generator};
 use idgen_core::layout::{Field, WordError};
 use idgen_core::{FillError, GenerateError, Id, IdScheme, ParseIdError, Scheme, Stall, Word};
 use idgen_lease::{Health, ReserveHealth};
+#[cfg(feature = "metrics")]
+use idgen_metrics::Metered;
 
 use self::inlined::{Inlined, typed};
 use super::backend::Backend;
+#[cfg(feature = "metrics")]
+use super::boxed;
 use super::data::{Data, Values, shard_and_others};
 use super::installed;
 
@@ -48,8 +56,17 @@ use super::installed;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub struct Ids<S: IdScheme> {
-    pub(super) backend: Backend<Inlined<S>>,
+    state: State<S>,
     data: Data,
+}
+
+/// Whether a handle is measured. The fast path already has to match the backend's variant, and this
+/// shares its tag. So an unmeasured id pays nothing for the choice.
+enum State<S: IdScheme> {
+    Bare(Backend<Inlined<S>>),
+    /// Each call is passed to this wrapper around a bare handle with the same data.
+    #[cfg(feature = "metrics")]
+    Measured(Arc<Metered<Ids<S>>>),
 }
 
 impl<S: IdScheme> Ids<S> {
@@ -114,8 +131,9 @@ impl<S: IdScheme> Ids<S> {
         if let Some(id) = self.at_once() {
             return Ok(id);
         }
+        return_if_measured!(self, ids => boxed::generate(ids).await);
         let values = self.data.values_in(Self::SCHEME)?;
-        Ok(typed(values.put_into(self.backend.word_async().await?)))
+        Ok(typed(values.put_into(self.backend().word_async().await?)))
     }
 
     /// Returns the next id if one is available right now. It never waits.
@@ -186,8 +204,9 @@ impl<S: IdScheme> Ids<S> {
         if let Some(id) = self.at_once_for(shard) {
             return Ok(id);
         }
+        return_if_measured!(self, ids => boxed::generate_for(ids, shard).await);
         let values = self.data.values_for(Self::SCHEME, shard)?;
-        Ok(typed(values.put_into(self.backend.word_async().await?)))
+        Ok(typed(values.put_into(self.backend().word_async().await?)))
     }
 
     /// Returns a clone that generates all of its ids for the given shard. Use it for batches, or
@@ -208,8 +227,9 @@ impl<S: IdScheme> Ids<S> {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
+        return_if_measured!(self, ids => ids.for_shard(shard).map(Self::from_metered));
         let data = self.data.for_shard(Self::SCHEME, shard)?;
-        Ok(Self { backend: self.backend.clone(), data })
+        Ok(Self { state: State::Bare(self.backend().clone()), data })
     }
 
     /// Returns a clone that puts `value` into the [data
@@ -234,8 +254,9 @@ impl<S: IdScheme> Ids<S> {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn with_field(&self, name: &str, value: u64) -> Result<Self, GenerateError> {
+        return_if_measured!(self, ids => ids.with_field(name, value).map(Self::from_metered));
         let data = self.data.with_field(Self::SCHEME, name, value)?;
-        Ok(Self { backend: self.backend.clone(), data })
+        Ok(Self { state: State::Bare(self.backend().clone()), data })
     }
 
     /// Returns `count` ids. This is faster than calling [`generate`](Self::generate) in a loop.
@@ -266,9 +287,10 @@ impl<S: IdScheme> Ids<S> {
     /// # Errors
     /// Returns the same errors as [`generate_batch`](Self::generate_batch).
     pub async fn generate_batch_async(&self, count: usize) -> Result<Vec<Id<S>>, FillError> {
+        return_if_measured!(self, ids => boxed::generate_batch(ids, count).await);
         let values = self.data.values_of_batch(Self::SCHEME, count)?;
         let mut words = vec![0; count];
-        self.backend.fill_async(&mut words).await?;
+        self.backend().fill_async(&mut words).await?;
         Ok(words.into_iter().map(|word| typed(values.put_into(word))).collect())
     }
 
@@ -348,7 +370,7 @@ impl<S: IdScheme> Ids<S> {
     /// ```
     #[must_use]
     pub fn node(&self) -> Option<u64> {
-        self.backend.node()
+        self.backend().node()
     }
 
     /// Returns the handle's health: whether the lease is being renewed, and whether the timestamps
@@ -372,7 +394,7 @@ impl<S: IdScheme> Ids<S> {
     /// ```
     #[must_use]
     pub fn health(&self) -> Health {
-        self.backend.health()
+        self.backend().health()
     }
 
     /// Returns `true` if [`generate`](Self::generate) is expected to succeed. Use it for a
@@ -394,7 +416,7 @@ impl<S: IdScheme> Ids<S> {
     /// ```
     #[must_use]
     pub fn can_generate(&self) -> bool {
-        self.backend.can_generate()
+        self.backend().can_generate()
     }
 
     /// Returns the difference between wall time and the timestamps in new ids. It is zero if the
@@ -412,7 +434,7 @@ impl<S: IdScheme> Ids<S> {
     /// ```
     #[must_use]
     pub fn clock_gap(&self) -> Gap {
-        self.backend.clock_gap()
+        self.backend().clock_gap()
     }
 
     /// Returns how long generation can continue during a store outage, and whether the reserve is
@@ -435,7 +457,7 @@ impl<S: IdScheme> Ids<S> {
     /// ```
     #[must_use]
     pub fn reserve(&self) -> Option<ReserveHealth> {
-        self.backend.lease()?.reserve()
+        self.backend().lease()?.reserve()
     }
 
     /// Keeps renewing the lease while the handle is idle, so that
@@ -444,7 +466,7 @@ impl<S: IdScheme> Ids<S> {
     /// This matters only with a state folder, where an idle handle otherwise stops writing to disk.
     /// See `try_generate` for an example.
     pub fn never_rest(&self) {
-        self.backend.lease().inspect(|leased| leased.never_rest());
+        self.backend().lease().inspect(|leased| leased.never_rest());
     }
 
     /// Releases the node id, and waits at most 1 s for the store. This handle and all of its clones
@@ -466,7 +488,7 @@ impl<S: IdScheme> Ids<S> {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn close(&self) {
-        self.backend.lease().inspect(|leased| leased.close());
+        self.backend().lease().inspect(|leased| leased.close());
     }
 
     /// Installs this handle as the process-wide handle for `S`, and returns a reference to it.
@@ -502,14 +524,36 @@ impl<S: IdScheme> Ids<S> {
         installed::get()
     }
 
+    #[inline(always)]
+    pub(super) fn backend(&self) -> &Backend<Inlined<S>> {
+        match &self.state {
+            State::Bare(backend) => backend,
+            #[cfg(feature = "metrics")]
+            State::Measured(ids) => Self::backend_of(ids),
+        }
+    }
+
+    /// Generates one word, unless the handle is measured. It does not wake an idle lease.
+    #[inline(always)]
+    fn without_data_at_once(&self) -> Option<Id<S>> {
+        match &self.state {
+            State::Bare(backend) => Inlined::at_once(backend),
+            #[cfg(feature = "metrics")]
+            State::Measured(_) => {
+                idgen_core::hint::cold_path();
+                None
+            }
+        }
+    }
+
     /// The fast path for one id. It does not wake an idle lease.
     #[inline(always)]
     fn at_once(&self) -> Option<Id<S>> {
         if const { !Self::HAS_DATA } {
-            return Inlined::at_once(&self.backend);
+            return self.without_data_at_once();
         }
         let values = self.data.values().ok()?;
-        Some(with_values(Inlined::at_once(&self.backend)?, values))
+        Some(with_values(self.without_data_at_once()?, values))
     }
 
     /// The fast path of `generate_for`. It does not wake an idle lease.
@@ -521,29 +565,32 @@ impl<S: IdScheme> Ids<S> {
             return None;
         }
         let others = if const { Self::HAS_OTHER_DATA } { shards.others } else { 0 };
-        let word: u128 = Inlined::at_once(&self.backend)?.into();
+        let word: u128 = self.without_data_at_once()?.into();
         Some(typed(word | others | u128::place(shard, field.offset().into())))
     }
 
     #[cold]
     #[inline(never)]
     fn try_again(&self) -> Result<Id<S>, Stall> {
+        return_if_measured!(self, ids => ids.try_generate());
         let values = self.data.values()?;
-        Ok(typed(values.put_into(self.backend.try_word()?)))
+        Ok(typed(values.put_into(self.backend().try_word()?)))
     }
 
     #[cold]
     #[inline(never)]
     fn wait_for_id(&self) -> Result<Id<S>, GenerateError> {
+        return_if_measured!(self, ids => ids.generate());
         let values = self.data.values_in(Self::SCHEME)?;
-        Ok(typed(values.put_into(self.backend.word()?)))
+        Ok(typed(values.put_into(self.backend().word()?)))
     }
 
     #[cold]
     #[inline(never)]
     fn wait_for_id_for(&self, shard: u64) -> Result<Id<S>, GenerateError> {
+        return_if_measured!(self, ids => ids.generate_for(shard));
         let values = self.data.values_for(Self::SCHEME, shard)?;
-        Ok(typed(values.put_into(self.backend.word()?)))
+        Ok(typed(values.put_into(self.backend().word()?)))
     }
 }
 
@@ -577,19 +624,22 @@ impl<S: IdScheme> Generator for Ids<S> {
     }
 
     fn try_fill(&self, out: &mut [Id<S>]) -> Result<usize, Stall> {
+        return_if_measured!(self, ids => ids.try_fill(out));
         let values = self.data.values()?;
-        let made = self.backend.try_fill_ids(out)?;
+        let made = self.backend().try_fill_ids(out)?;
         put_into_all(&mut out[..made], values);
         Ok(made)
     }
 
     fn fill(&self, out: &mut [Id<S>]) -> Result<(), FillError> {
+        return_if_measured!(self, ids => ids.fill(out));
+
         // An empty batch needs no data.
         if out.is_empty() {
             return Ok(());
         }
         let values = self.data.values_of_batch(Self::SCHEME, out.len())?;
-        let filled = self.backend.fill_ids(out);
+        let filled = self.backend().fill_ids(out);
         let made = filled.as_ref().err().map_or(out.len(), |failed| failed.filled);
         put_into_all(&mut out[..made], values);
         filled
@@ -598,7 +648,7 @@ impl<S: IdScheme> Generator for Ids<S> {
 
 impl<S: IdScheme> installed::Handle for Ids<S> {
     fn close_at_exit(&self) {
-        if let Some(leased) = self.backend.lease() {
+        if let Some(leased) = self.backend().lease() {
             leased.close_at_exit();
         }
     }
@@ -606,7 +656,12 @@ impl<S: IdScheme> installed::Handle for Ids<S> {
 
 impl<S: IdScheme> Clone for Ids<S> {
     fn clone(&self) -> Self {
-        Self { backend: self.backend.clone(), data: self.data }
+        let state = match &self.state {
+            State::Bare(backend) => State::Bare(backend.clone()),
+            #[cfg(feature = "metrics")]
+            State::Measured(ids) => State::Measured(Arc::clone(ids)),
+        };
+        Self { state, data: self.data }
     }
 }
 

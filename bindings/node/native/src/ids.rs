@@ -99,6 +99,11 @@ pub fn metrics() -> String {
     idgen_binding::metrics()
 }
 
+#[napi(catch_unwind)]
+pub fn prometheus_metrics() -> String {
+    idgen_binding::prometheus_metrics()
+}
+
 /// Opens a built-in scheme that needs no node id, and so never waits.
 #[napi]
 pub fn random_ids(scheme: String) -> napi::Result<NativeIds, Code> {
@@ -170,7 +175,7 @@ impl NativeIds {
             let shard = unsigned("shard", &shard)?;
             let id = match ids.try_generate_for(shard) {
                 Some(id) => id,
-                None => ids.with_field("shard", shard)?.generate_without_store()?,
+                None => ids.generate_for_without_store(shard)?,
             };
             Ok(value(&ids, id, self.is_bigint))
         })

@@ -35,28 +35,31 @@ impl Ids {
     #[must_use]
     #[inline(always)]
     pub fn try_generate_for(&self, shard: u64) -> Option<u128> {
-        if self.is_closed() || self.0.measured.is_some() {
-            return self.try_measured_for(shard);
+        if self.is_closed() {
+            return None;
         }
-        self.0.ids.try_word_for(shard)
+        self.0.ids.try_word_for(shard).or_else(|| self.try_again_for(shard))
     }
 
     #[cold]
     #[inline(never)]
-    fn try_measured_for(&self, shard: u64) -> Option<u128> {
-        self.check_open().ok()?;
-        let made = self.0.measured.as_ref()?.for_shard(shard).ok()?.try_generate();
-        made.inspect_err(|_| self.enlist()).ok().map(|id| id.word())
+    fn try_again_for(&self, shard: u64) -> Option<u128> {
+        self.enlist();
+        self.0.ids.try_generate_word_for(shard)
     }
 
     /// The next id for this shard. The call waits as [`generate`](Self::generate) does.
     pub fn generate_for(&self, shard: u64) -> Pending<u128> {
         let this = self.clone();
         Pending::new(async move {
-            let begun = this.begin_call()?;
-            let made = this.0.ids.generate_for_async(shard).await.map(|id| id.word());
-            this.end_call(begun, made.as_ref().map(std::slice::from_ref).map_err(|error| *error))?;
-            made.map_err(|error| Error::of_call(error, this.0.ids.scheme()))
+            this.begin_call()?;
+            this.end_call(this.0.ids.generate_for_async(shard).await.map(|id| id.word()))
         })
+    }
+
+    /// Whether the handle has a value for each data field that its ids need.
+    #[must_use]
+    pub fn has_all_data(&self) -> bool {
+        self.0.ids.has_all_data()
     }
 }

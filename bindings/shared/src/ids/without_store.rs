@@ -25,6 +25,18 @@ impl Ids {
         }
     }
 
+    /// Like [`generate_without_store`](Self::generate_without_store), for this shard.
+    ///
+    /// # Errors
+    /// The same, and if the scheme has no such shard.
+    pub fn generate_for_without_store(&self, shard: u64) -> Result<u128, Error> {
+        match self.with_field("shard", shard) {
+            Ok(ids) => ids.generate_without_store(),
+            // This call fails at once for the same reason, and counts in the metrics.
+            Err(_) => self.generate_for(shard).block(),
+        }
+    }
+
     /// Keeps the window renewed while no ids are made, also in a folder.
     pub fn never_rest(&self) {
         self.0.ids.never_rest();
@@ -51,10 +63,10 @@ impl Ids {
         let limit = SLICE + tick.min(SLICE);
         let max_wait = move |stall: Stall| stall.retry_tick().map_or(Duration::ZERO, |_| limit);
         let in_turn = Pending::new(async move {
-            let begun = this.begin_call()?;
+            this.begin_call()?;
             let mut word = [0];
             let filled = this.0.ids.fill_part_async(&mut word, max_wait).await;
-            this.end_call(begun, filled.map(|made| &word[..made])).map(|()| word[0])
+            this.end_call(filled).map(|_| word[0])
         });
         let made = in_turn.block();
         self.check_open()?;

@@ -3,5 +3,6 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
 mod calls;
+mod metrics;
 mod parking;
 mod vectors;

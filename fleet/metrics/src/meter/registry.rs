@@ -77,17 +77,27 @@ impl Meters {
     }
 }
 
+impl Meter {
+    /// Returns whether this is an opened meter that has not been closed.
+    pub(crate) fn is_registered(&self) -> bool {
+        let Some(registry) = self.0.registry.as_ref().and_then(Weak::upgrade) else { return false };
+        registry.0.lock().read(|entries| self.0.is_in(entries))
+    }
+}
+
 impl Inner {
     pub(super) fn unregister(&self) {
         let Some(registry) = self.registry.as_ref().and_then(Weak::upgrade) else { return };
         registry.0.lock().update(|entries| {
-            // If this meter was closed earlier, another may have its label by now.
-            if let Some(Entry::Opened(inner)) = entries.get(&self.label)
-                && core::ptr::eq(inner.as_ptr(), self)
-            {
+            if self.is_in(entries) {
                 entries.remove(&self.label);
             }
         });
+    }
+
+    fn is_in(&self, entries: &Labelled<Entry>) -> bool {
+        // If this meter was closed earlier, another may have its label by now.
+        matches!(entries.get(&self.label), Some(Entry::Opened(inner)) if core::ptr::eq(inner.as_ptr(), self))
     }
 }
 

@@ -1,19 +1,20 @@
 //! The calls of a `Metered` that wraps `Ids` or `AnyIds`.
 
+use core::any::Any;
+use core::fmt;
 use core::ops::Deref;
 
 use idgen_core::generator::{ErasedGenerator, Issuer};
 use idgen_core::{FieldError, FillError, GenerateError, Stall};
+use once_cell::race::OnceBox;
 
-use super::Metered;
+use super::{Metered, ids_to_wait_for, nesting};
 use crate::clock::CallStart;
-
-/// A batch is generated in parts of at most this many ids, so that a stall wastes little memory.
-const PART: usize = 4_096;
+use crate::meter::Meter;
 
 /// The interface of `Ids` and `AnyIds`, which are defined in a higher layer. This trait may change
 /// in any release.
-pub trait Handle: Issuer + Sized {
+pub trait Handle: Issuer + Send + Sync + Sized + 'static {
     /// The handle's `for_shard`.
     ///
     /// # Errors
@@ -38,17 +39,71 @@ pub trait Handle: Issuer + Sized {
     fn try_issue(&self) -> Result<Self::Id, Stall>;
 
     /// The handle's `generate_async`.
-    fn issue_async(&self) -> impl Future<Output = Result<Self::Id, GenerateError>> + Send;
+    fn issue_async(&self) -> impl Future<Output = Result<Self::Id, GenerateError>> + Send + Sync;
 
-    /// Appends 1 to `most` ids, without waiting.
+    /// Fills the start of `out` with ids as integers, without waiting. Returns their number.
     ///
     /// # Errors
     /// Returns an error if no id is available right now.
-    fn try_issue_into(&self, ids: &mut Vec<Self::Id>, most: usize) -> Result<(), Stall>;
+    fn try_issue_words(&self, out: &mut [u128]) -> Result<usize, Stall>;
+
+    /// Fills `out` with ids as integers, and waits if necessary.
+    fn issue_words_async(
+        &self,
+        out: &mut [u128],
+    ) -> impl Future<Output = Result<(), FillError>> + Send + Sync;
+
+    /// Converts integers that this handle has generated.
+    fn ids_of(&self, words: &[u128]) -> Vec<Self::Id>;
+
+    /// Generates a batch through the wrapper's `Generator` or `ErasedGenerator` methods.
+    ///
+    /// # Errors
+    /// Returns an error if a wait for the next id exceeds the handle's `max_wait`.
+    fn issue_batch(metered: &Metered<Self>, count: usize) -> Result<Vec<Self::Id>, FillError>;
+
+    /// Returns a clone that reports each of its calls to `meter`.
+    #[must_use]
+    fn with_meter(&self, meter: Meter) -> Self;
+
+    /// The handle's `install`.
+    fn into_installed(self) -> &'static Self;
+}
+
+/// The measured clone of a wrapper's handle, to which the wrapper dereferences.
+///
+/// It is created on first use, because a program may call `for_shard` for every id. Its type is
+/// erased, so that the cell does not restrict how long a borrowed generator must live.
+#[derive(Default)]
+pub(super) struct Twin(OnceBox<Box<dyn Any + Send + Sync>>);
+
+impl Twin {
+    fn get_or_create<H: Handle>(&self, create: impl FnOnce() -> H) -> &H {
+        let twin = self.0.get_or_init(|| Box::new(Box::new(create())));
+        twin.downcast_ref().unwrap_or_else(|| unreachable!("a wrapper has one type of handle"))
+    }
+}
+
+impl Clone for Twin {
+    fn clone(&self) -> Self {
+        Self::default()
+    }
+}
+
+impl fmt::Debug for Twin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Twin").finish_non_exhaustive()
+    }
 }
 
 /// Measured versions of the handle's methods that generate ids.
 impl<H: Handle> Metered<H> {
+    /// Wraps a handle that reports no calls itself, for its `measured` method.
+    #[doc(hidden)]
+    pub fn of_bare(handle: H, meter: Meter) -> Self {
+        Self { generator: handle, meter, twin: Some(Twin::default()) }
+    }
+
     /// Returns the next id, without waiting.
     ///
     /// # Errors
@@ -65,7 +120,7 @@ impl<H: Handle> Metered<H> {
     #[inline]
     pub fn generate(&self) -> Result<H::Id, GenerateError> {
         let start = self.meter.start();
-        self.try_since(start).or_else(|_| self.record_one(self.generator.issue(), start))
+        self.try_since(start).or_else(|_| self.record_one(self.call(H::issue), start))
     }
 
     /// The async version of [`generate`](Self::generate). It works on any runtime.
@@ -77,7 +132,7 @@ impl<H: Handle> Metered<H> {
         if let Ok(id) = self.try_since(start) {
             return Ok(id);
         }
-        self.record_one(self.generator.issue_async().await, start)
+        self.record_one(nesting::within(&self.meter, self.generator.issue_async()).await, start)
     }
 
     /// Returns `count` ids.
@@ -85,14 +140,7 @@ impl<H: Handle> Metered<H> {
     /// # Errors
     /// Returns an error if a wait for the next id exceeds the handle's `max_wait`.
     pub fn generate_batch(&self, count: usize) -> Result<Vec<H::Id>, FillError> {
-        let start = self.meter.start();
-        let mut ids = Vec::with_capacity(count);
-        while self.stalls_in_batch(&mut ids, count) {
-            let id = self.generator.issue();
-            ids.push(id.map_err(|error| self.failed_batch(&ids, count, error, start))?);
-        }
-        self.meter.issued_since(&ids, start);
-        Ok(ids)
+        H::issue_batch(self, count)
     }
 
     /// The async version of [`generate_batch`](Self::generate_batch). It works on any runtime.
@@ -100,14 +148,9 @@ impl<H: Handle> Metered<H> {
     /// # Errors
     /// The same as for [`generate_batch`](Self::generate_batch).
     pub async fn generate_batch_async(&self, count: usize) -> Result<Vec<H::Id>, FillError> {
-        let start = self.meter.start();
-        let mut ids = Vec::with_capacity(count);
-        while self.stalls_in_batch(&mut ids, count) {
-            let id = self.generator.issue_async().await;
-            ids.push(id.map_err(|error| self.failed_batch(&ids, count, error, start))?);
-        }
-        self.meter.issued_since(&ids, start);
-        Ok(ids)
+        let mut words = vec![0; count];
+        self.measure_fill_async(&mut words).await?;
+        Ok(self.generator.ids_of(&words))
     }
 
     /// Returns the next id for this shard.
@@ -115,7 +158,7 @@ impl<H: Handle> Metered<H> {
     /// # Errors
     /// Returns an error if the scheme has no such shard, or if [`generate`](Self::generate) fails.
     pub fn generate_for(&self, shard: u64) -> Result<H::Id, GenerateError> {
-        self.for_shard(shard)?.generate()
+        self.for_shard_of_call(shard)?.generate()
     }
 
     /// The async version of [`generate_for`](Self::generate_for). It works on any runtime.
@@ -123,7 +166,7 @@ impl<H: Handle> Metered<H> {
     /// # Errors
     /// The same as for [`generate_for`](Self::generate_for).
     pub async fn generate_for_async(&self, shard: u64) -> Result<H::Id, GenerateError> {
-        self.for_shard(shard)?.generate_async().await
+        self.for_shard_of_call(shard)?.generate_async().await
     }
 
     /// Returns a clone that generates ids for this shard. It reports to the same meter.
@@ -131,7 +174,7 @@ impl<H: Handle> Metered<H> {
     /// # Errors
     /// Returns an error if the scheme has no such shard.
     pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
-        Ok(Self::new(self.generator.in_shard(shard)?, self.meter.clone()))
+        Ok(self.around(self.generator.in_shard(shard)?))
     }
 
     /// Returns a clone whose ids all have this value in a data field. It reports to the same meter.
@@ -139,23 +182,55 @@ impl<H: Handle> Metered<H> {
     /// # Errors
     /// Returns an error if the layout has no such data field, or the value does not fit it.
     pub fn with_field(&self, name: &str, value: u64) -> Result<Self, GenerateError> {
-        Ok(Self::new(self.generator.with_value(name, value)?, self.meter.clone()))
+        Ok(self.around(self.generator.with_value(name, value)?))
+    }
+
+    /// Installs a measured clone of the handle as the process-wide one, like the handle's own
+    /// `install`. Calls through `installed()` then report to this meter.
+    pub fn install(self) -> &'static H {
+        self.generator.with_meter(self.meter).into_installed()
+    }
+
+    fn around(&self, generator: H) -> Self {
+        Self { generator, meter: self.meter.clone(), twin: self.twin.clone() }
+    }
+
+    fn for_shard_of_call(&self, shard: u64) -> Result<Self, GenerateError> {
+        self.for_shard(shard).inspect_err(|_| self.record_failure())
     }
 
     #[inline]
     fn try_since(&self, start: CallStart) -> Result<H::Id, Stall> {
-        self.record_attempt(self.generator.try_issue(), start)
+        self.record_attempt(self.call(H::try_issue), start)
     }
 
-    /// Appends ids until there are `count`. Returns `true` if the generator stalls before that.
-    fn stalls_in_batch(&self, ids: &mut Vec<H::Id>, count: usize) -> bool {
-        while ids.len() < count {
-            if let Err(stall) = self.generator.try_issue_into(ids, PART.min(count - ids.len())) {
-                self.meter.stalled(&stall);
-                return true;
+    /// The async version of `measure_fill`.
+    async fn measure_fill_async(&self, out: &mut [u128]) -> Result<(), FillError> {
+        let start = self.meter.start();
+        let mut filled = 0;
+        while filled < out.len() {
+            let rest = &mut out[filled..];
+            let stall = match self.call(|handle| handle.try_issue_words(rest)) {
+                Ok(len) => {
+                    filled += len;
+                    continue;
+                }
+                Err(stall) => stall,
+            };
+
+            self.meter.stalled(&stall);
+            let layout = &self.generator.issued_scheme().layout;
+            let len = ids_to_wait_for(&stall, layout).min(rest.len());
+            let wait = self.generator.issue_words_async(&mut rest[..len]);
+            if let Err(failed) = nesting::within(&self.meter, wait).await {
+                let made = &out[..filled + failed.filled];
+                return Err(self.failed_batch(made, out.len(), failed.error, start));
             }
+            filled += len;
         }
-        false
+
+        self.record_ids(out, start);
+        Ok(())
     }
 }
 
@@ -166,30 +241,21 @@ impl<H: Handle + ErasedGenerator> Metered<H> {
     /// # Errors
     /// The same as for [`generate_batch`](Self::generate_batch).
     pub async fn fill_words_async(&self, out: &mut [u128]) -> Result<(), FillError> {
-        let start = self.meter.start();
-        let mut filled = 0;
-        while filled < out.len() {
-            match self.generator.try_fill_words(&mut out[filled..]) {
-                Ok(made) => filled += made,
-                Err(stall) => {
-                    self.meter.stalled(&stall);
-                    let id = self.generator.issue_async().await;
-                    let failed = |error| self.failed_batch(&out[..filled], out.len(), error, start);
-                    out[filled] = id.map_err(failed)?.into();
-                    filled += 1;
-                }
-            }
-        }
-        self.meter.issued_since(out, start);
-        Ok(())
+        self.measure_fill_async(out).await
     }
 }
 
 /// Gives access to the handle's other methods, such as `health`, `observe` and `close`.
+///
+/// If the wrapper comes from `measured`, the target reports to the same meter. If it comes from
+/// [`Metered::new`], the target is the wrapped handle.
 impl<H: Handle> Deref for Metered<H> {
     type Target = H;
 
     fn deref(&self) -> &H {
-        &self.generator
+        match &self.twin {
+            Some(twin) => twin.get_or_create(|| self.generator.with_meter(self.meter.clone())),
+            None => &self.generator,
+        }
     }
 }

@@ -149,7 +149,7 @@ impl AnyIds {
             Backend::Leased(leased) => leased.scheme(),
             Backend::Unleased { generator, .. } => generator.scheme(),
         });
-        Self { backend, scheme, data: Data::of(&scheme.layout) }
+        Self::bare(backend, scheme, Data::of(&scheme.layout))
     }
 }
 

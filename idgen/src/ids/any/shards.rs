@@ -1,9 +1,12 @@
 //! The methods of `AnyIds` that take data, such as a shard.
 
+use idgen_core::generator::ErasedGenerator as _;
 use idgen_core::{GenerateError, Word};
 
 use super::AnyIds;
 use crate::ids::any_id::AnyId;
+#[cfg(feature = "metrics")]
+use crate::ids::boxed;
 use crate::ids::data::Data;
 
 impl AnyIds {
@@ -14,6 +17,7 @@ impl AnyIds {
     /// Returns an error if the layout has no data field with this name, or the value is too large
     /// for it.
     pub fn with_field(&self, name: &str, value: u64) -> Result<Self, GenerateError> {
+        return_if_measured!(self, ids => ids.with_field(name, value).map(Self::from_metered));
         Ok(self.with_data(self.data.with_field(self.scheme, name, value)?))
     }
 
@@ -23,6 +27,7 @@ impl AnyIds {
     /// # Errors
     /// Returns an error if the scheme has no shard field, or the shard is out of range.
     pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
+        return_if_measured!(self, ids => ids.for_shard(shard).map(Self::from_metered));
         Ok(self.with_data(self.data.for_shard(self.scheme, shard)?))
     }
 
@@ -34,6 +39,11 @@ impl AnyIds {
     pub fn with_any_data(&self, seed: u64) -> (Self, u128) {
         /// 2^128 divided by the golden ratio, made odd.
         const SCATTER: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
+
+        return_if_measured!(self, ids => {
+            let (bare, bits) = ids.generator().with_any_data(seed);
+            (idgen_metrics::Handle::with_meter(&bare, ids.meter().clone()), bits)
+        });
         let word = SCATTER.wrapping_mul(seed.into());
         let (data, bits) = self.data.with_values_of(&self.scheme.layout, word);
         (self.with_data(data), bits)
@@ -62,6 +72,7 @@ impl AnyIds {
         if let Some(word) = self.try_word_for(shard) {
             return Ok(self.id(word));
         }
+        return_if_measured!(self, ids => boxed::generate_for(ids, shard).await);
         let values = self.data.values_for(self.scheme, shard)?;
         Ok(self.id(values.put_into(self.backend.word_async().await?)))
     }
@@ -78,14 +89,24 @@ impl AnyIds {
         )
     }
 
+    /// Tries once to generate an id for the shard, also on a measured handle. If this returns
+    /// `None`, `generate_for` waits or reports the error.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn try_generate_word_for(&self, shard: u64) -> Option<u128> {
+        return_if_measured!(self, ids => ids.for_shard(shard).ok()?.try_generate_word().ok());
+        self.for_shard(shard).ok()?.try_generate_word().ok()
+    }
+
     #[cold]
     #[inline(never)]
     fn wait_for_word_for(&self, shard: u64) -> Result<u128, GenerateError> {
+        return_if_measured!(self, ids => ids.generate_for(shard).map(|id| id.word()));
         let values = self.data.values_for(self.scheme, shard)?;
         Ok(values.put_into(self.backend.word()?))
     }
 
     fn with_data(&self, data: Data) -> Self {
-        Self { backend: self.backend.clone(), scheme: self.scheme, data }
+        Self::bare(self.backend.clone(), self.scheme, data)
     }
 }

@@ -6,8 +6,8 @@ use idgen_core::generator::{BuildError, Builder};
 use idgen_core::{IdScheme, Scheme};
 use idgen_lease::{Lease, Realm};
 
-use super::Ids;
 use super::inlined::Inlined;
+use super::{Ids, State};
 use crate::OpenError;
 use crate::ids::backend::Backend;
 use crate::ids::builder::{IdsBuilder, Origin};
@@ -182,7 +182,7 @@ impl<S: IdScheme> Ids<S> {
     #[must_use]
     pub fn for_test(seed: u64) -> Self {
         let backend = Backend::repeatable(*Self::SCHEME, seed);
-        Self { backend, data: Data::for_test(&Self::SCHEME.layout) }
+        Self { state: State::Bare(backend), data: Data::for_test(&Self::SCHEME.layout) }
     }
 
     fn opened(mut opening: Opening) -> Result<Self, OpenError> {
@@ -200,7 +200,7 @@ impl<S: IdScheme> Ids<S> {
     }
 
     fn new(backend: Backend<Inlined<S>>) -> Self {
-        Self { backend, data: Data::of(&Self::SCHEME.layout) }
+        Self { state: State::Bare(backend), data: Data::of(&Self::SCHEME.layout) }
     }
 }
 

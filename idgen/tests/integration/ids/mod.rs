@@ -10,6 +10,8 @@ mod errors;
 mod jumps;
 mod layouts;
 #[cfg(feature = "metrics")]
+mod measured;
+#[cfg(feature = "metrics")]
 mod metered;
 mod own;
 mod processes;

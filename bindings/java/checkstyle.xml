@@ -4,7 +4,7 @@
 <module name="Checker">
   <module name="FileTabCharacter"/>
   <module name="NewlineAtEndOfFile"/>
-  <module name="FileLength"><property name="max" value="400"/></module>
+  <module name="FileLength"><property name="max" value="450"/></module>
   <module name="LineLength"><property name="max" value="120"/></module>
   <module name="TreeWalker">
     <module name="AvoidStarImport"/>

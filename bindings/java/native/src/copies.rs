@@ -36,7 +36,7 @@ pub fn is_local(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address) -> jboolean {
 pub fn share(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address) -> Address {
     run(env, |_| {
         let shared = ids.ids()?.get().ok().and_then(|ids| ids.share());
-        Ok(shared.map(|ids| Address::of(Handle::Ids(Slot::new(ids)))).unwrap_or_default())
+        Ok(shared.map(|ids| Address::of(Handle::Ids(Slot::of_ids(ids)))).unwrap_or_default())
     })
 }
 

@@ -35,10 +35,11 @@ impl Address {
         drop(unsafe { Box::from_raw(self.0 as *mut Handle) });
     }
 
+    /// See [`Slot::if_busy`].
     #[inline(always)]
-    pub(crate) fn pinned_ids(&self) -> Option<&Ids> {
+    pub(crate) fn if_busy_ids<R>(&self, call: impl FnOnce(&Ids) -> Option<R>) -> Option<R> {
         let Handle::Ids(ids) = self.handle() else { return None };
-        ids.pinned()
+        ids.if_busy(call)
     }
 
     #[inline(always)]
@@ -99,6 +100,21 @@ pub fn metrics<'local>(env: EnvUnowned<'local>, _: JClass<'local>, of: Address) 
 #[jni_mangle("idgen.Native")]
 pub fn all_metrics<'local>(env: EnvUnowned<'local>, _: JClass<'local>) -> JString<'local> {
     run(env, |env| Ok(env.new_string(idgen_binding::metrics())?))
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn prometheus_metrics<'local>(env: EnvUnowned<'local>, _: JClass<'local>) -> JString<'local> {
+    run(env, |env| Ok(env.new_string(idgen_binding::prometheus_metrics())?))
+}
+
+/// Returns an empty string for a test handle.
+#[jni_mangle("idgen.Native")]
+pub fn metrics_label<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    ids: Address,
+) -> JString<'local> {
+    run(env, |env| Ok(env.new_string(ids.ids()?.get()?.metrics_label().unwrap_or_default())?))
 }
 
 #[cold]

@@ -68,7 +68,7 @@ pub fn open_ids(
             ..Options::of(text(env, &scheme)?)
         };
         let ids = wait(env, Ids::open_measured(options, is_measured))?;
-        Ok(Address::of(Handle::Ids(Slot::new(ids))))
+        Ok(Address::of(Handle::Ids(Slot::of_ids(ids))))
     })
 }
 
@@ -81,7 +81,7 @@ pub fn ids_for_test(
 ) -> Address {
     run(env, |env| {
         let ids = Ids::for_test(&text(env, &scheme)?, seed.cast_unsigned())?;
-        Ok(Address::of(Handle::Ids(Slot::new(ids))))
+        Ok(Address::of(Handle::Ids(Slot::of_ids(ids))))
     })
 }
 
@@ -153,10 +153,10 @@ fn fill_at_once(
     out: &JLongArray<'_>,
     count: jint,
 ) -> Option<jint> {
-    let ids = ids.pinned_ids()?;
     let mut words = [0; 128];
     let wanted = words.get_mut(..usize::try_from(count).ok()?)?;
-    let made = catch_unwind(AssertUnwindSafe(|| ids.try_fill(wanted))).ok()?.try_into().ok()?;
+    let made = catch_unwind(AssertUnwindSafe(|| ids.if_busy_ids(|ids| Some(ids.try_fill(wanted)))));
+    let made = made.ok()??.try_into().ok()?;
 
     let env = env.as_raw();
     let longs = words.map(|id| halves(id)[1]);
@@ -167,7 +167,7 @@ fn fill_at_once(
 
 #[jni_mangle("idgen.Native")]
 pub fn next_long_for(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, shard: jlong) -> jlong {
-    let at_once = || ids.pinned_ids()?.try_generate_for(shard.cast_unsigned());
+    let at_once = || ids.if_busy_ids(|ids| ids.try_generate_for(shard.cast_unsigned()));
     let id = catch_unwind(AssertUnwindSafe(at_once)).ok().flatten();
     halves(id.unwrap_or_else(|| run(env, |env| next_for(env, ids, shard))))[1]
 }
@@ -205,7 +205,7 @@ pub fn with_field(
     run(env, |env| {
         let ids = ids.ids()?.get()?.with_field(&text(env, &name)?, value.cast_unsigned());
         let ids = ids.map_err(|error| with_sign(error.into(), value))?;
-        Ok(Address::of(Handle::Ids(Slot::new(ids))))
+        Ok(Address::of(Handle::Ids(Slot::of_ids(ids))))
     })
 }
 
@@ -266,8 +266,7 @@ fn next<T: Default>(
     // This attempt returns no `Error`, because that would be passed through memory. If it fails or
     // panics, `next_with_lock` tries again and reports the cause.
     let at_once = catch_unwind(AssertUnwindSafe(|| {
-        let ids = ids.pinned_ids()?;
-        Some(convert(ids, ids.try_generate()?))
+        ids.if_busy_ids(move |ids| Some(convert(ids, ids.try_generate()?)))
     }));
     match at_once {
         Ok(Some(value)) => value,

@@ -3,30 +3,54 @@
 //! A call takes a lock and clones the handle. That costs more than an id, so a handle that is used
 //! often is *pinned*: calls borrow it without a lock, and only the garbage collector frees it. A
 //! program that opens and closes many handles uses each of them too little to pin it.
+//!
+//! A measured call costs far more than a lock, and most Spring applications are measured. So a busy
+//! measured handle is *striped* instead: calls borrow one of several clones under a lock that
+//! threads rarely share, and `close` frees them all.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
 
-use idgen_binding::Error;
+use idgen_binding::{Error, Ids};
 use once_cell::race::OnceBox;
 
-/// The number of calls after which a handle is pinned.
+/// The number of calls after which a handle is pinned or striped.
 const CALLS_TO_PIN: u32 = 100_000;
+
+/// The number of clones of a striped handle. Further threads share them.
+const STRIPES: usize = 16;
 
 pub(crate) struct Slot<T> {
     pinned: OnceBox<T>,
+    stripes: OnceBox<[Stripe<T>; STRIPES]>,
+    may_pin: bool,
     /// The handle and the number of its calls, until it is closed.
     open: Mutex<Option<(T, u32)>>,
 }
 
+/// A clone of the handle, until it is closed. The alignment keeps two locks out of one cache line.
+#[repr(align(128))]
+struct Stripe<T>(RwLock<Option<T>>);
+
+impl Slot<Ids> {
+    pub(crate) fn of_ids(ids: Ids) -> Self {
+        Self { may_pin: !ids.is_measured(), ..Self::new(ids) }
+    }
+}
+
 impl<T: Clone> Slot<T> {
     pub(crate) fn new(handle: T) -> Self {
-        Self { pinned: OnceBox::new(), open: Mutex::new(Some((handle, 0))) }
+        let open = Mutex::new(Some((handle, 0)));
+        Self { pinned: OnceBox::new(), stripes: OnceBox::new(), may_pin: true, open }
     }
 
-    /// The handle, if it is pinned. It may be closed.
+    /// Runs a call that does not wait, if the handle is pinned or striped. The handle may be closed.
     #[inline(always)]
-    pub(crate) fn pinned(&self) -> Option<&T> {
-        self.pinned.get()
+    pub(crate) fn if_busy<R>(&self, call: impl FnOnce(&T) -> Option<R>) -> Option<R> {
+        match self.pinned.get() {
+            Some(handle) => call(handle),
+            None => self.if_striped(call),
+        }
     }
 
     pub(crate) fn get(&self) -> Result<T, Error> {
@@ -34,7 +58,7 @@ impl<T: Clone> Slot<T> {
         let (handle, calls) = open.as_mut().ok_or_else(Error::closed)?;
         *calls = calls.saturating_add(1);
         if *calls == CALLS_TO_PIN {
-            self.pinned.get_or_init(|| Box::new(handle.clone()));
+            self.speed_up(handle);
         }
         Ok(handle.clone())
     }
@@ -42,7 +66,7 @@ impl<T: Clone> Slot<T> {
     /// Runs a call that does not wait.
     #[inline(always)]
     pub(crate) fn with<R>(&self, call: impl Fn(&T) -> R) -> Result<R, Error> {
-        match self.pinned() {
+        match self.pinned.get() {
             Some(handle) => Ok(call(handle)),
             None => Ok(call(&self.get()?)),
         }
@@ -50,7 +74,32 @@ impl<T: Clone> Slot<T> {
 
     /// Takes the handle out, for the caller to close. `None` if that was done before.
     pub(crate) fn take(&self) -> Option<T> {
-        self.lock().take().map(|(handle, _)| handle)
+        let (handle, _) = self.lock().take()?;
+        for stripe in self.stripes.get().into_iter().flatten() {
+            *stripe.0.write().unwrap_or_else(PoisonError::into_inner) = None;
+        }
+        Some(handle)
+    }
+
+    fn speed_up(&self, handle: &T) {
+        if self.may_pin {
+            self.pinned.get_or_init(|| Box::new(handle.clone()));
+        } else {
+            let stripes = std::array::from_fn(|_| Stripe(RwLock::new(Some(handle.clone()))));
+            self.stripes.get_or_init(|| Box::new(stripes));
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn if_striped<R>(&self, call: impl FnOnce(&T) -> Option<R>) -> Option<R> {
+        static THREADS: AtomicUsize = AtomicUsize::new(0);
+        thread_local! {
+            static INDEX: usize = THREADS.fetch_add(1, Ordering::Relaxed) % STRIPES;
+        }
+
+        let stripe = &self.stripes.get()?[INDEX.with(|index| *index)];
+        call(stripe.0.read().unwrap_or_else(PoisonError::into_inner).as_ref()?)
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<(T, u32)>> {

@@ -240,12 +240,22 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
 
     /** Returns the metrics of all handles and sequences in the OpenMetrics text format. The call does not wait. */
     public static String allMetrics() {
-        return Native.allMetrics();
+        return Sequence.withoutRuns(Native::allMetrics);
+    }
+
+    /** Returns {@link #allMetrics} in Prometheus' own text format, {@code text/plain; version=0.0.4}. */
+    public static String prometheusMetrics() {
+        return Sequence.withoutRuns(Native::prometheusMetrics);
     }
 
     /** Returns this handle's part of {@link #allMetrics}, or an empty string without {@link Builder#measured}. */
     public String metrics() {
         return handle.call(Native::metrics);
+    }
+
+    /** Returns this handle's {@code generator} label in {@link #allMetrics}, or an empty string for a test handle. */
+    public String metricsLabel() {
+        return handle.call(Native::metricsLabel);
     }
 
     /** Tells idgen that the process was restored from a snapshot. Call it from the platform's restore hook. */

@@ -60,6 +60,10 @@ final class Native {
 
     static native String allMetrics();
 
+    static native String prometheusMetrics();
+
+    static native String metricsLabel(long ids);
+
     static native String[] health(long ids);
 
     static native boolean canGenerate(long ids);

@@ -1,11 +1,15 @@
 package idgen;
 
 import java.io.Serializable;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.WeakHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /**
  * A named sequence of plain numbers: 1, 2, 3. Numbers never repeat, but there can be gaps. The handle is
@@ -16,6 +20,8 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
     /** A handle takes a run of numbers, if it has had this many calls within a millisecond. */
     private static final int BUSY_CALLS = 256;
     private static final int RUN_LENGTH = 4096;
+    /** The handles that are not closed or collected. Its lock guards it. */
+    private static final Set<Sequence> OPEN = Collections.newSetFromMap(new WeakHashMap<>());
 
     private final String name;
     private final Handle handle;
@@ -27,7 +33,7 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
     private volatile Run run;
     private int calls;
     private long countedSince;
-    /** How many native calls are taking numbers. A run must not begin among them. */
+    /** How many native calls are taking or counting numbers. A run must not begin among them. */
     private int takers;
 
     private Sequence(String name, long address, boolean sendsPassword, Shared.SequenceCopy copied) {
@@ -35,10 +41,28 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
         this.handle = new Handle(address);
         this.sendsPassword = sendsPassword;
         this.copied = copied;
+        synchronized (OPEN) {
+            OPEN.add(this);
+        }
     }
 
     static Sequence copy(Shared.SequenceCopy copied) {
         return new Sequence(copied.name(), Native.copySequence(copied.name(), copied.origin()), false, copied);
+    }
+
+    /** Returns the unused numbers of all runs before the call, so that the metrics do not count them as issued. */
+    static <T> T withoutRuns(Supplier<T> call) {
+        List<Sequence> all;
+        synchronized (OPEN) {
+            all = OPEN.stream().toList();
+        }
+
+        all.forEach(Sequence::suspendRuns);
+        try {
+            return call.get();
+        } finally {
+            all.forEach(Sequence::resumeRuns);
+        }
     }
 
     /** Opens an existing sequence in the store in {@code IDGEN_STORE}, or else in the state folder. */
@@ -95,6 +119,9 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
     public void close() {
         withoutRun(sequence -> {
             if (copied == null) {
+                synchronized (OPEN) {
+                    OPEN.remove(this);
+                }
                 handle.close();
             }
             return null;
@@ -132,18 +159,26 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
 
     /** Returns the run's unused numbers before the call, so that numbers stay in order and have no gap. */
     private <T> T withoutRun(LongFunction<T> method) {
+        suspendRuns();
+        try {
+            return handle.call(method);
+        } finally {
+            resumeRuns();
+        }
+    }
+
+    private void suspendRuns() {
         synchronized (turn) {
             if (run != null) {
                 exchange(run.end(), 0);
             }
             takers++;
         }
-        try {
-            return handle.call(method);
-        } finally {
-            synchronized (turn) {
-                takers--;
-            }
+    }
+
+    private void resumeRuns() {
+        synchronized (turn) {
+            takers--;
         }
     }
 

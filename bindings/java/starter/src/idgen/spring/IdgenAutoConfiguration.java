@@ -119,8 +119,13 @@ public class IdgenAutoConfiguration {
     @ConditionalOnClass(MeterBinder.class)
     static class Micrometer {
         @Bean
-        MeterBinder idgenMeters(Generators generators, IdgenProperties properties) {
-            return new Meters(generators, properties.metrics());
+        Startup idgenStartup(ApplicationContext context) {
+            return new Startup(context);
+        }
+
+        @Bean
+        MeterBinder idgenMeters(Generators generators, IdgenProperties properties, Startup startup) {
+            return new Meters(generators, properties.metrics(), startup);
         }
     }
 }

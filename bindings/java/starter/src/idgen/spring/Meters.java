@@ -1,55 +1,78 @@
 package idgen.spring;
 
-import idgen.Ids;
-import idgen.Sequence;
-import io.micrometer.core.instrument.FunctionCounter;
-import io.micrometer.core.instrument.FunctionTimer;
-import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.binder.MeterBinder;
-import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
-import java.util.function.ToDoubleFunction;
-import java.util.function.ToLongFunction;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Timer;
+import java.util.TimerTask;
+import java.util.function.Supplier;
 
-/** Passes the library's metrics to Micrometer. In Prometheus they get their usual names back. */
-record Meters(Generators generators, boolean includesProcess) implements MeterBinder {
-    private static final String LATENCY = "idgen_generation_latency_seconds";
-    /** The threshold of the rule IdgenLatencyHigh. */
-    private static final double SLOW_SECONDS = 1e-5;
+/** Passes the library's metrics to Micrometer, and removes them again when the application shuts down. */
+final class Meters implements MeterBinder, AutoCloseable {
+    /** Micrometer does not announce a scrape, so a timer looks for handles that were opened or closed. */
+    private static final long UPDATE_MILLIS = 5_000;
+
+    private final Generators generators;
+    private final boolean includesProcess;
+    private final Startup startup;
+    /** What {@link #close} must undo. It also keeps the meters' objects alive, which Micrometer holds weakly. */
+    private final List<Runnable> removals = new ArrayList<>();
+    private boolean isClosed;
+
+    Meters(Generators generators, boolean includesProcess, Startup startup) {
+        this.generators = generators;
+        this.includesProcess = includesProcess;
+        this.startup = startup;
+    }
 
     @Override
     public void bindTo(MeterRegistry registry) {
+        generators.all().forEach((name, ids) -> bindHandle(registry, Tags.of("generator", name), ids::metrics));
+        generators.watchSequences((name, handle) -> bindHandle(registry, Tags.of("sequence", name), handle::metrics));
         if (includesProcess) {
-            ProcessMeters.bindTo(registry);
+            startup.whenDone(() -> bindProcess(registry));
         }
-        generators.all().forEach((name, ids) -> bind(registry, Tags.of("generator", name), ids, Ids::metrics));
-        generators.watchSequences((name, it) -> bind(registry, Tags.of("sequence", name), it, Sequence::metrics));
     }
 
-    private static <T> void bind(MeterRegistry registry, Tags tags, T handle, Function<T, String> text) {
-        new Samples(text.apply(handle)).handleMetrics.forEach(metric -> {
-            String name = metric.replaceAll("_(total|seconds_sum)$", "").replace('_', '.');
-            ToDoubleFunction<T> value = it -> Samples.read(text.apply(it), metric);
-            if (metric.endsWith("_total")) {
-                FunctionCounter.builder(name, handle, value).tags(tags).register(registry);
-            } else if (metric.endsWith("_sum")) {
-                String count = metric.replace("_sum", "_count");
-                ToLongFunction<T> calls = ids -> (long) Samples.read(text.apply(ids), count);
-                FunctionTimer.builder(name, handle, calls, value, TimeUnit.SECONDS).tags(tags).register(registry);
-            } else if (metric.equals(LATENCY + "_count")) {
-                // A function timer has no buckets, so the rule reads idgen_generation_slow_calls_total instead.
-                FunctionCounter.builder("idgen.generation.slow.calls", handle, ids -> slowCalls(text.apply(ids)))
-                    .tags(tags).register(registry);
-            } else if (!metric.endsWith("_count")) {
-                Gauge.builder(name, handle, value).tags(tags).register(registry);
+    @Override
+    public synchronized void close() {
+        isClosed = true;
+        removals.forEach(Runnable::run);
+        removals.clear();
+    }
+
+    private synchronized void bindHandle(MeterRegistry registry, Tags tags, Supplier<String> text) {
+        if (isClosed) {
+            return;
+        }
+        var meters = new HandleMeters(registry, tags, text);
+        meters.register(new Samples(text.get()));
+        removals.add(meters::remove);
+    }
+
+    private synchronized void bindProcess(MeterRegistry registry) {
+        if (isClosed) {
+            return;
+        }
+        var process = new ProcessMeters(registry);
+        var others = new OtherGenerators(registry, generators.all());
+        var timer = new Timer("idgen-meters", true);
+        removals.addAll(List.of(timer::cancel, process::remove, others::remove));
+
+        update(process, others);
+        timer.schedule(new TimerTask() {
+            @Override
+            public void run() {
+                update(process, others);
             }
-        });
+        }, UPDATE_MILLIS, UPDATE_MILLIS);
     }
 
-    private static double slowCalls(String text) {
-        var buckets = new Samples(text).buckets(LATENCY + "_bucket");
-        return buckets.lastEntry().getValue() - buckets.get(SLOW_SECONDS);
+    private synchronized void update(ProcessMeters process, OtherGenerators others) {
+        if (!isClosed) {
+            others.update(process.read());
+        }
     }
 }

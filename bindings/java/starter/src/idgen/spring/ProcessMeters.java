@@ -2,39 +2,75 @@ package idgen.spring;
 
 import idgen.Ids;
 import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.Meter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
+import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
 
 /**
- * The metrics that belong to no handle: the number of open sequences, and the clock's skew.
+ * The metrics that belong to no handle: the number of open sequences, and the clock's skew. If the application has a
+ * meter of its own with one of these names, ours is left out.
  *
  * <p>Micrometer cannot read a histogram from a function. So each reading of the gauge also copies the new samples of
  * the skew into a timer. There is at most one sample per second.
  */
 final class ProcessMeters {
     private static final String SKEW = "idgen_clock_skew_seconds";
+    private static final String OPEN_SEQUENCES = "idgen_sequences_open";
 
-    private final Timer skew;
+    private final MeterRegistry registry;
+    private final List<Meter> meters = new ArrayList<>();
+    /** Null if the name is taken. */
+    private Timer skew;
     private Samples previous = new Samples(Ids.allMetrics());
 
-    private ProcessMeters(MeterRegistry registry) {
-        Duration[] bounds = previous.buckets(SKEW + "_bucket").keySet().stream().filter(Double::isFinite)
-            .map(seconds -> Duration.ofNanos(nanos(seconds))).toArray(Duration[]::new);
-        skew = Timer.builder("idgen.clock.skew").serviceLevelObjectives(bounds).register(registry);
+    ProcessMeters(MeterRegistry registry) {
+        this.registry = registry;
+        if (!hasAny(registry, Set.of("idgen_clock_skew", SKEW))) {
+            Duration[] bounds = previous.buckets(SKEW + "_bucket").keySet().stream().filter(Double::isFinite)
+                .map(seconds -> Duration.ofNanos(nanos(seconds))).toArray(Duration[]::new);
+            skew = Timer.builder("idgen.clock.skew").description(previous.help(SKEW))
+                .serviceLevelObjectives(bounds).register(registry);
+            meters.add(skew);
+        }
+
+        if (!hasAny(registry, Set.of(OPEN_SEQUENCES))) {
+            meters.add(Gauge.builder("idgen.sequences.open", this, ProcessMeters::readOpenSequences)
+                .description(previous.help(OPEN_SEQUENCES)).strongReference(true).register(registry));
+        }
     }
 
-    static void bindTo(MeterRegistry registry) {
-        Gauge.builder("idgen.sequences.open", new ProcessMeters(registry), ProcessMeters::readOpenSequences)
-            .strongReference(true).register(registry);
-    }
-
-    private synchronized double readOpenSequences() {
-        // There are no samples if a test has mocked the static methods of Ids, so missing values count as 0.
+    /** Copies the new samples of the skew, and returns the current metrics of the process. */
+    synchronized Samples read() {
         var current = new Samples(Ids.allMetrics());
-        copySkew(current);
+        if (skew != null) {
+            copySkew(current);
+        }
         previous = current;
-        return current.ofProcess.getOrDefault("idgen_sequences_open", 0.0);
+        return current;
+    }
+
+    void remove() {
+        meters.forEach(registry::remove);
+    }
+
+    private double readOpenSequences() {
+        // There are no samples if a test has mocked the static methods of Ids, so missing values count as 0.
+        return read().ofProcess.getOrDefault(OPEN_SEQUENCES, 0.0);
+    }
+
+    /** Returns whether the registry, or one that it forwards to, has a meter that Prometheus would name so. */
+    private static boolean hasAny(MeterRegistry registry, Set<String> names) {
+        if (registry instanceof CompositeMeterRegistry composite
+            && composite.getRegistries().stream().anyMatch(part -> hasAny(part, names))) {
+            return true;
+        }
+        return registry.getMeters().stream()
+            .anyMatch(meter -> names.contains(meter.getId().getName().replace('.', '_')));
     }
 
     /** Gives each new sample the value in its bucket that is closest to their mean. */

@@ -1,5 +1,6 @@
 package idgen.spring;
 
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
@@ -11,16 +12,20 @@ import java.util.regex.Pattern;
 /** The samples of one exposition, without their labels. */
 final class Samples {
     private static final Pattern SAMPLE = Pattern.compile("(?m)^(\\w+)(\\{.*})? (\\S+)$");
+    private static final Pattern HELP = Pattern.compile("(?m)^# HELP (\\w+) (.*)$");
     private static final Pattern BOUND = Pattern.compile("[{,]le=\"([^\"]+)\"");
+    private static final Pattern OF_GENERATOR = Pattern.compile("(?m)^\\w+\\{.*\\bgenerator=\"([^\"]+)\".*$");
 
     /** The names of the metrics that belong to a generator or a sequence. */
     final Set<String> handleMetrics = new LinkedHashSet<>();
     final Map<String, Double> ofProcess = new LinkedHashMap<>();
     private final Map<String, NavigableMap<Double, Double>> buckets = new LinkedHashMap<>();
+    private final String text;
 
     /** The text is null if a test has mocked the handle. */
     Samples(String text) {
-        SAMPLE.matcher(text == null ? "" : text).results()
+        this.text = text == null ? "" : text;
+        SAMPLE.matcher(this.text).results()
             .forEach(sample -> add(sample.group(1), sample.group(2), number(sample.group(3))));
     }
 
@@ -38,6 +43,21 @@ final class Samples {
     /** Returns the cumulative counts of a histogram, by their upper bounds in seconds. */
     NavigableMap<Double, Double> buckets(String metric) {
         return buckets.computeIfAbsent(metric, missing -> new TreeMap<>());
+    }
+
+    /** Returns the help text of the family that has this metric, or null. */
+    String help(String metric) {
+        String family = metric.replaceAll("_(total|sum)$", "");
+        return HELP.matcher(text).results().filter(help -> help.group(1).equals(family))
+            .map(help -> help.group(2)).findFirst().orElse(null);
+    }
+
+    /** Returns the lines of each generator, by its label, as a text for {@link #read}. */
+    Map<String, String> byGenerator() {
+        Map<String, String> texts = new HashMap<>();
+        OF_GENERATOR.matcher(text).results()
+            .forEach(line -> texts.merge(line.group(1), "\n" + line.group(), String::concat));
+        return texts;
     }
 
     private void add(String metric, String labels, double value) {

@@ -271,6 +271,12 @@ impl Ids {
         Scheme { scheme: self.ids.scheme(), id_type: self.id_type }
     }
 
+    /// Whether the handle has a value for each data field that its ids need.
+    #[getter]
+    fn _has_all_data(&self) -> bool {
+        self.ids.has_all_data()
+    }
+
     /// The argument `scheme`.
     #[getter]
     fn _source(&self) -> &str {

@@ -57,6 +57,8 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<sequence::Sequence>()?;
     module.add_function(wrap_pyfunction!(process::close_all, module)?)?;
     module.add_function(wrap_pyfunction!(process::metrics, module)?)?;
+    module.add_function(wrap_pyfunction!(process::metrics_with_closed, module)?)?;
+    module.add_function(wrap_pyfunction!(process::prometheus_metrics, module)?)?;
     module.add_function(wrap_pyfunction!(process::flush_log, module)?)?;
     module.add_function(wrap_pyfunction!(process::end_log, module)?)?;
     module.add_function(wrap_pyfunction!(uuid_of_name, module)?)?;

@@ -57,6 +57,18 @@ pub(crate) fn metrics(py: Python<'_>) -> String {
     py.detach(idgen_binding::metrics)
 }
 
+/// Returns the same metrics as `metrics`, in Prometheus' own text format.
+#[pyfunction]
+pub(crate) fn prometheus_metrics(py: Python<'_>) -> String {
+    py.detach(idgen_binding::prometheus_metrics)
+}
+
+/// Returns `metrics()`, and the last metrics of each handle that was closed since the previous call.
+#[pyfunction]
+pub(crate) fn metrics_with_closed(py: Python<'_>) -> (String, Vec<String>) {
+    py.detach(idgen_binding::metrics_with_closed)
+}
+
 /// Closes all handles in this process. Call it before `os.exec`.
 #[pyfunction]
 pub(crate) fn close_all(py: Python<'_>) {

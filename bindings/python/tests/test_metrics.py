@@ -78,3 +78,43 @@ def test_a_child_exports_what_it_uses(python):
         assert scrape("sequence_numbers_total") == {"inherited": 1}
     """
     python(program(text))
+
+
+def test_each_id_and_each_failure_counts_once(python):
+    text = """
+        import array, asyncio, pickle, pytest
+        os.environ["IDGEN_METRICS"] = "1"
+        opened = idgen.Ids("sharded", max_wait=20)
+        made = 0
+        for ids in opened, pickle.loads(pickle.dumps(opened)):
+            shard = ids.for_shard(3)
+            made += len([ids.generate_for(3), asyncio.run(ids.generate_for_async(3))])
+            made += len([shard.generate(), asyncio.run(shard.generate_async())])
+            made += len(shard.generate_batch(2000) + asyncio.run(shard.generate_batch_async(2000)))
+            made += len(ids.with_field("shard", 4).fill(array.array("q", [0] * 2000)))
+
+            for call in ids.generate, lambda: ids.generate_batch(2), lambda: ids.generate_for(1024):
+                pytest.raises(idgen.InvalidError, call)
+            pytest.raises(idgen.InvalidError, lambda: asyncio.run(ids.generate_async()))
+
+        assert sum(scrape("ids_total").values()) == made
+        assert sum(scrape("generation_errors_total").values()) == 8
+        assert sum(scrape("collisions_detected_total").values()) == 0
+        assert "# TYPE idgen_ids_total counter" in idgen.prometheus_metrics()
+    """
+    python(program(text))
+
+
+def test_a_sharded_django_model_counts_no_errors(python):
+    text = """
+        os.environ["IDGEN_METRICS"] = "1"
+        from idgen.django import IdField
+        field = IdField(scheme="sharded")
+        ids = idgen.shared("sharded")
+        assert field.get_default() is None
+
+        idgen.install(ids.for_shard(7))
+        assert field.get_default() % 1024 == 7
+        assert scrape("generation_errors_total") == {"sharded": 0}
+    """
+    python(program(text))

@@ -16,14 +16,14 @@ from idgen._native import (
     Sequence,
     __version__,
     after_restore,
-    close_all,
     metrics,
+    prometheus_metrics,
     ulid,
     uuid4,
     uuid7,
     uuid_of_name,
 )
-from idgen._shared import install, shared
+from idgen._shared import close_all, install, shared
 from idgen._types import ClosedError, Error, Health, Inspection, InvalidError, RefusedError, UnavailableError
 from idgen._values import is_valid, parse_typeid, time_of, typeid, ulid_at, uuid7_at
 
@@ -46,6 +46,7 @@ __all__ = [
     "is_valid",
     "metrics",
     "parse_typeid",
+    "prometheus_metrics",
     "shared",
     "time_of",
     "typeid",

@@ -21,6 +21,9 @@ __all__ = [
     "close_all",
     "end_log",
     "flush_log",
+    "metrics",
+    "metrics_with_closed",
+    "prometheus_metrics",
     "read_typeid",
     "ulid",
     "uuid4",
@@ -309,6 +312,8 @@ class Ids(Generic[_T]):
     async def __aexit__(self, *_exception: object) -> None: ...
     @property
     def _is_local(self) -> bool: ...
+    @property
+    def _has_all_data(self) -> bool: ...
     def _install(self) -> None: ...
     @staticmethod
     def _open_copy(scheme: str, origin: str | None, settings: tuple[Any, ...]) -> Ids[Any]: ...
@@ -477,6 +482,10 @@ def metrics() -> str:
     Set `IDGEN_METRICS=1` to include per-call metrics. The call never waits for a store.
     """
 
+def prometheus_metrics() -> str:
+    """Returns the same metrics as `metrics`, in Prometheus' own text format."""
+
+def metrics_with_closed() -> tuple[str, list[str]]: ...
 def flush_log() -> None: ...
 def end_log() -> None: ...
 def after_restore() -> None:

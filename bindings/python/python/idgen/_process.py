@@ -11,6 +11,7 @@ from types import ModuleType
 from typing import Any
 
 from idgen import _native
+from idgen._shared import close_all
 
 FATAL = [getattr(signal, name) for name in ("SIGHUP", "SIGINT", "SIGTERM") if hasattr(signal, name)]
 
@@ -61,7 +62,7 @@ def close_before(namespace: dict[str, Any], name: str, ends_process: Callable[..
     def closing(*arguments: Any, **keywords: Any) -> Any:
         try:
             if ends_process(*arguments, **keywords):
-                _native.close_all()
+                close_all()
         finally:
             result = original(*arguments, **keywords)
         return result

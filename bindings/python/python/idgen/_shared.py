@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 from uuid import UUID
 
+from idgen import _native
 from idgen._native import Ids, Scheme, Sequence
 from idgen._types import PAUSES, InvalidError, green_sleep
 
@@ -20,6 +21,8 @@ handles: dict[str, Ids[Any]] = {}
 # The first handle that was opened for each pickle. It is closed, and only leads to the lease.
 loaded: dict[tuple[object, ...], Any] = {}
 lock = threading.Lock()
+# `close_all` calls these first, because the process may end without its exit handlers.
+before_closing: list[Callable[[], None]] = []
 
 
 @contextmanager
@@ -63,6 +66,15 @@ def install(ids: Ids[Any]) -> None:
         raise InvalidError("a shared handle must return its scheme's default type; omit id_type")
     handles[ids._source] = ids
     ids._install()
+
+
+def close_all() -> None:
+    """Closes all handles in this process. Call it before `os.exec`."""
+    try:
+        for hook in before_closing:
+            hook()
+    finally:
+        _native.close_all()
 
 
 # Stored pickles name these two functions, so their module, names and arguments must stay.

@@ -32,10 +32,10 @@ def is_checking() -> bool:
 def id_with_installed_data(scheme: str) -> int | None:
     """Returns an id if `idgen.install` has got a handle with all data that the scheme needs."""
     ids = handles.get(scheme)
-    try:
-        return None if ids is None or ids.closed else int(ids.generate())
-    except idgen.InvalidError:
+    # A call that fails for lack of data would count as an error in the metrics.
+    if ids is None or ids.closed or not ids._has_all_data:
         return None
+    return int(ids.generate())
 
 
 class Later(Lazy):

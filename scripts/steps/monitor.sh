@@ -9,6 +9,8 @@ step_monitor() {
     run promtool test rules fleet/metrics/tests/alerts.yml
     python3 testing/apps/monitor/rates.py "$PWD/fleet/metrics/alerts.yml" >"$scratch/rates.yml"
     run promtool test rules "$scratch/rates.yml"
+    python3 testing/apps/monitor/outages.py "$PWD/fleet/metrics/alerts.yml" >"$scratch/outages.yml"
+    run promtool test rules "$scratch/outages.yml"
     build_with_tests
     scrape_server
     lint_scripts
@@ -77,6 +79,7 @@ browse_dashboard() {
 step_monitored() {
     local jar services=$scratch/services
     need_debian prometheus prometheus
+    need_debian promtool promtool
     need_debian faketime faketime
     need_debian openssl openssl
     enter_redis
@@ -89,12 +92,13 @@ step_monitored() {
 build_services() {
     local file
     cp -r testing/fleet/services "$services"
-    for file in collector.py gunicorn.conf.py workers.py scrape.mjs go/scrape.go; do
+    for file in collector.py scrape.mjs go/scrape.go; do
         sed -nE "\%^(#|//) ${file#go/}\$%,/^\`\`\`\$/{/^\`\`\`/!p}" docs/guides/monitoring.md >"$services/$file"
     done
 
     enter_python
     install_for_node "$services"
+    (cd "$services" && run node recipe.mjs)
     build_jar
     compile_java "$jar" "$services/Service.java"
     maven -f bindings/java install -Dmaven.javadoc.skip
@@ -111,7 +115,7 @@ run_services() {
     PATH=$target_dir/debug:$PATH run timeout --foreground 1500 python3 -B testing/fleet/monitored.py "$services" \
         "rust=idgen-fleet-member --monitored" \
         "python=python service.py" \
-        "gunicorn=gunicorn --preload --workers 2 --no-control-socket --bind 127.0.0.1:{port} service:forking_app()" \
+        "gunicorn=env PROMETHEUS_MULTIPROC_DIR=workers gunicorn --preload --workers 2 --no-control-socket --bind 127.0.0.1:{port} service:forking_app()" \
         "node=node service.mjs" \
         "java=$java -cp $jar:$scratch/classes Service" \
         "spring=$java -jar spring/target/service-1.jar" \

@@ -6,7 +6,6 @@ A service serves its metrics at $PORT, takes an id and a number every few second
 """
 
 import json
-import os
 import re
 import shlex
 import signal
@@ -38,13 +37,16 @@ ABSENT = dict.fromkeys(COMMANDS, "slow_calls") | {
 class Service(Process):
     def __init__(self, name: str, command: str, variables: Mapping[str, str]) -> None:
         self.port = free_port()
-        variables = {"PORT": str(self.port), "IDGEN_METRICS": "1", "METRICS_DIR": os.getcwd(), **variables}
+        variables = {"PORT": str(self.port), "IDGEN_METRICS": "1", **variables}
         super().__init__(name, shlex.split(command.replace("{port}", str(self.port))), variables)
+
+    def metrics_path(self) -> str:
+        return "/actuator/prometheus" if self.name.startswith("spring") else "/metrics"
 
     def job(self) -> dict[str, object]:
         return {
             "job_name": self.name,
-            "metrics_path": "/actuator/prometheus" if self.name.startswith("spring") else "/metrics",
+            "metrics_path": self.metrics_path(),
             "static_configs": [{"targets": [f"127.0.0.1:{self.port}"]}],
         }
 
@@ -126,11 +128,25 @@ def check_series() -> None:
     report("each service has the series of its rules, and is in Grafana's list")
 
 
+def check_format(services: list[Service]) -> None:
+    for service in services:
+        lines = request(service.port, service.metrics_path())[1].splitlines(keepends=True)
+        # The lints of the other libraries' own metrics are not ours to fix.
+        ours = "".join(line for line in lines if re.match(r"(# \w+ )?(idgen|shop)_|# EOF", line))
+        assert "# TYPE idgen_ids_total counter" in ours, f"{service.name}: {lines}"
+
+        check = subprocess.run(
+            ["promtool", "check", "metrics"], input=ours, capture_output=True, text=True, check=False
+        )
+        assert check.returncode == 0, f"{service.name}: {check.stdout}{check.stderr}"
+    report("promtool accepts the metrics of each service")
+
+
 def check_workers_come_and_go(gunicorn: Service) -> None:
     gunicorn.popen.send_signal(signal.SIGTTOU)
     expect("count by (job) (idgen_lease_healthy) == 1", ["gunicorn"])
     gunicorn.popen.send_signal(signal.SIGTTIN)
-    expect('count by (job) (idgen_reserve_remaining_seconds{worker=~"0|1"} > 0) == 2', ["gunicorn"])
+    expect('count by (job) (idgen_reserve_remaining_seconds{worker=~"1|2"} > 0) == 2', ["gunicorn"])
     report("a worker's series end with it, and its successor has its label")
 
 
@@ -212,6 +228,7 @@ def main() -> None:
 
     check_crowded_fleet(redis)
     check_series()
+    check_format([go, *direct.values()])
     check_workers_come_and_go(direct["gunicorn"])
     check_early_warnings([*skewed, server], server)
     kill([*skewed, server])

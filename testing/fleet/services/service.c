@@ -40,8 +40,8 @@ static void answer(int client) {
     }
 
     const char *text;
-    require(idgen_metrics(&text, NULL) == IDGEN_OK, "cannot read the metrics");
-    dprintf(client, "HTTP/1.0 200 OK\r\nContent-Type: application/openmetrics-text; version=1.0.0\r\n\r\n%s", text);
+    require(idgen_prometheus_metrics(&text, NULL) == IDGEN_OK, "cannot read the metrics");
+    dprintf(client, "HTTP/1.0 200 OK\r\nContent-Type: text/plain; version=0.0.4\r\n\r\n%s", text);
     idgen_metrics_free(text);
     fclose(request);
 }

@@ -1,4 +1,4 @@
-"""A service of monitored.py, alone or under gunicorn. The modules `collector` and `workers` come from the manual."""
+"""A service of monitored.py, alone or under gunicorn. The module `collector` comes from the manual."""
 
 import os
 import sys
@@ -6,7 +6,7 @@ from importlib import import_module
 from select import select
 from threading import Thread
 
-from prometheus_client import REGISTRY, Counter, make_wsgi_app, start_http_server
+from prometheus_client import Counter, make_wsgi_app, start_http_server
 
 import idgen
 
@@ -29,7 +29,7 @@ def work() -> None:
 def forking_app() -> object:
     """Each worker uses the handles that it has inherited."""
     os.register_at_fork(after_in_child=lambda: Thread(target=work, daemon=True).start())
-    REGISTRY.register(import_module("workers").WorkersCollector())
+    import_module("collector")
     return make_wsgi_app()
 
 

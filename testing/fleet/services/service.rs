@@ -36,7 +36,7 @@ pub(crate) fn run() -> Result<(), Box<dyn Error>> {
             BufReader::new(&client).lines().map_while(Result::ok).find(String::is_empty);
 
         let own = prometheus::TextEncoder::new().encode_to_string(&prometheus::gather())?;
-        let body = own + &metrics.encode();
+        let body = own + &metrics.encode_prometheus();
         let content_type = prometheus::TEXT_FORMAT;
         // Prometheus repeats a failed scrape.
         let _ = write!(client, "HTTP/1.0 200 OK\r\nContent-Type: {content_type}\r\n\r\n{body}");

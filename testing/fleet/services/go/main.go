@@ -24,7 +24,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	orders := promauto.NewCounter(prometheus.CounterOpts{Name: "shop_orders_total"})
+	orders := promauto.NewCounter(prometheus.CounterOpts{Name: "shop_orders_total", Help: "Orders."})
 	go func() { log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), metricsHandler)) }()
 
 	for range time.Tick(time.Second) {

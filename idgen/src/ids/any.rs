@@ -102,7 +102,9 @@ impl AnyIds {
     /// Returns a [`Stall`] with the reason if no id is available.
     #[inline]
     pub fn try_generate(&self) -> Result<AnyId, Stall> {
-        self.try_generate_word().map(|word| self.id(word))
+        // If both arms passed through the result of `try_generate_word`, it would be kept in memory.
+        let Ok(values) = self.data.values() else { return self.try_id_without_values() };
+        Ok(self.id(values.put_into(self.backend.try_word()?)))
     }
 
     /// Returns `count` ids.
@@ -318,6 +320,12 @@ impl AnyIds {
     fn try_without_values(&self) -> Result<u128, Stall> {
         return_if_measured!(self, ids => ids.try_generate_word());
         Ok(self.data.values()?.put_into(self.backend.try_word()?))
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn try_id_without_values(&self) -> Result<AnyId, Stall> {
+        self.try_without_values().map(|word| self.id(word))
     }
 
     /// Creates a handle that is not measured.

@@ -108,7 +108,7 @@ impl<H: Handle> Metered<H> {
     ///
     /// # Errors
     /// Returns an error if no id is available right now.
-    #[inline]
+    #[inline(always)]
     pub fn try_generate(&self) -> Result<H::Id, Stall> {
         self.try_since(self.meter.start())
     }
@@ -117,10 +117,13 @@ impl<H: Handle> Metered<H> {
     ///
     /// # Errors
     /// Returns an error if no id becomes available within the handle's `max_wait`.
-    #[inline]
+    #[inline(always)]
     pub fn generate(&self) -> Result<H::Id, GenerateError> {
         let start = self.meter.start();
-        self.try_since(start).or_else(|_| self.record_one(self.call(H::issue), start))
+        match self.try_since(start) {
+            Ok(id) => Ok(id),
+            Err(_) => self.wait_since(start),
+        }
     }
 
     /// The async version of [`generate`](Self::generate). It works on any runtime.
@@ -199,9 +202,15 @@ impl<H: Handle> Metered<H> {
         self.for_shard(shard).inspect_err(|_| self.record_failure())
     }
 
-    #[inline]
+    #[inline(always)]
     fn try_since(&self, start: CallStart) -> Result<H::Id, Stall> {
         self.record_attempt(self.call(H::try_issue), start)
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn wait_since(&self, start: CallStart) -> Result<H::Id, GenerateError> {
+        self.record_one(self.call(H::issue), start)
     }
 
     /// The async version of `measure_fill`.

@@ -92,6 +92,7 @@ step_monitored() {
 build_services() {
     local file
     cp -r testing/fleet/services "$services"
+    mkdir "$services/workers"
     for file in collector.py scrape.mjs go/scrape.go; do
         sed -nE "\%^(#|//) ${file#go/}\$%,/^\`\`\`\$/{/^\`\`\`/!p}" docs/guides/monitoring.md >"$services/$file"
     done

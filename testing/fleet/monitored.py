@@ -143,8 +143,9 @@ def check_format(services: list[Service]) -> None:
 
 
 def check_workers_come_and_go(gunicorn: Service) -> None:
+    # The master has opened the handles too, and has the label 0.
     gunicorn.popen.send_signal(signal.SIGTTOU)
-    expect("count by (job) (idgen_lease_healthy) == 1", ["gunicorn"])
+    expect('count by (job) (idgen_lease_healthy{worker!="0"}) == 1', ["gunicorn"])
     gunicorn.popen.send_signal(signal.SIGTTIN)
     expect('count by (job) (idgen_reserve_remaining_seconds{worker=~"1|2"} > 0) == 2', ["gunicorn"])
     report("a worker's series end with it, and its successor has its label")

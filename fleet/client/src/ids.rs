@@ -81,6 +81,9 @@ impl<S: IdScheme> Ids<S> {
     ///
     /// # Errors
     /// Those of [`generate`](Self::generate). The ids that had come before the error are dropped.
+    ///
+    /// # Panics
+    /// Like [`Vec::with_capacity`], panics or aborts if `count` ids do not fit in memory.
     pub fn generate_batch(&self, count: usize) -> Result<Vec<Id<S>>, Error> {
         self.supply.many(count, typed)
     }

@@ -112,6 +112,9 @@ impl AnyIds {
     /// # Errors
     /// Returns an error in the same cases as [`generate`](Self::generate). `max_wait` limits each
     /// wait for more ids, so a large batch may take longer in total.
+    ///
+    /// # Panics
+    /// Like [`Vec::with_capacity`], panics or aborts if `count` ids do not fit in memory.
     pub fn generate_batch(&self, count: usize) -> Result<Vec<AnyId>, FillError> {
         let mut words = vec![0; count];
         self.fill_words(&mut words).map(|()| self.ids(&words))

@@ -265,6 +265,9 @@ impl<S: IdScheme> Ids<S> {
     /// Returns an error in the same cases as [`generate`](Self::generate). `max_wait` limits each
     /// wait for more ids, so a large batch may take longer in total.
     ///
+    /// # Panics
+    /// Like [`Vec::with_capacity`], panics or aborts if `count` ids do not fit in memory.
+    ///
     /// # Example
     /// ```
     /// # #[cfg(feature = "snowflake")] {

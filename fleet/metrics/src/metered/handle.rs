@@ -142,6 +142,9 @@ impl<H: Handle> Metered<H> {
     ///
     /// # Errors
     /// Returns an error if a wait for the next id exceeds the handle's `max_wait`.
+    ///
+    /// # Panics
+    /// Like [`Vec::with_capacity`], panics or aborts if `count` ids do not fit in memory.
     pub fn generate_batch(&self, count: usize) -> Result<Vec<H::Id>, FillError> {
         H::issue_batch(self, count)
     }

@@ -23,6 +23,7 @@ unsafe extern "C" {
 unsafe extern "C" fn __wrap__Unwind_GetLanguageSpecificData(frame: *mut c_void) -> *mut c_void {
     // The thread sleeps until the process ends, as it does from CPython 3.14 on.
     while !std::thread::panicking() {
+        #[expect(clippy::disallowed_methods, reason = "no clock is to end this wait")]
         std::thread::sleep(Duration::MAX);
     }
 

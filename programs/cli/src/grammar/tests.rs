@@ -184,7 +184,8 @@ fn json_is_a_flag_without_a_value() {
         store reserve, store move, store recover, fleet propose, fleet abort, sequence confirm, \
         sequence resume, sequence from-database, sequence from-redis, sequence from-leaf, \
         migrate pause, migrate resume, migrate export, migrate views, migrate rename, migrate forget, \
-        migrate adopt, migrate segments find, migrate segments start, migrate segments forget";
+        migrate adopt, migrate repair, migrate segments find, migrate segments start, \
+        migrate segments forget";
     let mut meaning = parser();
     for (path, command) in leaves() {
         if has(&command, "json") || !WITHOUT_JSON.split(", ").any(|listed| listed == path) {

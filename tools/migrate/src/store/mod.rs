@@ -7,7 +7,8 @@
 mod format;
 mod instances;
 mod ledger;
-#[cfg(all(test, feature = "postgres", feature = "mysql", feature = "sqlite"))]
+#[cfg(test)]
+#[cfg(all(feature = "postgres", feature = "mysql", feature = "sqlite"))]
 mod pinned;
 mod trail;
 

@@ -455,7 +455,7 @@ async fn roll_back(address: &str, arguments: &Move) -> Result<(), Failure> {
     if last == Phase::Planned && drops_ids {
         let what = format!(
             "rolling back to {last} drops the new ids of {name}; {REUSED} (`idgen migrate export` \
-             lists them)"
+             lists them), and first undo any `idgen migrate repair` with --undo"
         );
         ask::confirm(name, &what, arguments.yes)?;
     }

@@ -19,6 +19,11 @@ pub(crate) trait Repairing {
     /// Returns an SQL condition: `text` has only characters of this class, such as `0-9`.
     fn has_only(&self, text: &str, class: &str) -> String;
 
+    /// Returns SQL that removes the hyphens from a string.
+    fn without_hyphens(&self, text: &str) -> String {
+        format!("replace({text}, '-', '')")
+    }
+
     /// Returns SQL that joins strings.
     fn concatenated(&self, parts: &[String]) -> String {
         parts.join(" || ")

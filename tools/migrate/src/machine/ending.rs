@@ -101,6 +101,15 @@ impl Migration {
             )));
         }
 
+        // Advancing again would compute other new ids, so an undo could then choose the wrong rows.
+        if self.state.phase < Phase::Backfilled && !self.state.plan.widens() {
+            return Err(Error::Schema(format!(
+                "{} has no new ids to look up; if a rollback has dropped them after a repair, \
+                 restore the column from a backup before you advance again",
+                self.state.plan.name
+            )));
+        }
+
         self.require_lookup().await?;
         let plan = &self.state.plan;
         survey::text_repair::script(&mut self.session, plan, column, spare, Direction::Undo).await

@@ -6,7 +6,7 @@ use idgen_migrate::session::Engine;
 use idgen_migrate::target::Target;
 use idgen_migrate::{Migration, Phase};
 
-use crate::course::advance_to;
+use crate::course::{advance_to, back_to_planned};
 use crate::every_engine;
 use crate::overlap::{begin_at_epoch, old_table, snowflakes};
 use crate::shop::flakes;
@@ -249,6 +249,14 @@ async fn a_script_needs_its_lookup_and_outlives_the_migration(engine: Engine) {
     site.assert_twice(&script, &[held(&site.new_ids["1"].clone())]).await;
 }
 
+async fn an_undo_after_a_rollback_advises_no_advance(engine: Engine) {
+    let mut site = Site::new(engine, Key::Integer, flakes(), NOTES).await;
+    back_to_planned(&mut site.migration).await;
+
+    let error = site.migration.undo_repair_script(COLUMN, "spare").await.unwrap_err();
+    assert!(error.to_string().contains("restore the column from a backup"), "{error}");
+}
+
 async fn a_value_in_the_spare_column_is_not_overwritten(engine: Engine) {
     let mut site = Site::new(engine, Key::Integer, flakes(), NOTES).await;
     site.add("App\\P", "4").await;
@@ -338,6 +346,7 @@ every_engine!(
     an_undo_writes_hyphens_for_django,
     a_duplicate_changes_no_row_and_is_listed,
     a_script_needs_its_lookup_and_outlives_the_migration,
+    an_undo_after_a_rollback_advises_no_advance,
     a_value_in_the_spare_column_is_not_overwritten,
     unsuitable_columns_are_refused,
     an_id_that_is_both_old_and_new_is_refused,
@@ -389,4 +398,16 @@ async fn mariadb_the_script_suits_any_collation_and_keeps_timestamps() {
 
     site.trial.run("CREATE TABLE log (id TEXT, spare TEXT) ENGINE = MyISAM").await;
     site.assert_refused("log.id", "spare", "has the engine MyISAM").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
+async fn mariadb_the_script_finds_uuids_if_empty_strings_are_null() {
+    let mut site = Site::new(Engine::MariaDb, Key::Uuid, flakes(), NOTES).await;
+    site.add("App\\P", &UUIDS[0].replace('-', "")).await;
+
+    // MySQL lacks this mode, and skips the comment.
+    let script = "SET @unused = 0 /*M! , sql_mode = 'EMPTY_STRING_IS_NULL' */;\n".to_owned()
+        + &site.repair().await;
+    site.assert_twice(&script, &[held(&site.new_ids[UUIDS[0]].clone())]).await;
 }

@@ -24,6 +24,11 @@ impl Repairing for MariaDb {
         format!("{text} NOT REGEXP '[^{class}]'")
     }
 
+    /// In the SQL mode `EMPTY_STRING_IS_NULL`, an empty literal would make the result NULL.
+    fn without_hyphens(&self, text: &str) -> String {
+        format!("replace({text}, '-', space(0))")
+    }
+
     fn concatenated(&self, parts: &[String]) -> String {
         format!("CONCAT({})", parts.join(", "))
     }

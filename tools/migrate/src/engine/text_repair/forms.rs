@@ -61,13 +61,13 @@ impl Forms {
             return other;
         }
 
-        let digits = format!("lower(replace({text}, '-', ''))");
+        let digits = format!("lower({})", self.sql.without_hyphens(text));
         self.text(&format!("CASE WHEN {} THEN {digits} ELSE {other} END", self.is_uuid(&digits)))
     }
 
     /// Writes a UUID in lower case with hyphens, and leaves any other string as it is.
     pub(super) fn hyphenated(&self, text: &str) -> String {
-        let digits = format!("lower(replace({text}, '-', ''))");
+        let digits = format!("lower({})", self.sql.without_hyphens(text));
         let mut parts = Vec::new();
         for (start, length) in [(1, 8), (9, 4), (13, 4), (17, 4), (21, 12)] {
             parts.extend([format!("substr({digits}, {start}, {length})"), "'-'".into()]);
@@ -109,7 +109,8 @@ impl Forms {
         match form {
             // The triggers make negative old ids. 0 usually stands for no row, and stays.
             Form::Integer => format!(
-                "{fits} AND substr(replace({id}, '-', ''), 1, 1) BETWEEN '1' AND '9' AND {}",
+                "{fits} AND substr({}, 1, 1) BETWEEN '1' AND '9' AND {}",
+                self.sql.without_hyphens(id),
                 self.sql.has_only(&format!("substr({id}, 2)"), "0-9")
             ),
             Form::Uuid => self.is_uuid(id),

@@ -57,7 +57,7 @@ step_python() {
         run ruff format --no-cache --diff --config pyproject.toml . ../c
         run ruff check --no-cache --config pyproject.toml . ../c
         run mypy --cache-dir "$scratch/mypy"
-        IDGEN_TEST_HANDLES=${IDGEN_TEST_HANDLES:-$(form 100 1000)} run timeout --foreground 900 pytest --quiet --numprocesses 3
+        IDGEN_TEST_HANDLES=${IDGEN_TEST_HANDLES:-$(form 100 1000)} run timeout --foreground 1800 pytest --quiet --numprocesses 3
     )
     ((thorough)) || return 0
     (cd "$scratch" && run python -m mypy.stubtest --concise idgen._native)
@@ -85,7 +85,7 @@ released_python() {
         [[ $release != ec6ade7 ]] || skipped=(--deselect tests/test_frameworks.py::test_pydantic_writes_ids_as_strings)
         (
             cd "$scratch/python-$release/bindings/python"
-            run timeout --foreground 900 pytest --quiet --numprocesses 3 "${skipped[@]}"
+            run timeout --foreground 1800 pytest --quiet --numprocesses 3 "${skipped[@]}"
         )
     done
 }

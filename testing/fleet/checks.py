@@ -194,9 +194,9 @@ def redis() -> None:
 
 
 def redis_commands() -> None:
-    for command in ("SCRIPT", "EVALSHA", "SCAN"):
+    for command, arguments in (("SCRIPT", ["setup"]), ("EVALSHA", ["setup"]), ("SCAN", ["range", "1-100"])):
         server = Redis(f"without-{command}", f"rename-command {command} ''")
-        done = User(f"redis://127.0.0.1:{server.port}").run("store", "setup")
+        done = User(f"redis://127.0.0.1:{server.port}").run("store", *arguments)
         assert "rename-command" in done.stdout + done.stderr and "network" not in done.stderr, done
 
 

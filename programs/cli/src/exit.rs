@@ -8,7 +8,7 @@ use idgen::input::escaped;
 use idgen::lease::folder_name::hide_passwords;
 use idgen::lease::password::hide_quoted;
 
-use crate::width::{error_columns, wrapped_message};
+use crate::text::width::{error_columns, wrapped_message};
 
 /// The tip for a feature that this build lacks.
 pub(crate) const INSTALL_FULL_BUILD: &str =

@@ -1,113 +1,64 @@
 //! The `idgen` command: generates, inspects, converts and checks distributed unique ids.
 
-mod age;
-mod arguments;
-mod backdated;
-mod bench;
-mod choice;
-mod cli;
-mod convert;
-mod count;
-mod data;
-mod errors;
+mod command_line;
+mod commands;
 mod exit;
-mod file;
-#[cfg(feature = "stores")]
-mod fleet;
-mod folders;
-mod generate;
-mod grammar;
-mod help;
 mod input;
-mod inspect;
-#[cfg(feature = "man")]
-mod man;
-#[cfg(feature = "migrate")]
-mod migrate;
-mod name;
-mod namespace;
-mod neighbours;
-mod nodes;
-mod notes;
-mod paint;
-mod plan;
-mod plausible;
-mod progress;
-mod public;
-mod range;
-mod rounding;
-mod rows;
-mod schemes;
-#[cfg(feature = "stores")]
-mod sequence;
-mod serve;
-#[cfg(all(unix, feature = "stores"))]
-mod signals;
-mod spelling;
-mod sql;
-mod state;
-mod stdout;
-#[cfg(feature = "stores")]
-mod store;
-mod table;
-#[cfg(feature = "stores")]
-mod terminal;
-mod times;
-#[cfg(unix)]
-mod torture;
-mod unleased;
-mod validate;
-mod verify;
-mod width;
+mod leases;
+mod output;
+mod scheme;
+mod text;
 
 use std::process::ExitCode;
 
 use clap::CommandFactory;
 
-use cli::{Cli, Command};
+use command_line::cli::{Cli, Command};
+use leases::folders;
+use output::stdout;
 
 fn main() -> ExitCode {
     let cli = Cli::from_arguments();
     cli.color.choice().write_global();
 
     let done = match &cli.command {
-        Command::Generate(arguments) => generate::run(arguments),
-        Command::Inspect(arguments) => inspect::run(arguments),
+        Command::Generate(arguments) => commands::generate::run(arguments),
+        Command::Inspect(arguments) => commands::inspect::run(arguments),
         #[cfg(feature = "serve")]
-        Command::Serve(arguments) => serve::run(arguments),
+        Command::Serve(arguments) => commands::serve::run(arguments),
         #[cfg(not(feature = "serve"))]
-        Command::InstalledServer { arguments } => serve::run_installed(arguments),
-        Command::Name(arguments) => name::run(arguments),
-        Command::Convert(arguments) => convert::run(arguments),
-        Command::Node(arguments) => nodes::run(arguments),
+        Command::InstalledServer { arguments } => commands::serve::run_installed(arguments),
+        Command::Name(arguments) => commands::name::run(arguments),
+        Command::Convert(arguments) => commands::convert::run(arguments),
+        Command::Node(arguments) => commands::nodes::run(arguments),
         #[cfg(feature = "stores")]
-        Command::Store(arguments) => store::run(arguments),
+        Command::Store(arguments) => commands::store::run(arguments),
         #[cfg(feature = "stores")]
-        Command::Fleet(arguments) => fleet::run(arguments),
+        Command::Fleet(arguments) => commands::fleet::run(arguments),
         #[cfg(feature = "stores")]
-        Command::Sequence(arguments) => sequence::run(arguments),
+        Command::Sequence(arguments) => commands::sequence::run(arguments),
         #[cfg(unix)]
-        Command::Torture(arguments) => torture::run(arguments),
+        Command::Torture(arguments) => commands::torture::run(arguments),
         #[cfg(unix)]
-        Command::TortureWorker(arguments) => torture::run_worker(arguments),
-        Command::Plan(arguments) => plan::run(arguments),
-        Command::Public(action) => public::run(action),
-        Command::Range(arguments) => range::run(arguments),
-        Command::Schemes(arguments) => schemes::run(arguments),
+        Command::TortureWorker(arguments) => commands::torture::run_worker(arguments),
+        Command::Plan(arguments) => commands::plan::run(arguments),
+        Command::Public(action) => commands::public::run(action),
+        Command::Range(arguments) => commands::range::run(arguments),
+        Command::Schemes(arguments) => commands::schemes::run(arguments),
         #[cfg(feature = "migrate")]
-        Command::Migrate(arguments) => migrate::run(arguments),
+        Command::Migrate(arguments) => commands::migrate::run(arguments),
         #[cfg(not(feature = "migrate"))]
         Command::Missing(_) => Err(exit::Failure::usage(
             "this build of idgen does not include `fleet`, `migrate`, `sequence` and `store`, \
              which need database clients",
         )
         .tip(exit::INSTALL_FULL_BUILD)),
-        Command::Sql(arguments) => sql::run(arguments),
-        Command::Validate(arguments) => validate::run(arguments),
-        Command::Verify(arguments) => verify::run(arguments),
-        Command::Bench(arguments) => bench::run(arguments),
+        Command::Sql(arguments) => commands::sql::run(arguments),
+        Command::Validate(arguments) => commands::validate::run(arguments),
+        Command::Verify(arguments) => commands::verify::run(arguments),
+        Command::Bench(arguments) => commands::bench::run(arguments),
         #[cfg(feature = "man")]
-        Command::Man(arguments) => man::run(arguments, Cli::command()),
+        Command::Man(arguments) => commands::man::run(arguments, Cli::command()),
         Command::Completions { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(*shell, &mut Cli::command(), "idgen", &mut script);

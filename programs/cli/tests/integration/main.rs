@@ -43,7 +43,7 @@ mod schemes;
 mod sequence;
 #[cfg(unix)]
 #[allow(dead_code, reason = "only the torture uses the rest")]
-#[path = "../../src/torture/skew.rs"]
+#[path = "../../src/commands/torture/skew.rs"]
 mod skew;
 mod sql;
 mod sql_times;

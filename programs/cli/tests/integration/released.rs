@@ -89,7 +89,7 @@ fn required(help: &str) -> usize {
     words(&outside).iter().filter(|word| word.starts_with(['<', '-'])).count()
 }
 
-/// `src/grammar/released.rs` tries each single argument.
+/// `src/command_line/grammar/released.rs` tries each single argument.
 #[test]
 fn no_released_subcommand_requires_more_arguments() {
     // Most subcommands are the same in all releases, and need only one try.

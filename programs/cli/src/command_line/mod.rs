@@ -1,0 +1,6 @@
+//! Parses the command line, lays out the help, and explains mistakes in the arguments.
+
+pub(crate) mod cli;
+mod grammar;
+mod help;
+mod neighbours;

@@ -1,0 +1,345 @@
+//! `idgen convert`: converts ids to another scheme or text form without loss.
+
+mod sides;
+
+use std::cell::Cell;
+use std::error::Error;
+
+use clap::{Args, ValueEnum};
+use idgen::clock::{Clock, SystemClock};
+use idgen::input::excerpt;
+use idgen::text::Form;
+use idgen::uuid::AnyUuid;
+use idgen::wide::Ulid;
+use idgen::{Scheme, UnixTime};
+use idgen_guess::{Codec, Format, Guesser, Swap, is_usual_uuid};
+use idgen_loops::Quick;
+use idgen_loops::convert::{Conversion, Converter, Side};
+use serde::Serialize;
+
+use self::sides::{SHORT_UUID, conversion, own_scheme, side_names, sides, target_names, usage};
+use crate::exit::{Failure, note};
+use crate::input::plausible::swap_advice;
+use crate::input::rounding::Watch;
+use crate::input::rows::{NewColumn, Rows};
+use crate::input::spelling::{Unread, word_of};
+use crate::input::{self, Id, Source};
+use crate::scheme::arguments::{Custom, SchemeNames, form, form_names};
+
+/// The number of ids at the start of the input that are examined to choose an alphabet and to find
+/// mistakes.
+const FIRST_IDS: usize = 100;
+
+/// The start of the year 2000. Backfills create ULIDs for old rows, but rarely for rows older than
+/// this.
+const OLDEST_ULID: UnixTime = UnixTime::from_seconds(946_684_800);
+
+pub(crate) const EXAMPLES: &str = "\
+Examples:
+  idgen convert uuid-v1 uuid-v6 c232ab00-9414-11ec-b3c8-9f6bdeced846
+  idgen convert snowflake uuid-v8 --namespace orders 1541815603606036480
+  idgen generate discord -n 3 | idgen convert discord uuid-v8 | idgen convert uuid-v8 discord
+  idgen convert uuid hex 018f94d4-3fb2-7123-8123-4567890abcde
+  idgen convert ulid uuid --upper --braces 01ARZ3NDEKTSV4RRFFQ69G5FAV
+  idgen convert base64url uuid QGfDWE7iR_ialOPoq3Nzjw
+  idgen convert instagram shortcode 3093067492212155469
+  idgen convert hex uuid --from-bytes mysql 11ECFB5702D6C9809AB60242C0A80A0B
+
+Every 128-bit id converts to uuid and back with the same bits. If FROM or TO is an encoding, only \
+the representation changes. To use the scheme from --config or --layout, pass custom.
+
+UUIDv1 and UUIDv6 have the same fields in a different order. A UUIDv8 can hold \
+any 64-bit id, together with a 58-bit tag of its namespace. Converting it back checks the tag. The \
+converted ids sort like the originals.
+
+Exit codes:
+  0  success
+  1  data: a bad id, or a tag from another namespace
+  2  usage: a bad flag or value";
+
+#[derive(Args, Debug)]
+pub(crate) struct Arguments {
+    /// Scheme or encoding to convert from
+    #[arg(value_parser = SchemeNames(side_names))]
+    pub(crate) from: String,
+    /// Scheme or encoding to convert to
+    #[arg(value_parser = SchemeNames(target_names))]
+    pub(crate) to: String,
+    /// Ids or files to convert; defaults to standard input
+    #[arg(allow_negative_numbers = true)]
+    pub(crate) ids: Vec<String>,
+    /// For uuid-v8: the namespace of the 64-bit ids, such as their table's name [default: the name
+    /// of their scheme]
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) namespace: Option<String>,
+    /// Text form of the converted ids; native is the scheme's default
+    #[arg(long, value_name = "FORM", default_value = "native", value_parser = form_names())]
+    pub(crate) form: String,
+    /// Print hex digits and UUIDs in upper case
+    #[arg(long)]
+    pub(crate) upper: bool,
+    /// Print the converted ids in braces, as Windows does
+    #[arg(long)]
+    pub(crate) braces: bool,
+    /// Read the given ids with their bytes in this order
+    #[arg(long, value_name = "ORDER")]
+    pub(crate) from_bytes: Option<ByteOrder>,
+    /// Print the converted ids with their bytes in this order
+    #[arg(long, value_name = "ORDER")]
+    pub(crate) to_bytes: Option<ByteOrder>,
+    #[command(flatten)]
+    pub(crate) custom: Custom,
+    #[command(flatten)]
+    pub(crate) source: Source,
+    #[command(flatten)]
+    pub(crate) new_column: NewColumn,
+    /// Print one JSON object per line: both schemes, both ids, and the input line
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+/// An order in which programs store the bytes of a UUID.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum ByteOrder {
+    /// SQL Server and .NET: the bytes in each of the first three groups are reversed
+    Microsoft,
+    /// UUID_TO_BIN(id, 1): the third group first
+    Mysql,
+    /// MongoDB's legacy Java driver: the bytes in each half are reversed
+    Java,
+}
+
+impl ByteOrder {
+    /// Returns two functions: one converts from the standard order to this order, and the other
+    /// converts back.
+    fn swap(self) -> [fn(u128) -> u128; 2] {
+        match self {
+            Self::Microsoft => [|id| Swap::Microsoft.apply(id), |id| Swap::Microsoft.undo(id)],
+            Self::Mysql => [|id| Swap::Mysql.apply(id), |id| Swap::Mysql.undo(id)],
+            Self::Java => [|id| id.swap_bytes().rotate_left(64); 2],
+        }
+    }
+}
+
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    // Short UUIDs have two alphabets. Prepare a converter for each, and let the first ids decide.
+    let names = match &*arguments.from {
+        SHORT_UUID => Codec::of_short_uuids(&[]).map(|(codec, _)| codec.name).into(),
+        name => vec![name],
+    };
+    let own = own_scheme([&arguments.from, &arguments.to], &arguments.custom)?;
+    let all =
+        names.iter().map(|from| converter(arguments, from, own)).collect::<Result<Vec<_>, _>>()?;
+    let chosen = Chosen(Cell::new(if let [only] = &*all { Some(only) } else { None }));
+    let quick: &dyn Quick = if all.len() == 1 { &all[0] } else { &chosen };
+    let quick = (!arguments.json).then_some(quick);
+
+    let mut first = Vec::new();
+    let mut rounding = Watch::default();
+    let output = arguments.new_column.output(arguments.json, !arguments.ids.is_empty())?;
+    let rows = Rows {
+        output,
+        quick,
+        advice: "check the source scheme, and the column or key that you selected",
+        ..Rows::default()
+    };
+    let done = rows.each_id(&arguments.ids, &arguments.source, |ids| {
+        first.extend(ids.iter().take(FIRST_IDS - first.len()).map(|id| id.text.clone()));
+        rounding.see(ids);
+        if chosen.0.get().is_none() {
+            let [(best, best_count), (_, other_count)] = Codec::of_short_uuids(&texts(&first));
+            let is_best = |converter: &&Converter| {
+                converter.from.codec.is_some_and(|codec| codec.name == best.name)
+            };
+
+            // On a tie, choose nothing yet. The ids of this batch then get an error.
+            if best_count > other_count {
+                chosen.0.set(all.iter().find(is_best));
+            }
+        }
+        ids.iter().map(|id| answer(arguments, chosen.0.get(), id)).collect()
+    });
+
+    if let Some(warning) = warning(arguments, &all[0].from, &texts(&first)) {
+        note(&warning);
+    }
+    rounding.note(&all[0].from.scheme);
+    done
+}
+
+fn texts(ids: &[String]) -> Vec<&str> {
+    ids.iter().map(String::as_str).collect()
+}
+
+/// The converter to use. For short UUIDs, it is `None` until the first ids have revealed their
+/// alphabet.
+struct Chosen<'a>(Cell<Option<&'a Converter>>);
+
+impl Quick for Chosen<'_> {
+    fn answer(&self, text: &str, form: Option<Form>, out: &mut Vec<u8>) -> bool {
+        self.0.get().is_some_and(|converter| converter.answer(text, form, out))
+    }
+}
+
+fn converter(arguments: &Arguments, from: &str, own: Option<Scheme>) -> Result<Converter, Failure> {
+    let [mut from, mut to] = sides(from, &arguments.to, form(&arguments.form), own)?;
+    let has_cases = matches!(to.scheme.text, Form::Base58 | Form::Base62);
+    if arguments.upper && to.codec.map_or(has_cases, |codec| codec.has_cases()) {
+        return Err(usage(
+            "--upper would change the value of these ids, because their encoding is case-sensitive",
+        )
+        .tip("omit --upper"));
+    }
+
+    for (flag, order, side) in [
+        ("--from-bytes", arguments.from_bytes, &mut from),
+        ("--to-bytes", arguments.to_bytes, &mut to),
+    ] {
+        let is_other = side.codec.is_some_and(|codec| !codec.is_form());
+        if order.is_some() && (side.scheme.layout.width() != 128 || is_other) {
+            return Err(usage(&format!("{flag} works only with 128-bit ids")));
+        }
+        side.swap = order.map(ByteOrder::swap);
+    }
+
+    let conversion = conversion(&from.scheme, &to.scheme, arguments.namespace.as_deref())?;
+    Ok(Converter { from, to, conversion, upper: arguments.upper, braces: arguments.braces })
+}
+
+fn answer(arguments: &Arguments, converter: Option<&Converter>, id: &Id) -> Result<String, String> {
+    let converter = converter.ok_or_else(|| {
+        let shown = excerpt(&id.text);
+        format!(
+            "cannot tell which alphabet '{shown}' uses; instead of shortuuid, convert from base57 \
+             (Python) or flickr58 (npm)"
+        )
+    })?;
+
+    let (word, tail) = read(&converter.from, id, arguments.from == "decimal")?;
+    let mut out = Vec::new();
+    let done = converter.append(word, tail, &mut out);
+    done.map_err(|error| conversion_error(converter, word, id, &*error))?;
+    let converted = String::from_utf8_lossy(&out);
+
+    if !arguments.json {
+        return Ok(converted.into_owned() + "\n");
+    }
+    let [from, to] = [&converter.from, &converter.to].map(|side| side.scheme.name.as_str());
+    Ok(input::json_line(&Record { from, id: &id.text, to, converted: &converted }))
+}
+
+/// Explains why an id that was read cannot be converted.
+fn conversion_error(converter: &Converter, word: u128, id: &Id, error: &dyn Error) -> String {
+    let Converter { from, to, conversion, .. } = converter;
+    let shown = excerpt(&id.text);
+    let lacks_version = matches!(conversion, Conversion::SameBits)
+        && from.swap.is_none()
+        && to.scheme.layout.check(word).is_err();
+
+    match to.scheme.name.as_str().strip_prefix("uuid-v") {
+        Some(version) if lacks_version => {
+            let from = from.scheme.name;
+            format!(
+                "'{shown}' does not have the version bits of a UUIDv{version}; to write the same \
+                 bits as a UUID, run `idgen convert {from} uuid`"
+            )
+        }
+        _ => format!("'{shown}' cannot be converted: {error}"),
+    }
+}
+
+/// Returns a warning if the first ids seem to be written in another way than FROM says. The scheme
+/// `uuid` accepts any bits, so it would convert them without an error.
+fn warning(arguments: &Arguments, from: &Side, ids: &[&str]) -> Option<String> {
+    if from.scheme.text == Form::Base58 && from.scheme.name.as_str().starts_with("uuid") {
+        let [(other, count), _] = Codec::of_short_uuids(ids);
+        let own = ids.iter().filter(|id| Form::Base58.decode(id).is_ok_and(is_usual_uuid));
+        if 2 * count > ids.len() && count >= own.count() {
+            let Codec { name, about, .. } = other;
+            return Some(format!(
+                "base58 means Bitcoin's alphabet, but these ids look like {about}. If so, the \
+                 results are wrong; convert from {name} instead"
+            ));
+        }
+    }
+
+    let may_be_swapped = from.scheme.name.as_str() == "uuid" && arguments.from_bytes.is_none();
+    if !may_be_swapped {
+        return None;
+    }
+
+    // A correct id can look more plausible after a swap, by chance.
+    if ids.iter().all(|id| is_correct_as_written(id)) {
+        return None;
+    }
+    swap_advice(&ids.iter().map(|&id| id.into()).collect::<Vec<_>>())
+}
+
+/// Returns whether a string is a UUID with the variant and a version from RFC 9562, or a ULID with
+/// a plausible time.
+fn is_correct_as_written(text: &str) -> bool {
+    let now = SystemClock.wall();
+    let any = Format::of(Scheme::of::<AnyUuid>());
+    let Some(word) = idgen_guess::read(&any, text.into(), now).and_then(|reading| reading.word)
+    else {
+        return false;
+    };
+
+    let is_uuid = (word >> 62) & 0b11 == 0b10 && matches!((word >> 76) & 0xf, 1..=8);
+    is_uuid
+        || Scheme::of::<Ulid>().time(word).is_some_and(|time| (OLDEST_ULID..=now).contains(&time))
+}
+
+/// Parses an id in the source's notation. Returns its word, and the tail that only a KSUID has.
+fn read(side: &Side, id: &Id, is_explicitly_decimal: bool) -> Result<(u128, u32), String> {
+    // With `--from-bytes`, the version bits of a given UUID are not in their usual place. So parse
+    // it as a UUID of any version. The converter checks the version after it has undone the swap.
+    let layout = side.swap.map_or(side.scheme.layout, |_| Scheme::of::<AnyUuid>().layout);
+    let scheme = Scheme { layout, ..side.scheme };
+    let name = scheme.name.as_str();
+
+    let is_other = |recorded: &&str| *recorded != name && idgen_guess::find(recorded).is_some();
+    if let Some(recorded) = id.scheme.as_deref().filter(is_other)
+        && !matches!(name, "uuid" | "number")
+    {
+        return Err(format!(
+            "the record's scheme is {recorded}, not {name}; convert from {recorded} instead"
+        ));
+    }
+
+    let shown = || excerpt(&id.text);
+    if let Some(codec) = &side.codec {
+        let refusal =
+            || format!("'{}' is not a valid {} id{}", shown(), codec.name, other_codec(id));
+        return codec.parse(&id.text).ok_or_else(refusal);
+    }
+
+    let word = word_of(id, &scheme, is_explicitly_decimal).map_err(|why| match why {
+        Unread::MayBeHex => {
+            format!("'{}' may be hex or decimal; pass hex or decimal as the source scheme", shown())
+        }
+        Unread::Invalid(error) => {
+            let advice = swap_advice(&[id.text.as_str().into()]);
+            let advice = advice.map_or_else(|| other_codec(id), |advice| format!("; {advice}"));
+            format!("'{}' is not a valid {name} id: {error}{advice}", shown())
+        }
+    })?;
+    Ok((word, 0))
+}
+
+/// Returns a hint to append to an error, if another source encoding would accept this id.
+fn other_codec(id: &Id) -> String {
+    let ranked = Guesser::at(SystemClock.wall()).rank(id.text.as_str().into());
+    let name = ranked.first().map(|best| best.format.name());
+    let name = name.filter(|&name| name == SHORT_UUID || Codec::find(name).is_some());
+    name.map(|name| format!("; it may be {name}, so try converting from that")).unwrap_or_default()
+}
+
+/// A conversion as a JSON object.
+#[derive(Serialize)]
+struct Record<'a> {
+    from: &'a str,
+    id: &'a str,
+    to: &'a str,
+    converted: &'a str,
+}

@@ -1,0 +1,133 @@
+//! Fills the column of `idgen inspect --add-column`.
+//!
+//! A cell has room for one timestamp, and no room for warnings. So it is filled only if the guess
+//! is likely, and notes at the end report the warnings.
+
+use std::cell::{Cell, RefCell};
+
+use idgen::input::excerpt;
+use idgen::text::Form;
+use idgen_guess::{Reading, Spelling};
+use idgen_loops::inspect::Answer;
+
+use crate::exit::note;
+use crate::text::count::counted;
+
+/// In a column with snowflakes, a number below this one probably comes from the counter that they
+/// replaced.
+const SERIALS_END: u64 = 100_000_000_000;
+
+/// A snowflake has at least 16 digits, unless it is from the first days after its epoch.
+const LEAST_SNOWFLAKE: u128 = 1_000_000_000_000_000;
+
+#[derive(Default)]
+pub(super) struct Column {
+    /// Whether the input so far has a snowflake.
+    has_snowflakes: Cell<bool>,
+    /// The serial numbers among snowflakes, whose cells stay empty.
+    serial: RefCell<Warning>,
+    /// Equally small numbers that were read as Unix times, because no snowflake had been seen yet.
+    dated_early: RefCell<Warning>,
+    /// The ids that decode to a different time in another likely scheme (a rival).
+    rivalled: RefCell<Warning>,
+    /// The ids whose reading has a note about its time.
+    noted: RefCell<Warning>,
+}
+
+/// The number of ids to which a warning applies, and its text for the first of them.
+#[derive(Default)]
+struct Warning {
+    ids: u64,
+    first: Option<String>,
+}
+
+impl Warning {
+    fn add(&mut self, text: impl FnOnce() -> String) {
+        self.ids += 1;
+        self.first.get_or_insert_with(text);
+    }
+}
+
+impl Column {
+    /// Records whether the next ids include snowflakes. Call this before filling their cells.
+    pub(super) fn see(&self, ranked: &[Vec<Reading<'_>>]) {
+        let is_snowflake = |best: &Reading<'_>| {
+            best.spelling == Spelling::Form(Form::Decimal)
+                && best.time.is_some()
+                && best.word >= Some(LEAST_SNOWFLAKE)
+        };
+        if ranked.iter().filter_map(|readings| readings.first()).any(is_snowflake) {
+            self.has_snowflakes.set(true);
+        }
+    }
+
+    /// Returns the cell for an id, including its line end.
+    pub(super) fn cell(&self, answer: &Answer<'_>) -> Result<String, String> {
+        let best = &answer.readings[0];
+        let shown = || excerpt(answer.given.id);
+        let is_small =
+            answer.guess.is_some() && answer.given.id.parse().is_ok_and(|id: u64| id < SERIALS_END);
+        if is_small && self.has_snowflakes.get() {
+            self.serial.borrow_mut().add(|| answer.given.id.into());
+            return Ok("\n".into());
+        }
+
+        if answer.guess.as_ref().is_some_and(|guess| !guess.is_likely()) {
+            return Err(format!("the scheme of '{}' is uncertain; pass --scheme", shown()));
+        }
+        let time = best.time.ok_or_else(|| format!("'{}' has no timestamp", shown()))?;
+        if is_small {
+            self.dated_early.borrow_mut().add(|| answer.given.id.into());
+        }
+
+        let rivals = answer.guess.as_ref().map_or(&[][..], |guess| &guess.rivals);
+        let is_rival = |reading: &&Reading<'_>| rivals.contains(&reading.format.name());
+        let mut others = answer.readings[1..].iter().filter(is_rival);
+        if let Some((name, other)) =
+            others.find_map(|rival| Some((rival.format.name(), rival.time?)))
+        {
+            self.rivalled.borrow_mut().add(|| {
+                let id = shown();
+                let guessed = best.format.name();
+                format!("{id} is from {time} if {guessed}, but from {other} if {name}")
+            });
+        }
+
+        if let Some(note) = &best.note
+            && !best.looks_rounded()
+        {
+            self.noted.borrow_mut().add(|| format!("{}: {note}", shown()));
+        }
+        Ok(format!("{time}\n"))
+    }
+
+    /// Prints the warnings that the cells had no room for.
+    pub(super) fn note(&self) {
+        if let Warning { ids, first: Some(first) } = &*self.serial.borrow() {
+            let cells = counted(*ids, "cell");
+            note(&format!(
+                "{cells} stayed empty: ids such as {first} look like serial numbers, which have \
+                 no timestamp; if they are Unix times, pass --scheme unix-time"
+            ));
+        }
+
+        if let Warning { ids, first: Some(first) } = &*self.dated_early.borrow()
+            && self.has_snowflakes.get()
+        {
+            let ids = counted(*ids, "id");
+            note(&format!(
+                "{ids} such as {first} got a Unix time, but later rows have snowflakes, so those \
+                 ids may be serial numbers with no timestamp; run this again with --scheme"
+            ));
+        }
+
+        if let Warning { ids, first: Some(first) } = &*self.rivalled.borrow() {
+            let ids = counted(*ids, "id");
+            note(&format!("another scheme also fits {ids}: {first}; pass --scheme to be sure"));
+        }
+
+        if let Warning { ids, first: Some(first) } = &*self.noted.borrow() {
+            note(&format!("check the time of {}, such as {first}", counted(*ids, "id")));
+        }
+    }
+}

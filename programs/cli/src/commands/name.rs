@@ -1,0 +1,186 @@
+//! `idgen name`: name-based UUIDs.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::path::Path;
+
+use clap::Args;
+use idgen::input::{Fault, MAX_LINE_BYTES, Options, Value, bare, excerpt};
+use idgen::text::Form;
+use idgen::uuid::{Namespace, UnknownNamespace};
+use idgen_loops::name::{Hash, Namer};
+use serde::Serialize;
+
+use crate::exit::{Failure, note};
+use crate::input;
+use crate::input::rows::{NewColumn, Rows};
+use crate::output::stdout;
+use crate::scheme::arguments::{SchemeNames, form, form_names};
+
+pub(crate) const EXAMPLES: &str = "\
+Examples:
+  idgen name uuid-v5 --namespace dns www.example.com
+  idgen name uuid-v8 --namespace 2ed6657d-e927-568b-95e1-2665a8aea6a2 orders invoices
+  idgen name uuid-v3 hello
+  printf 'a\\nb\\n' | idgen name uuid-v5 --namespace url --json
+
+A name in a namespace has the same UUID everywhere. RFC 9562 defines the hashes: MD5 for version \
+3, SHA-1 for 5, SHA-256 for 8. If an attacker could gain from a collision, use version 8.
+
+Names are hashed as UTF-8, regardless of the input encoding. Line endings and byte-order marks are \
+not part of any name. Spaces and quotes are hashed. An empty line between names gives an empty line.
+
+Exit codes:
+  0  success
+  1  data: a name cannot be read
+  2  usage: a bad flag or value";
+
+#[derive(Args, Debug)]
+pub(crate) struct Arguments {
+    /// Scheme of the UUIDs
+    #[arg(value_parser = SchemeNames(|| ["uuid-v3", "uuid-v5", "uuid-v8"].map(Into::into).into()))]
+    pub(crate) scheme: String,
+    /// Names to hash; if omitted, they are read from --input or standard input, one per line
+    #[arg(conflicts_with_all = ["input", "column", "key", "encoding"])]
+    pub(crate) names: Vec<String>,
+    /// Namespace of the names: dns, url, oid, x500, or a UUID. Without it, uuid-v3 hashes only the
+    /// name, as Java's UUID.nameUUIDFromBytes does
+    #[arg(long, value_name = "NAMESPACE", value_parser = namespace)]
+    pub(crate) namespace: Option<Namespace>,
+    /// Text form of the UUIDs; native is the scheme's default
+    #[arg(long, value_name = "FORM", default_value = "native", value_parser = form_names())]
+    pub(crate) form: String,
+    #[command(flatten)]
+    pub(crate) source: input::Source,
+    #[command(flatten)]
+    pub(crate) new_column: NewColumn,
+    /// Hash the exact bytes of each line. Carriage returns and byte-order marks are kept, and empty
+    /// lines are hashed too
+    #[arg(long, conflicts_with_all = ["column", "key", "encoding", "add_column"])]
+    pub(crate) raw: bool,
+    /// Print one JSON object per line: scheme, namespace, name and id
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let output = arguments.new_column.output(arguments.json, !arguments.names.is_empty())?;
+    let namer = Namer {
+        hash: hash(arguments)?,
+        form: form(&arguments.form).unwrap_or(Form::Uuid),
+        is_selected: arguments.source.selects(),
+        is_quiet: arguments.raw.into(),
+    };
+    let answer = |name: &[u8]| {
+        let mut id = Vec::new();
+        namer.append(name, &mut id);
+        let id = String::from_utf8_lossy(&id);
+        if arguments.json { record(arguments, name, &id) } else { format!("{id}\n") }
+    };
+    if arguments.raw && arguments.names.is_empty() {
+        return arguments.source.open().try_for_each(|input| each_raw_line(input?, &answer));
+    }
+
+    if arguments.source.is_by_number() {
+        note(
+            "the first CSV row is hashed too; if it is a header, pass the column's name instead \
+             of its number",
+        );
+    }
+    let answer = |name: &str| {
+        if let Some(warning) = namer.first_warning(name) {
+            note(&format!("'{}' is hashed {warning}", excerpt(name)));
+        }
+        answer(name.as_bytes())
+    };
+
+    if arguments.names.is_empty() {
+        let mut all = |names: &[Value]| names.iter().map(|name| Ok(answer(&name.text))).collect();
+        let quick = (!arguments.json).then_some(&namer as _);
+        let rows =
+            Rows { output, quick, trims_end: !arguments.source.selects(), ..Rows::default() };
+        return rows.each_row(&arguments.source, Options::names(), &mut all);
+    }
+
+    note_likely_mistakes(arguments);
+    let text: String = arguments.names.iter().map(|name| answer(name)).collect();
+    stdout::print(text)
+}
+
+fn hash(arguments: &Arguments) -> Result<Hash, Failure> {
+    match (&*arguments.scheme, arguments.namespace) {
+        ("uuid-v3", None) => Ok(Hash::Java),
+        (scheme, None) => Err(Failure::usage(format!("{scheme} needs --namespace"))
+            .tip("pass --namespace with dns, url, oid, x500 or a UUID")),
+        ("uuid-v3", Some(namespace)) => Ok(Hash::V3(namespace)),
+        ("uuid-v5", Some(namespace)) => Ok(Hash::V5(namespace)),
+        (_, Some(namespace)) => Ok(Hash::V8(namespace)),
+    }
+}
+
+/// Warns if a name on the command line was probably meant as a file or as the namespace.
+fn note_likely_mistakes(arguments: &Arguments) {
+    let is_file = |name: &&String| name.contains('.') && Path::new(name).is_file();
+    if let Some(file) = arguments.names.iter().find(is_file) {
+        note(&format!(
+            "'{}' is hashed as a name; to hash the file's lines, put --input before it",
+            excerpt(file)
+        ));
+    }
+
+    if arguments.namespace.is_none()
+        && let [first, _, ..] = &*arguments.names
+        && matches!(&*first.to_lowercase(), "dns" | "url" | "oid" | "x500")
+    {
+        note(&format!(
+            "'{first}' is hashed as a name; to use it as the namespace, put --namespace before it"
+        ));
+    }
+}
+
+fn namespace(text: &str) -> Result<Namespace, UnknownNamespace> {
+    bare(text).text.parse()
+}
+
+/// Hashes the exact bytes of each line, and prints the results.
+fn each_raw_line(
+    (file, bytes): (Option<String>, Box<dyn Read>),
+    answer: &dyn Fn(&[u8]) -> String,
+) -> Result<(), Failure> {
+    let mut input = BufReader::new(bytes);
+    let mut out = stdout::Lines::new();
+    let file = file.as_deref().unwrap_or("standard input");
+
+    for number in 1_u64.. {
+        let mut line = Vec::new();
+        let read = input.by_ref().take(MAX_LINE_BYTES as u64 + 1).read_until(b'\n', &mut line);
+        if read.map_err(|error| input::unreadable(file, &error.into()))? == 0 {
+            break;
+        }
+
+        let name = line.strip_suffix(b"\n").unwrap_or(&line);
+        if name.len() > MAX_LINE_BYTES {
+            return Err(Failure::Data(format!("line {number}: {}", Fault::LongLine)));
+        }
+        out.write_all(answer(name).as_bytes())?;
+    }
+    Ok(())
+}
+
+/// A name and its UUID as a JSON object.
+#[derive(Serialize)]
+struct Record<'a> {
+    scheme: &'a str,
+    namespace: Option<String>,
+    /// The name. Bytes that are not valid UTF-8 are replaced with U+FFFD.
+    name: String,
+    id: &'a str,
+}
+
+fn record(arguments: &Arguments, name: &[u8], id: &str) -> String {
+    input::json_line(&Record {
+        scheme: &arguments.scheme,
+        namespace: arguments.namespace.map(|namespace| namespace.to_string()),
+        name: String::from_utf8_lossy(name).into_owned(),
+        id,
+    })
+}

@@ -1,0 +1,211 @@
+//! Renders the outcome of a check as an HTML page, which needs no script and loads nothing.
+
+use std::cmp::Reverse;
+
+use idgen_input::escaped;
+use idgen_input::html::{self, Page};
+use idgen_verify::{Moment, Profile};
+
+use super::charts::{bars, strips, timeline};
+use super::findings::{Row, checks};
+use super::outcome::{Outcome, when};
+use crate::text::count::{counted, grouped};
+
+/// Number of nodes that get a bar.
+const MAX_BARS: usize = 16;
+
+pub(super) fn html(outcome: &Outcome) -> String {
+    let report = &outcome.report;
+    let style = concat!(include_str!("../bench/page.css"), include_str!("page.css"));
+    let title = escaped(&outcome.title()).into_owned();
+    let files = match &*report.files {
+        [only] => text(&only.name),
+        files => counted(files.len() as u64, "file"),
+    };
+
+    let layout = |(own, number): (&Outcome, u32)| {
+        // Each layout numbers its events from 1, so its anchors need a prefix.
+        let charts = charts(own).replace("#event-", &format!("#event-{number}-"));
+        let charts = charts.replace("id=event-", &format!("id=event-{number}-"));
+        format!("<h2>{}</h2>\n{charts}", text(&own.title()))
+    };
+    let charts = match &*outcome.layouts {
+        [] => charts(outcome),
+        layouts => layouts.iter().filter(|own| own.report.ids > 0).zip(1..).map(layout).collect(),
+    };
+
+    let sections = [
+        Some(cards(outcome)),
+        outcome.rounding().map(|rounding| section("Rounded ids", &sentence(&rounding), "")),
+        versions(outcome),
+        Some(charts),
+        Some(details(outcome)),
+    ];
+    let sections: String = sections.into_iter().flatten().collect();
+
+    let main = format!(
+        "<h1>{}</h1>\n<p>Read from {files} by <code>idgen verify</code>. Times are in UTC.</p>\n\
+         {sections}",
+        html::escaped(&title)
+    );
+    Page { title: &title, style, main: &main, has_style_attributes: true }.html()
+}
+
+/// Renders the sections about the times, nodes and sequences of one layout.
+fn charts(outcome: &Outcome) -> String {
+    let profile = outcome.report.profile.as_ref();
+    let sections = [
+        Some(over_time(outcome)),
+        profile.map(|profile| events(outcome, profile)),
+        nodes(outcome),
+        profile.and_then(|profile| sequences(outcome, profile)),
+    ];
+    sections.into_iter().flatten().collect()
+}
+
+fn cards(outcome: &Outcome) -> String {
+    let report = &outcome.report;
+    let card = |(count, label, is_fault): (u64, &str, bool)| {
+        let class = if is_fault && count > 0 { " class=fault" } else { "" };
+        format!("<div><strong{class}>{}</strong><span>{label}</span></div>", grouped(count))
+    };
+    let mut cards = vec![
+        (report.distinct, "distinct", false),
+        (report.duplicates.ids, "repeated", true),
+        (report.bad.records, "invalid", true),
+    ];
+    cards.extend(report.order.meant.then_some((report.order.of_nodes, "out of order", false)));
+    format!("<div class=cards>{}</div>\n", cards.into_iter().map(card).collect::<String>())
+}
+
+fn versions(outcome: &Outcome) -> Option<String> {
+    let counts: Vec<_> =
+        outcome.report.versions.iter().map(|found| (text(found.version), found.ids)).collect();
+    (!counts.is_empty()).then(|| section("Versions", "UUIDs of each version.", &bars(&counts)))
+}
+
+fn over_time(outcome: &Outcome) -> String {
+    let Some(profile) = &outcome.report.profile else {
+        return section("Ids over time", "The ids are not ordered by a timestamp.", "");
+    };
+    let mut about =
+        format!("Distinct {} ids per {}.", profile.scheme, outcome.length(profile.column_ticks));
+    if profile.from.is_none() {
+        about += " To see times instead of ticks, pass --scheme or --epoch.";
+    }
+    section("Ids over time", &about, &timeline(profile))
+}
+
+fn events(outcome: &Outcome, profile: &Profile) -> String {
+    let moment = |label: &str, moment: &Moment| {
+        format!(
+            "<dt>{label}</dt><dd><code>{}</code> <time>{}</time></dd>",
+            text(&moment.id),
+            when(moment)
+        )
+    };
+
+    let mut items = String::new();
+    for (event, number) in profile.events.iter().zip(1..) {
+        let (name, about) = outcome.event(event);
+        items += &format!(
+            "<li id=event-{number}><span class=mark>{number}</span><div><b>{}</b> {}\
+             <dl>{}{}</dl></div></li>\n",
+            text(&sentence(&name)),
+            text(&sentence(&about)),
+            moment("from", &event.from),
+            moment("to", &event.to),
+        );
+    }
+
+    let found = if items.is_empty() {
+        "Nothing stands out. The ids are spread evenly, or there are too few to tell."
+    } else {
+        "The largest events of each kind. They are hints, and do not fail the check."
+    };
+    let clocks = match outcome.restarts() {
+        Some(restarts) => sentence(&restarts),
+        None if profile.shows_clocks => {
+            "Clock jumps and skew assume that the ids are in creation order.".into()
+        }
+        None => {
+            "Clock jumps were not checked: that needs ids of one scheme in creation order.".into()
+        }
+    };
+    section(
+        "What stands out",
+        &format!("{found} {clocks}"),
+        &format!("<ol class=events>{items}</ol>"),
+    )
+}
+
+fn nodes(outcome: &Outcome) -> Option<String> {
+    let report = &outcome.report;
+    let noun = outcome.node_noun();
+    let mut nodes: Vec<_> = report.nodes.iter().collect();
+    nodes.sort_by_key(|node| Reverse(node.ids));
+    let all = counted(nodes.len() as u64, noun);
+    let about = match nodes.len() {
+        0 => return None,
+        1..=MAX_BARS => format!("The ids come from {all}."),
+        _ => format!("The {MAX_BARS} busiest of {all}."),
+    };
+
+    let counts: Vec<_> =
+        nodes.iter().take(MAX_BARS).map(|node| (node.node.to_string(), node.ids)).collect();
+    let mut charts = bars(&counts);
+    if let Some(profile) = &report.profile
+        && nodes.len() > 1
+    {
+        charts += "<h3>Over time: a stronger colour means more ids</h3>";
+        charts += &strips(profile);
+    }
+    Some(section(&format!("Ids by {noun}"), &about, &charts))
+}
+
+fn sequences(outcome: &Outcome, profile: &Profile) -> Option<String> {
+    let capacity = 1_u128 << profile.sequences.len().checked_sub(1)?;
+    let label = |bits: u32| match bits {
+        0 | 1 => bits.to_string(),
+        _ => format!("{}–{}", grouped(1_u128 << (bits - 1)), grouped((1_u128 << bits) - 1)),
+    };
+    let counts: Vec<_> =
+        profile.sequences.iter().zip(0..).map(|(&ids, bits)| (label(bits), ids)).collect();
+
+    let about = format!(
+        "Ids by their sequence number. The fullest tick of a {} has {} of {} possible ids.",
+        outcome.node_noun(),
+        grouped(profile.most_in_a_tick),
+        grouped(capacity)
+    );
+    Some(section("Sequence use", &about, &bars(&counts)))
+}
+
+fn details(outcome: &Outcome) -> String {
+    let row = |(label, about): &Row| match &**label {
+        "" => format!("<dd>{}</dd>\n", text(about)),
+        label => format!("<dt>{}</dt><dd>{}</dd>\n", text(label), text(about)),
+    };
+    let rows: String = checks(outcome).iter().map(row).collect();
+    let verdict = if outcome.report.is_clean() {
+        "Every record is an id, and no id occurs twice."
+    } else {
+        "The first records with each problem, and their locations."
+    };
+    section("Checks", verdict, &format!("<dl class=checks>{rows}</dl>"))
+}
+
+/// Renders a section. `body` is HTML; `heading` and `about` are plain text.
+fn section(heading: &str, about: &str, body: &str) -> String {
+    format!("<section>\n<h2>{}</h2>\n<p>{}</p>\n{body}\n</section>\n", text(heading), text(about))
+}
+
+fn sentence(words: &str) -> String {
+    let (first, rest) = words.split_at_checked(1).unwrap_or(("", words));
+    format!("{}{rest}.", first.to_uppercase())
+}
+
+/// Escapes a text for use as the content of an HTML element.
+fn text(text: &str) -> String {
+    html::escaped(&escaped(text))
+}

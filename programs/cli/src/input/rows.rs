@@ -1,0 +1,455 @@
+//! Prints an answer for each row of the input, for the commands that map ids, names or times.
+//!
+//! **Invariant:** output row n belongs to input row n. A row without an answer gets an empty line
+//! or cell. Only JSON and reports omit it, and JSON includes each row's number instead.
+
+use std::io::{self, IsTerminal, Read, Write};
+use std::mem;
+use std::path::Path;
+
+use clap::Args;
+use idgen::input::{Fault, Options, Reader, Skip, Skipped, Value, escaped, excerpt};
+use idgen_loops::time::Refusal;
+use idgen_loops::{Batch, Quick, Row};
+
+use crate::exit::{Failure, note};
+use crate::input::errors::RowErrors;
+use crate::input::plausible::looks_like_file;
+use crate::input::{Source, ids_in, refusal, unreadable};
+use crate::output::stdout;
+use crate::text::count::grouped;
+
+/// Maximum number of rows that are handled in one batch.
+const BATCH: usize = 512;
+
+/// The text to print for a value, with its line end, or an error.
+pub(crate) type Answer = Result<String, Refusal>;
+
+/// A function that returns one answer for each of several values.
+type Handle<'a> = &'a mut dyn FnMut(&[Value]) -> Vec<Answer>;
+
+/// The flag that writes the input back.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct NewColumn {
+    /// Print the input table with the results appended as this column
+    #[arg(long, value_name = "NAME", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    add_column: Option<String>,
+}
+
+impl NewColumn {
+    pub(crate) const fn is_given(&self) -> bool {
+        self.add_column.is_some()
+    }
+
+    /// Returns the output format that this flag and `--json` select. `has_arguments` is true if the
+    /// values come from the command line, rather than from a file or standard input.
+    pub(crate) fn output(&self, json: bool, has_arguments: bool) -> Result<Output<'_>, Failure> {
+        match &self.add_column {
+            Some(_) if json => {
+                Err(Failure::usage("--add-column prints a table, so it cannot be used with --json"))
+            }
+            Some(_) if has_arguments => Err(Failure::usage(
+                "--add-column needs a table, but the arguments are not existing files",
+            )
+            .tip("pass the table's file, or pipe the table to standard input")),
+            Some(name) => Ok(Output::Column(name)),
+            None => Ok(if json { Output::Json } else { Output::Lines }),
+        }
+    }
+}
+
+/// The format in which the answers are printed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Output<'a> {
+    /// A line for each row.
+    #[default]
+    Lines,
+    /// A line with a JSON object for each value.
+    Json,
+    /// Text for people to read.
+    Report,
+    /// The input, with a new column of this name.
+    Column(&'a str),
+}
+
+/// Settings for how a subcommand answers the rows of its input.
+#[derive(Default)]
+pub(crate) struct Rows<'a> {
+    pub(crate) output: Output<'a>,
+    /// The fast path. Values that it answers never reach the subcommand's own function.
+    pub(crate) quick: Option<&'a dyn Quick>,
+    /// Answers an empty row, an empty cell or a null. By default, each gets an empty line, and an
+    /// empty cell or a null is also an error.
+    pub(crate) empty: Option<&'a dyn Fn() -> Answer>,
+    /// Whether to ignore empty lines after the last value.
+    pub(crate) trims_end: bool,
+    /// Whether to wait for full batches, so that they do not depend on how the input arrives. This is
+    /// for answers that depend on the other values of a batch, and cannot be combined with `quick`.
+    pub(crate) has_fixed_batches: bool,
+    /// The advice to print if many values are rejected without advice of their own.
+    pub(crate) advice: &'static str,
+}
+
+impl Rows<'_> {
+    /// Prints the answer for each id in the arguments, or else for each id of the input. If an
+    /// id fails, prints its error and continues.
+    ///
+    /// `handle` gets the ids in batches, as they arrive, and must return one answer for each id.
+    pub(crate) fn each_id(
+        &self,
+        given: &[String],
+        source: &Source,
+        mut handle: impl FnMut(&[Value]) -> Vec<Result<String, String>>,
+    ) -> Result<(), Failure> {
+        let mut handle =
+            |ids: &[Value]| handle(ids).into_iter().map(|answer| Ok(answer?)).collect();
+
+        if given.is_empty() {
+            return self.each_row(source, Options::ids().searching(), &mut handle);
+        }
+        if source.has_files() {
+            return Err(Failure::Usage("pass either ids or --input, not both".into()));
+        }
+
+        let mut rows = Vec::new();
+        for argument in given {
+            let row = |id| Row { offset: 0, number: 0, start: None, content: Ok(id) };
+            rows.extend(ids_in(argument, source)?.into_iter().map(row));
+        }
+
+        let mut printer = Printer::new(self, None, None);
+        if rows.len() == 1 && self.output == Output::Lines {
+            printer.output = Output::Report; // a single error needs no empty line
+        }
+        let mut handle_arguments = |ids: &[Value]| {
+            let answers: Vec<Answer> = handle(ids);
+            let explain = |(id, answer): (&Value, Answer)| {
+                answer.map_err(|why| path_error(&id.text).unwrap_or(why))
+            };
+            ids.iter().zip(answers).map(explain).collect()
+        };
+        printer.answer(&rows, &mut handle_arguments)?;
+        printer.result()
+    }
+
+    /// Prints the answer for each row of the source's files, or else of standard input. With
+    /// [`Options::names`], `handle` gets each cell as it is.
+    pub(crate) fn each_row(
+        &self,
+        source: &Source,
+        options: Options,
+        handle: Handle<'_>,
+    ) -> Result<(), Failure> {
+        let options = source.applied_to(options);
+        let mut first_header = None;
+        let mut done = Ok(());
+
+        for input in source.open() {
+            let (file, bytes) = input?;
+            let options = options.clone();
+            match self.each_row_of(file.as_deref(), bytes, options, &mut first_header, handle) {
+                Err(Failure::Reported) => done = Err(Failure::Reported),
+                Err(Failure::BrokenPipe) if done.is_err() => break,
+                other => other?,
+            }
+        }
+        done
+    }
+
+    /// Prints the answers for one file, or for standard input if `file` is `None`.
+    fn each_row_of(
+        &self,
+        file: Option<&str>,
+        bytes: Box<dyn Read>,
+        mut options: Options,
+        first_header: &mut Option<Vec<u8>>,
+        handle: Handle<'_>,
+    ) -> Result<(), Failure> {
+        let is_table = matches!(self.output, Output::Column(_));
+        let is_typed = file.is_none() && io::stdin().is_terminal();
+        if is_typed {
+            options = options.line_by_line();
+        }
+        if is_table {
+            options = options.with_rows();
+        }
+
+        let failed = |error| unreadable(file.unwrap_or("standard input"), &error);
+        let mut reader = Reader::new(bytes, &options).map_err(failed)?;
+
+        let mut printer = Printer::new(self, file, Some(reader.unit()));
+        printer.errors.shows_all = is_typed;
+        printer.first_header = first_header.take();
+        if is_table && reader.has_mark() && printer.first_header.is_none() {
+            printer.print("\u{feff}".as_bytes())?; // Excel needs it to recognise UTF-8
+        }
+
+        let mut batch = Batch::of_rows(self.quick);
+        batch.number_key = (self.output == Output::Json).then_some(reader.unit());
+        let mut has_more = true;
+        while has_more {
+            let mut read = batch.read(&mut reader);
+            // If the input ends without a newline, the reader does not know yet that the last line is
+            // complete. Read once more, so that this line joins the current batch instead of forming a
+            // batch of its own.
+            if read.is_ok()
+                && reader.is_inside_line()
+                && batch.rows.last().and_then(value).is_some()
+            {
+                read = batch.read(&mut reader);
+            }
+            has_more = matches!(read, Ok(true));
+
+            if self.has_fixed_batches && !is_typed {
+                // Keep at least one full batch, so that the input's last rows are not judged alone.
+                let ready = (batch.rows.len() / BATCH).saturating_sub(1) * BATCH;
+                for part in batch.rows[..ready].chunks(BATCH) {
+                    printer.answer(part, handle)?;
+                }
+                batch.rows.drain(..ready);
+                if has_more {
+                    continue;
+                }
+            } else if let Err(error) = read {
+                return Err(failed(error));
+            }
+
+            // The fast path has already put its answers into `batch.text`. Print that text piece by
+            // piece, and insert the answers for the remaining rows at their offsets.
+            let mut written = 0;
+            for rows in batch.rows.chunk_by(|one, next| one.offset == next.offset) {
+                printer.print(&batch.text[written..rows[0].offset])?;
+                written = rows[0].offset;
+                // Make the batches about equally large, so that no id is left alone in the last
+                // batch.
+                // For example, 513 ids are split into 257 and 256.
+                for part in rows.chunks(rows.len().div_ceil(rows.len().div_ceil(BATCH))) {
+                    printer.answer(part, handle)?;
+                }
+            }
+            printer.print(&batch.text[written..])?;
+            batch.text.clear();
+            batch.rows.clear();
+            read.map_err(failed)?;
+        }
+
+        *first_header = printer.first_header.take();
+        let done = printer.result();
+        reader
+            .note()
+            .into_iter()
+            .chain(printer.row_counts(batch.seen))
+            .for_each(|text| note(&text));
+        reader.notes_about_names().iter().for_each(|warning| note(warning));
+        done
+    }
+}
+
+/// Prints answers and errors in the order of the rows, and counts the rows without an answer.
+struct Printer<'a> {
+    rules: &'a Rows<'a>,
+    output: Output<'a>,
+    /// The input's name, unless it is standard input.
+    file: Option<&'a str>,
+    /// What the row numbers count, such as `line`. `None` for arguments.
+    unit: Option<&'static str>,
+    skipped: Skipped,
+    errors: RowErrors,
+    /// The number of empty rows that are printed only if another row follows.
+    held_back: usize,
+    /// The header of the output table. It may come from an earlier file.
+    first_header: Option<Vec<u8>>,
+    /// Whether a header was already seen in this file.
+    has_header: bool,
+    out: stdout::Lines,
+}
+
+impl<'a> Printer<'a> {
+    fn new(rules: &'a Rows<'a>, file: Option<&'a str>, unit: Option<&'static str>) -> Self {
+        Self {
+            rules,
+            output: rules.output,
+            file,
+            unit,
+            skipped: Skipped::default(),
+            errors: RowErrors::default(),
+            held_back: 0,
+            first_header: None,
+            has_header: false,
+            out: stdout::Lines::new(),
+        }
+    }
+
+    fn answer(&mut self, rows: &[Row], handle: Handle<'_>) -> Result<(), Failure> {
+        let values: Vec<_> = rows.iter().filter_map(value).cloned().collect();
+        let mut answers = if values.is_empty() { Vec::new() } else { handle(&values) }.into_iter();
+        let mut text = Vec::new();
+
+        for row in rows {
+            let answer = match (&row.content, self.rules.empty) {
+                (Ok(Ok(_)), _) => answers.next(),
+                (Ok(Err(invalid)), Some(empty)) if invalid.fault == Fault::Empty => Some(empty()),
+                (Ok(Err(invalid)), _) => Some(Err(refusal(invalid))),
+                (Err(Skip::Empty), _) if self.rules.trims_end && self.output == Output::Lines => {
+                    self.print(&mem::take(&mut text))?;
+                    self.held_back += 1;
+                    continue;
+                }
+                (Err(skip), empty) => {
+                    self.skipped.add(*skip, 1);
+                    if *skip == Skip::Empty { empty.map(|empty| empty()) } else { None }
+                }
+            };
+
+            if let Some(Err(why)) = &answer {
+                // Print the earlier answers first, so that a terminal shows the error in its place.
+                let printed = self.write(&mem::take(&mut text));
+                self.report(row, why);
+                printed.map_err(|error| self.failure(error))?;
+            }
+            self.append(row, answer.and_then(Result::ok).as_deref(), &mut text);
+        }
+        self.print(&text)
+    }
+
+    /// Reports why a row has no answer.
+    fn report(&mut self, row: &Row, why: &Refusal) {
+        let invalid = row.content.as_ref().ok().and_then(|value| value.as_ref().err());
+        let place = || {
+            let file = self.file.map(|name| format!(" of {name}")).unwrap_or_default();
+            Some(format!("{} {}{file}", self.unit?, row.number))
+        };
+        self.errors.report(why, invalid.map(|invalid| &invalid.fault), place);
+    }
+
+    /// Returns whether to print this header. Several files form one table, which needs its header
+    /// only once.
+    fn accept_header(&mut self, header: &Row) -> bool {
+        // If a file repeats its header, keep the copy, so that input and output lines still
+        // correspond.
+        if self.has_header {
+            return true;
+        }
+        self.has_header = true;
+
+        if self.first_header.is_none() {
+            self.first_header.clone_from(&header.start);
+            return true;
+        }
+        if self.first_header == header.start {
+            return false;
+        }
+
+        let file = escaped(self.file.unwrap_or("standard input"));
+        note(&format!(
+            "the header of {file} differs from that of the first file, so it is printed as a row"
+        ));
+        true
+    }
+
+    /// Appends the output for one row, in the selected format. `answer` is `None` if the row was
+    /// skipped or has an error.
+    fn append(&mut self, row: &Row, answer: Option<&str>, text: &mut Vec<u8>) {
+        let is_row = matches!(row.content, Ok(_) | Err(Skip::Empty));
+        match (self.output, answer) {
+            (Output::Column(name), _) if is_row || row.start.is_some() => {
+                let is_header = row.content == Err(Skip::Header);
+                if is_header && !self.accept_header(row) {
+                    return;
+                }
+
+                let cell = if is_header { name } else { answer.unwrap_or_default().trim_end() };
+                if is_header && has_column(row, name) {
+                    let name = escaped(name);
+                    note(&format!(
+                        "the table already has a column '{name}'; adding a second one with that name"
+                    ));
+                }
+
+                text.extend(row.start.iter().flatten());
+                match cell.contains([',', ';', '\t', '|', '"', '\n']) {
+                    true => text.extend(format!("\"{}\"", cell.replace('"', "\"\"")).bytes()),
+                    false => text.extend(cell.bytes()),
+                }
+                text.push(b'\n');
+            }
+            (_, Some(answer)) => {
+                text.extend_from_slice(answer.as_bytes());
+                if self.output == Output::Json
+                    && let Some(key) = self.unit
+                {
+                    Batch::add_number(key, row.number, text);
+                }
+            }
+            (Output::Lines, None) if is_row => text.push(b'\n'),
+            _ => {}
+        }
+    }
+
+    fn print(&mut self, text: &[u8]) -> Result<(), Failure> {
+        self.write(text).map_err(|error| self.failure(error))
+    }
+
+    /// Converts a write error. If the reader has closed the pipe, the rows so far decide the exit
+    /// code.
+    fn failure(&self, error: io::Error) -> Failure {
+        match error.into() {
+            Failure::BrokenPipe => self.result().err().unwrap_or(Failure::BrokenPipe),
+            failure => failure,
+        }
+    }
+
+    /// Writes answers to standard output. Only reports contain colours, so other output bypasses
+    /// the slow filter that removes them.
+    fn write(&mut self, text: &[u8]) -> io::Result<()> {
+        if self.held_back > 0 && !text.is_empty() {
+            self.skipped.add(Skip::Empty, self.held_back as u64);
+            (0..mem::take(&mut self.held_back)).try_for_each(|_| self.out.write_all(b"\n"))?;
+        }
+
+        match self.output == Output::Report && text.contains(&b'\x1b') {
+            true => stdout::Lines::new().styled().write_all(text),
+            false => self.out.write_all(text),
+        }
+    }
+
+    /// Returns a note with the row counts, if anything but a table's header and borders was
+    /// skipped.
+    fn row_counts(&self, records: u64) -> Option<String> {
+        let has = |skip| self.skipped.of(skip) > 0;
+        let is_notable = [Skip::Empty, Skip::Title, Skip::WithoutKey].into_iter().any(has)
+            || (has(Skip::Decoration) && !has(Skip::Header));
+
+        let errors = self.errors.count();
+        let [read, invalid] = [records.saturating_sub(errors), errors].map(grouped);
+        is_notable.then(|| format!("rows: {read} read, {invalid} invalid, {}", self.skipped))
+    }
+
+    /// Summarises the errors that were not shown, and fails if there was any error.
+    fn result(&self) -> Result<(), Failure> {
+        self.errors.summarise(self.rules.advice);
+        if self.errors.count() == 0 { Ok(()) } else { Err(Failure::Reported) }
+    }
+}
+
+/// Returns the error for an argument that is not a valid id, if it was probably meant as a path.
+fn path_error(argument: &str) -> Option<Refusal> {
+    let shown = excerpt(argument);
+    if Path::new(argument).is_dir() {
+        return Some(format!("'{shown}' is a folder; pass a file or an id").into());
+    }
+
+    let is_missing_file = looks_like_file(argument) && !Path::new(argument).exists();
+    is_missing_file
+        .then(|| format!("'{shown}' is neither an existing file nor a recognised id").into())
+}
+
+fn has_column(header: &Row, name: &str) -> bool {
+    let names = String::from_utf8_lossy(header.start.as_deref().unwrap_or_default());
+    names.split([',', ';', '\t', '|']).any(|cell| cell.trim_matches([' ', '"']) == name)
+}
+
+/// Returns the row's value, or `None` if the row was skipped or is invalid.
+fn value(row: &Row) -> Option<&Value> {
+    row.content.as_ref().ok()?.as_ref().ok()
+}

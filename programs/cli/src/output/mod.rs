@@ -1,0 +1,7 @@
+//! Writes to standard output, to files and to the terminal.
+
+pub(crate) mod file;
+pub(crate) mod progress;
+pub(crate) mod stdout;
+#[cfg(feature = "stores")]
+pub(crate) mod terminal;

@@ -96,10 +96,9 @@ impl Request<'_> {
     /// Chooses the level, then the TLS files, and then checks the remaining settings against the
     /// final level. The order matters, because a CA file can still raise the level.
     pub(crate) fn protection(&self) -> Result<Protection, String> {
-        let path = |effect| self.settings.get(effect).map(Setting::path);
         let mut protection = Protection {
-            certificate: path(Effect::Certificate),
-            key: path(Effect::Key),
+            certificate: self.path(Effect::Certificate),
+            key: self.path(Effect::Key),
             ..Protection::default()
         };
 
@@ -207,14 +206,6 @@ impl Request<'_> {
     fn demand(&self, setting: &Setting, own: Option<Level>) -> Result<Level, String> {
         let value = letters(&setting.url_value);
 
-        // Parses the value as the name of a mode. An unknown name is tolerated only if the
-        // address's own mode already verifies the server.
-        let named = || match Level::of_mode(&value) {
-            Some(level) => Ok(level),
-            None if own >= Some(Level::VerifiedAuthority) => Ok(Level::Off),
-            None => Err(self.unknown(setting)),
-        };
-
         // The first matching arm wins. The arms above `is_off` apply even if the value looks like
         // "off". `Switch`, `Demands` and `Verification` come before `(_, "")`, so a bare option
         // such as `?ssl` counts as true. For the effects below it, an empty value demands nothing.
@@ -233,14 +224,14 @@ impl Request<'_> {
                 Level::VerifiedName
             }
             _ if is_off(&value) => Level::Off,
-            (Effect::Mode, _) if is_foreign_mode(setting) => named()?,
+            (Effect::Mode, _) if is_foreign_mode(setting) => self.named_level(setting, own)?,
             // `ssl=true` alone verifies the server. Next to a mode, it only requires TLS.
             (Effect::Switch, "true" | "1" | "") if own.is_none() => Level::VerifiedName,
             (Effect::Switch, "true" | "1" | "" | "rejectunauthorizedfalse") => Level::Encrypted,
             // This is `ssl={"rejectUnauthorized":true}`, after `letters` has removed the
             // punctuation.
             (Effect::Switch, "rejectunauthorizedtrue") => Level::VerifiedName,
-            (Effect::Switch, _) => named()?,
+            (Effect::Switch, _) => self.named_level(setting, own)?,
             // The default of `sslnegotiation`.
             (Effect::Demands(_), "postgres") => Level::Off,
             (Effect::Demands(level), _) => level,
@@ -254,23 +245,31 @@ impl Request<'_> {
         })
     }
 
+    /// Parses a setting's value as the name of a mode. An unknown name is tolerated only if `own`,
+    /// the mode in the address, already verifies the server.
+    fn named_level(&self, setting: &Setting, own: Option<Level>) -> Result<Level, String> {
+        match Level::of_mode(&letters(&setting.url_value)) {
+            Some(level) => Ok(level),
+            None if own >= Some(Level::VerifiedAuthority) => Ok(Level::Off),
+            None => Err(self.unknown(setting)),
+        }
+    }
+
     /// Chooses the client certificate and its key for PostgreSQL.
     ///
     /// As in libpq, a missing certificate file is not an error unless the address itself names it.
     /// Container images often set the variable for a file that may or may not be mounted.
     fn choose_certificate(&self, protection: &mut Protection) {
-        let is_wanted = |setting: &&Setting| {
-            let path = setting.path();
-            setting.origin == Origin::Address || pem::is_inline(&path) || Path::new(&path).exists()
-        };
-        let Some(setting) = self.settings.get(Effect::Certificate).filter(is_wanted) else {
+        let setting = self.settings.get(Effect::Certificate);
+        let Some(setting) =
+            setting.filter(|setting| setting.origin == Origin::Address || has_pem(setting))
+        else {
             protection.certificate = None;
             protection.key = None;
             return;
         };
 
-        let default = || Some(self.default_file("postgresql.key")?.to_str()?.to_owned());
-        protection.key = protection.key.take().or_else(default);
+        protection.key = self.path_or_default(Effect::Key, "postgresql.key");
         if protection.key.is_none() && protection.level > Level::Off {
             let fact = format!("{} has no effect", setting.subject());
             protection.warnings.push(Warning::new(fact, "add sslkey"));
@@ -301,8 +300,7 @@ impl Request<'_> {
             protection.level = Level::Encrypted;
         }
 
-        let default = || Some(self.default_file("root.crt")?.to_str()?.to_owned());
-        let authority = setting.map(Setting::path).or_else(default);
+        let authority = self.path_or_default(Effect::Authority, "root.crt");
         let Some(authority) = authority.filter(|authority| authority != "system") else {
             return Ok(());
         };
@@ -392,6 +390,16 @@ impl Request<'_> {
         !(value.ends_with(LENIENT_FACTORY) || is_verified && (has_own || is_replaced))
     }
 
+    /// Returns the path in the setting that has this effect, if there is one.
+    fn path(&self, effect: Effect) -> Option<String> {
+        self.settings.get(effect).map(Setting::path)
+    }
+
+    /// Like `path`, but falls back on libpq's file with the name `default`.
+    fn path_or_default(&self, effect: Effect, default: &str) -> Option<String> {
+        self.path(effect).or_else(|| Some(self.default_file(default)?.to_str()?.to_owned()))
+    }
+
     /// One of libpq's files in `~/.postgresql`, if it exists.
     fn default_file(&self, name: &str) -> Option<PathBuf> {
         let path = user_file(self.environment, &format!(".postgresql/{name}"), name)?;
@@ -417,30 +425,36 @@ impl Request<'_> {
     }
 
     /// How to ask for TLS.
-    fn advice(&self) -> String {
-        let begin = |scheme| {
-            format!("for TLS, begin with {scheme}://; its options are ssl-ca, ssl-cert and ssl-key")
-        };
-        let options = |list| format!("the options for TLS are {list}");
+    fn advice(&self) -> &'static str {
         match self.kind() {
             Some(Kind::Postgres) => {
-                options("sslmode (such as verify-full), sslrootcert, sslcert and sslkey")
+                "the options for TLS are sslmode (such as verify-full), sslrootcert, sslcert and \
+                 sslkey"
             }
             Some(Kind::MySql) => {
-                options("ssl-mode (such as VERIFY_IDENTITY), ssl-ca, ssl-cert and ssl-key")
+                "the options for TLS are ssl-mode (such as VERIFY_IDENTITY), ssl-ca, ssl-cert and \
+                 ssl-key"
             }
-            Some(Kind::Sqlite) => "a file does not use TLS".into(),
-            Some(Kind::Redis) if self.scheme.ends_with("unix") => {
-                "a socket does not use TLS".into()
+            Some(Kind::Sqlite) => "a file does not use TLS",
+            Some(Kind::Redis) if self.scheme.ends_with("unix") => "a socket does not use TLS",
+            Some(Kind::Redis) => {
+                "for TLS, begin with rediss://; its options are ssl-ca, ssl-cert and ssl-key"
             }
-            Some(Kind::Redis) => begin("rediss"),
-            Some(Kind::Etcd) => begin("etcds"),
-            Some(Kind::Kubernetes) => begin("kubernetess"),
-            Some(Kind::ZooKeeper) | None => {
-                "idgen does not support TLS for this kind of server".into()
+            Some(Kind::Etcd) => {
+                "for TLS, begin with etcds://; its options are ssl-ca, ssl-cert and ssl-key"
             }
+            Some(Kind::Kubernetes) => {
+                "for TLS, begin with kubernetess://; its options are ssl-ca, ssl-cert and ssl-key"
+            }
+            Some(Kind::ZooKeeper) | None => "idgen does not support TLS for this kind of server",
         }
     }
+}
+
+/// Returns whether the setting holds PEM data, or the path of a file that exists.
+fn has_pem(setting: &Setting) -> bool {
+    let path = setting.path();
+    pem::is_inline(&path) || Path::new(&path).exists()
 }
 
 /// Whether a value leaves protection optional.
@@ -467,6 +481,11 @@ fn is_lenient(setting: &Setting) -> bool {
 
 /// `versions` is the oldest accepted version, or a list of all.
 fn rules_out_tls_1_2(versions: &str) -> bool {
-    let digits = |version: &str| version.replace(|c: char| !c.is_ascii_digit(), "");
-    !versions.split(',').any(|version| BEFORE_TLS_1_3.contains(&&*digits(version)))
+    for version in versions.split(',') {
+        let digits: String = version.chars().filter(char::is_ascii_digit).collect();
+        if BEFORE_TLS_1_3.contains(&&*digits) {
+            return false;
+        }
+    }
+    true
 }

@@ -7,8 +7,8 @@
 
 use std::cmp::Reverse;
 
-use idgen_core::UnixTime;
 use idgen_core::catalog::Entry;
+use idgen_core::{Scheme, UnixTime};
 
 use crate::architecture::architecture_for;
 use crate::bits::bits_for;
@@ -68,8 +68,6 @@ impl Judged {
     /// Returns whether the candidate meets one requirement.
     fn meets(&self, wish: Wish, load: &Load) -> bool {
         let Self { candidate, capacity, collisions, .. } = self;
-        // `None` means that the candidate has no such field, so there is nothing to overflow.
-        let fits = |room: Option<Room>| room.is_none_or(|room| room.fits());
         let basis = candidate.basis;
         match wish {
             Wish::JavaScript => candidate.bits <= JAVASCRIPT_BITS,
@@ -120,6 +118,36 @@ impl Judged {
     pub(crate) fn only_overloads_store(&self) -> bool {
         self.unmet == [Wish::Machines] && self.capacity.node.is_some_and(|room| room.fits())
     }
+
+    /// Returns the candidate's last day as an ISO date, if it runs out of ids too early.
+    fn early_end(&self) -> Option<String> {
+        if self.unmet.contains(&Wish::Years) { self.capacity.last_day.clone() } else { None }
+    }
+
+    /// Returns whether the candidate meets all wishes, at worst with a longer lease window.
+    fn is_suitable(&self) -> bool {
+        self.unmet.is_empty() || self.only_overloads_store()
+    }
+
+    /// Returns whether the candidate meets every wish that `best` meets.
+    fn is_as_good_as(&self, best: &Self) -> bool {
+        self.unmet.iter().all(|wish| best.unmet.contains(wish))
+    }
+
+    /// Returns whether the candidate is about as good as `best`, but has another width.
+    fn is_other_kind_than(&self, best: &Self) -> bool {
+        let has_other_width = self.candidate.is_wide() != best.candidate.is_wide();
+        // JavaScript's limit of 53 bits is easy to work around by sending ids as strings. So a
+        // candidate that misses only that wish is still a useful alternative.
+        (self.unmet == best.unmet && has_other_width)
+            || (best.unmet.is_empty() && self.unmet == [Wish::JavaScript])
+    }
+}
+
+/// Returns whether a field is wide enough. `None` means that the candidate has no such field, so
+/// there is nothing to overflow.
+fn fits(room: Option<Room>) -> bool {
+    room.is_none_or(|room| room.fits())
 }
 
 /// Returns all candidates, best first. The list is never empty, because it always includes number
@@ -131,11 +159,7 @@ pub(crate) fn ranking(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Ju
 
     // If two candidates miss the same wishes and both run out of ids too early, prefer the one that
     // lasts longer. The dates are ISO strings, so they compare chronologically.
-    let early_end = |judged: &Judged| {
-        let ends_early = judged.unmet.contains(&Wish::Years);
-        if ends_early { judged.capacity.last_day.clone() } else { None }
-    };
-    ranking.sort_by_key(|judged| (judged.unmet.clone(), Reverse(early_end(judged))));
+    ranking.sort_by_key(|judged| (judged.unmet.clone(), Reverse(judged.early_end())));
     ranking
 }
 
@@ -147,30 +171,23 @@ pub(crate) fn ranking(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Ju
 ///    candidate that misses only `Wish::JavaScript` also qualifies;
 /// 3. the next candidate in the ranking.
 pub(crate) fn runner_up<'a>(best: &Judged, ranking: &'a [Judged]) -> Option<&'a Judged> {
-    let others = || ranking.iter().filter(|other| other.candidate.name() != best.candidate.name());
-    let keeps_wish =
-        |other: &&Judged| best.unmet.first().is_some_and(|wish| !other.unmet.contains(wish));
-    let is_other_kind = |other: &&Judged| {
-        let has_other_width = other.candidate.is_wide() != best.candidate.is_wide();
-        // JavaScript's limit of 53 bits is easy to work around by sending ids as strings. So a
-        // candidate that misses only that wish is still a useful alternative.
-        (other.unmet == best.unmet && has_other_width)
-            || (best.unmet.is_empty() && other.unmet == [Wish::JavaScript])
-    };
+    let mut others = ranking.iter().filter(|other| other.candidate.name() != best.candidate.name());
 
-    let suits = |other: &&Judged| other.unmet.is_empty() || other.only_overloads_store();
-    others()
-        .filter(keeps_wish)
-        .find(suits)
-        .or_else(|| others().find(keeps_wish))
-        .or_else(|| others().find(is_other_kind))
-        .or_else(|| others().next())
+    if let Some(missed) = best.unmet.first() {
+        let mut meeting = others.clone().filter(|other| !other.unmet.contains(missed));
+        let suitable = meeting.clone().find(|other| other.is_suitable());
+        if let Some(other) = suitable.or(meeting.next()) {
+            return Some(other);
+        }
+    }
+
+    let other_kind = others.clone().find(|other| other.is_other_kind_than(best));
+    other_kind.or(others.next())
 }
 
 /// Whether a candidate of at most 64 bits meets every wish that `best` meets.
 pub(crate) fn integers_suffice(best: &Judged, ranking: &[Judged]) -> bool {
-    let is_as_good = |other: &Judged| other.unmet.iter().all(|wish| best.unmet.contains(wish));
-    ranking.iter().any(|other| !other.candidate.is_wide() && is_as_good(other))
+    ranking.iter().any(|other| !other.candidate.is_wide() && other.is_as_good_as(best))
 }
 
 /// Returns whether to rank integer ids above UUIDs. That is so in either of two cases:
@@ -187,62 +204,111 @@ fn prefers_integers(load: &Load) -> bool {
 /// Returns the candidates in order of preference. Well-known schemes come before custom layouts,
 /// and ids that a process generates locally come before numbers that need a network request.
 fn candidates(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Candidate> {
-    let named = |names: &[&str]| -> Vec<Candidate> {
-        let find = |name: &&str| catalog.iter().find(|entry| entry.scheme.name.as_str() == *name);
-        names.iter().filter_map(find).map(Candidate::of_entry).collect()
-    };
-    // The integer widths to try, narrowest first: one that meets all width requirements, one that
-    // gives up JavaScript's 53 bits, and one that also gives up the requested column size.
-    let mut widths = vec![load.integer_bits(), load.column_bits().min(63), 63];
-    widths.dedup();
-
-    // The integer schemes: those from the catalog, and layouts designed for this load.
-    let designed = widths.iter().filter_map(|&bits| design(load, today, bits));
-    let designed = designed.map(Candidate::of_scheme);
-    let integers: Vec<_> = if load.shards.is_some() {
-        // Instagram's ids overflow a signed 64-bit integer in 2046, so prefer a custom layout,
-        // which has a recent epoch.
-        let one_for_each_shard = designed.chain(named(&["instagram"]));
-        // Outside the database, these layouts need one process per shard. Layouts that take the
-        // shard as data do not, so they rank higher in that case.
-        let (in_database, in_processes): (Vec<_>, _) = one_for_each_shard.partition(|candidate| {
-            architecture_for(candidate, load) == Architecture::ShardedDatabase
-        });
-        let sharded = named(&["sharded"]).into_iter().map(|candidate| with_block(candidate, load));
-        let others = widths.iter().filter_map(|&bits| design_with_shard_as_data(load, today, bits));
-        let as_data = sharded.chain(others.map(Candidate::of_scheme)).collect();
-        [in_database, as_data, in_processes].concat()
-    } else {
-        let usual =
-            named(&["snowflake", "js53"]).into_iter().map(|candidate| with_block(candidate, load));
-        usual.chain(named(&["sonyflake-v2"])).chain(designed).collect()
-    };
+    let options = Options::new(catalog, load, today);
 
     // Order the three groups: the usual UUID, the integer schemes, and other 128-bit schemes.
-    let uuid = named(&[if load.wants(Wish::Unguessable) { "uuid-v4" } else { "uuid-v7" }]);
-    let wide = named(&["uuid-v7", "nano128", "uuid-v4", "hlc"]);
+    let uuid = options.named(&[if load.wants(Wish::Unguessable) { "uuid-v4" } else { "uuid-v7" }]);
+    let integers = if load.shards.is_some() { options.with_shards() } else { options.integers() };
+    let wide = options.named(&["uuid-v7", "nano128", "uuid-v4", "hlc"]);
     let groups = match load.bits {
         Some(128) => [uuid, wide, integers],
         _ if prefers_integers(load) => [integers, uuid, wide],
         _ => [uuid, integers, wide],
     };
+
     let mut all = groups.concat();
+    all.extend(options.rest_of_catalog(&all));
+    all.extend(options.plain_numbers());
 
-    // Append the rest of the catalog, as far as it is relevant to this load.
-    let is_new = |candidate: &Candidate| !all.iter().any(|known| known.scheme == candidate.scheme);
-    let others = catalog.iter().map(Candidate::of_entry).filter(is_new);
-    let mut others: Vec<_> = others.filter(|candidate| is_worth_judging(candidate, load)).collect();
-    // If the unmet requirements are the same, prefer a logical clock to name-based ids.
-    others.sort_by_key(|candidate| !candidate.is_logical_clock());
-    all.extend(others);
-
-    // Plain numbers come last.
-    for bits in widths {
-        all.extend([Basis::Sequence, Basis::Ranges].map(|basis| Candidate::numbers(basis, bits)));
-    }
     // A scheme whose epoch is in the future cannot generate ids yet.
     all.retain(|candidate| candidate.timebase().is_none_or(|base| base.epoch() <= today));
     all
+}
+
+/// Lists the groups of candidates for one load, each in order of preference.
+struct Options<'a> {
+    catalog: &'a [Entry],
+    load: &'a Load,
+    today: UnixTime,
+    /// The integer widths to try, narrowest first: one that meets all width requirements, one that
+    /// gives up JavaScript's 53 bits, and one that also gives up the requested column size.
+    widths: Vec<u32>,
+}
+
+impl<'a> Options<'a> {
+    fn new(catalog: &'a [Entry], load: &'a Load, today: UnixTime) -> Self {
+        let mut widths = vec![load.integer_bits(), load.column_bits().min(63), 63];
+        widths.dedup();
+        Self { catalog, load, today, widths }
+    }
+
+    /// Returns the catalog's schemes with these names.
+    fn named(&self, names: &[&str]) -> Vec<Candidate> {
+        let mut found = Vec::new();
+        for name in names {
+            let entry = self.catalog.iter().find(|entry| entry.scheme.name.as_str() == *name);
+            found.extend(entry.map(Candidate::of_entry));
+        }
+        found
+    }
+
+    /// Like `named`, but each generator gets as many node ids as the load needs.
+    fn named_with_blocks(&self, names: &[&str]) -> Vec<Candidate> {
+        self.named(names).into_iter().map(|candidate| with_block(candidate, self.load)).collect()
+    }
+
+    /// Returns a layout for each width, as far as `design` finds one for the load.
+    fn designed(&self, design: fn(&Load, UnixTime, u32) -> Option<Scheme>) -> Vec<Candidate> {
+        let schemes = self.widths.iter().filter_map(|&bits| design(self.load, self.today, bits));
+        schemes.map(Candidate::of_scheme).collect()
+    }
+
+    /// Returns the integer schemes for a load without shards.
+    fn integers(&self) -> Vec<Candidate> {
+        let usual = self.named_with_blocks(&["snowflake", "js53"]);
+        [usual, self.named(&["sonyflake-v2"]), self.designed(design)].concat()
+    }
+
+    /// Returns the integer schemes that contain a shard.
+    fn with_shards(&self) -> Vec<Candidate> {
+        // Instagram's ids overflow a signed 64-bit integer in 2046, so prefer a custom layout,
+        // which has a recent epoch.
+        let shard_as_node = [self.designed(design), self.named(&["instagram"])].concat();
+        let shard_as_data =
+            [self.named_with_blocks(&["sharded"]), self.designed(design_with_shard_as_data)];
+
+        // Outside the database, a shard that serves as the node id needs its own process. Layouts
+        // that take the shard as data do not, so they rank higher in that case.
+        let (in_database, in_processes) = shard_as_node.into_iter().partition(|candidate| {
+            architecture_for(candidate, self.load) == Architecture::ShardedDatabase
+        });
+        [in_database, shard_as_data.concat(), in_processes].concat()
+    }
+
+    /// Returns the catalog's schemes that are relevant to the load, apart from those in `listed`.
+    fn rest_of_catalog(&self, listed: &[Candidate]) -> Vec<Candidate> {
+        let mut rest = Vec::new();
+        for candidate in self.catalog.iter().map(Candidate::of_entry) {
+            let is_listed = listed.iter().any(|known| known.scheme == candidate.scheme);
+            if !is_listed && is_worth_judging(&candidate, self.load) {
+                rest.push(candidate);
+            }
+        }
+
+        // If the unmet requirements are the same, prefer a logical clock to name-based ids.
+        rest.sort_by_key(|candidate| !candidate.is_logical_clock());
+        rest
+    }
+
+    /// Returns a central sequence and number ranges, in each width.
+    fn plain_numbers(&self) -> Vec<Candidate> {
+        let mut numbers = Vec::new();
+        for &bits in &self.widths {
+            numbers.push(Candidate::numbers(Basis::Sequence, bits));
+            numbers.push(Candidate::numbers(Basis::Ranges, bits));
+        }
+        numbers
+    }
 }
 
 /// Returns whether to consider a catalog entry that `candidates` does not list by name. A

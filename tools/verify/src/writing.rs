@@ -1,12 +1,12 @@
 //! Converts a check's raw counts into the public report types, with formatted ids and file names.
 
-use idgen_core::Scheme;
 use idgen_core::text::Form;
+use idgen_core::{Scheme, UnixTime};
 use idgen_input::{Skipped, excerpt};
 
 use crate::format::Format;
 use crate::locate::Copies;
-use crate::nodes::{Node, Ticks};
+use crate::nodes::Ticks;
 use crate::notation::Notation;
 use crate::order::Record;
 use crate::profile::Profile;
@@ -17,7 +17,7 @@ use crate::report::{
 };
 use crate::rounding::{Evidence, rounded};
 use crate::source::Source;
-use crate::tally::{Refusal, Tally};
+use crate::tally::{Counts, Refusal, Step, Tally};
 use crate::versions::Versions;
 
 /// Converts the counts to the report.
@@ -40,8 +40,8 @@ impl Writing<'_> {
     }
 
     pub(crate) fn versions(&self, versions: Option<&Versions>) -> Vec<VersionReport> {
-        let place = |file, record| self.place(file, record);
-        versions.map(|versions| versions.report(&place)).unwrap_or_default()
+        let Some(versions) = versions else { return Vec::new() };
+        versions.report(&|file, record| self.place(file, record))
     }
 
     /// Looks for ids that were rounded as floating-point numbers. That happens only to decimal ids.
@@ -50,9 +50,12 @@ impl Writing<'_> {
         tally: &Tally<W>,
         duplicates: &Evidence,
     ) -> Option<Rounded> {
-        let is_decimal = |(_, file): &&(W, u32)| self.form(*file) == Some(Form::Decimal);
-        let decimal = tally.sample.kept.iter().filter(is_decimal);
-        let words: Vec<_> = decimal.map(|&(word, _)| word.into()).collect();
+        let mut words = Vec::new();
+        for &(word, file) in &tally.sample.kept {
+            if self.form(file) == Some(Form::Decimal) {
+                words.push(word.into());
+            }
+        }
         if words.is_empty() { None } else { rounded(words, duplicates) }
     }
 
@@ -63,10 +66,10 @@ impl Writing<'_> {
 
     /// The text of an id; `None` if the word is only its hash.
     fn text(&self, word: u128) -> Option<String> {
-        self.notation.map_or_else(
-            || Some(self.scheme.format(word).to_string()),
-            |notation| notation.text(word),
-        )
+        match self.notation {
+            Some(notation) => notation.text(word),
+            None => Some(self.scheme.format(word).to_string()),
+        }
     }
 
     pub(crate) fn duplicate(&self, word: u128, times: u64, copies: &Copies) -> Duplicate {
@@ -78,16 +81,22 @@ impl Writing<'_> {
 
     /// Writes the ids of the profile's events in the notation, if there is one.
     pub(crate) fn profile(&self, mut profile: Profile) -> Profile {
-        let text = |id: &str| self.text(self.scheme.parse(id).ok()?);
         profile.events.retain_mut(|event| {
-            let ids = text(&event.from.id).zip(text(&event.to.id));
-            let is_kept = ids.is_some() || self.notation.is_none();
-            if let Some(ids) = ids {
-                (event.from.id, event.to.id) = ids;
+            match (self.rewritten(&event.from.id), self.rewritten(&event.to.id)) {
+                (Some(from), Some(to)) => {
+                    event.from.id = from;
+                    event.to.id = to;
+                    true
+                }
+                _ => self.notation.is_none(),
             }
-            is_kept
         });
         profile
+    }
+
+    /// Converts an id from the scheme's text form to the notation.
+    fn rewritten(&self, id: &str) -> Option<String> {
+        self.text(self.scheme.parse(id).ok()?)
     }
 
     pub(crate) fn bad<W: Record>(&self, tally: &Tally<W>) -> Bad {
@@ -140,25 +149,35 @@ impl Writing<'_> {
     }
 
     pub(crate) fn disorder<W: Record>(&self, tally: &Tally<W>) -> Disorder {
-        let inversion = |step: &crate::tally::Step<W>| Inversion {
-            place: self.place(step.file, step.record),
-            id: self.text(step.word.into()).unwrap_or_default(),
-            before: self.text(step.before.into()).unwrap_or_default(),
-        };
         Disorder {
             meant: tally.order.should_ascend,
             of_files: tally.files.iter().map(|file| file.inversions).sum(),
             of_nodes: tally.files.iter().map(|file| file.inversions_of_nodes).sum(),
-            first: tally.steps.iter().map(inversion).collect(),
+            first: tally.steps.iter().map(|step| self.inversion(step)).collect(),
+        }
+    }
+
+    fn inversion<W: Record>(&self, step: &Step<W>) -> Inversion {
+        Inversion {
+            place: self.place(step.file, step.record),
+            id: self.text(step.word.into()).unwrap_or_default(),
+            before: self.text(step.before.into()).unwrap_or_default(),
         }
     }
 
     pub(crate) fn files<W: Record>(&self, tally: &Tally<W>) -> Vec<FileReport> {
-        let file = |(source, counts): (&Source, &crate::tally::Counts)| FileReport {
+        let files = self.sources.iter().zip(&tally.files);
+        files.map(|(source, counts)| self.file(source, counts)).collect()
+    }
+
+    fn file(&self, source: &Source, counts: &Counts) -> FileReport {
+        let format = match self.notation {
+            Some(notation) => notation.name().into(),
+            None => source.format.to_string(),
+        };
+        FileReport {
             name: source.name.clone(),
-            format: self
-                .notation
-                .map_or_else(|| source.format.to_string(), |notation| notation.name().into()),
+            format,
             unit: counts.summary.unit,
             skipped: counts.summary.skipped,
             note: counts.summary.note.clone(),
@@ -166,8 +185,7 @@ impl Writing<'_> {
             bad: counts.bad,
             inversions: counts.inversions,
             inversions_of_nodes: counts.inversions_of_nodes,
-        };
-        self.sources.iter().zip(&tally.files).map(file).collect()
+        }
     }
 
     pub(crate) fn nodes<W: Record>(&self, tally: &Tally<W>) -> Vec<NodeReport> {
@@ -175,34 +193,53 @@ impl Writing<'_> {
             return Vec::new();
         }
 
-        let node = |node: &Node<W>| NodeReport {
-            node: node.node,
-            ids: node.ids,
-            inversions: node.inversions,
-            span: self.span(&node.ticks),
-            left_out: tally.order.has_dense_sequence.then_some(node.left_out),
-            sequence_zeros: tally.order.has_dense_sequence.then_some(node.zeros),
-        };
+        let is_dense = tally.order.has_dense_sequence;
+        let mut nodes = Vec::new();
+        for node in &tally.nodes.known {
+            nodes.push(NodeReport {
+                node: node.node,
+                ids: node.ids,
+                inversions: node.inversions,
+                span: self.span(&node.ticks),
+                left_out: is_dense.then_some(node.left_out),
+                sequence_zeros: is_dense.then_some(node.zeros),
+            });
+        }
 
-        let mut nodes: Vec<_> = tally.nodes.known.iter().map(node).collect();
         nodes.sort_unstable_by_key(|node| node.node);
         nodes
     }
 
+    /// Describes the ticks that have ids. Returns `None` if there are none.
     pub(crate) fn span(&self, ticks: &Ticks) -> Option<Span> {
-        let Ticks { first, last, count, widest, widest_from, .. } = *ticks;
-        let base = self.scheme.timebase;
-        let time = |tick| base.map(|base| base.time_of(tick));
-        (count > 0).then(|| Span {
-            from: time(first),
-            to: time(last),
-            ticks: count,
-            empty: (last - first) - (count - 1),
-            widest: widest.checked_sub(1).filter(|&ticks| ticks > 0).map(|ticks| Gap {
-                ticks,
-                nanos: base.map(|base| u128::from(ticks) * u128::from(base.tick_nanos())),
-                after: time(widest_from),
-            }),
+        if ticks.count == 0 {
+            return None;
+        }
+        Some(Span {
+            from: self.time_of(ticks.first),
+            to: self.time_of(ticks.last),
+            ticks: ticks.count,
+            empty: (ticks.last - ticks.first) - (ticks.count - 1),
+            widest: self.widest_gap(ticks),
         })
+    }
+
+    /// Returns the longest run of ticks without ids, if there is one.
+    fn widest_gap(&self, ticks: &Ticks) -> Option<Gap> {
+        let empty_ticks = ticks.widest.saturating_sub(1);
+        if empty_ticks == 0 {
+            return None;
+        }
+
+        let tick_nanos = self.scheme.timebase.map(|base| u128::from(base.tick_nanos()));
+        Some(Gap {
+            ticks: empty_ticks,
+            nanos: tick_nanos.map(|nanos| u128::from(empty_ticks) * nanos),
+            after: self.time_of(ticks.widest_from),
+        })
+    }
+
+    fn time_of(&self, tick: u64) -> Option<UnixTime> {
+        self.scheme.timebase.map(|base| base.time_of(tick))
     }
 }

@@ -40,10 +40,23 @@ pub(super) struct LentWindow {
 pub(super) struct Shape {
     bits: u64,
     fields: String,
+    timing: Timing,
+    masks: Masks,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Timing {
     epoch: UnixTime,
     tick_nanos: u64,
-    /// The bit masks of the tick, the node id and the sequence.
-    masks: [u128; 3],
+}
+
+/// The bits of an id that hold each of its parts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Masks {
+    tick: u128,
+    node: u128,
+    sequence: u128,
+    /// The bits that are set in every id.
     constant: u128,
 }
 
@@ -62,14 +75,13 @@ impl Answer {
             None => None,
         };
 
-        let millis = |key| u32::try_from(json[key].as_u64()?).ok().map(u64::from);
         Some(Self {
             ticket: json["ticket"].as_str().filter(|ticket| !ticket.is_empty())?.into(),
             nonce,
             shape,
             now: UnixTime::from_nanos(number::<i64>(&json["now"])?.into()),
-            longest_window: Duration::from_millis(millis("window_ms")?),
-            again: Duration::from_millis(millis("again_ms")?),
+            longest_window: millis(&json["window_ms"])?,
+            again: millis(&json["again_ms"])?,
             windows,
         })
     }
@@ -77,73 +89,115 @@ impl Answer {
 
 impl Shape {
     pub(super) fn of(layout: &Layout, timebase: Timebase) -> Self {
-        let mask = |part: fn(Parts) -> u64| {
-            let bits = (0..layout.width()).map(|bit| 1 << bit);
-            bits.filter(|&bit| part(layout.unpack(bit)) != 0).sum()
-        };
         Self {
             bits: layout.width().into(),
             fields: layout.to_string(),
-            epoch: timebase.epoch(),
-            tick_nanos: timebase.tick_nanos(),
-            masks: [
-                mask(|parts| parts.tick),
-                mask(|parts| parts.node),
-                mask(|parts| parts.sequence),
-            ],
-            constant: layout.pack(Parts::default()).unwrap_or_default(),
+            timing: Timing { epoch: timebase.epoch(), tick_nanos: timebase.tick_nanos() },
+            masks: Masks::of(layout),
         }
     }
 
     /// Whether both give the same ids. The names of fields do not count.
     pub(super) fn has_same_ids(&self, other: &Self) -> bool {
-        let numbers =
-            |shape: &Self| (shape.bits, shape.epoch, shape.tick_nanos, shape.masks, shape.constant);
+        if self.bits != other.bits || self.timing != other.timing || self.masks != other.masks {
+            return false;
+        }
 
         // The node id, for example, can consist of several fields, and its mask does not show their
         // order. So also compare what each single bit means, if both layouts can be parsed.
-        let places = |shape: &Self| {
-            let layout = shape.fields.parse::<Layout>().ok()?;
-            Some((0..layout.width()).map(|bit| layout.unpack(1 << bit)).collect::<Vec<_>>())
-        };
+        match (self.meaning_of_bits(), other.meaning_of_bits()) {
+            (Some(ours), Some(theirs)) => ours == theirs,
+            _ => true,
+        }
+    }
 
-        numbers(self) == numbers(other)
-            && places(self).zip(places(other)).is_none_or(|(ours, theirs)| ours == theirs)
+    /// Returns the parts of each id that has a single bit set, or `None` if `fields` is no layout.
+    fn meaning_of_bits(&self) -> Option<Vec<Parts>> {
+        let layout = self.fields.parse::<Layout>().ok()?;
+        Some((0..layout.width()).map(|bit| layout.unpack(1 << bit)).collect())
     }
 
     fn read(json: &Value) -> Option<Self> {
-        let hex = |key: &str| u128::from_str_radix(json[key].as_str()?, 16).ok();
-        let shape = Self {
+        Some(Self {
             bits: json["bits"].as_u64().filter(|bits| (1..=128).contains(bits))?,
             fields: printable(json["fields"].as_str()?),
-            epoch: UnixTime::from_nanos(number(&json["epoch_unix_nanos"])?),
-            tick_nanos: json["tick_nanos"].as_u64().filter(|&nanos| nanos > 0)?,
-            masks: [hex("tick_mask")?, hex("node_mask")?, hex("sequence_mask")?],
-            constant: hex("constant")?,
-        };
-        // No bit may belong to two masks, or to a mask and the constant.
-        let join = |used: u128, &mask: &u128| (used & mask == 0).then_some(used | mask);
-        shape.masks.iter().try_fold(shape.constant, join).map(|_| shape.clone())
+            timing: Timing {
+                epoch: UnixTime::from_nanos(number(&json["epoch_unix_nanos"])?),
+                tick_nanos: json["tick_nanos"].as_u64().filter(|&nanos| nanos > 0)?,
+            },
+            masks: Masks::read(json)?,
+        })
     }
 
     fn read_window(&self, json: &Value) -> Option<LentWindow> {
         let node = number(&json["node"])?;
         let from = number(&json["from"])?;
         let until = number(&json["until"])?;
-        let fits = |value: u64, mask: u128| u64::BITS - value.leading_zeros() <= mask.count_ones();
-        let [tick_mask, node_mask, _] = self.masks;
-        (from < until && fits(until - 1, tick_mask) && fits(node, node_mask))
-            .then_some(LentWindow { node, from, until })
+
+        let is_possible =
+            from < until && fits(until - 1, self.masks.tick) && fits(node, self.masks.node);
+        is_possible.then_some(LentWindow { node, from, until })
     }
 }
 
 impl fmt::Display for Shape {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let tick = Duration::from_nanos(self.tick_nanos);
-        write!(f, "ids of {} in ticks of {tick:?} since {}", self.fields, self.epoch)
+        let tick = Duration::from_nanos(self.timing.tick_nanos);
+        write!(f, "ids of {} in ticks of {tick:?} since {}", self.fields, self.timing.epoch)
     }
+}
+
+impl Masks {
+    fn of(layout: &Layout) -> Self {
+        let constant = layout.pack(Parts::default()).unwrap_or_default();
+        let mut masks = Self { tick: 0, node: 0, sequence: 0, constant };
+        for bit in (0..layout.width()).map(|index| 1 << index) {
+            let parts = layout.unpack(bit);
+            if parts.tick != 0 {
+                masks.tick |= bit;
+            } else if parts.node != 0 {
+                masks.node |= bit;
+            } else if parts.sequence != 0 {
+                masks.sequence |= bit;
+            }
+        }
+        masks
+    }
+
+    /// Returns `None` if a mask is missing, or a bit belongs to two of them.
+    fn read(json: &Value) -> Option<Self> {
+        let masks = Self {
+            tick: hex(&json["tick_mask"])?,
+            node: hex(&json["node_mask"])?,
+            sequence: hex(&json["sequence_mask"])?,
+            constant: hex(&json["constant"])?,
+        };
+
+        let mut used = masks.constant;
+        for mask in [masks.tick, masks.node, masks.sequence] {
+            if used & mask != 0 {
+                return None;
+            }
+            used |= mask;
+        }
+        Some(masks)
+    }
+}
+
+/// Returns whether a field with this mask has enough bits for the value.
+fn fits(value: u64, mask: u128) -> bool {
+    u64::BITS - value.leading_zeros() <= mask.count_ones()
 }
 
 fn number<T: FromStr>(json: &Value) -> Option<T> {
     json.as_str()?.parse().ok()
+}
+
+fn hex(json: &Value) -> Option<u128> {
+    u128::from_str_radix(json.as_str()?, 16).ok()
+}
+
+fn millis(json: &Value) -> Option<Duration> {
+    let millis = u32::try_from(json.as_u64()?).ok()?;
+    Some(Duration::from_millis(millis.into()))
 }

@@ -106,13 +106,16 @@ fn table(width: usize) -> String {
         notes += " A wider terminal shows more columns.";
     }
 
-    let names = |presets| {
-        let formats = other_formats().filter(|format| is_preset(format) == presets);
-        formats.map(Format::name).collect::<Vec<_>>().join(", ")
-    };
-    let presets = hanging("presets:  ", 10, &names(true), width);
-    let decoded = hanging("decoded:  ", 10, &names(false), width);
+    let (presets, decoded): (Vec<_>, _) = other_formats().partition(|format| is_preset(format));
+    let presets = name_list("presets:  ", &presets, width);
+    let decoded = name_list("decoded:  ", &decoded, width);
     format!("{table}\n{presets}{decoded}\n{}\n", wrapped(&notes, width).join("\n"))
+}
+
+/// Lists the names of formats after a label, wrapped to `width`.
+fn name_list(label: &str, formats: &[&Format], width: usize) -> String {
+    let names: Vec<_> = formats.iter().map(|format| format.name()).collect();
+    hanging(label, label.len(), &names.join(", "), width)
 }
 
 /// Shortens the text to `width` by replacing its last clauses with `…`. The first clause always
@@ -123,22 +126,28 @@ fn summary(text: &str, width: usize) -> Cow<'_, str> {
         return text.into();
     }
 
-    let ends = text.match_indices([',', ';', ':']).map(|(end, _)| end);
-    let clauses = ends.filter(|&end| text[end + 1..].starts_with(' ')).map(|end| &text[..end]);
-    let fits = |clauses: &&str| clauses.chars().count() + MORE.chars().count() <= width;
-    clauses.rev().find(fits).map_or(text.into(), |clauses| format!("{clauses}{MORE}").into())
+    for (end, _) in text.rmatch_indices([',', ';', ':']) {
+        let ends_clause = text[end + 1..].starts_with(' ');
+        let shortened = format!("{}{MORE}", &text[..end]);
+        if ends_clause && shortened.chars().count() <= width {
+            return shortened.into();
+        }
+    }
+    text.into()
 }
 
 /// Chooses the columns to show before the last one.
 fn columns_within(widths: [usize; COLUMNS.len()], width: usize) -> Vec<usize> {
     let mut shown: Vec<_> = ALWAYS.to_vec();
-    let total = |shown: &[usize]| shown.iter().map(|&i| widths[i] + 2).sum::<usize>();
+    let mut used: usize = ALWAYS.iter().map(|&i| widths[i] + 2).sum();
     for optional in OPTIONAL {
-        if total(&shown) + widths[optional] + 2 + MIN_ABOUT_WIDTH > width {
+        used += widths[optional] + 2;
+        if used + MIN_ABOUT_WIDTH > width {
             break;
         }
         shown.push(optional);
     }
+
     shown.sort_unstable();
     shown
 }
@@ -168,19 +177,23 @@ fn row(entry: &Entry) -> [String; COLUMNS.len()] {
     let Scheme { name, layout, .. } = &entry.scheme;
     let capacity = entry.scheme.capacity();
     let counts = Counts::new(&entry.scheme);
-    let counted = |count: Option<u128>| count.map_or("-".into(), |count| count.to_string());
 
     [
         name.to_string(),
         layout.width().to_string(),
         widths(&entry.scheme),
-        counted(counts.as_ref().map(|counts| counts.nodes)),
-        counted(counts.and_then(|counts| counts.per_second)),
-        if capacity.random_bits > 0 { capacity.random_bits.to_string() } else { "-".into() },
-        capacity.last.map_or("-".into(), |last| year(&last.to_string())),
+        or_dash(counts.as_ref().map(|counts| counts.nodes)),
+        or_dash(counts.and_then(|counts| counts.per_second)),
+        or_dash((capacity.random_bits > 0).then_some(capacity.random_bits)),
+        or_dash(capacity.last.map(|last| year(&last.to_string()))),
         fits(entry).into(),
         entry.about.into(),
     ]
+}
+
+/// Formats a table cell, with a dash for a missing value.
+fn or_dash(value: Option<impl ToString>) -> String {
+    value.map_or("-".into(), |value| value.to_string())
 }
 
 /// Extracts the year from a date: `2089` from 2089-09-06, or `10889` from +010889-08-02.
@@ -207,10 +220,14 @@ fn fits(entry: &Entry) -> &'static str {
 /// Describes a scheme from the catalog.
 fn full(entry: &Entry) -> String {
     let title = title(entry.scheme.name.as_str(), entry.about);
-    let row = |label: &str, text| hanging(&format!("  {label:<12}"), 14, text, columns());
-    let source = row("source", entry.source);
-    let relies_on = row("relies on", entry.rests_on);
+    let source = wrapped_property("source", entry.source);
+    let relies_on = wrapped_property("relies on", entry.rests_on);
     format!("{title}\n{}\n{source}{relies_on}", describe(&entry.scheme))
+}
+
+/// Formats one property of a scheme, whose text may need several lines.
+fn wrapped_property(label: &str, text: &str) -> String {
+    hanging(&format!("  {label:<12}"), 14, text, columns())
 }
 
 fn title(name: &str, about: &str) -> String {
@@ -238,7 +255,7 @@ fn other(format: &Format, json: bool) -> String {
 
     let title = title(name, about);
     let layout = scheme.as_ref().map(describe).unwrap_or_default();
-    format!("{title}\n{layout}{}", hanging("  source      ", 14, source, columns()))
+    format!("{title}\n{layout}{}", wrapped_property("source", source))
 }
 
 /// Draws the scheme's layout, and lists its limits.
@@ -270,24 +287,29 @@ pub(crate) fn describe(scheme: &Scheme) -> String {
         shown += &format!("  nodes       {}\n", grouped(counts.nodes));
         shown += &format!("  ids/tick    {} per node\n", grouped(counts.per_tick));
         if let Some(rate) = counts.per_second {
-            // UUID generators need no node id and count differently, so this limit does not apply
-            // to them.
-            let is_lower = |single: &u128| *single < rate && Recipe::of(*scheme).needs_node();
-            let single = capacity.single_ids_per_second.filter(is_lower);
-            let single =
-                single.map(|single| format!(" in batches, {} one by one", grouped(single)));
-            shown += &format!(
-                "  ids/s       {} per node{}\n",
-                grouped(rate),
-                single.unwrap_or_default()
-            );
+            shown += &format!("  ids/s       {}\n", rate_per_node(scheme, rate));
         }
     }
 
-    let yes_no = |fits| if fits { "yes" } else { "no" };
-    shown += &format!("  BIGINT      {}\n", yes_no(capacity.fits_i64));
-    shown += &format!("  JavaScript  {}\n", yes_no(capacity.fits_javascript));
+    shown += &format!("  BIGINT      {}\n", yes_or_no(capacity.fits_i64));
+    shown += &format!("  JavaScript  {}\n", yes_or_no(capacity.fits_javascript));
     shown
+}
+
+/// Describes the layout's maximum rate, and the rate of single ids if that is lower.
+fn rate_per_node(scheme: &Scheme, rate: u128) -> String {
+    match scheme.capacity().single_ids_per_second {
+        // UUID generators need no node id and count differently, so the lower limit does not apply
+        // to them.
+        Some(single) if single < rate && Recipe::of(*scheme).needs_node() => {
+            format!("{} per node in batches, {} one by one", grouped(rate), grouped(single))
+        }
+        _ => format!("{} per node", grouped(rate)),
+    }
+}
+
+fn yes_or_no(is_true: bool) -> &'static str {
+    if is_true { "yes" } else { "no" }
 }
 
 /// Describes a scheme as a JSON object. Numbers that JavaScript might round are strings, and

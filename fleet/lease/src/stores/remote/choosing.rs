@@ -21,7 +21,7 @@
 use core::ops::RangeInclusive;
 
 use super::client::{Client, OpenNamespace};
-use super::occupancy::{Occupancy, Taker, Wait};
+use super::occupancy::{Occupancy, Rules, Taker, Wait};
 use crate::rules::choice::{Order, comes_last};
 use crate::rules::fleet_record::Fleet;
 use crate::{Block, Realm, StoreError, Wanted};
@@ -156,8 +156,8 @@ impl Client {
         let first = self.first_to_try(opened, occupancy, bits + lost_races, random);
         let order = Order::within(realm, bits, first, &opened.granted.nodes);
 
-        let rule = occupancy.availability_for(taker, realm, opened.margins.longest_window);
-        let free = occupancy.free_or_lapsed(order, first_usable_tick(realm, opened), wait, &rule);
+        let rules = Rules::new(occupancy, taker, realm, opened.margins.longest_window);
+        let free = occupancy.free_or_lapsed(order, first_usable_tick(realm, opened), wait, &rules);
         let damaged_records = 0; // only a folder has those
         free.ok_or_else(|| {
             opened.granted.none_free_error(realm, bits, damaged_records, self.server().place())

@@ -50,11 +50,60 @@ pub(super) enum Wait {
 
 /// What a record means for the search of a [`Taker`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Availability {
+enum Availability {
     Free,
     /// The block may be taken if no other is free.
     Lapsed,
     Taken,
+}
+
+/// Decides which blocks are available to one [`Taker`].
+///
+/// Two rules concern lenders:
+///
+/// - A lender cannot serve without a node id, and may be restarting. So its node id is not lent
+///   for a time to live after its last write, even if it has released it.
+/// - While a killed lender is down, its borrowers cannot renew, and their blocks may lapse before
+///   its own. The restarted lender must not take those, so it waits for its predecessor's.
+pub(super) struct Rules<'a> {
+    occupancy: &'a Occupancy,
+    realm: &'a Realm,
+    taker: Taker,
+    /// Whether the taker is a lender whose killed predecessor still holds a block.
+    awaits_predecessor: bool,
+}
+
+impl<'a> Rules<'a> {
+    /// `window` is the longest one of the namespace.
+    pub(super) fn new(
+        occupancy: &'a Occupancy,
+        taker: Taker,
+        realm: &'a Realm,
+        window: Duration,
+    ) -> Self {
+        let awaits_predecessor =
+            taker == Taker::Lender && occupancy.has_killed_lender(realm, window);
+        Self { occupancy, realm, taker, awaits_predecessor }
+    }
+
+    fn availability(&self, node: &Node) -> Availability {
+        let Occupancy { read_at, time_to_live, .. } = *self.occupancy;
+
+        let is_recent = read_at < after(node.record.written, time_to_live);
+        if self.taker == Taker::Borrower && is_recent && is_lender(node) {
+            return Availability::Taken;
+        }
+        if !self.occupancy.is_held(node) {
+            return Availability::Free;
+        }
+
+        let may_take = !self.awaits_predecessor || is_lender(node);
+        if may_take && has_lapsed(self.realm, node, read_at) {
+            Availability::Lapsed
+        } else {
+            Availability::Taken
+        }
+    }
 }
 
 impl Occupancy {
@@ -111,64 +160,30 @@ impl Occupancy {
         self.search(order, due, wait, &|node| self.is_held(node))
     }
 
-    /// Like [`free`](Self::free), but falls back on a lapsed block. `availability` comes from
-    /// [`availability_for`](Self::availability_for).
+    /// Like [`free`](Self::free), but follows a taker's `rules`, and falls back on a lapsed block.
     pub(super) fn free_or_lapsed(
         &self,
         order: Order,
         due: u64,
         wait: Wait,
-        availability: &dyn Fn(&Node) -> Availability,
+        rules: &Rules<'_>,
     ) -> Option<Block> {
-        let is_not_free = |node: &Node| availability(node) != Availability::Free;
-        if let Some(free) = self.search(order.clone(), due, wait, &is_not_free) {
-            return Some(free);
+        let free = self.search(order.clone(), due, wait, &|node| {
+            rules.availability(node) != Availability::Free
+        });
+        if free.is_some() {
+            return free;
         }
-
-        let is_taken = |node: &Node| availability(node) == Availability::Taken;
-        self.search(order, due, wait, &is_taken)
+        self.search(order, due, wait, &|node| rules.availability(node) == Availability::Taken)
     }
 
-    /// Judges the records for this taker. `window` is the longest one of the namespace.
-    ///
-    /// Two rules concern lenders:
-    ///
-    /// - A lender cannot serve without a node id, and may be restarting. So its node id is not lent
-    ///   for a time to live after its last write, even if it has released it.
-    /// - While a killed lender is down, its borrowers cannot renew, and their blocks may lapse before
-    ///   its own. The restarted lender must not take those, so it waits for its predecessor's.
-    pub(super) fn availability_for(
-        &self,
-        taker: Taker,
-        realm: &Realm,
-        window: Duration,
-    ) -> impl Fn(&Node) -> Availability {
-        let is_lender = |node: &Node| Holder::is_lender(&node.holder);
-
-        // A running lender renews when half of its window is left. One that has less left was
-        // probably killed, and is taken for the predecessor of the lender that is starting now.
-        let is_overdue = |node: &Node| {
-            let end = realm.dated(node.record.mark).time;
-            self.is_held(node) && end.is_some_and(|end| end <= after(self.read_at, window / 2))
-        };
-        let awaits_predecessor = taker == Taker::Lender
-            && self.nodes.values().any(|node| is_lender(node) && is_overdue(node));
-
-        move |node| {
-            let is_recent = self.read_at < after(node.record.written, self.time_to_live);
-            let is_kept_for_lender = taker == Taker::Borrower && is_recent && is_lender(node);
-            let may_take_if_lapsed = || !awaits_predecessor || is_lender(node);
-
-            if is_kept_for_lender {
-                Availability::Taken
-            } else if !self.is_held(node) {
-                Availability::Free
-            } else if has_lapsed(realm, node, self.read_at) && may_take_if_lapsed() {
-                Availability::Lapsed
-            } else {
-                Availability::Taken
-            }
-        }
+    /// Returns whether a lender holds a block, but has probably been killed. A running lender
+    /// renews when half of its `window` is left, so it never has less.
+    fn has_killed_lender(&self, realm: &Realm, window: Duration) -> bool {
+        let earliest_end = after(self.read_at, window / 2);
+        let mut lenders = self.nodes.values().filter(|node| is_lender(node) && self.is_held(node));
+        lenders
+            .any(|node| realm.dated(node.record.mark).time.is_some_and(|end| end <= earliest_end))
     }
 
     fn search(
@@ -178,20 +193,32 @@ impl Occupancy {
         wait: Wait,
         is_obstacle: &dyn Fn(&Node) -> bool,
     ) -> Option<Block> {
-        // `take_any` skips a block for which this returns `None`: here, one that needs a forbidden
-        // wait.
-        let mark_of = |block| {
-            let mark = self.mark(block);
-            if mark <= due || wait == Wait::Allowed { Some(mark) } else { None }
-        };
-        let check_free = |block| match self.overlapping(block).find(|node| is_obstacle(node)) {
+        let Ok(free) = take_any(
+            order,
+            due,
+            |block| self.usable_mark(block, due, wait),
+            |block| Ok::<_, Infallible>(self.unobstructed(block, is_obstacle)),
+        );
+        free
+    }
+
+    /// Returns a block's mark, or `None` if the block needs a wait that is forbidden. [`take_any`]
+    /// skips such a block.
+    fn usable_mark(&self, block: Block, due: u64, wait: Wait) -> Option<u64> {
+        let mark = self.mark(block);
+        (mark <= due || wait == Wait::Allowed).then_some(mark)
+    }
+
+    /// Returns `block` if no obstacle overlaps it, and otherwise the obstacle's block as the error.
+    fn unobstructed(
+        &self,
+        block: Block,
+        is_obstacle: &dyn Fn(&Node) -> bool,
+    ) -> Result<Block, Block> {
+        match self.overlapping(block).find(|node| is_obstacle(node)) {
             Some(obstacle) => Err(obstacle.block()),
             None => Ok(block),
-        };
-
-        let Ok(free) =
-            take_any(order, due, mark_of, |block| Ok::<_, Infallible>(check_free(block)));
-        free
+        }
     }
 
     fn is_held(&self, node: &Node) -> bool {
@@ -207,6 +234,10 @@ impl Occupancy {
         self.most_bits = self.most_bits.max(node.bits);
         self.nodes.insert((node.first, node.bits), node);
     }
+}
+
+fn is_lender(node: &Node) -> bool {
+    Holder::is_lender(&node.holder)
 }
 
 /// Whether a holder has let its window end, and has been silent since before that. It has probably
@@ -250,8 +281,9 @@ mod tests {
         ] {
             let nodes = [node(0, "a (lender):1", stamp, 4), node(1, "b (lent to shop):2", 1, 0)];
             let occupancy = Occupancy::new(nodes.to_vec(), at(now), Duration::from_secs(60));
-            let availability = occupancy.availability_for(taker, &realm, Duration::from_secs(10));
-            assert_eq!(nodes.each_ref().map(availability), expected, "{taker:?} at {now}");
+            let rules = Rules::new(&occupancy, taker, &realm, Duration::from_secs(10));
+            let found = nodes.each_ref().map(|node| rules.availability(node));
+            assert_eq!(found, expected, "{taker:?} at {now}");
         }
     }
 

@@ -1,5 +1,7 @@
 //! Renders the benchmark results as an HTML page, which needs no script and loads nothing.
 
+use std::fmt::Display;
+
 use idgen_input::html::{Page, escaped};
 
 use super::chart::{Bar, Kind, Scale, bars};
@@ -62,51 +64,54 @@ fn table(headings: &str, rows: &str) -> String {
     )
 }
 
+/// Renders a table row that begins with a heading.
+fn row(name: impl Display, cells: &str) -> String {
+    format!("<tr><th scope=\"row\">{name}</th>{cells}</tr>\n")
+}
+
 /// Renders the best results as headline figures.
 fn summary(report: &Report) -> String {
-    let fastest = |nanos: fn(&SchemeResult) -> f64| {
-        report.schemes.iter().min_by(|one, other| nanos(one).total_cmp(&nanos(other)))
-    };
-    let best_rate = |result: &SchemeResult| result.sustained.into_iter().fold(0.0, f64::max);
-    let highest_rate =
-        report.schemes.iter().max_by(|one, other| best_rate(one).total_cmp(&best_rate(other)));
-
-    let card = |value: String, what: &str, result: &SchemeResult| {
-        let name = result.scheme.name;
-        format!("<div><strong>{value}</strong><span>{what}: {name}</span></div>\n")
-    };
-
-    let (Some(one), Some(bulk), Some(highest_rate)) =
-        (fastest(|result| result.one), fastest(|result| result.bulk), highest_rate)
-    else {
+    let results = &report.schemes;
+    let (Some(single), Some(batch), Some(steady)) = (
+        results.iter().min_by(|a, b| a.one.total_cmp(&b.one)),
+        results.iter().min_by(|a, b| a.bulk.total_cmp(&b.bulk)),
+        results.iter().max_by(|a, b| best_rate(a).total_cmp(&best_rate(b))),
+    ) else {
         return String::new();
     };
-    format!(
-        "<div class=\"cards\">\n{}{}{}</div>\n",
-        card(format!("{} ns", digits(one.one)), "fastest single id", one),
-        card(format!("{} ns", digits(bulk.bulk)), "fastest id in a batch", bulk),
-        card(format!("{}/s", rate(best_rate(highest_rate))), "highest steady rate", highest_rate),
-    )
+
+    let cards = [
+        card(&format!("{} ns", digits(single.one)), "fastest single id", single),
+        card(&format!("{} ns", digits(batch.bulk)), "fastest id in a batch", batch),
+        card(&format!("{}/s", rate(best_rate(steady))), "highest steady rate", steady),
+    ];
+    format!("<div class=\"cards\">\n{}</div>\n", cards.concat())
+}
+
+/// Returns a scheme's highest steady rate, on any number of threads.
+fn best_rate(result: &SchemeResult) -> f64 {
+    result.sustained.into_iter().fold(0.0, f64::max)
+}
+
+fn card(figure: &str, caption: &str, result: &SchemeResult) -> String {
+    let name = result.scheme.name;
+    format!("<div><strong>{figure}</strong><span>{caption}: {name}</span></div>\n")
+}
+
+/// Returns a bar that shows a time in nanoseconds.
+fn time_bar(label: &str, nanos: f64, kind: Kind) -> Bar {
+    Bar { label: label.into(), value: nanos, text: format!("{} ns", digits(nanos)), kind }
 }
 
 /// Renders a chart with one bar for each scheme, fastest first. `nanos` selects the result to show.
-/// `limit` is the label and time of an extra bar, which shows the fastest that the machine allows.
-fn by_scheme(
-    report: &Report,
-    title: &str,
-    limit: (&str, f64),
-    nanos: impl Fn(&SchemeResult) -> f64,
-) -> String {
-    let bar = |label: String, nanos: f64, kind| {
-        let text = format!("{} ns", digits(nanos));
-        Bar { label, value: nanos, text, kind }
-    };
+/// `limit` is an extra bar, which shows the fastest that the machine allows.
+fn by_scheme(report: &Report, title: &str, limit: Bar, nanos: fn(&SchemeResult) -> f64) -> String {
+    let mut rows = Vec::new();
+    for result in &report.schemes {
+        rows.push(time_bar(result.scheme.name.as_str(), nanos(result), kind(result)));
+    }
+    rows.push(limit);
 
-    let schemes = report.schemes.iter();
-    let mut rows: Vec<_> = schemes
-        .map(|result| bar(result.scheme.name.to_string(), nanos(result), kind(result)))
-        .collect();
-    rows.push(bar(limit.0.into(), limit.1, Kind::Limit));
     rows.sort_by(|one, other| one.value.total_cmp(&other.value));
     LEGEND.to_owned() + &bars(title, &rows, Scale::Linear)
 }
@@ -119,7 +124,7 @@ fn single_ids(report: &Report) -> String {
         &by_scheme(
             report,
             "Nanoseconds per single id, by scheme",
-            ("addition", report.limits.addition),
+            time_bar("addition", report.limits.addition, Kind::Limit),
             |result| result.one,
         ),
     )
@@ -133,28 +138,23 @@ fn batches(report: &Report) -> String {
         &by_scheme(
             report,
             "Nanoseconds per id in a batch, by scheme",
-            ("memory", report.limits.memset),
+            time_bar("memory", report.limits.memset, Kind::Limit),
             |result| result.bulk,
         ),
     )
 }
 
 fn threads(report: &Report) -> String {
-    let rates = || report.schemes.iter().flat_map(|result| result.sustained);
-    let shade = Shade::new(rates().fold(f64::MAX, f64::min), rates().fold(0.0, f64::max));
-    let cell = |per_second: f64| {
-        let percent = shade.percent(per_second);
-        format!("<td class=\"heat\" style=\"--share:{percent:.0}%\">{}</td>", rate(per_second))
-    };
+    let rates = report.schemes.iter().flat_map(|result| result.sustained);
+    let shade = Shade::new(rates.clone().fold(f64::MAX, f64::min), rates.fold(0.0, f64::max));
 
-    let row = |result: &SchemeResult| {
-        let cells: String = result.sustained.into_iter().map(cell).collect();
-        let name = result.scheme.name;
+    let mut rows = String::new();
+    for result in &report.schemes {
+        let cells = result.sustained.map(|per_second| shade.cell(per_second)).concat();
         let capacity = capacity_text(result);
-        format!("<tr><th scope=\"row\">{name}</th>{cells}<td>{capacity}</td></tr>\n")
-    };
+        rows += &row(result.scheme.name, &format!("{cells}<td>{capacity}</td>"));
+    }
 
-    let rows: String = report.schemes.iter().map(row).collect();
     let counts = THREADS.map(|threads| heading(&threads.to_string())).concat();
     let headings = [heading("threads"), counts, heading("capacity")].concat();
     section(
@@ -186,42 +186,45 @@ impl Shade {
     fn percent(&self, rate: f64) -> f64 {
         8.0 + 44.0 * (rate.max(self.least) / self.least).ln() / self.span
     }
+
+    /// Renders a table cell with a rate, in the colour for that rate.
+    fn cell(&self, per_second: f64) -> String {
+        let percent = self.percent(per_second);
+        format!("<td class=\"heat\" style=\"--share:{percent:.0}%\">{}</td>", rate(per_second))
+    }
 }
 
 fn text_forms(report: &Report) -> String {
-    let chart = |title: &str, width: usize| {
-        let mut rows = Vec::new();
-        for result in &report.forms {
-            let name = result.form.name();
-            for (label, nanos, kind) in
-                [(name, result.write[width], Kind::First), ("", result.read[width], Kind::Second)]
-            {
-                let text = format!("{} ns", digits(nanos));
-                rows.push(Bar { label: label.into(), value: nanos, text, kind });
-            }
-        }
-        format!("<h3>{title}</h3>\n{}", bars(title, &rows, Scale::Linear))
-    };
-
     let legend = "<p class=\"legend\"><span><i class=\"first\"></i>write</span> \
         <span><i class=\"second\"></i>read</span></p>\n";
     section(
         "Text forms",
         "Nanoseconds to write an id into a buffer on the stack, and to read and check it. Shorter \
          is better.",
-        &[legend, &chart("64 bits", 0), &chart("128 bits", 1)].concat(),
+        &[legend, &forms_chart(report, "64 bits", 0), &forms_chart(report, "128 bits", 1)].concat(),
     )
 }
 
-fn capacities(report: &Report) -> String {
-    let bar = |result: &SchemeResult| {
-        let value = result.limit?;
-        let label = result.scheme.name.to_string();
-        let text = format!("{}/s", rate(value));
-        Some(Bar { label, value, text, kind: Kind::First })
-    };
+/// Renders the times to write and read each text form. `width` is 0 for 64-bit ids, and 1 for
+/// 128-bit ids.
+fn forms_chart(report: &Report, title: &str, width: usize) -> String {
+    let mut rows = Vec::new();
+    for result in &report.forms {
+        rows.push(time_bar(result.form.name(), result.write[width], Kind::First));
+        rows.push(time_bar("", result.read[width], Kind::Second));
+    }
+    format!("<h3>{title}</h3>\n{}", bars(title, &rows, Scale::Linear))
+}
 
-    let mut rows: Vec<_> = report.schemes.iter().filter_map(bar).collect();
+fn capacities(report: &Report) -> String {
+    let mut rows = Vec::new();
+    for result in &report.schemes {
+        if let Some(value) = result.limit {
+            let label = result.scheme.name.to_string();
+            rows.push(Bar { label, value, text: format!("{}/s", rate(value)), kind: Kind::First });
+        }
+    }
+
     if rows.is_empty() {
         return String::new();
     }
@@ -236,20 +239,19 @@ fn capacities(report: &Report) -> String {
 }
 
 fn schemes(report: &Report) -> String {
-    let row = |result: &SchemeResult| {
-        format!(
-            "<tr><th scope=\"row\">{}</th><td>{}</td><td>{}</td><td>{}</td><td>{}</td>\
-             <td class=\"words\">{}</td></tr>\n",
-            result.scheme.name,
+    let mut rows = String::new();
+    for result in &report.schemes {
+        let cells = format!(
+            "<td>{}</td><td>{}</td><td>{}</td><td>{}</td><td class=\"words\">{}</td>",
             result.scheme.layout.width(),
             escaped(result.scheme.text.name()),
             order(result),
             result.checked,
             escaped(result.about),
-        )
-    };
+        );
+        rows += &row(result.scheme.name, &cells);
+    }
 
-    let rows: String = report.schemes.iter().map(row).collect();
     let headings = ["scheme", "bits", "text", "sorts", "checked"].map(heading).concat();
     section(
         "Schemes",
@@ -261,34 +263,30 @@ fn schemes(report: &Report) -> String {
 
 /// Renders the charts' values as tables, so that readers can copy the numbers.
 fn numbers(report: &Report) -> String {
-    let row = |name: &str, numbers: &[f64]| {
-        let cells: String = numbers.iter().map(|&n| format!("<td>{}</td>", digits(n))).collect();
-        format!("<tr><th scope=\"row\">{name}</th>{cells}</tr>\n")
-    };
+    let mut scheme_rows = String::new();
+    for result in &report.schemes {
+        scheme_rows += &row(result.scheme.name, &number_cells(&[result.one, result.bulk]));
+    }
+    let scheme_headings = ["scheme", "single id", "id in a batch"];
 
-    let schemes = report
-        .schemes
-        .iter()
-        .map(|result| row(&result.scheme.name.to_string(), &[result.one, result.bulk]));
-    let forms = report.forms.iter().map(|result| {
+    let mut form_rows = String::new();
+    for result in &report.forms {
         let nanos = [result.write[0], result.read[0], result.write[1], result.read[1]];
-        row(result.form.name(), &nanos)
-    });
+        form_rows += &row(result.form.name(), &number_cells(&nanos));
+    }
+    let form_headings =
+        ["form", "64 bits, write", "64 bits, read", "128 bits, write", "128 bits, read"];
 
     format!(
         "<section>\n<details>\n<summary>The charts as numbers, in nanoseconds</summary>\n{}{}\
          </details>\n</section>\n",
-        table(
-            &["scheme", "single id", "id in a batch"].map(heading).concat(),
-            &schemes.collect::<String>()
-        ),
-        table(
-            &["form", "64 bits, write", "64 bits, read", "128 bits, write", "128 bits, read"]
-                .map(heading)
-                .concat(),
-            &forms.collect::<String>(),
-        ),
+        table(&scheme_headings.map(heading).concat(), &scheme_rows),
+        table(&form_headings.map(heading).concat(), &form_rows),
     )
+}
+
+fn number_cells(numbers: &[f64]) -> String {
+    numbers.iter().map(|&number| format!("<td>{}</td>", digits(number))).collect()
 }
 
 fn method(report: &Report) -> String {

@@ -12,7 +12,9 @@ use idgen_core::generator::Builder;
 /// A 128-bit id: a 64-bit timestamp in nanoseconds since 1970, a 48-bit node id and a 16-bit
 /// sequence.
 ///
-/// Generate these ids with `Ids::<Nano128>` from the `idgen` crate, which leases a unique node id.
+/// To get a generator, call `idgen::Ids::<Nano128>::from_env()`, which leases a node id. Its ids
+/// have the type `Id<Nano128>`; this type only names the scheme.
+///
 /// The ids of one generator are strictly increasing, and the timestamp lasts until 2554-07-21.
 ///
 /// Generating a single id consumes a whole nanosecond, and the id's sequence number is 0. Only
@@ -34,6 +36,7 @@ use idgen_core::generator::Builder;
 /// assert_eq!(id.time().unwrap().to_string(), "2020-01-01T00:00:00.000000001Z");
 /// # Ok::<(), idgen_core::layout::RangeError>(())
 /// ```
+#[doc(alias("Nano128::new", "Nano128::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Nano128 {} // its ids come from a generator, such as `Ids::<Nano128>::from_env()?`
 

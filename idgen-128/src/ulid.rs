@@ -14,6 +14,9 @@ use idgen_core::generator::{BuildError, Builder, Monotonic, Ready, SharedMonoton
 /// A ULID: a 48-bit Unix timestamp in milliseconds, followed by 80 random bits. Its 26-character
 /// string sorts in the same order as the id.
 ///
+/// Call [`Ulid::generate()`](Self::generate), which needs no setup. Its ids have the type
+/// `Id<Ulid>`; this type only names the scheme.
+///
 /// The layout lasts until the year 10889. There are two kinds of generator, and both produce ids
 /// that are strictly increasing across all threads:
 ///

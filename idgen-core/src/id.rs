@@ -509,10 +509,15 @@ impl<S: IdScheme> FromStr for Id<S> {
     #[inline]
     fn from_str(text: &str) -> Result<Self, ParseIdError> {
         if let Some((form, offset, digits)) = S::TEXT.other_spelling::<S::Word>(text) {
-            let word = form.decode(digits).map_err(|error| error.after(offset))?;
+            let word = form.decode(digits).map_err(|error| error.after(offset).in_wrapper(text))?;
             return Ok(Self::from_word(word)?);
         }
-        Self::parse_as(text, S::TEXT)
+
+        let word = S::TEXT.decode(text).map_err(|error| match S::TEXT {
+            Form::Uuid => error.in_wrapper(text),
+            _ => error,
+        })?;
+        Ok(Self::from_word(word)?)
     }
 }
 

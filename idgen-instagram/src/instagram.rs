@@ -8,6 +8,9 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 
 /// Instagram's id layout.
 ///
+/// To get a generator, call `idgen::Ids::<Instagram>::from_env()`, which leases a shard. Its ids
+/// have the type `Id<Instagram>`; this type only names the scheme.
+///
 /// An id has 41 bits of milliseconds since 2011-08-24T21:07:01.721Z, a 13-bit logical shard and a
 /// 10-bit sequence, which use all 64 bits. The shard serves as the node id, so each shard may have
 /// only one generator at a time.
@@ -34,6 +37,7 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 /// # Source
 /// *Sharding & IDs at Instagram*, Instagram Engineering, 2012: the function `insta5.next_id` and
 /// its `our_epoch`.
+#[doc(alias("Instagram::new", "Instagram::builder", "Instagram::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Instagram {} // its ids come from a generator, such as `Ids::<Instagram>::from_env()?`
 

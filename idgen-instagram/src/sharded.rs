@@ -8,6 +8,9 @@ use idgen_core::{Id, IdScheme, Timebase, UnixTime};
 
 /// A 64-bit scheme in which any process can generate ids for any shard.
 ///
+/// To get a generator, call `idgen::Ids::<Sharded>::from_env()`, which leases a node id. Its ids
+/// have the type `Id<Sharded>`; this type only names the scheme.
+///
 /// An id has a zero sign bit, 41 bits of milliseconds since 2020, a 6-bit node id, a 6-bit sequence
 /// and a 10-bit shard.
 ///
@@ -29,6 +32,7 @@ use idgen_core::{Id, IdScheme, Timebase, UnixTime};
 /// assert_eq!(Sharded::shard_of_id(Id::from_word(id.word() + 42)?), 42);
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
+#[doc(alias("Sharded::new", "Sharded::builder", "Sharded::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Sharded {} // its ids come from a handle, such as `Ids::<Sharded>::from_env()?`
 

@@ -22,6 +22,9 @@ use idgen_core::random::{RandomSource, SystemRandom};
 /// A hybrid logical clock id: a 48-bit Unix timestamp in milliseconds, a 16-bit logical counter and
 /// a 64-bit node id.
 ///
+/// To get a generator, call `idgen::Ids::<Hlc>::from_env()`. Its ids have the type `Id<Hlc>`; this
+/// type only names the scheme.
+///
 /// These ids are in causal order, like those of a Lamport clock, but also contain the time. They
 /// follow the paper cited below:
 ///
@@ -49,6 +52,7 @@ use idgen_core::random::{RandomSource, SystemRandom};
 /// S. Kulkarni, M. Demirbas, D. Madappa, B. Avva, M. Leone, *Logical Physical Clocks*, OPODIS 2014:
 /// the algorithm of figure 5, the bounds of section 3.3, and the compact 48 and 16 bits of section
 /// 4.
+#[doc(alias("Hlc::new", "Hlc::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Hlc {}
 

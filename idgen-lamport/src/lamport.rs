@@ -16,6 +16,9 @@ use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Start};
 /// A Lamport clock id: a zero sign bit, a 53-bit counter and a 10-bit node id. Comparing ids as
 /// integers gives Lamport's total order of events.
 ///
+/// To get a generator, call `idgen::Ids::<Lamport>::from_env()`, which leases a node id. Its ids
+/// have the type `Id<Lamport>`; this type only names the scheme.
+///
 /// The counter of an event is greater than the counters of all events before it. Events that are
 /// independent of each other may have the same counter, and then sort by node. At a million events
 /// per second, the counter lasts 285 years. The counter fits a JavaScript number, and the id fits a
@@ -39,6 +42,7 @@ use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Start};
 /// # Source
 /// L. Lamport, *Time, Clocks, and the Ordering of Events in a Distributed System*, Communications
 /// of the ACM 21(7), 1978: rules IR1 and IR2, and the total order of section 3.
+#[doc(alias("Lamport::new", "Lamport::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Lamport {} // its ids come from a generator, such as `Ids::<Lamport>::from_env()?`
 

@@ -13,7 +13,12 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 macro_rules! schemes {
     ($($scheme:ident = $name:literal, $layout:expr, $epoch_millis:expr, $about:literal, $source:literal;)*) => {
         $(
-            #[doc = concat!("The scheme `", $name, "`: ", $about, ".\n\n# Source\n", $source)]
+            #[doc = concat!("The scheme `", $name, "`: ", $about, ".")]
+            ///
+            #[doc = concat!("To get a generator, call `idgen::Ids::<", stringify!($scheme), ">::from_env()`.")]
+            ///
+            /// # Source
+            #[doc = $source]
             #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
             pub enum $scheme {}
 

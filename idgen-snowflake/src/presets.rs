@@ -10,6 +10,9 @@ use crate::snowflake::{CLASSIC, millis_since};
 
 /// The snowflake layout of Twitter and X.
 ///
+/// To get a generator, call `idgen::Ids::<Twitter>::from_env()`, which leases a node id. Its ids
+/// have the type `Id<Twitter>`; this type only names the scheme.
+///
 /// An id has 41 bits of milliseconds since 2010-11-04T01:42:54.657Z, a 5-bit datacenter, a 5-bit
 /// worker and a 12-bit sequence. The layout lasts until 2080-07-10.
 ///
@@ -25,6 +28,7 @@ use crate::snowflake::{CLASSIC, millis_since};
 ///
 /// # Source
 /// `IdWorker.scala` in github.com/twitter-archive/snowflake, tag snowflake-2010.
+#[doc(alias("Twitter::new", "Twitter::builder", "Twitter::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Twitter {}
 
@@ -37,6 +41,9 @@ impl IdScheme for Twitter {
 }
 
 /// Discord's snowflake layout.
+///
+/// To get a generator, call `idgen::Ids::<Discord>::from_env()`, which leases a node id. Its ids
+/// have the type `Id<Discord>`; this type only names the scheme.
 ///
 /// An id has 42 bits of milliseconds since 2015-01-01, a 5-bit worker, a 5-bit process and a 12-bit
 /// sequence (Discord's *increment*). The layout uses all 64 bits, so ids from 2084-09-06 on are
@@ -55,6 +62,7 @@ impl IdScheme for Twitter {
 ///
 /// # Source
 /// Discord's developer documentation, *API Reference*, section *Snowflakes*.
+#[doc(alias("Discord::new", "Discord::builder", "Discord::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Discord {}
 
@@ -77,6 +85,9 @@ impl IdScheme for Discord {
 /// Mastodon's id layout: a 48-bit Unix timestamp in milliseconds and a 16-bit sequence, with no
 /// node id.
 ///
+/// To get a generator, call `idgen::Ids::<Mastodon>::from_env()`. Its ids have the type
+/// `Id<Mastodon>`; this type only names the scheme.
+///
 /// Mastodon itself computes the 16 bits as a hash of the table name, a secret and the time, plus
 /// the value of a database sequence. This hides the number of posts. This crate simply counts from
 /// 0 in each millisecond. As there is no node id, run only one generator at a time.
@@ -93,6 +104,7 @@ impl IdScheme for Discord {
 ///
 /// # Source
 /// `lib/mastodon/snowflake.rb` in github.com/mastodon/mastodon.
+#[doc(alias("Mastodon::new", "Mastodon::builder", "Mastodon::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Mastodon {}
 
@@ -107,12 +119,16 @@ impl IdScheme for Mastodon {
 
 /// The layout of Meituan's Leaf in snowflake mode.
 ///
+/// To get a generator, call `idgen::Ids::<Leaf>::from_env()`, which leases a node id. Its ids have
+/// the type `Id<Leaf>`; this type only names the scheme.
+///
 /// An id has 41 bits of milliseconds since 2010-11-04T01:42:54.657Z, a 10-bit worker and a 12-bit
 /// sequence.
 ///
 /// # Source
 /// `SnowflakeIDGenImpl.java` in github.com/Meituan-Dianping/Leaf. Leaf uses Twitter's epoch by
 /// default.
+#[doc(alias("Leaf::new", "Leaf::builder", "Leaf::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Leaf {}
 
@@ -133,6 +149,9 @@ impl IdScheme for Leaf {
 }
 
 /// The default layout of Baidu's UidGenerator.
+///
+/// This layout has ended, so it has no generator. Parse its ids as `Id<Baidu>`; this type only
+/// names the scheme.
 ///
 /// An id has 28 bits of seconds since 2016-05-20 (Beijing time), a 22-bit worker and a 13-bit
 /// sequence.
@@ -164,6 +183,9 @@ impl IdScheme for Baidu {
 
 /// A 53-bit snowflake layout, whose ids a JavaScript number holds exactly.
 ///
+/// To get a generator, call `idgen::Ids::<Js53>::from_env()`, which leases a node id. Its ids have
+/// the type `Id<Js53>`; this type only names the scheme.
+///
 /// An id has 41 bits of milliseconds since 2020-01-01, a 6-bit worker and a 6-bit sequence.
 ///
 /// There can be 64 workers, and each can generate 64 ids per millisecond. The ids last until
@@ -171,6 +193,7 @@ impl IdScheme for Baidu {
 ///
 /// # Source
 /// ECMA-262, *Number.MAX_SAFE_INTEGER*: 2^53 - 1.
+#[doc(alias("Js53::new", "Js53::builder", "Js53::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Js53 {}
 

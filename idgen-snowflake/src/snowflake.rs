@@ -8,9 +8,12 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 
 /// idgen's default 64-bit id scheme.
 ///
+/// To get a generator, call `idgen::Ids::<Snowflake>::from_env()`, which leases a node id. Its ids
+/// have the type `Id<Snowflake>`; this type only names the scheme.
+///
 /// An id has a zero sign bit, 41 bits of milliseconds since 2020-01-01, a 5-bit datacenter, a 5-bit
 /// worker and a 12-bit sequence. Datacenter and worker together form the node id, which must be
-/// unique among running generators. Generate ids with `idgen::Ids`, which leases one.
+/// unique among running generators.
 ///
 /// Ids last until 2089-09-06 and fit a signed 64-bit integer. There can be 1,024 nodes, and each
 /// can generate 4,096 ids per millisecond. The ids of one generator increase. Across generators
@@ -30,6 +33,7 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 ///
 /// # Source
 /// The layout of Twitter's Snowflake of 2010, with an epoch of 2020-01-01T00:00:00Z.
+#[doc(alias("Snowflake::new", "Snowflake::builder", "Snowflake::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Snowflake {} // its ids come from a generator, such as `Ids::<Snowflake>::from_env()?`
 

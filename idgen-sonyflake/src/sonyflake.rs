@@ -8,9 +8,11 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 
 /// The original Sonyflake layout.
 ///
+/// To get a generator, call `idgen::Ids::<Sonyflake>::from_env()`, which leases a machine id. Its
+/// ids have the type `Id<Sonyflake>`; this type only names the scheme.
+///
 /// An id has a zero sign bit, a 39-bit timestamp in 10 ms ticks since 2014-09-01, an 8-bit sequence
-/// and a 16-bit machine id. The machine id must be unique among running generators. Generate ids
-/// with `idgen::Ids`, which leases one.
+/// and a 16-bit machine id. The machine id must be unique among running generators.
 ///
 /// Ids last 174 years, until 2188-11-16, and fit a signed 64-bit integer. There can be 65,536
 /// machines, and each can generate 256 ids per 10 ms. The ids of one generator increase. Across
@@ -31,6 +33,7 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 /// # Source
 /// `sonyflake.go` and the README of github.com/sony/sonyflake, version 1. An unset `StartTime`
 /// means 2014-09-01.
+#[doc(alias("Sonyflake::new", "Sonyflake::builder", "Sonyflake::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Sonyflake {} // its ids come from a generator, such as `Ids::<Sonyflake>::from_env()?`
 
@@ -45,6 +48,9 @@ impl IdScheme for Sonyflake {
 /// The default layout of Sonyflake version 2. It has the same fields as [`Sonyflake`] but a later
 /// epoch, and lasts from 2025-01-01 until 2199-03-19.
 ///
+/// To get a generator, call `idgen::Ids::<SonyflakeV2>::from_env()`, which leases a machine id. Its
+/// ids have the type `Id<SonyflakeV2>`; this type only names the scheme.
+///
 /// # Example
 /// ```
 /// use idgen_core::Id;
@@ -57,6 +63,7 @@ impl IdScheme for Sonyflake {
 ///
 /// # Source
 /// `v2/sonyflake.go` in github.com/sony/sonyflake.
+#[doc(alias("SonyflakeV2::new", "SonyflakeV2::builder", "SonyflakeV2::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum SonyflakeV2 {}
 

@@ -13,6 +13,9 @@ use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
 
 /// A version 1 UUID: a 60-bit timestamp, a 14-bit clock sequence and a 48-bit node.
 ///
+/// Call [`UuidV1::generate()`](Self::generate), which needs no setup. Its ids have the type
+/// `Id<UuidV1>`; this type only names the scheme.
+///
 /// The timestamp counts 100 ns intervals since 1582, and lasts until the year 5236. Its low bits
 /// are stored first, so these UUIDs do not sort by time. [`UuidV6`](crate::UuidV6) has the same
 /// fields in a sortable order, and you can convert between the two versions.

@@ -11,6 +11,9 @@ use idgen_core::Id;
 
 /// UUID version 3: the MD5 hash of a namespace and a name. The same name always gives the same id.
 ///
+/// Call [`UuidV3::of_name`](Self::of_name) to compute an id, which has the type `Id<UuidV3>`; this
+/// type only names the scheme.
+///
 /// Use version 3 only for compatibility with existing ids, because MD5 collisions are easy to
 /// construct. For new ids, choose [`UuidV5`](crate::UuidV5). If a collision would help an attacker,
 /// choose [`UuidV8::of_name`](crate::UuidV8::of_name).

@@ -11,6 +11,9 @@ use idgen_core::generator::{Drawn, Generator};
 
 /// UUID version 4: 122 random bits. The ids are unordered.
 ///
+/// Call [`UuidV4::generate()`](Self::generate), which needs no setup. Its ids have the type
+/// `Id<UuidV4>`; this type only names the scheme.
+///
 /// Among a billion ids, the probability that two are equal is 9.4e-20. See
 /// [`collision_probability`](idgen_core::random::collision_probability).
 ///

@@ -12,6 +12,9 @@ use idgen_core::Id;
 /// UUID version 5: the SHA-1 hash of a namespace and a name. The same name always gives the same
 /// id.
 ///
+/// Call [`UuidV5::of_name`](Self::of_name) to compute an id, which has the type `Id<UuidV5>`; this
+/// type only names the scheme.
+///
 /// Two different names get the same UUID with a probability of 2^-122, unless they were constructed
 /// to collide. Since 2020 such names can be computed for a moderate price. If a collision would
 /// help an attacker, choose [`UuidV8::of_name`](crate::UuidV8::of_name).

@@ -11,6 +11,9 @@ use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
 
 /// A version 6 UUID: a sortable 60-bit timestamp, a 14-bit clock sequence and a 48-bit node.
 ///
+/// Call [`UuidV6::generate()`](Self::generate), which needs no setup. Its ids have the type
+/// `Id<UuidV6>`; this type only names the scheme.
+///
 /// The timestamp counts 100 ns intervals since 1582, and lasts until the year 5236. These UUIDs sort
 /// by time, both as numbers and as strings, and the ids of one generator are strictly increasing.
 /// [`UuidV1`] has the same fields in a different order, and you can convert between the two versions.

@@ -14,6 +14,9 @@ use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
 /// UUID version 7: a 48-bit Unix timestamp in milliseconds, followed by a 20-bit counter and 54
 /// random bits.
 ///
+/// Call [`UuidV7::generate()`](Self::generate), which needs no setup. Its ids have the type
+/// `Id<UuidV7>`; this type only names the scheme.
+///
 /// `Id<UuidV7>` only accepts version 7. If your data also has other versions or the nil UUID, use
 /// [`Id<AnyUuid>`](crate::AnyUuid).
 ///

@@ -12,6 +12,9 @@ use idgen_core::Id;
 /// UUID version 8: 122 bits for custom use. This crate fills them with either the SHA-256 hash of a
 /// name, or a 64-bit id that a [`Carrier`](crate::Carrier) embeds.
 ///
+/// Call [`UuidV8::of_name`](Self::of_name) to compute an id, which has the type `Id<UuidV8>`; this
+/// type only names the scheme.
+///
 /// # Source
 /// RFC 9562, section 5.8.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -48,6 +48,31 @@
 //! }
 //! ```
 //!
+//! # Common operations
+//!
+//! Generate one id or a batch, inspect an id, set up a test, and validate a configuration:
+//!
+//! ```
+//! # #[cfg(all(feature = "snowflake", feature = "lease", feature = "config"))] {
+//! use idgen::prelude::*;
+//!
+//! let ids = Ids::<Snowflake>::from_env()?;
+//! let id = ids.generate()?;
+//! let batch = ids.generate_batch(1_000)?;
+//! assert!(id < batch[0]);
+//! println!("{}", ids.inspect(id)); // its timestamp, and a diagram of its fields
+//!
+//! // A test handle needs no store, and generates the same ids in every run.
+//! let repeatable = Ids::<Snowflake>::for_test(7);
+//! assert_eq!(repeatable.generate()?.to_string(), "794354201395228672");
+//!
+//! // Check a configuration file before you deploy it. The error lists every problem.
+//! let error = idgen::validate_config("[scheme]\nlike = 'snowflake'\n[generator]\nnode = 1025");
+//! assert!(error.unwrap_err().to_string().contains("1025"));
+//! # }
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! # Choosing a scheme with a feature flag
 //!
 //! `Ids` has the same API for every scheme, so a type alias is enough to switch between them.
@@ -171,7 +196,6 @@
 //! | generate a UUID or ULID without a handle | `UuidV7::generate()`, `UuidV4::generate()`, `Ulid::generate()` |
 //! | replace `uuid::Uuid`, which can hold any version | [`Id<AnyUuid>`](uuid::AnyUuid) |
 //! | keep one handle for the whole process | [`Ids::install`] |
-//! | get the same ids in every test run | [`Ids::for_test`] |
 //! | use a fixed node id, or change a setting such as `max_wait` | [`Ids::builder`] |
 //! | give order ids and user ids different types | [`typed`] |
 //! | minimise overhead, with no protection against duplicate node ids | [`generator`] |
@@ -264,10 +288,10 @@ mod warning;
 // Few programs need these, so their pages stay in idgen-core.
 #[doc(no_inline)]
 pub use idgen_core::{
-    ClockSkewError, DatedError, FieldError, Inspection, IntegerError, LayoutEndedError, Line, Name,
-    NameError, NoShardError, ReadyScheme, SequenceOverflowError, Stall, TickError,
-    TimeConversionError, TimeRangeError, TimebaseError, Window, WindowEndedError, WindowError,
-    Windowed, Word, catalog, clock, id, observer, random, restore, succession,
+    ClockSkewError, DatedError, FieldError, IntegerError, LayoutEndedError, Line, Name, NameError,
+    NoShardError, ReadyScheme, SequenceOverflowError, TickError, TimeConversionError,
+    TimeRangeError, TimebaseError, Window, WindowEndedError, WindowError, Windowed, Word, catalog,
+    clock, id, observer, random, restore, succession,
 };
 
 #[cfg(any(
@@ -293,14 +317,17 @@ pub use idgen_core::serde;
 
 #[doc(inline)]
 pub use idgen_core::{
-    ErrorKind, FillError, GenerateError, Id, IdScheme, ParseIdError, Scheme, Timebase, UnixTime,
-    after_restore, generator, layout, text, typed,
+    ErrorKind, FillError, GenerateError, Id, IdScheme, Inspection, ParseIdError, Scheme, Stall,
+    Timebase, UnixTime, after_restore, generator, layout, text, typed,
 };
 pub use recipe::Recipe;
 pub use schemes::{catalog, find, presets};
 
 #[doc(hidden)]
 pub use compat::*;
+#[cfg(feature = "config")]
+#[doc(inline)]
+pub use config::validate_config;
 #[cfg(feature = "lease")]
 pub use ids::{AnyId, AnyIds, Ids, IdsBuilder};
 #[cfg(feature = "lease")]

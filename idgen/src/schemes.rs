@@ -47,6 +47,34 @@ pub(crate) fn built_in() -> impl Iterator<Item = &'static Entry> + Clone {
     catalog().iter().chain(presets())
 }
 
+/// Explains why [`find`] does not know a name, if the reason is a disabled feature.
+#[cfg(any(feature = "lease", feature = "config"))]
+pub(crate) fn missing_feature(name: &str) -> Option<String> {
+    match NAMES_BY_FEATURE.iter().find(|(_, names)| names.split(' ').any(|known| known == name)) {
+        Some((feature, _)) => Some(format!("enable the `{feature}` feature of idgen")),
+        None if catalog().is_empty() => {
+            Some("enable a scheme's feature of idgen, or `all-schemes`".into())
+        }
+        None => None,
+    }
+}
+
+/// The schemes and presets that each feature adds. A disabled feature's crate is not compiled, so
+/// this list cannot come from the catalog. A test compares the two.
+#[cfg(any(feature = "lease", feature = "config"))]
+const NAMES_BY_FEATURE: &[(&str, &str)] = &[
+    (
+        "snowflake",
+        "snowflake twitter discord mastodon leaf baidu js53 unix-snowflake yitter yitter-dotnet \
+         pgedge pgedge-node-last edb edb-timeshard",
+    ),
+    ("sonyflake", "sonyflake sonyflake-v2"),
+    ("instagram", "instagram sharded"),
+    ("uuid", "uuid-v1 uuid-v3 uuid-v4 uuid-v5 uuid-v6 uuid-v7 uuid-v8"),
+    ("wide", "nano128 ulid"),
+    ("lamport", "lamport hlc"),
+];
+
 /// The catalog of each family of schemes whose feature is enabled.
 ///
 /// These are references to statics. Copying their values here would compile every generator again
@@ -101,4 +129,26 @@ macro_rules! each_scheme {
             $check
         })+
     };
+}
+
+#[cfg(all(test, feature = "all-schemes", feature = "lease"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_scheme_is_listed_under_its_feature() {
+        for entry in built_in() {
+            let family = entry.type_name().split("::").next().unwrap().trim_start_matches("idgen_");
+            let feature = if family == "128" { "wide" } else { family };
+            let name = entry.scheme.name;
+
+            let expected = format!("enable the `{feature}` feature of idgen");
+            let advice = missing_feature(name.as_str());
+            assert_eq!(advice, Some(expected), "add {name} to NAMES_BY_FEATURE");
+        }
+
+        let listed = NAMES_BY_FEATURE.iter().flat_map(|(_, names)| names.split(' '));
+        assert_eq!(listed.count(), built_in().count());
+        assert_eq!(missing_feature("snowfake"), None);
+    }
 }

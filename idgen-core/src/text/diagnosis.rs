@@ -4,6 +4,7 @@
 //! character, to find the reason. Speed does not matter here.
 
 use super::error::{Fault, greatest_text};
+use super::uuid::URN;
 use super::{Form, ParseError};
 use crate::Word;
 
@@ -19,6 +20,29 @@ pub(super) fn diagnose<W: Word>(form: Form, text: &str) -> ParseError {
     let (at, fault) = first_error.unwrap_or((text.len(), Fault::Overflow));
     let found = text.get(at..).and_then(|rest| rest.chars().next());
     ParseError { form, wide: is_wide::<W>(), at, found, fault, lower: false }
+}
+
+impl ParseError {
+    /// Corrects the error for a UUID in braces or after `urn:uuid:`. If the UUID is cut off, the
+    /// decoder does not recognise these spellings, and blames their first character.
+    #[cold]
+    pub(crate) fn in_wrapper(self, text: &str) -> Self {
+        let is_urn =
+            text.as_bytes().get(..URN.len()).is_some_and(|start| start.eq_ignore_ascii_case(URN));
+        let (offset, uuid) = match text.strip_prefix('{') {
+            _ if !self.wide => return self,
+            Some(rest) => (1, rest.strip_suffix('}').unwrap_or(rest)),
+            None if is_urn => (URN.len(), &text[URN.len()..]),
+            None => return self,
+        };
+
+        let (at, fault) = match first_error_in_fixed_width::<u128>(Form::Uuid, uuid) {
+            Some((at, fault)) => (offset + at, fault),
+            None => (text.len(), Fault::Unclosed),
+        };
+        let found = uuid.get(at - offset..).and_then(|rest| rest.chars().next());
+        Self { form: Form::Uuid, at, found, fault, ..self }
+    }
 }
 
 /// Finds the first error in a string of fixed width, and returns its byte offset and kind.
@@ -59,7 +83,7 @@ fn first_error_in_decimal<W: Word>(text: &str) -> Option<(usize, Fault)> {
     let mut value = 0_u128;
     for (at, character) in text.char_indices() {
         let Some(digit) = character.to_digit(10) else {
-            return Some((at, Fault::Character));
+            return Some((at, if is_negative(text) { Fault::Negative } else { Fault::Character }));
         };
 
         if at == 1 && value == 0 {
@@ -72,6 +96,10 @@ fn first_error_in_decimal<W: Word>(text: &str) -> Option<(usize, Fault)> {
         };
     }
     text.is_empty().then_some((0, Fault::Length(0)))
+}
+
+fn is_negative(text: &str) -> bool {
+    matches!(text.as_bytes(), [b'-', b'1'..=b'9', rest @ ..] if rest.iter().all(u8::is_ascii_digit))
 }
 
 const fn is_wide<W: Word>() -> bool {

@@ -43,8 +43,12 @@ pub(super) enum Fault {
     LeadingZero,
     /// A text has a leading zero, and is no decimal number without it either, such as a UUID.
     NotDecimal,
+    /// A decimal number has a minus sign.
+    Negative,
     /// A digit makes the number too large for the integer type.
     Overflow,
+    /// A UUID has an opening brace, but no closing one.
+    Unclosed,
 }
 
 impl ParseError {
@@ -102,7 +106,7 @@ impl ParseError {
     /// ```
     #[must_use]
     pub const fn is_length(&self) -> bool {
-        matches!(self.fault, Fault::Length(_))
+        matches!(self.fault, Fault::Length(_) | Fault::Unclosed)
     }
 
     /// Returns `true` if a character is not in the alphabet, or is a leading zero in a decimal
@@ -117,7 +121,10 @@ impl ParseError {
     /// ```
     #[must_use]
     pub const fn is_character(&self) -> bool {
-        matches!(self.fault, Fault::Character | Fault::LeadingZero | Fault::NotDecimal)
+        matches!(
+            self.fault,
+            Fault::Character | Fault::LeadingZero | Fault::NotDecimal | Fault::Negative
+        )
     }
 
     /// Returns `true` if the number is too large for the integer type.
@@ -172,8 +179,13 @@ impl fmt::Display for ParseError {
             );
         }
 
-        if *fault == Fault::NotDecimal {
-            return f.write_str("the text is not a decimal number");
+        match fault {
+            Fault::NotDecimal => return f.write_str("the text is not a decimal number"),
+            Fault::Negative => return f.write_str("the number is negative"),
+            Fault::Unclosed => {
+                return f.write_str("the UUID begins with '{', but does not end with '}'");
+            }
+            _ => {}
         }
 
         // The debug form shows control characters as escapes.
@@ -196,7 +208,7 @@ impl fmt::Display for ParseError {
             {
                 f.write_str("should be a hyphen; a UUID has groups of 8, 4, 4, 4 and 12 digits")
             }
-            Fault::Character | Fault::Length(_) | Fault::NotDecimal => {
+            _ => {
                 write!(f, "is not in the {form} alphabet ({})", form.alphabet_in_words())
             }
         }
@@ -262,6 +274,14 @@ mod tests {
             assert_eq!(message(form, text), expected);
             assert!(form.decode::<u64>(text).unwrap_err().is_character());
         }
+    }
+
+    #[test]
+    fn a_negative_number_is_not_blamed_on_the_alphabet() {
+        let error = Form::Decimal.decode::<u64>("-42").unwrap_err();
+        assert_eq!(error.to_string(), "the number is negative");
+        assert!(error.is_character() && (error.at(), error.found()) == (0, Some('-')));
+        assert!(message(Form::Decimal, "-4a").contains("'-' at 0 is not in the decimal alphabet"));
     }
 
     #[test]

@@ -25,6 +25,8 @@ pub(super) const PATTERNS: [&str; 2] = [
 /// Where each group of four digits starts in the text.
 const FOURS: [usize; 8] = [0, 4, 9, 14, 19, 24, 28, 32];
 
+pub(super) const URN: &[u8] = b"urn:uuid:";
+
 /// Whether the text has a hyphen at this index.
 pub(super) const fn is_hyphen(index: usize) -> bool {
     matches!(index, 8 | 13 | 18 | 23)
@@ -32,8 +34,6 @@ pub(super) const fn is_hyphen(index: usize) -> bool {
 
 /// The UUID within `{…}` or after `urn:uuid:`, and its offset in the text.
 pub(super) const fn unwrapped(text: &str) -> Option<(usize, &str)> {
-    const URN: &[u8] = b"urn:uuid:";
-
     let bytes = text.as_bytes();
     let start = match bytes {
         [b'{', uuid @ .., b'}'] if uuid.len() == WIDTH => 1,

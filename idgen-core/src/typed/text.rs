@@ -247,6 +247,11 @@ pub enum TypedIdError {
     Suffix(ParseError),
     /// The integer is not a valid id of the scheme.
     Word(WordError),
+    /// The string has no prefix, and is no typed id without one either. It may be a plain id.
+    NoPrefix {
+        /// The prefix of the expected entity.
+        expected: &'static str,
+    },
 }
 
 impl fmt::Display for TypedIdError {
@@ -255,6 +260,12 @@ impl fmt::Display for TypedIdError {
             Self::Prefix(error) => error.fmt(f),
             Self::OtherPrefix { expected } => {
                 write!(f, "the id belongs to another entity; expected the prefix '{expected}'")
+            }
+            Self::NoPrefix { expected } => {
+                write!(
+                    f,
+                    "the id has no prefix; expected a typed id that starts with '{expected}_'"
+                )
             }
             Self::LoneSeparator => {
                 f.write_str("the id starts with '_'; add a prefix or remove the underscore")

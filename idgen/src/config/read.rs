@@ -156,10 +156,13 @@ fn timebase(
 }
 
 fn known_scheme(name: &str) -> Result<Scheme, String> {
-    crate::find(name).map(|entry| entry.scheme).ok_or_else(|| {
-        let known = crate::schemes::built_in().map(|entry| entry.scheme.name.as_str());
-        format!("'{name}' is not a known scheme; {}", suggestion(name, known))
-    })
+    if let Some(entry) = crate::find(name) {
+        return Ok(entry.scheme);
+    }
+
+    let known = crate::schemes::built_in().map(|entry| entry.scheme.name.as_str());
+    let remedy = crate::schemes::missing_feature(name).unwrap_or_else(|| suggestion(name, known));
+    Err(format!("'{name}' is not a known scheme; {remedy}"))
 }
 
 /// Reads the layout from the `layout` or `fields` key. Returns `None` if neither is set, or after

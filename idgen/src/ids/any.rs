@@ -15,7 +15,7 @@ use idgen_core::generator::{AnyGenerator, ErasedGenerator, Issuer};
 use idgen_core::hint::cold_path;
 use idgen_core::layout::WordError;
 use idgen_core::succession::Succession;
-use idgen_core::{FillError, GenerateError, ParseIdError, Scheme, Stall};
+use idgen_core::{FillError, GenerateError, Inspection, ParseIdError, Scheme, Stall};
 use idgen_lease::{Health, ReserveHealth};
 #[cfg(feature = "metrics")]
 use idgen_metrics::Metered;
@@ -67,6 +67,8 @@ impl AnyIds {
     /// Returns the next id. If none is available yet, blocks for up to
     /// [`max_wait`](crate::IdsBuilder::max_wait), which defaults to 1 s.
     ///
+    /// See [`Ids::generate`](crate::Ids::generate) for an example.
+    ///
     /// # Errors
     /// Returns an error if no id becomes available within `max_wait`, for example because the store
     /// is unreachable. See [`Ids::generate`](crate::Ids::generate) for the other causes.
@@ -81,6 +83,8 @@ impl AnyIds {
 
     /// Returns the next id, like [`generate`](Self::generate), but waits without blocking the
     /// thread. It works with any async runtime.
+    ///
+    /// See [`Ids::generate_async`](crate::Ids::generate_async) for an example.
     ///
     /// # Errors
     /// Returns the same errors as [`generate`](Self::generate).
@@ -98,6 +102,8 @@ impl AnyIds {
     /// call then fails and restarts the renewal. Either retry it, or call
     /// [`never_rest`](Self::never_rest) after opening.
     ///
+    /// See [`Ids::try_generate`](crate::Ids::try_generate) for an example.
+    ///
     /// # Errors
     /// Returns a [`Stall`] with the reason if no id is available.
     #[inline]
@@ -108,6 +114,8 @@ impl AnyIds {
     }
 
     /// Returns `count` ids.
+    ///
+    /// See [`Ids::generate_batch`](crate::Ids::generate_batch) for an example.
     ///
     /// # Errors
     /// Returns an error in the same cases as [`generate`](Self::generate). `max_wait` limits each
@@ -123,6 +131,8 @@ impl AnyIds {
     /// Returns `count` ids, like [`generate_batch`](Self::generate_batch), but waits without
     /// blocking the thread.
     ///
+    /// See [`Ids::generate_batch_async`](crate::Ids::generate_batch_async) for an example.
+    ///
     /// # Errors
     /// Returns the same errors as [`generate_batch`](Self::generate_batch).
     pub async fn generate_batch_async(&self, count: usize) -> Result<Vec<AnyId>, FillError> {
@@ -135,6 +145,20 @@ impl AnyIds {
     ///
     /// # Errors
     /// Returns the same errors as [`generate_batch`](Self::generate_batch).
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// let ids = idgen::AnyIds::for_test("snowflake", 7)?;
+    /// let mut words = [0; 100];
+    /// # idgen_testkit::block_on(async {
+    /// ids.fill_words_async(&mut words).await?;
+    /// # Ok::<(), idgen::FillError>(())
+    /// # })?;
+    /// assert!(words.is_sorted());
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub async fn fill_words_async(&self, out: &mut [u128]) -> Result<(), FillError> {
         return_if_measured!(self, ids => boxed::fill_words(ids, out).await);
         let values = self.data.values_of_batch(self.scheme, out.len())?;
@@ -165,6 +189,8 @@ impl AnyIds {
 
     /// Parses an id from a string in the scheme's default encoding.
     ///
+    /// See [`Ids::parse`](crate::Ids::parse) for an example.
+    ///
     /// # Errors
     /// Returns an error if the string is not a valid id of this scheme.
     pub fn parse(&self, text: &str) -> Result<AnyId, ParseIdError> {
@@ -174,14 +200,16 @@ impl AnyIds {
             && let Ok(word) = old.scheme.parse(text)
             && word <= old.last_id.into()
         {
-            return Ok(AnyId::new(word, interned(&old.scheme)));
+            return Ok(AnyId::unchecked(word, interned(&old.scheme)));
         }
 
         let scheme = self.scheme();
-        Ok(AnyId::new(scheme.parse(text)?, scheme))
+        Ok(AnyId::unchecked(scheme.parse(text)?, scheme))
     }
 
     /// Converts an [integer](AnyId::word) to an id, for example after reading it from a database.
+    ///
+    /// See [`Ids::id_of`](crate::Ids::id_of) for an example.
     ///
     /// # Errors
     /// Returns an error if the integer is not a valid id of this scheme.
@@ -192,10 +220,19 @@ impl AnyIds {
             Some(old) if word <= old.last_id.into() => interned(&old.scheme),
             _ => self.scheme(),
         };
-        scheme.layout.check(word).map(|()| AnyId::new(word, scheme))
+        scheme.layout.check(word).map(|()| AnyId::unchecked(word, scheme))
+    }
+
+    /// Returns a value that displays an id's text, its timestamp and a diagram of its fields, like
+    /// [`Ids::inspect`](crate::Ids::inspect). This is the same as [`AnyId::inspect`].
+    #[must_use]
+    pub const fn inspect(&self, id: AnyId) -> Inspection {
+        id.inspect()
     }
 
     /// Returns the scheme of the ids that this handle currently generates.
+    ///
+    /// See [`Ids::scheme`](crate::Ids::scheme) for an example.
     #[must_use]
     #[inline]
     pub fn scheme(&self) -> &'static Scheme {
@@ -206,6 +243,16 @@ impl AnyIds {
     }
 
     /// Returns the scheme of an id that this handle has generated, given its integer value.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// let ids = idgen::AnyIds::for_test("snowflake", 7)?;
+    /// let word = ids.generate()?.word();
+    /// assert_eq!(ids.scheme_of(word).name.as_str(), "snowflake");
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     #[inline(always)]
     pub fn scheme_of(&self, word: u128) -> &'static Scheme {
@@ -214,6 +261,15 @@ impl AnyIds {
 
     /// Returns the old and the new scheme, if this handle has followed a change of the fleet's
     /// layout.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// let ids = idgen::AnyIds::for_test("snowflake", 7)?;
+    /// assert!(ids.succession().is_none()); // its layout has never changed
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     #[inline]
     pub fn succession(&self) -> Option<&Succession> {
@@ -222,6 +278,8 @@ impl AnyIds {
 
     /// Returns the node id that this handle has leased, or `None` if it needs no lease or currently
     /// has none.
+    ///
+    /// See [`Ids::node`](crate::Ids::node) for an example.
     #[must_use]
     pub fn node(&self) -> Option<u64> {
         self.backend.node()
@@ -229,6 +287,8 @@ impl AnyIds {
 
     /// Returns the handle's health: whether the lease is being renewed, and whether the timestamps
     /// in new ids are correct.
+    ///
+    /// See [`Ids::health`](crate::Ids::health) for an example.
     #[must_use]
     pub fn health(&self) -> Health {
         self.backend.health()
@@ -239,6 +299,8 @@ impl AnyIds {
     ///
     /// This can be true even while [`health`](Self::health) reports a problem. After an idle
     /// period, [`try_generate`](Self::try_generate) can still fail.
+    ///
+    /// See [`Ids::can_generate`](crate::Ids::can_generate) for an example.
     #[must_use]
     pub fn can_generate(&self) -> bool {
         self.backend.can_generate()
@@ -246,6 +308,8 @@ impl AnyIds {
 
     /// Returns the difference between wall time and the timestamps in new ids. It is zero if the
     /// scheme has no timestamp.
+    ///
+    /// See [`Ids::clock_gap`](crate::Ids::clock_gap) for an example.
     #[must_use]
     pub fn clock_gap(&self) -> Gap {
         self.backend.clock_gap()
@@ -278,6 +342,8 @@ impl AnyIds {
     }
 
     /// Returns the process-wide handle, or `None` if none has been [installed](Self::install).
+    ///
+    /// See [`Ids::install`](crate::Ids::install) for an example.
     #[must_use]
     pub fn installed() -> Option<&'static Self> {
         installed::get()
@@ -344,7 +410,7 @@ impl AnyIds {
 
     #[inline(always)]
     fn id(&self, word: u128) -> AnyId {
-        AnyId::new(word, self.scheme_of(word))
+        AnyId::unchecked(word, self.scheme_of(word))
     }
 
     #[inline]

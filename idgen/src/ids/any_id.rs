@@ -6,7 +6,7 @@ use std::hash::{Hash, Hasher};
 use std::sync::{Mutex, PoisonError};
 
 use idgen_core::layout::Parts;
-use idgen_core::{Scheme, UnixTime};
+use idgen_core::{Inspection, Scheme, UnixTime};
 use idgen_lease::PerProcess;
 
 /// An id whose scheme is chosen at run time, as returned by [`AnyIds`](crate::AnyIds). It is
@@ -23,7 +23,7 @@ pub struct AnyId {
 
 impl AnyId {
     #[inline]
-    pub(super) const fn new(word: u128, scheme: &'static Scheme) -> Self {
+    pub(super) const fn unchecked(word: u128, scheme: &'static Scheme) -> Self {
         Self { word, scheme }
     }
 
@@ -57,6 +57,21 @@ impl AnyId {
     #[must_use]
     pub fn time(self) -> Option<UnixTime> {
         self.scheme.time(self.word)
+    }
+
+    /// Returns a value that displays the id's text, its timestamp and a diagram of its fields.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// let id = idgen::AnyIds::for_test("snowflake", 7)?.generate()?;
+    /// assert!(id.inspect().to_string().contains("│ datacenter │ worker │ sequence │"));
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    #[must_use]
+    pub const fn inspect(self) -> Inspection {
+        Inspection { scheme: *self.scheme, word: self.word }
     }
 }
 

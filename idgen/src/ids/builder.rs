@@ -56,7 +56,7 @@ pub(super) enum Origin<'a> {
 }
 
 impl<H> IdsBuilder<H> {
-    pub(super) fn new(scheme: &str) -> Self {
+    pub(super) fn for_scheme(scheme: &str) -> Self {
         Self { scheme: scheme.into(), choices: Choices::default(), handle: PhantomData }
     }
 

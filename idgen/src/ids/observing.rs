@@ -84,6 +84,8 @@ impl AnyIds {
 
     /// Returns `true` if [`observe`](Self::observe) can handle this id without contacting the
     /// store. Otherwise, an async program should call `observe` on a thread that may block.
+    ///
+    /// See [`Ids::observe`] for an example of observing.
     #[must_use]
     pub fn observes_in_memory(&self, remote: AnyId) -> bool {
         match &self.backend {

@@ -52,6 +52,12 @@ pub(super) fn recipe(scheme: &str) -> Result<Recipe, OpenError> {
         return crate::config::validate_config(&text).map_err(|error| failed(&error));
     }
 
+    if let Some(remedy) = crate::schemes::missing_feature(scheme) {
+        return Err(OpenError::Setting(format!(
+            "{scheme:?} is not a scheme of this build; {remedy}"
+        )));
+    }
+
     let entries = crate::schemes::built_in().filter(|entry| require_generator(entry).is_ok());
     let names: Vec<_> = entries.map(|entry| entry.scheme.name.to_string()).collect();
     let or_file = if cfg!(feature = "config") { " or an existing file" } else { "" };

@@ -12,7 +12,9 @@ use std::sync::Arc;
 use idgen_core::clock::Gap;
 use idgen_core::generator::{BoxedGenerate, Generator};
 use idgen_core::layout::{Field, WordError};
-use idgen_core::{FillError, GenerateError, Id, IdScheme, ParseIdError, Scheme, Stall, Word};
+use idgen_core::{
+    FillError, GenerateError, Id, IdScheme, Inspection, ParseIdError, Scheme, Stall, Word,
+};
 use idgen_lease::{Health, ReserveHealth};
 #[cfg(feature = "metrics")]
 use idgen_metrics::Metered;
@@ -38,6 +40,7 @@ use super::installed;
 /// |---|---|
 /// | open a handle | [`from_env`](Self::from_env), [`open`](Self::open), or [`builder`](Self::builder) for settings |
 /// | generate ids | [`generate`](Self::generate), [`generate_async`](Self::generate_async), [`generate_batch`](Self::generate_batch) |
+/// | decode an id | [`parse`](Self::parse), [`inspect`](Self::inspect) |
 /// | monitor it | [`health`](Self::health), [`can_generate`](Self::can_generate) |
 /// | use it as a global | [`install`](Self::install), [`installed`](Self::installed) |
 /// | write tests | [`for_test`](Self::for_test) |
@@ -200,6 +203,20 @@ impl<S: IdScheme> Ids<S> {
     ///
     /// # Errors
     /// Returns the same errors as [`generate_for`](Self::generate_for).
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "instagram")] {
+    /// use idgen::prelude::*;
+    ///
+    /// # idgen_testkit::block_on(async {
+    /// let photos = Ids::<Sharded>::from_env_async().await?;
+    /// assert_eq!(photos.generate_for_async(42).await?.field("shard"), Some(42));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// # })?;
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub async fn generate_for_async(&self, shard: u64) -> Result<Id<S>, GenerateError> {
         if let Some(id) = self.at_once_for(shard) {
             return Ok(id);
@@ -289,6 +306,20 @@ impl<S: IdScheme> Ids<S> {
     ///
     /// # Errors
     /// Returns the same errors as [`generate_batch`](Self::generate_batch).
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// # idgen_testkit::block_on(async {
+    /// let ids = Ids::<Snowflake>::from_env_async().await?;
+    /// assert_eq!(ids.generate_batch_async(1_000).await?.len(), 1_000);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// # })?;
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub async fn generate_batch_async(&self, count: usize) -> Result<Vec<Id<S>>, FillError> {
         return_if_measured!(self, ids => boxed::generate_batch(ids, count).await);
         let values = self.data.values_of_batch(Self::SCHEME, count)?;
@@ -337,6 +368,25 @@ impl<S: IdScheme> Ids<S> {
     pub fn id_of(&self, word: impl Into<u128>) -> Result<Id<S>, WordError> {
         let word = word.into();
         S::LAYOUT.check(word).map(|()| typed(word))
+    }
+
+    /// Returns a value that displays an id's text, its timestamp and a diagram of its fields. This
+    /// is the same as [`Id::inspect`].
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "snowflake")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let ids = Ids::<Snowflake>::for_test(7);
+    /// let shown = ids.inspect(ids.generate()?).to_string();
+    /// assert!(shown.starts_with("snowflake 794354201395228672\n2026-01-01T00:00:00"));
+    /// # }
+    /// # Ok::<(), idgen::GenerateError>(())
+    /// ```
+    #[must_use]
+    pub fn inspect(&self, id: Id<S>) -> Inspection {
+        id.inspect()
     }
 
     /// Returns the scheme as a value: its name, layout, epoch, tick length and text form.
@@ -467,7 +517,7 @@ impl<S: IdScheme> Ids<S> {
     /// [`try_generate`](Self::try_generate) does not fail after a pause.
     ///
     /// This matters only with a state folder, where an idle handle otherwise stops writing to disk.
-    /// See `try_generate` for an example.
+    /// See [`try_generate`](Self::try_generate) for an example.
     pub fn never_rest(&self) {
         self.backend().lease().inspect(|leased| leased.never_rest());
     }

@@ -145,6 +145,26 @@ fn an_error_in_a_urn_counts_from_the_start_of_the_text() {
 }
 
 #[test]
+fn a_wrapped_uuid_that_is_cut_off_is_blamed_on_its_length() {
+    let message = |text: &str| text.parse::<Id<UuidV7>>().unwrap_err().to_string();
+    for (opening, closing) in [("urn:uuid:", ""), ("{", "}"), ("{", "")] {
+        for len in 0..36 {
+            let text = format!("{opening}{}{closing}", &RFC.to_string()[..len]);
+            assert!(message(&text).ends_with(&format!("in uuid, found {len}")), "{text}");
+        }
+    }
+    assert_eq!(message(&format!("{{{RFC}")), "the UUID begins with '{', but does not end with '}'");
+    assert!(message("{017é").starts_with("character 'é' at 4"));
+}
+
+#[test]
+fn a_plain_id_parsed_as_a_typed_id_lacks_its_prefix() {
+    let expected = "the id has no prefix; expected a typed id that starts with 'user_'";
+    assert_eq!("12345".parse::<UserNumber>().unwrap_err().to_string(), expected);
+    assert_eq!(RFC.to_string().parse::<UserId>().unwrap_err().to_string(), expected);
+}
+
+#[test]
 fn ids_convert_to_and_from_strings() {
     assert_eq!(String::from(RFC), "017f22e2-79b0-7cc3-98c4-dc0c0c07398f");
     assert_eq!(Id::try_from("017f22e2-79b0-7cc3-98c4-dc0c0c07398f"), Ok(RFC));

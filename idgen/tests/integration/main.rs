@@ -13,6 +13,7 @@ mod first_tries;
 mod fork;
 mod ids;
 mod lists;
+mod operations;
 mod postgres;
 #[cfg(feature = "public")]
 mod public;

@@ -55,6 +55,20 @@ impl<O, N> Dual<O, N> {
         }
     }
 
+    /// Returns the current phase. Another thread may change it at any time, so take one
+    /// [`moment`](Self::moment) for decisions that must agree with each other.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_dual::{Dual, Phase};
+    ///
+    /// assert_eq!(Dual::new(|| 1, || 'a', Phase::Expanded).phase(), Phase::Expanded);
+    /// ```
+    #[must_use]
+    pub fn phase(&self) -> Phase {
+        self.versioned_phase().phase()
+    }
+
     /// Sets the phase for all later calls. Call this whenever the app's settings change.
     ///
     /// A `Dual` cannot see the app's other instances, so you must keep them at most one phase
@@ -67,7 +81,7 @@ impl<O, N> Dual<O, N> {
     ///
     /// let ids = Dual::new(|| 1, || 'a', Phase::Expanded);
     /// ids.set_phase(Phase::DualWrite);
-    /// assert_eq!(ids.moment().phase(), Phase::DualWrite);
+    /// assert_eq!(ids.phase(), Phase::DualWrite);
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn set_phase(&self, phase: Phase) {
@@ -127,7 +141,7 @@ impl<O, N> Dual<O, N> {
     /// ```
     #[must_use]
     pub fn moment(&self) -> Moment {
-        Moment::of(self.versioned_phase().phase())
+        Moment::of(self.phase())
     }
 
     /// Generates the ids for a new record: the old id, the new id or both, depending on the phase.
@@ -146,6 +160,7 @@ impl<O, N> Dual<O, N> {
     /// assert_eq!(record.new, Some(New('a')));
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
+    #[doc(alias = "generate")]
     pub fn mint(&self) -> Result<Known<O, N>, MintError> {
         self.complete(Known { old: None, new: None })
     }
@@ -156,6 +171,7 @@ impl<O, N> Dual<O, N> {
     ///
     /// # Errors
     /// Returns an error if a generator fails.
+    #[doc(alias = "generate_async")]
     pub async fn mint_async(&self) -> Result<Known<O, N>, MintError> {
         self.complete_async(Known { old: None, new: None }).await
     }

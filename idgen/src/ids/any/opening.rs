@@ -17,7 +17,7 @@ impl AnyIds {
     /// Returns a builder for configuring a handle for this scheme, like
     /// [`Ids::builder`](crate::Ids::builder).
     pub fn builder(scheme: &str) -> IdsBuilder<Self> {
-        IdsBuilder::new(scheme)
+        IdsBuilder::for_scheme(scheme)
     }
 
     /// Opens a handle that is configured by environment variables, like
@@ -26,12 +26,15 @@ impl AnyIds {
     /// # Errors
     /// Returns an error if the scheme is unknown, a variable is invalid, the store is unreachable,
     /// or no node id is available.
+    #[doc(alias = "new")]
     pub fn from_env(scheme: &str) -> Result<Self, OpenError> {
         Self::builder(scheme).from_env()
     }
 
     /// Opens a handle like [`from_env`](Self::from_env), but without blocking the thread. It works
     /// with any async runtime, and dropping the future cancels it.
+    ///
+    /// See [`Ids::from_env_async`](crate::Ids::from_env_async) for an example.
     ///
     /// # Errors
     /// Returns the same errors as [`from_env`](Self::from_env).
@@ -42,6 +45,8 @@ impl AnyIds {
     /// Opens a handle that leases its node id from the given store: a server address, or the path
     /// of [a folder](Place::at).
     ///
+    /// See [`Ids::open`](crate::Ids::open) for an example.
+    ///
     /// # Errors
     /// Returns an error if the scheme is unknown, the address is invalid, the store is unreachable,
     /// or no node id is available.
@@ -51,6 +56,8 @@ impl AnyIds {
 
     /// Opens a handle like [`open`](Self::open), but without blocking the thread. It works with any
     /// async runtime, and dropping the future cancels it.
+    ///
+    /// See [`Ids::open_async`](crate::Ids::open_async) for an example.
     ///
     /// # Errors
     /// Returns the same errors as [`open`](Self::open).
@@ -65,6 +72,20 @@ impl AnyIds {
     /// Returns an error if the recipe's scheme or settings are invalid, the store is unreachable,
     /// or no node id is available. If `place` is `None`, an invalid environment variable is also an
     /// error.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "uuid")] {
+    /// use idgen::{AnyIds, Recipe};
+    ///
+    /// # idgen_testkit::block_on(async {
+    /// let ids = AnyIds::open_recipe(Recipe::load("uuid-v7")?, None).await?;
+    /// assert!(ids.generate()? < ids.generate()?);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// # })?;
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub async fn open_recipe(recipe: Recipe, place: Option<Place>) -> Result<Self, OpenError> {
         Self::open_adjusted(recipe, place, |lease| lease).await
     }
@@ -87,8 +108,9 @@ impl AnyIds {
     ///
     /// # Errors
     /// Returns an error if the scheme is unknown or has no generator.
+    #[doc(alias = "create_test_generator")]
     pub fn for_test(scheme: &str, seed: u64) -> Result<Self, OpenError> {
-        let ids = Self::new(Backend::repeatable(setup::recipe(scheme)?.scheme, seed));
+        let ids = Self::with_backend(Backend::repeatable(setup::recipe(scheme)?.scheme, seed));
         Ok(Self { data: Data::for_test(&ids.scheme.layout), ..ids })
     }
 
@@ -97,6 +119,8 @@ impl AnyIds {
     ///
     /// The generator uses the lease's scheme and settings. If the recipe [needs no node
     /// id](Recipe::needs_node), the lease is not used.
+    ///
+    /// See [`Ids::start`](crate::Ids::start) for an example.
     ///
     /// # Errors
     /// Returns an error if no generator can be built from the recipe, and otherwise the same errors
@@ -126,25 +150,36 @@ impl AnyIds {
     /// # Errors
     /// Returns [`LeaseError::Build`] if the recipe's node id is missing or a setting does not fit
     /// the scheme, or if the current time is outside the scheme's lifetime.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "uuid")] {
+    /// use idgen::{AnyIds, Recipe};
+    ///
+    /// let ids = AnyIds::without_lease(Recipe::load("uuid-v7")?)?;
+    /// assert_eq!(ids.node(), None);
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn without_lease(recipe: Recipe) -> Result<Self, LeaseError> {
         Self::opened(Opening::new(recipe)?)
     }
 
     fn opened(mut opening: Opening) -> Result<Self, LeaseError> {
-        Ok(Self::new(match opening.lease.take() {
+        Ok(Self::with_backend(match opening.lease.take() {
             Some(lease) => Backend::Leased(lease.start_any(opening.any_maker())?),
             None => opening.unleased()?,
         }))
     }
 
     async fn opened_async(mut opening: Opening) -> Result<Self, LeaseError> {
-        Ok(Self::new(match opening.lease.take() {
+        Ok(Self::with_backend(match opening.lease.take() {
             Some(lease) => Backend::Leased(lease.start_any_async(opening.any_maker()).await?),
             None => opening.unleased()?,
         }))
     }
 
-    fn new(backend: Backend<AnyGenerator>) -> Self {
+    fn with_backend(backend: Backend<AnyGenerator>) -> Self {
         let scheme = interned(match &backend {
             Backend::Leased(leased) => leased.scheme(),
             Backend::Unleased { generator, .. } => generator.scheme(),
@@ -159,6 +194,7 @@ impl IdsBuilder<AnyIds> {
     /// # Errors
     /// Returns the same errors as `AnyIds::from_env`, or an error if a setting does not apply to
     /// the scheme.
+    #[doc(alias = "build")]
     pub fn from_env(self) -> Result<AnyIds, OpenError> {
         Ok(AnyIds::opened(self.opening(Origin::Environment)?)?)
     }
@@ -176,6 +212,7 @@ impl IdsBuilder<AnyIds> {
     /// # Errors
     /// Returns the same errors as `AnyIds::open`, or an error if a setting does not apply to the
     /// scheme.
+    #[doc(alias = "build")]
     pub fn open(self, store: &str) -> Result<AnyIds, OpenError> {
         Ok(AnyIds::opened(self.opening(Origin::Text(store))?)?)
     }

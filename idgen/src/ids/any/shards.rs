@@ -24,6 +24,8 @@ impl AnyIds {
     /// Returns a clone that generates all of its ids for the given shard. It is short for
     /// `with_field("shard", shard)`.
     ///
+    /// See [`Ids::for_shard`](crate::Ids::for_shard) for an example.
+    ///
     /// # Errors
     /// Returns an error if the scheme has no shard field, or the shard is out of range.
     pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
@@ -65,6 +67,8 @@ impl AnyIds {
 
     /// Returns the next id for the given shard, like [`generate_for`](Self::generate_for), but
     /// waits without blocking the thread.
+    ///
+    /// See [`Ids::generate_for_async`](crate::Ids::generate_for_async) for an example.
     ///
     /// # Errors
     /// Returns the same errors as [`generate_for`](Self::generate_for).

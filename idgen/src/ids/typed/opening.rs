@@ -31,7 +31,7 @@ impl<S: IdScheme> Ids<S> {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn builder() -> IdsBuilder<Self> {
-        IdsBuilder::new(S::NAME)
+        IdsBuilder::for_scheme(S::NAME)
     }
 
     /// Opens a handle that is configured by environment variables.
@@ -68,6 +68,7 @@ impl<S: IdScheme> Ids<S> {
     /// # }
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
+    #[doc(alias("new", "generator"))]
     pub fn from_env() -> Result<Self, OpenError> {
         Self::builder().from_env()
     }
@@ -180,26 +181,27 @@ impl<S: IdScheme> Ids<S> {
     /// # Ok::<(), idgen::GenerateError>(())
     /// ```
     #[must_use]
+    #[doc(alias = "create_test_generator")]
     pub fn for_test(seed: u64) -> Self {
         let backend = Backend::repeatable(*Self::SCHEME, seed);
         Self { state: State::Bare(backend), data: Data::for_test(&Self::SCHEME.layout) }
     }
 
     fn opened(mut opening: Opening) -> Result<Self, OpenError> {
-        Ok(Self::new(match opening.lease.take() {
+        Ok(Self::with_backend(match opening.lease.take() {
             Some(lease) => Backend::Leased(lease.start(maker(opening))?),
             None => opening.unleased()?,
         }))
     }
 
     async fn opened_async(mut opening: Opening) -> Result<Self, OpenError> {
-        Ok(Self::new(match opening.lease.take() {
+        Ok(Self::with_backend(match opening.lease.take() {
             Some(lease) => Backend::Leased(lease.start_async(maker(opening)).await?),
             None => opening.unleased()?,
         }))
     }
 
-    fn new(backend: Backend<Inlined<S>>) -> Self {
+    fn with_backend(backend: Backend<Inlined<S>>) -> Self {
         Self { state: State::Bare(backend), data: Data::of(&Self::SCHEME.layout) }
     }
 }
@@ -210,6 +212,7 @@ impl<S: IdScheme> IdsBuilder<Ids<S>> {
     /// # Errors
     /// Returns the same errors as `Ids::from_env`, or an error if a setting does not apply to the
     /// scheme.
+    #[doc(alias = "build")]
     pub fn from_env(self) -> Result<Ids<S>, OpenError> {
         Ids::opened(self.opening(Origin::Environment)?)
     }
@@ -227,6 +230,7 @@ impl<S: IdScheme> IdsBuilder<Ids<S>> {
     /// # Errors
     /// Returns the same errors as `Ids::open`, or an error if a setting does not apply to the
     /// scheme.
+    #[doc(alias = "build")]
     pub fn open(self, store: &str) -> Result<Ids<S>, OpenError> {
         Ids::opened(self.opening(Origin::Text(store))?)
     }

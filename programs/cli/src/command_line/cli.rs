@@ -1,23 +1,20 @@
 //! The command line: its subcommands and global flags.
 
 use std::env;
-use std::error::Error as _;
 use std::ffi::OsString;
 use std::io::Write;
-use std::num::{IntErrorKind, ParseIntError};
 
-use clap::builder::StyledStr;
-use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::error::ErrorKind;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use idgen::input::{escaped, excerpt};
 
+use crate::command_line::mistake::Mistake;
 use crate::command_line::{grammar, help, neighbours};
 #[cfg(unix)]
 use crate::commands::torture;
 use crate::commands::{
     bench, convert, generate, inspect, name, nodes, plan, range, schemes, sql, validate, verify,
 };
-use crate::input::plausible::inspect_hint;
 
 /// Generate, inspect and check distributed unique ids.
 #[derive(Debug, Parser)]
@@ -43,7 +40,7 @@ impl Cli {
             .or_else(|error| neighbours::answer(&mut root, &mut words, error));
         let parsed = matches.and_then(|matches| Ok(Self::from_arg_matches(&matches)?));
 
-        parsed.unwrap_or_else(|neighbours::Rejection { mut error, has_command }| {
+        parsed.unwrap_or_else(|neighbours::Rejection { error, has_command }| {
             if error.kind() == ErrorKind::DisplayHelp {
                 let text = help::asked(&mut root, &words);
                 // It is not an error if the reader has closed the pipe.
@@ -51,12 +48,7 @@ impl Cli {
                 std::process::exit(0);
             }
 
-            if !has_command {
-                suggest_inspect(&mut error, &words);
-            }
-            suggest_at(&mut error, &words);
-            suggest_number(&mut error);
-            suggest_schemes_first(&mut error, &words);
+            let error = Mistake::new(&root, &words, error).explained(has_command);
             exit_with(&error)
         })
     }
@@ -105,73 +97,6 @@ fn frequent(words: &[OsString]) -> Option<Command> {
         "verify" => alone("verify", words).map(Command::Verify),
         _ => None,
     }
-}
-
-/// Adds the right command to the error for `idgen ID` or `idgen show ID`.
-fn suggest_inspect(error: &mut clap::Error, words: &[OsString]) {
-    let begins_with_flag =
-        words.get(1).is_some_and(|word| word.as_encoded_bytes().starts_with(b"-"));
-    let has_no_subcommand = error.kind() == ErrorKind::InvalidSubcommand
-        || (error.kind() == ErrorKind::UnknownArgument && begins_with_flag);
-    if has_no_subcommand
-        && let Some(hint) = words.iter().skip(1).find_map(|word| inspect_hint(word.to_str()?))
-    {
-        error.remove(ContextKind::SuggestedSubcommand);
-        set_tip(error, hint);
-    }
-}
-
-/// Adds the right flag to the error for `idgen generate --times TIME`.
-fn suggest_at(error: &mut clap::Error, words: &[OsString]) {
-    let mut rest = words.iter().skip_while(|word| *word != "generate");
-    let next = rest.find(|word| *word == "--times").and_then(|_| rest.next()?.to_str());
-    if let Some(hint) = next.and_then(crate::input::times::at_hint) {
-        set_tip(error, hint);
-    }
-}
-
-/// Explains what an integer argument expects. Rust's own message is "invalid digit found in
-/// string", and clap takes a negative number for an unknown flag.
-fn suggest_number(error: &mut clap::Error) {
-    let parse_error = error.source().and_then(|source| source.downcast_ref::<ParseIntError>());
-    let is_not_integer =
-        parse_error.is_some_and(|error| *error.kind() == IntErrorKind::InvalidDigit);
-    let is_negative = error.kind() == ErrorKind::UnknownArgument
-        && quoted(error, ContextKind::InvalidArg).is_some_and(|flag| flag.parse::<i64>().is_ok());
-    // `neighbours::answer` removes the usage line when it adds a tip of its own.
-    let has_other_tool_tip = error.get(ContextKind::Usage).is_none();
-
-    let is_positional =
-        quoted(error, ContextKind::InvalidArg).is_some_and(|name| name.starts_with('<'));
-
-    if is_not_integer && is_positional {
-        set_tip(error, "pass a whole number here, or check whether two arguments are swapped");
-    } else if is_not_integer {
-        set_tip(error, "pass a whole number, 0 or greater");
-    } else if is_negative && !has_other_tool_tip {
-        set_tip(error, "this command takes no negative numbers");
-    }
-}
-
-/// Explains the order of the arguments in the error for `idgen convert ID`.
-fn suggest_schemes_first(error: &mut clap::Error, words: &[OsString]) {
-    let is_convert = words.get(1).is_some_and(|word| word == "convert");
-    let is_id = quoted(error, ContextKind::InvalidValue).and_then(inspect_hint).is_some();
-    if is_convert && is_id {
-        set_tip(error, "name the source and the target first, as in `idgen convert uuid hex ID`");
-    }
-}
-
-/// Returns the argument or value that the error quotes.
-fn quoted(error: &clap::Error, kind: ContextKind) -> Option<&str> {
-    match error.get(kind)? {
-        ContextValue::String(text) => Some(text),
-        _ => None,
-    }
-}
-
-fn set_tip(error: &mut clap::Error, tip: impl Into<StyledStr>) {
-    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
 }
 
 const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("IDGEN_COMMIT"), ")");

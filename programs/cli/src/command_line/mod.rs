@@ -3,4 +3,5 @@
 pub(crate) mod cli;
 mod grammar;
 mod help;
+mod mistake;
 mod neighbours;

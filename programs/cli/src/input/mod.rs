@@ -165,15 +165,20 @@ pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, I
 }
 
 /// Returns the error message and advice for an invalid record.
-pub(crate) fn refusal(invalid: &Invalid) -> Refusal {
-    Refusal { message: invalid.to_string(), advice: advice(&invalid.fault) }
+pub(crate) fn refusal(invalid: &Invalid, is_selected: bool) -> Refusal {
+    Refusal { message: invalid.to_string(), advice: advice(&invalid.fault, is_selected) }
 }
 
-/// Returns a hint about the flag that avoids this fault, or nothing.
-pub(crate) fn advice(fault: &Fault) -> &'static str {
+/// Returns a hint about the flag that avoids this fault, or nothing. `is_selected` says whether
+/// `--column` or `--key` was passed.
+pub(crate) fn advice(fault: &Fault, is_selected: bool) -> &'static str {
     match fault {
         Fault::Encoding => "if the input is Latin-1, pass --encoding latin-1",
+        Fault::Several if is_selected => {
+            "the selected key has several values here; keep one of them, or select another key"
+        }
         Fault::Several => "select one with --column or --key",
+        Fault::LongId if is_selected => "",
         Fault::LongId => "if this is a log line, select a value with --key",
         Fault::LikeSkipped(_) => "if this is a header, pass the column's name with --column",
         Fault::NoKey(_) => "check the name that you passed to --key",
@@ -193,13 +198,20 @@ pub(crate) fn unreadable(name: &str, error: &Error) -> Failure {
     }
 
     match error {
+        Error::Column { wanted: Some(_), has_header: true, .. } => {
+            failure.tip("pass one of the listed names instead, or a column's number")
+        }
         Error::Column { has_header: true, .. } => {
             failure.tip("select a column with --column NAME or NUMBER")
         }
         Error::Column { .. } => {
             failure.tip("select a column with --column NUMBER, or a value with --key")
         }
-        Error::Key { .. } => failure.tip("select a key with --key NAME"),
+        // Without `--key`, the reader looks for `id`.
+        Error::Key { wanted, .. } if wanted != "id" => {
+            failure.tip("pass one of the listed keys instead")
+        }
+        Error::Key { .. } => failure.tip("select a key with --key, spelled as in this list"),
         Error::Dump { .. } => {
             failure.tip("select a column with --column NAME, TABLE.NAME or NUMBER")
         }

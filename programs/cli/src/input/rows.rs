@@ -289,7 +289,7 @@ impl<'a> Printer<'a> {
             let answer = match (&row.content, self.rules.empty) {
                 (Ok(Ok(_)), _) => answers.next(),
                 (Ok(Err(invalid)), Some(empty)) if invalid.fault == Fault::Empty => Some(empty()),
-                (Ok(Err(invalid)), _) => Some(Err(refusal(invalid))),
+                (Ok(Err(invalid)), _) => Some(Err(refusal(invalid, false))),
                 (Err(Skip::Empty), _) if self.rules.trims_end && self.output == Output::Lines => {
                     self.print(&mem::take(&mut text))?;
                     self.held_back += 1;

@@ -11,6 +11,9 @@ use crate::exit::{Failure, note};
 pub(crate) const ONLY_UTC: &str = "idgen prints times only in UTC; convert them with \
     `TZ=Europe/Berlin date -d TIME`";
 
+/// What messages call the value of `--zone`.
+pub(crate) const ZONE: &str = "a time zone";
+
 #[derive(Args, Clone, Debug)]
 pub(crate) struct TimeFlags {
     /// Time zone for timestamps without one, such as UTC or Europe/Berlin
@@ -57,10 +60,11 @@ enum Pass {
 }
 
 impl TimeFlags {
-    /// Returns the first of these flags that was passed.
+    /// Names the first of these flags that was passed. `--zone` has synonyms such as `--tz`, so it is
+    /// called [`ZONE`].
     pub(crate) fn first_given(&self) -> Option<&'static str> {
         let flags = [
-            ("--zone", self.zone.is_some()),
+            (ZONE, self.zone.is_some()),
             ("--time-format", self.time_format.is_some()),
             ("--time-unit", self.time_unit.is_some()),
             ("--repeated-hour", self.repeated_hour.is_some()),
@@ -106,6 +110,11 @@ pub(crate) fn at_hint(argument: &str) -> Option<String> {
 
 pub(crate) fn is_time(text: &str) -> bool {
     Times::new(Rules::default(), SystemClock.wall()).read(text).is_ok()
+}
+
+/// Returns whether the string is a time that needs no `--zone`.
+pub(crate) fn has_zone(text: &str) -> bool {
+    Times::new(Rules::default(), SystemClock.wall()).parse(text).is_ok()
 }
 
 /// Prints the time parser's warning, if it has one.

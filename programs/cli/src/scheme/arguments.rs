@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::ffi::{OsStr, OsString};
+use std::num::ParseIntError;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -63,6 +64,13 @@ pub(crate) fn span(text: &str) -> Result<Duration, &'static str> {
         _ => text.into(),
     };
     parse_duration(&spelled_out).map_err(|_| "expected a duration with a unit, such as 12h or 30d")
+}
+
+/// Parses a number that may have thousands separators, such as 1,000 or 1_000_000.
+pub(crate) fn grouped(text: &str) -> Result<u64, ParseIntError> {
+    let groups: Vec<_> = text.split([',', '_', ' ', '\'']).collect();
+    let is_grouped = !groups[0].is_empty() && groups[1..].iter().all(|group| group.len() == 3);
+    if is_grouped { groups.concat().parse() } else { text.parse() }
 }
 
 /// Returns the arguments of the process, prepared for clap.

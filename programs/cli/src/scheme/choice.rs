@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use idgen::catalog::Entry;
+use idgen::clock::{Clock, SystemClock};
 use idgen::generator::BuildError;
 use idgen::layout::{Field, Kind};
 use idgen::succession::Succession;
@@ -76,7 +77,11 @@ pub(crate) fn refuse_data(scheme: &Scheme, tip: &str) -> Result<(), Failure> {
 
 /// Classifies a build error for the exit code. Bad settings are usage errors; a wrong clock is not.
 pub(crate) fn failure(scheme: &Scheme, error: BuildError) -> Failure {
+    let epoch = scheme.timebase.map(|base| base.epoch());
     match error {
+        BuildError::Time(_) if epoch > Some(SystemClock.wall()) => {
+            Failure::Data(format!("{}: the epoch is in the future: {error}", scheme.name))
+        }
         BuildError::Time(_) | BuildError::Window(_) | BuildError::Ticker { .. } => {
             Failure::Data(format!("{}: {error}", scheme.name))
         }

@@ -369,3 +369,98 @@ fn an_error_names_the_cause_that_applies() {
         assert!(error.contains(message), "{line}: {error}");
     }
 }
+
+/// Runs a command line with an argument that has spaces, in place of `{}`.
+#[track_caller]
+fn run_with(folder: &TempDir, line: &str, argument: &str, code: i32) -> Ended {
+    let words = line.split(' ').map(|word| if word == "{}" { argument } else { word });
+    program::process().current_dir(folder).args(words).run().exits(code)
+}
+
+#[test]
+fn advice_takes_the_passed_flags_into_account() {
+    let folder = tempdir().unwrap();
+    fs::write(folder.path().join("a.csv"), format!("id,customer_id,mail\n{ID},7,a@b.c\n")).unwrap();
+    fs::write(folder.path().join("a.log"), format!("order={ID} retry order=7{ID}\n")).unwrap();
+    for (line, code, cause, passed) in [
+        ("verify a.csv --column customer", 1, "one of the listed names", "--column"),
+        ("verify a.csv --column mail", 1, "check that you selected the ids", "--column"),
+        ("verify a.log --key order", 1, "the selected key has several values", "--key"),
+        ("verify a.log --key order --scheme twitter", 1, "key has several values", "--key"),
+        ("inspect a.log --key order", 1, "the selected key has several values", "--key"),
+        (&format!("inspect {ID} --tz CET"), 2, "a time zone applies only", "--zone"),
+        ("generate --tz UTC", 2, "a time zone requires --at", "--zone"),
+    ] {
+        let ended = run(&folder, line, code);
+        let said = (ended.stdout + &ended.stderr).split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(said.contains(cause) && !said.contains(passed), "{line}: {said}");
+    }
+
+    let line = "range snowflake --at {} --zone America/Los_Angeles";
+    let error = run_with(&folder, line, "2026-07-01 12:00 PST", 2).stderr;
+    assert!(error.contains("but America/Los_Angeles has PDT") && !error.contains("--zone"));
+    run_with(&folder, line, "2026-07-01 12:00", 0);
+    run_with(&folder, line, "2026-07-01 12:00 -08:00", 0);
+}
+
+#[test]
+fn an_argument_in_the_wrong_place_is_explained() {
+    let folder = tempdir().unwrap();
+    for (line, code, message) in [
+        ("public 12345", 2, "subcommands: key, encode, decode"),
+        ("public encode order 12345 --key secret", 2, "IDGEN_PUBLIC_KEYS"),
+        ("name uuid-v5 --namespace dns oders.csv --column a", 2, "there is no file 'oders.csv'"),
+        ("node list localhost:5432", 2, "postgres://USER@HOST:PORT"),
+        ("generate --node 1,000", 2, "without separators, as in 1000"),
+        ("generate --epoch 2099-01-01", 1, "the epoch is in the future"),
+        (&format!("inspect --scheme leaf -{ID}"), 1, "the number is negative"),
+        #[cfg(feature = "migrate")]
+        ("migrate users", 2, "subcommands: plan, "),
+        #[cfg(feature = "stores")]
+        ("sequence orders", 2, " create, "),
+        #[cfg(feature = "stores")]
+        ("store check localhost:5432", 2, "postgres://USER@HOST:PORT"),
+    ] {
+        let error = run(&folder, line, code).stderr;
+        assert!(error.contains(message), "{line}: {error}");
+    }
+
+    let error = run(&folder, "sql postgres --node 7", 2).stderr;
+    assert!(!error.contains("possible values"), "{error}");
+    assert!(follow(&folder, &error).contains("CREATE"));
+
+    for scheme in ["", "snowflake"] {
+        let error = run(&folder, &format!("range {scheme} --at 2026-03-01 10:00"), 2).stderr;
+        assert!(error.contains("as in --at '2026-03-01 10:00' --zone UTC\n"), "{error}");
+    }
+    run_with(&folder, "range --at {} --zone UTC", "2026-03-01 10:00", 0);
+}
+
+#[test]
+fn no_tip_leads_to_another_error() {
+    let folder = tempdir().unwrap();
+    let uuid = "017f22e2-79b0-7cc3-98c4-dc0c0c07398f";
+
+    let error = run(&folder, &format!("convert {uuid} --to snowflake"), 2).stderr;
+    assert!(error.contains("do not convert to snowflake") && !error.contains('`'), "{error}");
+
+    for flag in ["--format", "--form"] {
+        let error = run(&folder, &format!("generate uuid {flag} upper"), 2).stderr;
+        assert!(error.contains("`idgen convert uuid uuid --upper`"), "{error}");
+        let error = run(&folder, &format!("convert uuid uuid {uuid} {flag} upper"), 2).stderr;
+        assert_eq!(follow(&folder, &error).trim(), uuid.to_uppercase());
+    }
+
+    assert!(!run(&folder, "generate --colour", 2).stderr.contains("-- --colour"));
+    #[cfg(unix)]
+    {
+        let error = run(&folder, "torture --duration 5s", 2).stderr;
+        assert!(error.contains("--seconds and --minutes") && !error.contains("-- --"), "{error}");
+    }
+
+    #[cfg(feature = "stores")]
+    {
+        follow(&folder, &run(&folder, "sequence create orders --start 1,000", 2).stderr);
+        assert_eq!(run(&folder, "sequence next orders", 0).stdout, "1000\n");
+    }
+}

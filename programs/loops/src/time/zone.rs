@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use jiff::fmt::temporal::DateTimeParser;
 use jiff::tz::{AmbiguousOffset, TimeZone};
 
-use super::{Refusal, civil, refusal, shown_offset};
+use super::{Refusal, civil, refusal, shown_offset, unknown_zone};
 
 /// The maximum number of zones in the cache.
 const MAX_ZONES: usize = 64;
@@ -108,7 +108,21 @@ impl Zones {
             }
             None => format!("has the unknown zone {short}"),
         };
-        Err(refusal(&why, "pass the zone's full name with --zone, such as --zone America/Chicago"))
+
+        let Some(name) = zone else {
+            let advice = "pass the zone's full name with --zone, such as --zone America/Chicago";
+            return Err(refusal(&why, advice));
+        };
+        let why = match self.get(name).ok_or_else(|| unknown_zone(name))?.stretch(seconds) {
+            Ok(stretch) => {
+                format!(
+                    "has the zone {short}, but {name} has {} on that date",
+                    stretch.abbreviation
+                )
+            }
+            Err(_) => format!("has the zone {short}, which {name} does not have at that time"),
+        };
+        Err(refusal(&why, "remove the abbreviation, or replace it with an offset such as -08:00"))
     }
 
     fn get(&mut self, name: &str) -> Option<&mut Zone> {

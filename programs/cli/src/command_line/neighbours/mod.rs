@@ -16,6 +16,7 @@ use clap::{ArgMatches, Command};
 
 use self::table::{FLAGS, HEX_NAME, Meaning, NAME_FLAGS, Row, SIDES, SUBCOMMANDS, not_generated};
 use crate::command_line::grammar;
+use crate::commands::convert;
 use crate::input::plausible::likely_scheme;
 use crate::input::times::is_time;
 
@@ -45,7 +46,7 @@ pub(crate) fn answer(
         return Err(error.into());
     };
 
-    let line = Translation::of(root, given);
+    let mut line = Translation::of(root, given);
     let ours: Vec<_> =
         words.iter().take(1).cloned().chain(line.words.iter().map(Into::into)).collect();
     let parsed = grammar::matches(root, &ours);
@@ -54,9 +55,19 @@ pub(crate) fn answer(
         return Ok(parsed?);
     }
 
+    // A conversion that parses can still be impossible, as from a UUID to a snowflake.
+    if let [name, from, to, ..] = &*line.words
+        && name == "convert"
+        && parsed.is_ok()
+        && let Some(obstacle) = convert::obstacle(from, to)
+    {
+        line.fit = Fit::Nothing;
+        line.remarks = vec![obstacle];
+    }
+
     let works = line.fit == Fit::Near && parsed.is_ok();
     let command = match works {
-        true => Some(format!("run `idgen {}`", line.for_a_shell())),
+        true => Some(format!("run `idgen {}`", for_a_shell(&line.words))),
         false => line.lacks_generate.then(|| "to generate ids, begin with `idgen generate`".into()),
     };
 
@@ -115,7 +126,7 @@ impl Translation {
                 line.words.push(word);
                 line.words.extend(given.drain(..));
             } else if word.starts_with('-') && word != "-" {
-                line.flag(command, word, &mut given);
+                line.flag(command, Flag::new(&word, &mut given));
             } else if let Some(inner) = command.find_subcommand(&word) {
                 command = inner;
                 line.words.push(word);
@@ -139,12 +150,12 @@ impl Translation {
     /// scheme from the first id.
     fn insert_sides(&mut self) {
         let [from, to] = std::mem::take(&mut self.sides);
-        let guessed = || {
-            to.as_ref()?;
-            likely_scheme(self.words.get(1)?)
-        };
-        if let Some(from) = from.or_else(guessed) {
+        if let Some(from) = from {
             self.words.insert(1, from);
+        } else if to.is_some()
+            && let Some(guessed) = self.words.get(1).and_then(|id| likely_scheme(id))
+        {
+            self.words.insert(1, guessed);
         }
         if let Some(to) = to {
             self.words.insert(self.words.len().min(2), to);
@@ -154,11 +165,11 @@ impl Translation {
     /// Puts our subcommand at the start of `given`. Most other tools have no subcommands, and only
     /// generate ids.
     fn name_subcommand(&mut self, root: &Command, given: &mut VecDeque<String>) {
-        let is_ours = |word: &String| root.find_subcommand(word).is_some();
+        let has_our_subcommand = given.iter().any(|word| root.find_subcommand(word).is_some());
         let listed = meanings(SUBCOMMANDS, &given[0]).next();
         if let Some(meaning) = listed {
             given[0] = self.take(meaning).unwrap_or_default().into();
-        } else if !given.iter().any(is_ours)
+        } else if !has_our_subcommand
             && (given[0].starts_with('-') || idgen_guess::own_name(&given[0]).is_some())
         {
             self.fit = self.fit.max(Fit::Near);
@@ -171,41 +182,37 @@ impl Translation {
             given[0] = "name".into();
             self.scheme = Some("uuid-v5".into());
 
-            let is_namespace_flag =
-                |word: &String| word == "-n" || (word.starts_with("--n") && !is_name_flag(word));
-            if !given.iter().any(is_namespace_flag) {
+            if !given.iter().any(|word| is_namespace_flag(word)) {
                 self.take(Meaning::Near("", "the namespace is dns, url, oid, x500 or a UUID"));
                 given.insert(1, "--namespace=dns".into());
             }
         }
     }
 
-    /// Translates a flag, and takes its value from `rest`.
-    fn flag(&mut self, command: &Command, word: String, rest: &mut VecDeque<String>) {
-        let (name, attached) = match word.split_once('=') {
-            Some((name, value)) => (name, Some(value)),
-            None => (&*word, None),
-        };
-        let next = attached.or(rest.front().map(String::as_str)).map(str::to_owned);
-        let mut take_value = || attached.map(str::to_owned).or_else(|| rest.pop_front());
+    /// Translates a flag, and takes its value from the command line if it has one.
+    fn flag(&mut self, command: &Command, mut flag: Flag<'_>) {
+        match (command.get_name(), flag.name) {
+            ("name", name) if is_name_flag(name) => {
+                self.fit = self.fit.max(Fit::Near);
+                self.words.extend(flag.take_value());
+            }
+            ("name", "--hex" | "-x") => {
+                self.take(HEX_NAME);
+            }
+            ("convert", side @ ("--from" | "--to")) => {
+                self.take(SIDES);
+                self.sides[usize::from(side == "--to")] = flag.take_value();
+            }
+            _ => self.general_flag(command, flag),
+        }
+    }
 
-        if command.get_name() == "name" && is_name_flag(name) {
-            self.fit = self.fit.max(Fit::Near);
-            return self.words.extend(take_value());
-        }
-        if command.get_name() == "name" && matches!(name, "--hex" | "-x") {
-            self.take(HEX_NAME);
-            return;
-        }
-        if command.get_name() == "convert" && matches!(name, "--from" | "--to") {
-            self.take(SIDES);
-            self.sides[usize::from(name == "--to")] = take_value();
-            return;
-        }
+    /// Translates a flag that means the same in every subcommand.
+    fn general_flag(&mut self, command: &Command, mut flag: Flag<'_>) {
+        let own = find_flag(command, flag.name);
 
         // A flag such as `--ulid` names a scheme.
-        let own = find_flag(command, name);
-        if let Some(scheme) = name.strip_prefix("--").and_then(idgen_guess::own_name)
+        if let Some(scheme) = flag.name.strip_prefix("--").and_then(idgen_guess::own_name)
             && own.is_none()
             && applies(Meaning::Near("--scheme", ""), command)
         {
@@ -213,24 +220,35 @@ impl Translation {
             return self.words.extend(["--scheme".into(), scheme.into()]);
         }
 
-        // A row for the flag and its value wins. A row for the flag alone applies only if we have
-        // no flag of that name.
-        let next = next.unwrap_or_default();
-        let applies = |meaning: &Meaning| applies(*meaning, command);
-        let with_kind = |kind| meanings(FLAGS, &format!("{name} {kind}")).find(applies);
-        let with_time = || if is_time(&next) { with_kind("T") } else { None };
-        let by_value = with_kind(kind_of(&next)).or_else(with_time);
-        let by_name = || if own.is_none() { meanings(FLAGS, name).find(applies) } else { None };
-        let Some(meaning) = by_value.or_else(by_name) else {
-            let has_value = own.is_some_and(|arg| arg.get_action().takes_values());
-            let value = if has_value && attached.is_none() { take_value() } else { None };
-            return self.words.extend([word].into_iter().chain(value));
-        };
+        // A row for the flag and its value wins.
+        if let Some(meaning) = flag.meaning_with_value(command) {
+            if let Some(ours) = self.take(meaning) {
+                let value = flag.take_value().unwrap_or_default();
+                self.replace(meaning, ours, value.trim_start_matches('@'));
+            }
+            return;
+        }
 
-        let Some(ours) = self.take(meaning) else { return };
-        let value = if by_value.is_some() || ours.contains("{}") { take_value() } else { None };
-        let value = value.as_deref().unwrap_or_default();
-        let value = if by_value.is_some() { value.trim_start_matches('@') } else { value };
+        // A row for the flag alone applies only if we have no flag of that name.
+        if own.is_none()
+            && let Some(meaning) = flag_meaning(command, flag.name)
+        {
+            if let Some(ours) = self.take(meaning) {
+                let value = if ours.contains("{}") { flag.take_value() } else { None };
+                self.replace(meaning, ours, &value.unwrap_or_default());
+            }
+            return;
+        }
+
+        // The flag stays as it is.
+        self.words.push(flag.word.into());
+        if own.is_some_and(|arg| arg.get_action().takes_values()) && flag.attached.is_none() {
+            self.words.extend(flag.take_value());
+        }
+    }
+
+    /// Adds our replacement for a flag, with the flag's value in place of `{}`.
+    fn replace(&mut self, meaning: Meaning, ours: &str, value: &str) {
         let mut words = ours.split_whitespace().map(|word| word.replace("{}", value));
         match meaning {
             Meaning::Scheme(_) => self.scheme = words.next(),
@@ -278,10 +296,44 @@ impl Translation {
         }
         ours
     }
+}
 
-    fn for_a_shell(&self) -> String {
-        self.words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ")
+/// A flag as the user typed it, with the words that follow it.
+struct Flag<'a> {
+    word: &'a str,
+    name: &'a str,
+    /// The value after `=`.
+    attached: Option<&'a str>,
+    rest: &'a mut VecDeque<String>,
+}
+
+impl<'a> Flag<'a> {
+    fn new(word: &'a str, rest: &'a mut VecDeque<String>) -> Self {
+        match word.split_once('=') {
+            Some((name, value)) => Self { word, name, attached: Some(value), rest },
+            None => Self { word, name: word, attached: None, rest },
+        }
     }
+
+    /// Returns the attached value, or else removes the next word from the command line.
+    fn take_value(&mut self) -> Option<String> {
+        self.attached.map(str::to_owned).or_else(|| self.rest.pop_front())
+    }
+
+    /// Looks for a row of [`FLAGS`] that has both this flag and the kind of its value.
+    fn meaning_with_value(&self, command: &Command) -> Option<Meaning> {
+        let value = self.attached.or(self.rest.front().map(String::as_str)).unwrap_or_default();
+        let meaning = flag_meaning(command, &format!("{} {}", self.name, kind_of(value)));
+        if meaning.is_none() && is_time(value) {
+            return flag_meaning(command, &format!("{} T", self.name));
+        }
+        meaning
+    }
+}
+
+/// Returns the first meaning in [`FLAGS`] that the subcommand supports.
+fn flag_meaning(command: &Command, words: &str) -> Option<Meaning> {
+    meanings(FLAGS, words).find(|meaning| applies(*meaning, command))
 }
 
 fn meanings(rows: &'static [Row], word: &str) -> impl Iterator<Item = Meaning> {
@@ -320,6 +372,10 @@ fn is_name_flag(word: &str) -> bool {
     NAME_FLAGS.contains(&word.split('=').next().unwrap_or(word))
 }
 
+fn is_namespace_flag(word: &str) -> bool {
+    word == "-n" || (word.starts_with("--n") && !is_name_flag(word))
+}
+
 /// Classifies a flag's value in the notation of [`FLAGS`].
 fn kind_of(value: &str) -> &str {
     match value.as_bytes() {
@@ -329,10 +385,16 @@ fn kind_of(value: &str) -> &str {
     }
 }
 
+/// Joins the words of a command line, so that a shell splits them in the same way.
+pub(super) fn for_a_shell(words: &[String]) -> String {
+    words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ")
+}
+
 /// Quotes a word if it contains characters that are special to a shell.
 fn quoted(word: &str) -> Cow<'_, str> {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:=@+,".contains(letter);
-    match !word.is_empty() && word.chars().all(is_plain) {
+    let is_plain =
+        word.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_./:=@+,".contains(letter));
+    match is_plain && !word.is_empty() {
         true => word.into(),
         false => format!("'{}'", word.replace('\'', r"'\''")).into(),
     }

@@ -51,10 +51,12 @@ pub(super) const FLAGS: &[Row] = &[
     ("--format json, --form json, --output json, -o json, --format jsonl", Same("--json")),
     ("--format decimal, --format hex, --format uuid", Same("--form {}")),
     ("--format base32, --format base58, --format base62", Same("--form {}")),
+    (UPPER_AS_FORM, Near("--upper", "")),
+    (UPPER_AS_FORM, Nothing(UPPER)),
     ("--format, --output, -o", Nothing(OUTPUTS)),
     ("--no-dashes, --no-hyphens, --simple, --compact, --hex", Near("--form hex", "")),
     ("--uppercase, -U", Same("--upper")),
-    ("--uppercase, --upper, -U", Nothing("pipe UUIDs through `idgen convert uuid uuid --upper`")),
+    ("--uppercase, --upper, -U", Nothing(UPPER)),
     ("--braces", Nothing("pipe UUIDs through `idgen convert uuid uuid --braces`")),
     ("--lowercase, --lower", Nothing("UUIDs are in lower case; pipe ULIDs through tr A-Z a-z")),
     ("--monotonic", Near("", "time-based ids from one run are already in ascending order")),
@@ -74,6 +76,10 @@ pub(super) const FLAGS: &[Row] = &[
     ("--tz, --timezone, --time-zone", Same("--zone {}")),
     ("--tz, --timezone, --time-zone, --local, -l", Nothing(ONLY_UTC)),
     ("--timestamp, --date, --seed-time, --time T, -t T", Near("--at {}", "")),
+    (
+        "--duration",
+        Near("--seconds {}", "--seconds and --minutes take a whole number, without a unit"),
+    ),
     // Versions of UUIDs.
     ("--random, -r", Scheme("uuid-v4")),
     ("--time, -t", Scheme("uuid-v1")),
@@ -108,6 +114,10 @@ pub(super) const HEX_NAME: Meaning = Nothing(
 /// For `--from` and `--to` in `idgen convert`.
 pub(super) const SIDES: Meaning =
     Near("", "the source and target schemes are the first two arguments, without flags");
+
+const UPPER_AS_FORM: &str = "--format upper, --form upper, --format uppercase, --form uppercase";
+
+const UPPER: &str = "pipe UUIDs through `idgen convert uuid uuid --upper`";
 
 const OUTPUTS: &str = "idgen prints one id per line to standard output; pass --json for JSON, or \
     --form to choose the encoding";

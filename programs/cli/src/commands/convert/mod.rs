@@ -2,6 +2,8 @@
 
 mod sides;
 
+pub(crate) use sides::obstacle;
+
 use std::cell::Cell;
 use std::error::Error;
 

@@ -191,6 +191,16 @@ pub(super) fn conversion(
     Ok(conversion)
 }
 
+/// Explains why ids cannot be converted between two built-in schemes, or returns `None` if they can.
+pub(crate) fn obstacle(from: &str, to: &str) -> Option<String> {
+    if [from, to].contains(&CUSTOM.as_str()) {
+        return None;
+    }
+    let converted = sides(from, to, None, None)
+        .and_then(|[from, to]| conversion(&from.scheme, &to.scheme, None));
+    converted.err()?.one_line()
+}
+
 pub(super) fn usage(message: &str) -> Failure {
     Failure::Usage(message.into())
 }

@@ -4,7 +4,6 @@ mod backdated;
 mod data;
 
 use std::io::{self, IsTerminal, Write};
-use std::num::ParseIntError;
 use std::time::Duration;
 
 use clap::Args;
@@ -24,7 +23,7 @@ use crate::exit::Failure;
 use crate::leases::state;
 use crate::output::stdout;
 use crate::scheme::arguments::{
-    Custom, SchemeNames, form, form_names, has_ended, is_preset, names,
+    Custom, SchemeNames, form, form_names, grouped, has_ended, is_preset, names,
 };
 use crate::scheme::choice;
 
@@ -169,13 +168,6 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 /// Returns whether the help lists this scheme for `idgen generate`.
 fn is_offered(entry: &Entry) -> bool {
     !choice::is_from_names(entry) && !has_ended(&entry.scheme)
-}
-
-/// Parses a number that may have thousands separators, such as 1,000 or 1_000_000.
-fn grouped(text: &str) -> Result<u64, ParseIntError> {
-    let groups: Vec<_> = text.split([',', '_', ' ', '\'']).collect();
-    let is_grouped = !groups[0].is_empty() && groups[1..].iter().all(|group| group.len() == 3);
-    if is_grouped { groups.concat().parse() } else { text.parse() }
 }
 
 /// Returns the requested scheme and settings, in the same form as [`choice::recipe`].

@@ -138,7 +138,7 @@ fn of_table(source: &Source, name: &str, parser: &Times) -> Result<Vec<(Id, Reco
     let invalid = ids.iter().find_map(|record| {
         let invalid =
             record.value.as_ref().err().filter(|invalid| invalid.fault != Fault::Empty)?;
-        Some(format!("record {}: {}", record.number, in_full(&refusal(invalid))))
+        Some(format!("record {}: {}", record.number, in_full(&refusal(invalid, source.selects()))))
     });
 
     let rows = paired(ids, times);

@@ -22,7 +22,7 @@ use crate::exit::Failure;
 use crate::input::plausible::{damage, swap_advice};
 use crate::input::rounding::Watch;
 use crate::input::rows::{NewColumn, Output, Rows};
-use crate::input::times::{ONLY_UTC, TimeFlags};
+use crate::input::times::{self, ONLY_UTC, TimeFlags};
 use crate::input::{Id, Source};
 use crate::scheme::arguments::{Custom, form, form_names, format_names};
 use crate::scheme::choice::with_succession;
@@ -107,7 +107,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if let Some(flag) = arguments.time_flags.first_given() {
         let failure =
             Failure::usage(format!("{flag} applies only to the times of --at or --time-column"));
-        return Err(if flag == "--zone" { failure.tip(ONLY_UTC) } else { failure });
+        return Err(if flag == times::ZONE { failure.tip(ONLY_UTC) } else { failure });
     }
 
     let output = match arguments.new_column.output(arguments.json, !arguments.ids.is_empty())? {

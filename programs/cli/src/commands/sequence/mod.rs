@@ -68,7 +68,7 @@ enum Action {
         /// Name of the sequence, of up to 200 bytes
         name: String,
         /// First number [default: 1]
-        #[arg(long, value_name = "N")]
+        #[arg(long, value_name = "N", value_parser = crate::scheme::arguments::grouped)]
         first: Option<u64>,
         #[command(flatten)]
         shape: Shape,

@@ -273,7 +273,7 @@ impl<'a> Text<'a> {
                 && self.record == "line"
                 && !bad.found.contains(|part: char| part.is_ascii_digit());
             let advice = match &bad.input_fault {
-                Some(fault) => advice(fault),
+                Some(fault) => advice(fault, self.outcome.is_selected),
                 None if is_header => "if this is a header, pass the column's name with --column",
                 None => "",
             };

@@ -178,7 +178,7 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
     let notation = name.and_then(|name| scheme::notation(name, &inputs));
     let mut scheme = match requested.or(notation.map(Written::scheme)).or_else(|| named?.scheme) {
         Some(scheme) => scheme,
-        None => guess.insert(scheme::first_guess(&inputs, form)?).scheme,
+        None => guess.insert(scheme::first_guess(&inputs, &arguments.source, form)?).scheme,
     };
     let mut notation = notation.or_else(|| guess.as_ref()?.notation);
 
@@ -232,6 +232,7 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
     let report = checker.finish();
     bar.finish_and_clear();
     Ok(Outcome {
+        is_selected: arguments.source.selects(),
         report: report.map_err(data)?,
         scheme,
         guess,
@@ -303,7 +304,8 @@ fn check_both(arguments: &Arguments, both: &Succession) -> Result<Outcome, Failu
 
     let parts = report.layouts.iter().zip(both.parts());
     let layouts = parts.map(|(report, (scheme, _))| Outcome::of(report.clone(), scheme)).collect();
-    Ok(Outcome { other_kinds, layouts, ..Outcome::of(report, *both.successor()) })
+    let is_selected = arguments.source.selects();
+    Ok(Outcome { other_kinds, layouts, is_selected, ..Outcome::of(report, *both.successor()) })
 }
 
 fn options(arguments: &Arguments) -> Options {

@@ -30,6 +30,9 @@ pub(super) struct Outcome {
     /// The smallest and the largest id, if the ids are plain numbers and both are known.
     #[serde(skip)]
     pub(super) number_range: Option<RangeInclusive<u64>>,
+    /// Whether the ids were selected with `--column` or `--key`.
+    #[serde(skip)]
+    pub(super) is_selected: bool,
 }
 
 impl Outcome {
@@ -43,6 +46,7 @@ impl Outcome {
             caution: None,
             layouts: Vec::new(),
             number_range: None,
+            is_selected: false,
         }
     }
 

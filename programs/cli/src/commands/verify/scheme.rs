@@ -16,8 +16,8 @@ use super::files::Input;
 use super::notation::Written;
 use crate::exit::Failure;
 use crate::input::plausible::{SetGuess, damage, guess_set};
-use crate::input::refusal;
 use crate::input::times::in_full;
+use crate::input::{Source, refusal};
 
 /// Greatest number of ids from which a guess is made.
 const GUESS_IDS: usize = 1_000;
@@ -86,24 +86,34 @@ impl Guess {
         let texts: Vec<_> = ids.iter().map(|(text, _)| &**text).collect();
         let notation = guess.scheme.is_none().then(|| Written::choose(guess.name, &texts, now));
         let guess = Self::from_set(guess, notation.flatten())?;
+        (!guess.fits_by_chance(ids, form)).then_some(guess)
+    }
 
-        // Some codes fit a format by chance: A0001 is a Sqid, and 8 hex digits can all be decimal.
-        let is_chance = match guess.notation {
-            Some(Written::Hashed(_)) => most(ids, |id| !guess.reads(id) || damage(&id.0).is_some()),
-            // Reject the guess only if at most a tenth of the values fit it, and most values are
-            // codes of the same length as those. Otherwise the values that do not fit are more
-            // likely damaged ids.
-            None if form.is_none() => {
-                let fitting: Vec<_> = ids.iter().filter(|id| guess.reads(id)).collect();
-                let longest = fitting.iter().map(|(text, _)| text.len()).max();
-                let is_alike = |text: &str| longest.is_none_or(|length| text.len() == length);
+    /// Returns whether the ids are codes that fit the guessed format only by chance. For example,
+    /// A0001 is a Sqid, and 8 hex digits can all be decimal. `form` is the user's choice.
+    fn fits_by_chance(&self, ids: &[Text], form: Option<Form>) -> bool {
+        if let Some(Written::Hashed(_)) = self.notation {
+            return most(ids, |id| !self.reads(id) || damage(&id.0).is_some());
+        }
+        if self.notation.is_some() || form.is_some() {
+            return false;
+        }
 
-                let are_few = 10 * fitting.len() <= ids.len();
-                are_few && most(ids, |(text, _)| is_code(text) && is_alike(text))
-            }
-            _ => false,
-        };
-        (!is_chance).then_some(guess)
+        // Reject the guess only if at most a tenth of the values fit it, and most values are codes
+        // of the same length as those. Otherwise the values that do not fit are more likely damaged
+        // ids.
+        let fitting: Vec<_> = ids.iter().filter(|id| self.reads(id)).collect();
+        if 10 * fitting.len() > ids.len() {
+            return false;
+        }
+        let longest = fitting.iter().map(|(text, _)| text.len()).max();
+        most(ids, |(text, _)| is_code(text) && longest.is_none_or(|length| text.len() == length))
+    }
+
+    /// Returns whether the id is a UUID, but not of the guessed version.
+    fn is_other_version(&self, (text, _): &Text) -> bool {
+        let word = Scheme::of::<AnyUuid>().parse_as(text, self.form.unwrap_or(Form::Uuid));
+        word.is_ok_and(|word| self.scheme.layout.check(word).is_err())
     }
 
     /// Returns the fallback for input that no scheme fits: its values are compared as strings.
@@ -156,45 +166,69 @@ pub(super) fn notation(name: &str, inputs: &[Input]) -> Option<Written> {
 }
 
 /// Guesses from the first records of all files.
-pub(super) fn first_guess(inputs: &[Input], form: Option<Form>) -> Result<Guess, Failure> {
-    let text = |value: &Value| match id_of_line(&value.text) {
-        Some((digits, Some(typed))) if matches!(digits.len(), 13 | 26) => (digits, Some(typed)),
-        _ => (value.text.clone(), value.form),
-    };
-    let ids: Vec<_> = values(inputs).map(text).collect();
+pub(super) fn first_guess(
+    inputs: &[Input],
+    source: &Source,
+    form: Option<Form>,
+) -> Result<Guess, Failure> {
+    let ids: Vec<_> = values(inputs).map(without_prefix).collect();
+    if let Some(guess) = Guess::of_ids(&ids, form) {
+        Ok(guess)
+    } else if most(&ids, |(text, _)| is_code(text)) {
+        Ok(Guess::of_texts())
+    } else {
+        Err(why_no_scheme_fits(inputs, source))
+    }
+}
 
+/// Returns the digits of a typed id such as `user_01h455vb4pex5vsknk084sn02q`, and any other value
+/// as it is.
+fn without_prefix(value: &Value) -> Text {
+    match id_of_line(&value.text) {
+        Some((digits, Some(form))) if matches!(digits.len(), 13 | 26) => (digits, Some(form)),
+        _ => (value.text.clone(), value.form),
+    }
+}
+
+/// Builds the error for input whose first records are neither ids nor codes.
+fn why_no_scheme_fits(inputs: &[Input], source: &Source) -> Failure {
     // An empty cell explains a failure only if there is no other record.
     let records =
         inputs.iter().flat_map(|input| input.first.iter().map(|record| (&input.name, record)));
     let first = records
         .min_by_key(|(_, record)| matches!(record, Err(invalid) if invalid.fault == Fault::Empty));
 
-    let as_texts = || most(&ids, |(text, _)| is_code(text)).then(Guess::of_texts);
-    Guess::of_ids(&ids, form).or_else(as_texts).ok_or_else(|| match first {
+    match first {
         Some((_, Ok(id))) => Failure::data(format!(
             "no scheme fits the first lines, such as '{}'",
             excerpt(&id.text)
         ))
-        .tip(
+        .tip(if source.selects() {
+            "check that you selected the ids; to compare other values as strings, pass --scheme text"
+        } else {
             "if the id is only part of each line, select it with --column or --key, or cut off \
-             the rest; to compare whole lines as strings, pass --scheme text",
-        ),
+             the rest; to compare whole lines as strings, pass --scheme text"
+        }),
         Some((file, Err(invalid))) => Failure::data(format!(
             "{file} does not begin with an id: {}",
-            in_full(&refusal(invalid))
+            in_full(&refusal(invalid, source.selects()))
         )),
-        _ => Failure::data("there are no ids in the input")
+        None => Failure::data("there are no ids in the input")
             .tip("to accept empty input, pass --scheme"),
-    })
+    }
 }
 
 /// Returns whether a string of unknown format may be compared as a whole. An error message in place
 /// of an export must not pass as a clean set, and a label as in grep's `FILE:ID` would make equal
 /// ids differ.
 fn is_code(text: &str) -> bool {
-    let is_id = |part: &str| part.len() >= 16 && part.contains(char::is_numeric);
-    let has_label = text.contains([':', '#', '@']) && text.split([':', '#', '@']).any(is_id);
-    text.contains(char::is_numeric) && !text.contains(' ') && !has_label
+    text.contains(char::is_numeric) && !text.contains(' ') && !is_id_with_label(text)
+}
+
+fn is_id_with_label(text: &str) -> bool {
+    const SEPARATORS: [char; 3] = [':', '#', '@'];
+    text.contains(SEPARATORS)
+        && text.split(SEPARATORS).any(|part| part.len() >= 16 && part.contains(char::is_numeric))
 }
 
 /// Examines strings that no scheme fits. Returns a warning, or an error if they suggest a failed
@@ -241,16 +275,12 @@ pub(super) fn second_guess(
     sample: &Sample,
     form: Option<Form>,
 ) -> Option<Guess> {
-    let any = Scheme::of::<AnyUuid>();
-    let all = u128::from(sample.all_ids + sample.all_others).max(1);
-    let share = |count: u64| usize::try_from(GUESS_IDS as u128 * u128::from(count) / all);
-
     let written: Vec<_> = sample.written.iter().map(|text| (text.clone(), None)).collect();
     let valid = if first.notation.is_some() { &written } else { &sample.ids };
-    let mut ids = spread(valid, share(sample.all_ids).ok()?);
+    let mut ids = spread(valid, share_of_guess(sample.all_ids, sample)?);
     // Forget the text form. It came from the first guess, and would bias this one.
     ids.iter_mut().for_each(|(_, form)| *form = None);
-    ids.extend(spread(&sample.others, share(sample.all_others).ok()?));
+    ids.extend(spread(&sample.others, share_of_guess(sample.all_others, sample)?));
     if first.notation.is_none() && sample.all_ids > GUESS_IDS as u64 {
         let neighbours = values(inputs).take(NEIGHBOURS).map(|value| (value.text.clone(), None));
         ids.extend(neighbours.filter(|id| first.reads(id)));
@@ -269,11 +299,9 @@ pub(super) fn second_guess(
 
     // The guess may name one UUID version, such as 7. If even one UUID in the sample has another
     // version, fall back to the scheme that accepts all versions.
-    let is_other_version = |(text, _): &Text| {
-        let word = any.parse_as(text, guess.form.unwrap_or(Form::Uuid));
-        word.is_ok_and(|word| guess.scheme.layout.check(word).is_err())
-    };
-    let is_mixed = first.scheme == any || valid.iter().chain(&sample.others).any(is_other_version);
+    let any = Scheme::of::<AnyUuid>();
+    let is_mixed = first.scheme == any
+        || valid.iter().chain(&sample.others).any(|id| guess.is_other_version(id));
     if is_mixed
         && guess.notation.is_none()
         && guess.scheme.text == Form::Uuid
@@ -285,21 +313,29 @@ pub(super) fn second_guess(
     Some(guess)
 }
 
+/// Returns how many of the [`GUESS_IDS`] stand for `records` of the input's records.
+fn share_of_guess(records: u64, sample: &Sample) -> Option<usize> {
+    let all = u128::from(sample.all_ids + sample.all_others).max(1);
+    usize::try_from(GUESS_IDS as u128 * u128::from(records) / all).ok()
+}
+
 /// Checks whether the records that are invalid in `scheme` look like ids of other formats, and
 /// returns the names of those formats.
 pub(super) fn other_kinds(scheme: &Scheme, sample: &Sample) -> Vec<&'static str> {
-    // Ignore values that often fit some format by chance: short ones, words (fewer than two
-    // digits), and numbers with a typo (one or two characters that are not digits).
-    let is_id = |(text, _): &&Text| {
-        let digits = text.bytes().filter(u8::is_ascii_digit).count();
-        text.len() >= 13 && digits >= 2 && !(1..=2).contains(&(text.len() - digits))
-    };
-
-    let ids: Vec<_> = sample.others.iter().filter(is_id).cloned().collect();
+    let ids: Vec<_> =
+        sample.others.iter().filter(|(text, _)| is_distinctive(text)).cloned().collect();
     let guess = guess_set(&spread(&ids, GUESS_IDS), None, SystemClock.wall());
     let Some(SetGuess { name, others, .. }) = guess else { return Vec::new() };
     let names = [name].into_iter().chain(others.into_iter().map(|(name, _)| name));
     names.filter(|&name| name != scheme.name.as_str()).collect()
+}
+
+/// Returns `false` for values that often fit some format by chance: short ones, words (fewer than
+/// two digits), and numbers with a typo (one or two characters that are not digits).
+fn is_distinctive(text: &str) -> bool {
+    let digits = text.bytes().filter(u8::is_ascii_digit).count();
+    let is_mistyped_number = (1..=2).contains(&(text.len() - digits));
+    text.len() >= 13 && digits >= 2 && !is_mistyped_number
 }
 
 /// Returns whether the ids are partly small numbers and partly large ones, as in a column that once
@@ -333,8 +369,10 @@ pub(super) fn number_range(scheme: &Scheme, sample: &Sample) -> Option<RangeIncl
         return None;
     }
 
-    let parse = |(text, form): &Text| form.unwrap_or(scheme.text).decode::<u64>(text).ok();
-    let numbers: Vec<_> = sample.ids.iter().map(parse).collect::<Option<_>>()?;
+    let mut numbers = Vec::new();
+    for (text, form) in &sample.ids {
+        numbers.push(form.unwrap_or(scheme.text).decode::<u64>(text).ok()?);
+    }
     Some(*numbers.iter().min()?..=*numbers.iter().max()?)
 }
 
@@ -346,16 +384,18 @@ pub(super) fn is_plain_number(scheme: &Scheme) -> bool {
 /// Returns a warning if some UUIDs of the sample seem to have their bytes in another order.
 pub(super) fn swapped_part(sample: &Sample) -> Option<String> {
     let guesser = Guesser::at(SystemClock.wall()).only(Format::is_uuid);
-    let swap = |(id, form): &Text| {
-        let ranked = guesser.rank(idgen_guess::Text { id, form: *form });
-        match ranked.first().filter(|best| best.probability > 0.9)?.spelling {
-            Spelling::Swapped(swap, _) => Some((swap, id.clone())),
-            _ => None,
-        }
-    };
-
     let ids = spread(&sample.ids, GUESS_IDS);
-    let swapped: Vec<_> = ids.iter().filter_map(swap).collect();
+
+    let mut swapped = Vec::new();
+    for (id, form) in &ids {
+        let ranked = guesser.rank(idgen_guess::Text { id, form: *form });
+        if let Some(best) = ranked.first()
+            && best.probability > 0.9
+            && let Spelling::Swapped(swap, _) = best.spelling
+        {
+            swapped.push((swap, id));
+        }
+    }
 
     // One random UUID in many thousands looks swapped by chance, so require one in 200.
     if 200 * swapped.len() < ids.len() {

@@ -4,11 +4,8 @@
 //! a shared library costs as much as the id. A call enters PyO3 only if it must wait, or has
 //! failed.
 
-use std::collections::BTreeMap;
 use std::ffi::CStr;
 use std::ptr;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use idgen_binding::{Error, Ids, Options, guard};
 use once_cell::race::OnceBox;
@@ -16,32 +13,13 @@ use pyo3::ffi::{self, PyObject};
 use pyo3::prelude::*;
 
 use crate::call::{self, wait};
-use crate::ids;
 use crate::value::IdType;
-
-/// The installed test handles, by scheme.
-static STAND_INS: Mutex<BTreeMap<String, Ids>> = Mutex::new(BTreeMap::new());
-
-/// Whether `STAND_INS` has any entries. It lets programs without test handles skip the lock.
-static HAS_STAND_INS: AtomicBool = AtomicBool::new(false);
-
-fn stand_ins() -> MutexGuard<'static, BTreeMap<String, Ids>> {
-    STAND_INS.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Makes this scheme's function take its ids from `ids` while that is open. With `None`, it uses
-/// its own generator again.
-pub(crate) fn stand_in(scheme: &str, ids: Option<&Ids>) {
-    let mut all = stand_ins();
-    all.retain(|name, ids| name != scheme && !ids.is_closed());
-    all.extend(ids.map(|ids| (scheme.into(), ids.clone())));
-    HAS_STAND_INS.store(!all.is_empty(), Ordering::Relaxed);
-}
+use crate::{ids, stand_ins};
 
 #[cold]
 #[inline(never)]
 fn from_stand_in(py: Python<'_>, scheme: &str, id_type: IdType) -> Option<*mut PyObject> {
-    let ids = stand_ins().get(scheme).filter(|ids| !ids.is_closed())?.clone();
+    let ids = stand_ins::get(scheme)?;
     Some(one(py, || Ok(&ids), id_type))
 }
 
@@ -113,7 +91,7 @@ macro_rules! ready {
             let open = || Ids::open(Options::of($scheme)).block().map(Box::new);
             // SAFETY: Python calls a function on an attached thread.
             let py = unsafe { Python::assume_attached() };
-            if HAS_STAND_INS.load(Ordering::Relaxed)
+            if stand_ins::exist()
                 && let Some(id) = from_stand_in(py, $scheme, IdType::$id_type)
             {
                 return id;

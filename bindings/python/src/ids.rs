@@ -12,7 +12,7 @@ use crate::call::{Arguments, Reduced, Result, coroutine, helper, invalid, wait};
 use crate::derived::Derived;
 use crate::scheme::{Scheme, path_text, store_text};
 use crate::value::{self, IdType};
-use crate::{array, fast, process};
+use crate::{array, process, stand_ins};
 
 type Any<'py> = Bound<'py, PyAny>;
 
@@ -376,7 +376,7 @@ impl Ids {
     /// If this is a test handle, makes it supply `uuid4`, `uuid7` or `ulid`. Any other handle
     /// undoes that.
     fn _install(&self) {
-        fast::stand_in(&self.options.scheme, (self.source == Source::ForTest).then_some(&self.ids));
+        stand_ins::set(&self.options.scheme, (self.source == Source::ForTest).then_some(&self.ids));
     }
 
     /// A pickle contains the arguments and the origin, but no lease state.

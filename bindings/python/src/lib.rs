@@ -15,6 +15,7 @@ mod process;
 mod public;
 mod scheme;
 mod sequence;
+mod stand_ins;
 mod value;
 
 use pyo3::prelude::*;

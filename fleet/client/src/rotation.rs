@@ -26,14 +26,14 @@ const QUICK: u32 = 4;
 pub(crate) struct Rotation {
     transport: Arc<Transport>,
     source: Source,
-    servers: Vec<Server>,
+    servers: Vec<ServerState>,
     /// Index of the server whose turn is next, modulo the number of servers.
     turn: usize,
 }
 
 /// The state of one server for this namespace or sequence.
 #[derive(Clone)]
-struct Server {
+struct ServerState {
     breaker: Breaker,
     scheme_checked_until: Duration,
     ceiling: Ceiling,
@@ -48,7 +48,7 @@ pub(crate) struct Outage {
 
 impl Rotation {
     pub(crate) fn new(transport: Arc<Transport>, source: Source) -> Self {
-        let server = Server {
+        let server = ServerState {
             breaker: Breaker::default(),
             scheme_checked_until: Duration::ZERO,
             ceiling: Ceiling::new(source.capacity_within(transport.timeout / QUICK)),

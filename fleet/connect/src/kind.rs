@@ -87,3 +87,22 @@ pub(crate) fn has_tls(scheme: &str) -> bool {
     let server = scheme.split(['+', '-']).next().unwrap_or_default();
     ["rediss", "valkeys", "etcds", "kubernetess"].contains(&server)
 }
+
+#[cfg(test)]
+mod tests {
+    use idgen_lease::folder_name::is_address;
+
+    use super::*;
+
+    /// `idgen-lease` is in a lower layer, so it has its own list of the schemes.
+    #[test]
+    fn no_address_is_taken_for_a_state_folder() {
+        let usual = Kind::ALL.iter().map(|kind| kind.prefix().to_owned());
+        let synonyms =
+            SYNONYMS.iter().flat_map(|(names, _)| names).map(|name| format!("{name}://"));
+        for prefix in usual.chain(synonyms) {
+            let address = format!("{prefix}host");
+            assert!(is_address(address.as_ref()), "add {prefix} to SCHEMES in folder_name.rs");
+        }
+    }
+}

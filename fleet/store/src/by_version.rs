@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 use crate::check::Finding;
 use crate::check::consensus::Cluster;
 use crate::check::hosts::Hosts;
-use crate::client::{Answer, Client, Fault, KeySpaces, Search};
+use crate::client::{Answer, Fault, KeySpaces, Search, StoreClient};
 use crate::request;
 
 /// How long a renewal may pause in total if an overloaded server asks for that. It is short, so
@@ -34,7 +34,7 @@ use crate::request;
 const RENEWAL_PAUSE_BUDGET: Duration = Duration::from_secs(1);
 
 /// Reads and conditionally writes records on one kind of server.
-pub(crate) trait Records: KeySpaces + 'static {
+pub(crate) trait VersionedRecords: KeySpaces + 'static {
     /// Reads the record of a namespace, together with the record of `block`. If `block` is `None`,
     /// reads the records of all blocks.
     fn read(
@@ -51,7 +51,7 @@ pub(crate) trait Records: KeySpaces + 'static {
     /// Asks the servers about themselves and the user's permissions. Writes nothing.
     fn cluster(&self) -> impl Future<Output = Result<Cluster, Fault>> + Send;
 
-    /// See [`Client::hosts`]. The default suits an address with one host.
+    /// See [`StoreClient::hosts`]. The default suits an address with one host.
     fn hosts(&self) -> impl Future<Output = Hosts> + Send {
         async { Hosts::default() }
     }
@@ -244,7 +244,7 @@ impl BlockRecord {
     }
 }
 
-/// Implements `Client` for a server that offers only compare-and-swap on a record's version.
+/// Implements `StoreClient` for a server that offers only compare-and-swap on a record's version.
 pub(crate) struct ByVersion<R>(pub(crate) R);
 
 /// The namespace's record and one block's record, as read before a conditional write.
@@ -258,7 +258,7 @@ struct Found {
     block_version: Option<String>,
 }
 
-impl<R: Records> ByVersion<R> {
+impl<R: VersionedRecords> ByVersion<R> {
     /// Reads the records for a block; `None` if the namespace itself has no record.
     async fn read_for_write(&self, namespace: Name, block: Block) -> Result<Option<Found>, Fault> {
         let read = self.0.read(namespace, Some(block)).await?;
@@ -277,7 +277,7 @@ impl<R: Records> ByVersion<R> {
         }))
     }
 
-    /// See [`Client::acquire`].
+    /// See [`StoreClient::acquire`].
     async fn take(
         &self,
         namespace: Name,
@@ -343,7 +343,7 @@ impl<R: Records> ByVersion<R> {
     }
 }
 
-impl<R: Records> Client for ByVersion<R> {
+impl<R: VersionedRecords> StoreClient for ByVersion<R> {
     fn key_spaces(&self) -> &dyn KeySpaces {
         &self.0
     }

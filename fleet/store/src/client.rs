@@ -1,6 +1,6 @@
 //! The interface between the store and its backends, such as PostgreSQL, Redis and etcd.
 //!
-//! Each backend implements [`Client`], for node ids and health checks, and [`KeySpaces`], for
+//! Each backend implements [`StoreClient`], for node ids and health checks, and [`KeySpaces`], for
 //! everything else. A *key space* is a set of key-value records. There are two: one for the named
 //! sequences, and one for *notes*, which are small records of fleet-wide metadata.
 //!
@@ -46,7 +46,7 @@ impl std::error::Error for Refusal {}
 /// A backend's client for one server. It is used only within the process that created it.
 ///
 /// This is the asynchronous form of [`idgen_lease::remote::Server`], with the same contract.
-pub(crate) trait Client: Any + Send + Sync {
+pub(crate) trait StoreClient: Any + Send + Sync {
     /// Drops the cached facts about the server, so that the next request reads them again.
     fn clear_cache(&self) {}
 

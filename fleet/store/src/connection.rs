@@ -24,7 +24,7 @@ use idgen_range::{Entry, Error, SequenceStore, moving};
 
 use crate::advice::Advised;
 use crate::check::hosts::Hosts;
-use crate::client::{Answer, Client, Fault, KeySpace, Refusal, Search, SecondSet};
+use crate::client::{Answer, Fault, KeySpace, Refusal, Search, SecondSet, StoreClient};
 use crate::request::BUSY_TIMEOUT;
 use crate::runtime;
 use crate::sharing::{Connect, SharedClient};
@@ -64,7 +64,7 @@ impl Connection {
         &self,
         doing: &'static str,
         limit: Duration,
-        request: impl FnOnce(Arc<dyn Client>) -> Answer<T>,
+        request: impl FnOnce(Arc<dyn StoreClient>) -> Answer<T>,
     ) -> Result<T, StoreError> {
         // Creating a client sends nothing, so its errors need no advice about the server.
         let client = self.client().map_err(|fault| self.failed(doing, fault))?;
@@ -85,7 +85,7 @@ impl Connection {
     pub(crate) fn query<T: Send + 'static>(
         &self,
         doing: &'static str,
-        request: impl Fn(Arc<dyn Client>) -> Answer<T>,
+        request: impl Fn(Arc<dyn StoreClient>) -> Answer<T>,
     ) -> Result<T, StoreError> {
         let begun = SystemClock.monotonic();
         let mut other_hosts = self.address.hosts().saturating_sub(1);
@@ -123,7 +123,7 @@ impl Connection {
             return Ok(Hosts::default());
         }
 
-        let ask_hosts = |client: Arc<dyn Client>| client.hosts(self.address.reread());
+        let ask_hosts = |client: Arc<dyn StoreClient>| client.hosts(self.address.reread());
         let mut hosts = self.request_once("ask the hosts", BUSY_TIMEOUT, ask_hosts)?;
 
         let failed = hosts.failed.into_iter();
@@ -148,12 +148,12 @@ impl Connection {
         }
 
         // If the request fails, the role is unknown. The caller keeps what it has read.
-        self.request_once("ask for the role", ANSWER_TIMEOUT, Client::disconnect_if_replica)
+        self.request_once("ask for the role", ANSWER_TIMEOUT, StoreClient::disconnect_if_replica)
             .unwrap_or(false)
     }
 
     /// The client of this process.
-    pub(crate) fn client(&self) -> Result<Arc<dyn Client>, Fault> {
+    pub(crate) fn client(&self) -> Result<Arc<dyn StoreClient>, Fault> {
         self.shared().get(&self.address, &*self.connect)
     }
 
@@ -262,7 +262,7 @@ impl Server for Connection {
     }
 
     fn prepare(&self) -> Result<(), StoreError> {
-        self.request_once("prepare the store", BUSY_TIMEOUT, Client::prepare)
+        self.request_once("prepare the store", BUSY_TIMEOUT, StoreClient::prepare)
     }
 
     fn rewrite(&self, namespace: Name, rewrite: Rewrite) -> Result<bool, StoreError> {
@@ -277,7 +277,7 @@ impl Server for Connection {
         acquisition: Acquisition,
         holder: String,
     ) -> Result<Option<UnixTime>, StoreError> {
-        let take = |client: Arc<dyn Client>| client.acquire(namespace, acquisition, holder);
+        let take = |client: Arc<dyn StoreClient>| client.acquire(namespace, acquisition, holder);
         self.request_once("take a node id", BUSY_TIMEOUT, take)
     }
 
@@ -298,7 +298,7 @@ impl Server for Connection {
     }
 
     fn used_namespaces(&self) -> Result<Vec<Name>, StoreError> {
-        self.query("list the namespaces", Client::used_namespaces)
+        self.query("list the namespaces", StoreClient::used_namespaces)
     }
 
     fn note(&self, key: &str) -> Result<Option<String>, StoreError> {

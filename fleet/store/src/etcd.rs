@@ -22,11 +22,11 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
-use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
+use crate::by_version::{ByVersion, Entry, Key, Read, VersionedRecords, Write};
 use crate::check::Finding;
 use crate::check::consensus::Cluster;
 use crate::check::hosts::{Hosts, Relation};
-use crate::client::{Client, Fault, KeySpace, KeySpaces, Pending};
+use crate::client::{Fault, KeySpace, KeySpaces, Pending, StoreClient};
 use crate::http::{Http, Reply};
 use crate::tls::Certificates;
 
@@ -59,7 +59,7 @@ struct ProbedHost {
 
 impl Etcd {
     /// Creates the client. The address can name several servers: `a:2379,b:2379`.
-    pub(crate) fn connect(scheme: &str, address: &Address) -> Result<Arc<dyn Client>, Fault> {
+    pub(crate) fn connect(scheme: &str, address: &Address) -> Result<Arc<dyn StoreClient>, Fault> {
         let Parts { login, hosts, .. } = address.parts();
         let servers = hosts.split(',').map(|host| format!("{scheme}://{}", with_port(host, 2_379)));
         let http = Http::new(servers.collect(), &Certificates::read(address, scheme == "https")?)?;
@@ -188,7 +188,7 @@ fn error_for_status(reply: Reply) -> Result<Reply, Fault> {
     Err(format!("{}: {message}", reply.status).into())
 }
 
-impl Records for Etcd {
+impl VersionedRecords for Etcd {
     async fn read(&self, namespace: Name, block: Option<Block>) -> Result<Read, Fault> {
         let namespace_key = self.namespace_key(namespace);
         let namespace_range = json!({ "key": encode(&namespace_key) });

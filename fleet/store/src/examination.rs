@@ -14,7 +14,7 @@ use idgen_lease::shell::flag_for;
 
 use crate::check::fleet::ServerAddress;
 use crate::check::{Finding, Level, fleet, report};
-use crate::client::Client;
+use crate::client::StoreClient;
 use crate::connection::copies;
 use crate::{RemoteStore, advice};
 
@@ -58,7 +58,7 @@ impl RemoteStore {
 
         let is_durable = self.client.terms.is_durable;
         let rights_remedy = advice::rights(&connection.address);
-        let check = |client: Arc<dyn Client>| client.check(is_durable, rights_remedy.clone());
+        let check = |client: Arc<dyn StoreClient>| client.check(is_durable, rights_remedy.clone());
         match connection.query("reach the server", check) {
             Ok(found) => findings.extend(found),
             Err(error) => {
@@ -120,7 +120,7 @@ impl RemoteStore {
 
     /// The finding for tables that lack their primary keys, if there are any.
     pub(crate) fn key_damage(&self) -> Result<Option<Finding>, StoreError> {
-        self.connection.query("inspect the tables", Client::key_damage)
+        self.connection.query("inspect the tables", StoreClient::key_damage)
     }
 
     /// Fails if a table lacks its key.

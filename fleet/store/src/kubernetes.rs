@@ -23,10 +23,10 @@ use idgen_range::Entry as SequenceEntry;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
+use crate::by_version::{ByVersion, Entry, Key, Read, VersionedRecords, Write};
 use crate::check::consensus::Cluster;
 use crate::check::{Finding, undetected_restore_finding};
-use crate::client::{Client, Fault, KeySpace, KeySpaces, Pending, Refusal};
+use crate::client::{Fault, KeySpace, KeySpaces, Pending, Refusal, StoreClient};
 use crate::http::{Http, Reply};
 use crate::tls::Certificates;
 
@@ -89,7 +89,7 @@ impl Kubernetes {
     /// - Without a host, the API server's address is read from the pod's environment.
     /// - The path is a Kubernetes namespace. If it is empty, the client uses the pod's namespace, or
     ///   `default` if the address has a host.
-    pub(crate) fn connect(scheme: &str, address: &Address) -> Result<Arc<dyn Client>, Fault> {
+    pub(crate) fn connect(scheme: &str, address: &Address) -> Result<Arc<dyn StoreClient>, Fault> {
         let Parts { login, hosts: host, path } = address.parts();
         let certificates = Certificates::read(address, scheme == "https")?;
         let kube_namespace = path.trim_matches('/');
@@ -372,7 +372,7 @@ fn entry(object: &Value) -> Result<Entry, Fault> {
     Ok(Entry { text: text.into(), version })
 }
 
-impl Records for Kubernetes {
+impl VersionedRecords for Kubernetes {
     async fn read(&self, namespace: Name, block: Option<Block>) -> Result<Read, Fault> {
         let Fetched { object, now } = self.get_namespace(namespace).await?;
         let found = object.as_ref().map(entry).transpose()?;

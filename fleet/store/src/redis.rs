@@ -35,7 +35,7 @@ use self::hash::{field, overlapping_fields, parse_reading, time};
 use self::link::Link;
 use crate::check::Finding;
 use crate::check::hosts::Hosts;
-use crate::client::{Answer, Client, Fault, KeySpace, KeySpaces, Pending, Refusal, Search};
+use crate::client::{Answer, Fault, KeySpace, KeySpaces, Pending, Refusal, Search, StoreClient};
 use crate::paging::{self, Origin, PAGE_SIZE, Page};
 use crate::request;
 use crate::visit::{VISIT, Visit, run_of};
@@ -55,7 +55,7 @@ pub(crate) struct RedisClient {
     connections_opened: AtomicU64,
     prefix: String,
     scripts: Scripts,
-    /// See [`Client::is_visit_recorded`]. No other memory depends on it, so relaxed ordering is
+    /// See [`StoreClient::is_visit_recorded`]. No other memory depends on it, so relaxed ordering is
     /// enough.
     is_visit_recorded: AtomicBool,
 }
@@ -80,7 +80,7 @@ const OVERLAPPING: &str = include_str!("redis/overlapping.lua");
 const ENTRIES: &str = include_str!("redis/entries.lua");
 
 impl RedisClient {
-    pub(crate) fn connect(address: &Address) -> Result<Arc<dyn Client>, Fault> {
+    pub(crate) fn connect(address: &Address) -> Result<Arc<dyn StoreClient>, Fault> {
         let script = |text: &str| Script::new(&format!("{COMMON_PRELUDE}{text}"));
         let script_with_search = |text: &str| script(&format!("{OVERLAPPING}{text}"));
         let script_with_entries = |text: &str| script(&format!("{ENTRIES}{text}"));
@@ -292,7 +292,7 @@ impl RedisClient {
     }
 }
 
-impl Client for RedisClient {
+impl StoreClient for RedisClient {
     fn key_spaces(&self) -> &dyn KeySpaces {
         self
     }

@@ -8,12 +8,12 @@ use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::environment::Environment;
 use idgen_lease::PerProcess;
 
-use crate::client::{Client, Fault};
+use crate::client::{Fault, StoreClient};
 use crate::request::LastSuccess;
 use crate::runtime;
 
 /// Creates a client for an address. The calling thread must have entered the async runtime.
-pub(crate) type Connect = dyn Fn(&Address) -> Result<Arc<dyn Client>, Fault> + Send + Sync;
+pub(crate) type Connect = dyn Fn(&Address) -> Result<Arc<dyn StoreClient>, Fault> + Send + Sync;
 
 /// The minimum interval between two checks of whether the server is a replica.
 const ROLE_EVERY: Duration = Duration::from_secs(1);
@@ -62,7 +62,7 @@ pub(crate) struct SharedClient {
 
 /// A client, with the secrets from which it was made.
 struct Connected {
-    client: Arc<dyn Client>,
+    client: Arc<dyn StoreClient>,
     address: Address,
     secrets: Vec<Vec<u8>>,
     /// A failed request ends its connection, and the next one may need a rotated secret.
@@ -98,7 +98,7 @@ impl SharedClient {
         &self,
         address: &Address,
         connect: &Connect,
-    ) -> Result<Arc<dyn Client>, Fault> {
+    ) -> Result<Arc<dyn StoreClient>, Fault> {
         let mut connected = self.connected();
         if let Some(old) = connected.as_ref().filter(|old| !old.has_failed) {
             return Ok(Arc::clone(&old.client));

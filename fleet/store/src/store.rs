@@ -16,7 +16,7 @@ use idgen_lease::remote::{self, Initialised, Lending, Margins, Terms};
 use idgen_lease::{Block, Event, Hold, NodeState, Realm, ReserveStore, Store, StoreError, Wanted};
 use idgen_range::{Options, SequenceStore, Sequences, moving};
 
-use crate::client::{Client, Fault};
+use crate::client::{Fault, StoreClient};
 use crate::connection::{Connection, durability_warnings};
 
 /// How many connections [`RemoteStore::lending`] uses at most.
@@ -56,7 +56,7 @@ pub struct RemoteStore {
 impl RemoteStore {
     pub(crate) fn new(
         address: Address,
-        connect: impl Fn(&Address) -> Result<Arc<dyn Client>, Fault> + Send + Sync + 'static,
+        connect: impl Fn(&Address) -> Result<Arc<dyn StoreClient>, Fault> + Send + Sync + 'static,
     ) -> Self {
         let options = &address.options;
         let mut terms = Terms::default();
@@ -345,7 +345,7 @@ impl RemoteStore {
 
         // These are only warnings, so a failed request must not keep the process from starting. Its
         // warnings are simply left out.
-        let Ok(found) = self.connection.query("inspect the server", Client::warnings) else {
+        let Ok(found) = self.connection.query("inspect the server", StoreClient::warnings) else {
             return warnings;
         };
         warnings.extend(found);

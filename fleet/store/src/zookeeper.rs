@@ -28,10 +28,10 @@ use zookeeper_client::{
     MultiWriteResult, Stat,
 };
 
-use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
+use crate::by_version::{ByVersion, Entry, Key, Read, VersionedRecords, Write};
 use crate::check::consensus::Cluster;
 use crate::check::hosts::Hosts;
-use crate::client::{Client, Fault, KeySpace, KeySpaces, Pending};
+use crate::client::{Fault, KeySpace, KeySpaces, Pending, StoreClient};
 use crate::request;
 
 /// The `idgen_fork::generation()` of the process that first connected to ZooKeeper, plus 1. It is 0
@@ -64,7 +64,7 @@ impl ZooKeeper {
         parent: &str,
         login: Option<(String, String)>,
         prefix: &str,
-    ) -> Result<Arc<dyn Client>, Fault> {
+    ) -> Result<Arc<dyn StoreClient>, Fault> {
         Ok(Arc::new(ByVersion(Self {
             hosts: hosts.into(),
             login,
@@ -251,7 +251,7 @@ async fn entry(session: &Session, path: &str) -> Result<Option<Entry>, Fault> {
     }
 }
 
-impl Records for ZooKeeper {
+impl VersionedRecords for ZooKeeper {
     async fn read(&self, namespace: Name, block: Option<Block>) -> Result<Read, Fault> {
         let session = self.session().await?;
         let clock = *self.clock.lock().unwrap_or_else(PoisonError::into_inner);

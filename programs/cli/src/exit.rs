@@ -5,8 +5,7 @@ use std::process::ExitCode;
 
 use anstyle::AnsiColor;
 use idgen::input::escaped;
-use idgen::lease::folder_name::hide_passwords;
-use idgen::lease::password::hide_quoted;
+pub(crate) use idgen::lease::folder_name::without_passwords;
 
 use crate::text::width::{error_columns, wrapped_message};
 
@@ -91,14 +90,6 @@ pub(crate) fn complain(message: &str) {
 /// Prints a note to standard error: information that is not an error.
 pub(crate) fn note(message: &str) {
     print("note:", AnsiColor::Yellow, message);
-}
-
-/// Hides any password from the command line or from an `IDGEN_` variable that the message quotes.
-pub(crate) fn without_passwords(message: &str) -> String {
-    let ours =
-        std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"IDGEN_"));
-    let words = std::env::args_os().chain(ours.map(|(_, value)| value));
-    hide_quoted(&hide_passwords(message), words.map(|word| word.to_string_lossy().into_owned()))
 }
 
 /// Prints a message with all control characters escaped, except for line ends. Messages quote ids,

@@ -23,12 +23,7 @@ fn main() -> ExitCode {
     };
 
     // The message may quote an argument or a variable that is an address.
-    let ours =
-        std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"IDGEN_"));
-    let words = std::env::args_os().chain(ours.map(|(_, value)| value));
-    let words = words.map(|word| word.to_string_lossy().into_owned());
-    let message = idgen::lease::password::hide_quoted(&message, words);
-
+    let message = idgen::lease::folder_name::without_passwords(&message);
     message.lines().for_each(|line| eprintln!("{}", idgen::input::escaped(line)));
     ExitCode::from(if is_usage { 2 } else { 1 })
 }

@@ -29,6 +29,7 @@
 use stateright::{Model, Property};
 
 mod action;
+mod job;
 mod replica;
 mod state;
 mod store;

@@ -41,6 +41,7 @@ use stateright::{Model, Property};
 mod action;
 pub(crate) mod rule;
 mod state;
+mod store;
 
 use action::Action;
 use rule::{MARGINS, REALM, SERVER_SKEW, node, time};

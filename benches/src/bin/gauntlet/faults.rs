@@ -10,7 +10,8 @@ use idgen::clock::{Clock, SystemClock};
 use crate::clock;
 use crate::made::{Made, check_no_reissue, copies};
 use crate::process::{in_child, on_both_sides};
-use crate::subject::{Copying, End, Next, Subject, subjects};
+use crate::roster::subjects;
+use crate::subject::{Copying, End, Next, Subject};
 
 /// The name and description of each fault. Each is a column in the table of results.
 pub const FAULTS: [(&str, &str); 10] = [

@@ -22,6 +22,7 @@ mod ours;
 mod peers;
 mod process;
 mod report;
+mod roster;
 mod subject;
 
 use std::path::Path;

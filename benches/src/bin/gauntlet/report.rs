@@ -11,7 +11,8 @@ use serde_json::json;
 
 use crate::clock;
 use crate::faults::{FAULTS, Finding};
-use crate::subject::{Subject, subjects};
+use crate::roster::subjects;
+use crate::subject::Subject;
 
 /// Time after which a process is ended. It allows for ten forks, after each of which a child may
 /// wait 5 s.

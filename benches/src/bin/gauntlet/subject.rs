@@ -3,8 +3,6 @@
 use std::path::Path;
 use std::time::Duration;
 
-use crate::{ours, peers};
-
 /// Makes one id, as a number. Returning an error is allowed, but a panic counts as a failure.
 pub type Next = Box<dyn FnMut() -> Result<u128, String>>;
 
@@ -71,13 +69,6 @@ impl Copying {
     }
 }
 
-/// All generators: one for each scheme of our catalog, and those of the other libraries.
-pub fn subjects() -> Vec<Subject> {
-    let mut all = ours::subjects();
-    all.extend(peers::subjects());
-    all
-}
-
 /// `IsClone::<T>::YES` tells at compile time whether `T` implements `Clone`.
 pub struct IsClone<T>(std::marker::PhantomData<T>);
 
@@ -93,22 +84,3 @@ impl<T: Clone> IsClone<T> {
 }
 
 const _: () = assert!(IsClone::<u64>::YES && !IsClone::<std::sync::Mutex<u64>>::YES);
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_scheme_that_makes_ids_has_exactly_one_row() {
-        let mut names: Vec<_> = subjects().into_iter().map(|subject| subject.name).collect();
-        for entry in idgen::catalog().iter().filter(|entry| entry.makes_ids()) {
-            let name = format!("idgen {}", entry.scheme.name);
-            assert!(names.contains(&name), "{name} has no row");
-        }
-        assert!(names.iter().any(|name| name == "idgen hlc") && names.len() > 30, "{names:?}");
-        names.sort();
-        let all = names.len();
-        names.dedup();
-        assert_eq!(names.len(), all);
-    }
-}

@@ -29,41 +29,39 @@ pub fn options(address: &Address) -> Result<MySqlConnectOptions, Fault> {
             Level::VerifiedAuthority | Level::VerifiedName => MySqlSslMode::VerifyIdentity,
         });
 
-    // sqlx would report a missing file as a network error.
-    let is_required = protection.level >= Level::Encrypted;
-    let read = |what, text: &Option<String>| match text {
-        Some(text) if is_required => for_driver(what, text).map(Some),
-        Some(text) => Ok(Some(for_driver(what, text).unwrap_or_else(|_| text.clone()))),
-        None => Ok(None),
-    };
-    let authority = read("ssl-ca", &protection.authority)?;
-    let certificate = read("ssl-cert", &protection.certificate)?;
-    let key = read("ssl-key", &protection.key)?;
+    if let Some(host) = &server.host {
+        options = options.host(host);
+    }
+    if let Some(socket) = &target.socket {
+        options = options.socket(socket);
+    }
+    if let Some(user) = &target.user {
+        options = options.username(user);
+    }
+    if let Some(password) = target.passwords.first() {
+        options = options.password(password);
+    }
+    if let Some(database) = &target.database {
+        options = options.database(database);
+    }
 
-    type Setter = fn(MySqlConnectOptions, &str) -> MySqlConnectOptions;
-    let values: [(Option<&String>, Setter); 8] = [
-        (server.host.as_ref(), MySqlConnectOptions::host),
-        (target.socket.as_ref(), |options, path| options.socket(path)),
-        (target.user.as_ref(), MySqlConnectOptions::username),
-        (target.passwords.first(), MySqlConnectOptions::password),
-        (target.database.as_ref(), MySqlConnectOptions::database),
-        (authority.as_ref(), |options, source| match pem::is_inline(source) {
-            true => options.ssl_ca_from_pem(source.into()),
-            false => options.ssl_ca(source),
-        }),
-        (certificate.as_ref(), |options, source| match pem::is_inline(source) {
-            true => options.ssl_client_cert_from_pem(source),
-            false => options.ssl_client_cert(source),
-        }),
-        (key.as_ref(), |options, source| match pem::is_inline(source) {
-            true => options.ssl_client_key_from_pem(source),
-            false => options.ssl_client_key(source),
-        }),
-    ];
-    for (value, set) in values {
-        if let Some(value) = value {
-            options = set(options, value);
-        }
+    if let Some(authority) = &protection.authority {
+        options = match Pem::for_driver("ssl-ca", authority, protection.level)? {
+            Pem::File(path) => options.ssl_ca(path),
+            Pem::Content(content) => options.ssl_ca_from_pem(content.into()),
+        };
+    }
+    if let Some(certificate) = &protection.certificate {
+        options = match Pem::for_driver("ssl-cert", certificate, protection.level)? {
+            Pem::File(path) => options.ssl_client_cert(path),
+            Pem::Content(content) => options.ssl_client_cert_from_pem(content),
+        };
+    }
+    if let Some(key) = &protection.key {
+        options = match Pem::for_driver("ssl-key", key, protection.level)? {
+            Pem::File(path) => options.ssl_client_key(path),
+            Pem::Content(content) => options.ssl_client_key_from_pem(content),
+        };
     }
 
     for setting in address.settings.with(Effect::Driver) {
@@ -81,16 +79,35 @@ pub fn options(address: &Address) -> Result<MySqlConnectOptions, Fault> {
     Ok(options.enable_cleartext_plugin(protection.level >= Level::VerifiedAuthority))
 }
 
-/// The path of a PEM file, which sqlx reads for each connection. If sqlx would not understand the
-/// file's encoding, returns the content instead.
-fn for_driver(what: &str, path: &str) -> Result<String, Fault> {
-    let content = pem::read(what, path)?;
-    if std::fs::read(path).is_ok_and(|saved| saved == content) {
-        return Ok(path.into());
+/// A certificate or a key, as sqlx gets it.
+enum Pem {
+    /// The path of a file, which sqlx reads for each connection.
+    File(String),
+    Content(String),
+}
+
+impl Pem {
+    /// Takes the value of the option `what`: a path, or PEM data. If `level` requires TLS, an
+    /// unreadable file is an error here, because sqlx would report it as a network error.
+    fn for_driver(what: &str, value: &str, level: Level) -> Result<Self, Fault> {
+        match Self::read(what, value) {
+            Err(_) if level < Level::Encrypted => Ok(Self::File(value.into())),
+            read => read,
+        }
     }
-    let content = String::from_utf8_lossy(&content);
-    let start = content.find("-----BEGIN").ok_or_else(|| format!("{path} is not a PEM file"))?;
-    Ok(content[start..].into())
+
+    /// Prefers the path. Returns the content if sqlx would not understand the file's encoding.
+    fn read(what: &str, value: &str) -> Result<Self, Fault> {
+        let content = pem::read(what, value)?;
+        if std::fs::read(value).is_ok_and(|saved| saved == content) {
+            return Ok(Self::File(value.into()));
+        }
+
+        let content = String::from_utf8_lossy(&content);
+        let start =
+            content.find("-----BEGIN").ok_or_else(|| format!("{value} is not a PEM file"))?;
+        Ok(Self::Content(content[start..].into()))
+    }
 }
 
 /// Opens a connection.

@@ -12,7 +12,7 @@ use crate::home::{user_file, variable};
 use crate::protection::Protection;
 use crate::settings::Setting;
 use crate::table::{Effect, Level};
-use crate::targets::Server;
+use crate::targets::Destination;
 use crate::{Fault, failure, pem};
 
 /// The codes with which PostgreSQL and PgBouncer reject a password.
@@ -31,7 +31,7 @@ pub(super) struct Host {
 }
 
 impl Host {
-    pub(super) fn new(address: &Address, server: &Server) -> Result<Self, Fault> {
+    pub(super) fn new(address: &Address, server: &Destination) -> Result<Self, Fault> {
         let mut options = options(address)?.port(server.port);
         if let Some(route) = server.route() {
             options = options.host(&route);

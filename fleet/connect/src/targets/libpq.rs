@@ -1,7 +1,7 @@
 //! Reads a target as libpq does: the options override the rest of the URL, which overrides the
 //! service, which overrides the variables.
 
-use super::{Reader, Server, Target};
+use super::{Destination, Reader, Target};
 use crate::escapes::{decoded, encoded_value, name_and_value, trimmed_as_url};
 use crate::parts::{Parts, host_and_port, port};
 use crate::settings::{Origin, Setting};
@@ -61,7 +61,7 @@ pub(super) fn target(reader: &Reader<'_>, escapes: Escapes) -> Result<Target, St
             None if address.is_none() => default_host.clone(),
             host => host,
         };
-        Ok(Server { host, address, port: port.unwrap_or(reader.default_port()) })
+        Ok(Destination { host, address, port: port.unwrap_or(reader.default_port()) })
     };
 
     Ok(Target {

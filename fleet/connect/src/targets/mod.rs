@@ -23,7 +23,7 @@ use libpq::Escapes;
 #[derive(Clone, Default)]
 #[cfg_attr(not(all(feature = "postgres", feature = "mysql")), allow(dead_code))]
 pub(crate) struct Target {
-    pub(crate) servers: Vec<Server>,
+    pub(crate) servers: Vec<Destination>,
     /// The socket of MariaDB or MySQL. On PostgreSQL, the host names the socket's folder.
     pub(crate) socket: Option<String>,
     pub(crate) database: Option<String>,
@@ -36,7 +36,7 @@ pub(crate) struct Target {
 
 /// One of the servers of an address.
 #[derive(Clone, Default)]
-pub(crate) struct Server {
+pub(crate) struct Destination {
     /// The name that the certificate must have.
     pub(crate) host: Option<String>,
     /// The IP address from `hostaddr`, which replaces the DNS lookup of `host`.
@@ -44,7 +44,7 @@ pub(crate) struct Server {
     pub(crate) port: u16,
 }
 
-impl Server {
+impl Destination {
     /// The host, the IP address or the socket's folder to connect to.
     pub(crate) fn route(&self) -> Option<String> {
         self.address.map(|address| address.to_string()).or_else(|| self.host.clone())
@@ -121,7 +121,7 @@ impl Target {
     /// Names the first part in which two targets differ.
     fn difference(&self, other: &Self) -> Option<&'static str> {
         let routes = |target: &Self| {
-            let route = |server: &Server| {
+            let route = |server: &Destination| {
                 (server.route().unwrap_or_else(|| "localhost".into()), server.port)
             };
             // A socket replaces the servers.

@@ -5,7 +5,7 @@
 
 use url::Url;
 
-use super::{Reader, Server, Target, libpq};
+use super::{Destination, Reader, Target, libpq};
 use crate::escapes::decoded;
 use crate::home::variable;
 use crate::kind::Kind;
@@ -30,7 +30,7 @@ pub(super) fn target(reader: &Reader<'_>) -> Option<Target> {
         let url = Url::parse(&format!("sql://{login}{host}{stand_in}{path}{mark}{query}")).ok()?;
         servers.push(match reader.kind {
             Kind::Postgres => postgres_server(reader, &url, !stand_in.is_empty())?,
-            _ => Server {
+            _ => Destination {
                 host: host_of(&url),
                 address: None,
                 port: url.port().unwrap_or(reader.default_port()),
@@ -68,14 +68,14 @@ fn without_server(reader: &Reader<'_>, url: &Url) -> Target {
 
 /// Resolves one PostgreSQL server. `has_stand_in` means that the address has no host, and that
 /// `url` contains `localhost` only as a placeholder.
-fn postgres_server(reader: &Reader<'_>, url: &Url, has_stand_in: bool) -> Option<Server> {
+fn postgres_server(reader: &Reader<'_>, url: &Url, has_stand_in: bool) -> Option<Destination> {
     let of_variable = variable(reader.environment, "PGHOST");
     // In earlier releases, a PGHOST supplied by a language package replaced the placeholder, but
     // one from the process's environment did not.
     let of_package =
         of_variable.clone().filter(|host| std::env::var("PGHOST").as_ref() != Ok(host));
 
-    let mut server = Server::default();
+    let mut server = Destination::default();
     match (host_of(url), of_package) {
         (Some(host), None) => server.host = Some(host),
         (Some(host), Some(_)) if !has_stand_in => server.host = Some(host),

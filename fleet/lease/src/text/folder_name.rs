@@ -42,6 +42,17 @@ pub fn hide_passwords(message: &str) -> String {
     hide_quoted(message, addresses)
 }
 
+/// Hides any password that a program's message quotes from a folder's path, from the command line
+/// or from an `IDGEN_` variable.
+#[doc(hidden)]
+#[must_use]
+pub fn without_passwords(message: &str) -> String {
+    let ours =
+        std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"IDGEN_"));
+    let words = std::env::args_os().chain(ours.map(|(_, value)| value));
+    hide_quoted(&hide_passwords(message), words.map(|word| word.to_string_lossy().into_owned()))
+}
+
 /// Formats a path for a message, without any password.
 #[must_use]
 pub fn shown(path: &Path) -> String {

@@ -4,7 +4,7 @@ use idgen_lease::StoreError;
 use idgen_lease::remote::Server;
 
 use super::{Connection, settings};
-use crate::client::{Client, DurabilityWarnings};
+use crate::client::{DurabilityWarnings, StoreClient};
 use crate::suspicion::{CLOSED, FACT, KEY, REMEDY};
 
 /// The warning about unsafe settings. It asks for a manual recovery, because a server that restarts
@@ -15,7 +15,7 @@ const UNSAFE_SETTINGS: &str = "the address says durable=true, but the server's s
     connects";
 
 fn read(server: &Connection) -> Result<DurabilityWarnings, StoreError> {
-    server.query("inspect the server", Client::durability_warnings)
+    server.query("inspect the server", StoreClient::durability_warnings)
 }
 
 /// The warnings for a starting process whose address has `durable=true`.

@@ -15,7 +15,7 @@ use idgen_lease::remote::Server;
 use idgen_range::{Entry, moving};
 
 use super::Connection;
-use crate::client::Client;
+use crate::client::StoreClient;
 use crate::visit::run_of;
 
 /// The key of the note. Its text is `1.RUN`, where 1 is the format.
@@ -26,7 +26,7 @@ fn text(identity: &str) -> String {
 }
 
 fn are_safe(server: &Connection) -> Result<Option<bool>, StoreError> {
-    server.query("read the server's settings", Client::has_safe_settings)
+    server.query("read the server's settings", StoreClient::has_safe_settings)
 }
 
 /// Sets [`Entry::is_unsafe`] in entries that one request has read. Asks the server only if that

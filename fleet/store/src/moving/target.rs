@@ -13,7 +13,7 @@ use idgen_range::moving::survey;
 use super::Source;
 use crate::RemoteStore;
 use crate::check::{Finding, Level, report};
-use crate::client::{Client, Replication};
+use crate::client::{Replication, StoreClient};
 
 /// How long to wait for a write to the source to appear in the target, and how often to poll.
 const PROBE_FOR: Duration = Duration::from_secs(3);
@@ -118,7 +118,7 @@ fn is_former_store(store: &RemoteStore) -> Result<bool, StoreError> {
 }
 
 fn replication(store: &RemoteStore) -> Result<Replication, StoreError> {
-    store.connection.query("ask about replication", Client::replication)
+    store.connection.query("ask about replication", StoreClient::replication)
 }
 
 /// Whether the target's records may be a copy of the source's: both have the same fleet id, or

@@ -153,7 +153,7 @@ pub(crate) trait Engine: Database + EvidenceSource {
         Box::pin(async { Ok(None) })
     }
 
-    /// See `Client::hosts`. The default suits an address with one host.
+    /// See `StoreClient::hosts`. The default suits an address with one host.
     fn hosts(_address: Address) -> Answer<Hosts> {
         Box::pin(async { Ok(Hosts::default()) })
     }

@@ -48,7 +48,7 @@ pub(super) async fn require_primary_keys<DB: Engine>(
 }
 
 impl<DB: Engine> SqlClient<DB> {
-    /// See `Client::key_damage`.
+    /// See `StoreClient::key_damage`.
     pub(super) async fn missing_keys(&self) -> Result<Option<Finding>, Fault> {
         let prefix = &self.locate().await?.prefix;
         let mut connection = self.borrow_connection().await?;

@@ -51,7 +51,8 @@ use idgen_lease::remote::{Acquisition, Margins, Namespace, Reading, Rewrite, Upd
 use crate::check::Finding;
 use crate::check::hosts::Hosts;
 use crate::client::{
-    Answer, Client, DurabilityWarnings, Fault, KeySpaces, Refusal, Replication, Search, SecondSet,
+    Answer, DurabilityWarnings, Fault, KeySpaces, Refusal, Replication, Search, SecondSet,
+    StoreClient,
 };
 pub(crate) use connection::Connections;
 use connection::Lent;
@@ -94,7 +95,10 @@ pub(crate) struct SqlClient<DB: Engine> {
 }
 
 impl<DB: Engine> SqlClient<DB> {
-    pub(crate) fn create(connections: Connections<DB>, location: Location<DB>) -> Arc<dyn Client> {
+    pub(crate) fn create(
+        connections: Connections<DB>,
+        location: Location<DB>,
+    ) -> Arc<dyn StoreClient> {
         Arc::new(Self {
             connections,
             connections_opened: AtomicU64::new(0),
@@ -331,7 +335,7 @@ impl<DB: Engine> SqlClient<DB> {
     }
 }
 
-impl<DB: Engine> Client for SqlClient<DB> {
+impl<DB: Engine> StoreClient for SqlClient<DB> {
     fn clear_cache(&self) {
         self.identity().clear_cache();
     }

@@ -14,7 +14,7 @@ const UNFILTERED_POSITION: &str = "SELECT @@gtid_slave_pos FROM DUAL WHERE CONCA
     @@replicate_ignore_table, @@replicate_wild_ignore_table) = ''";
 
 impl<DB: Engine> SqlClient<DB> {
-    /// See `Client::replication`.
+    /// See `StoreClient::replication`.
     pub(super) async fn read_replication(&self) -> Result<Replication, Fault> {
         let prefix = &self.locate().await?.prefix;
         match DB::NAME {

@@ -28,7 +28,7 @@ struct Accepted {
 }
 
 impl<DB: Engine> SqlClient<DB> {
-    /// See [`Client::acquire`](crate::client::Client::acquire).
+    /// See [`StoreClient::acquire`](crate::client::StoreClient::acquire).
     pub(super) async fn take(
         &self,
         namespace: Name,

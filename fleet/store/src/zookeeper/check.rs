@@ -23,7 +23,7 @@ enum NodeKind {
 }
 
 impl ZooKeeper {
-    /// See `Records::cluster`.
+    /// See `VersionedRecords::cluster`.
     pub(super) async fn examine(&self) -> Result<Cluster, Fault> {
         let session = self.session().await?;
         let denied = self.denied_operations(&session, &self.root, NodeKind::Parent).await?;

@@ -5,7 +5,7 @@ use idgen_core::layout::{Field, Kind, Layout};
 use idgen_lease::Realm;
 use idgen_lease::remote::Present;
 
-use super::state::{Door, NEW_TOKEN, Namespace, SOURCE, State, Store, TARGET};
+use super::state::{Client, Door, NEW_TOKEN, Namespace, SOURCE, Stage, State, Store, TARGET};
 use super::{Change, Fleet, Guard, Loss};
 use crate::remote::rule::{MARGINS, REALM, SERVER_SKEW, next_window, time};
 
@@ -27,51 +27,6 @@ pub enum Call {
     Check(u8, u8),
     /// The store grants the window `start..end`.
     Grant(u8, u8),
-}
-
-/// A process that wants windows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Client {
-    store: usize,
-    /// Whether the process is a released program, which knows no fleet record.
-    is_released: bool,
-    stage: Stage,
-    /// The end of the last window that the client was granted, or 0.
-    end: u8,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Stage {
-    Closed,
-    /// The client has read the fleet's record first. Only without [`Guard::Order`].
-    Admitted,
-    /// The client has read the namespace's record and the mark.
-    Read(Option<Namespace>, u8),
-    /// The client is about to replace this record of the namespace.
-    Recording(Option<Namespace>),
-    Open(Namespace),
-    /// The store has checked the window `start..end`, when the mark was `read`.
-    Landing {
-        namespace: Namespace,
-        read: u8,
-        start: u8,
-        end: u8,
-    },
-}
-
-impl Client {
-    pub(super) const fn new(store: usize, is_released: bool) -> Self {
-        Self { store, is_released, stage: Stage::Closed, end: 0 }
-    }
-
-    /// The namespace's record as the client has read it.
-    pub(super) const fn namespace(&mut self) -> Option<&mut Namespace> {
-        match &mut self.stage {
-            Stage::Closed | Stage::Admitted => None,
-            Stage::Read(namespace, _) | Stage::Recording(namespace) => namespace.as_mut(),
-            Stage::Open(namespace) | Stage::Landing { namespace, .. } => Some(namespace),
-        }
-    }
 }
 
 impl Fleet {

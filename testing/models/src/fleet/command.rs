@@ -38,21 +38,6 @@ pub enum Step {
     Widen,
 }
 
-/// What one run of a command knows.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Run {
-    /// How many steps the run has taken.
-    pub(super) done: usize,
-    /// The number of the move.
-    id: u8,
-    /// The source's server when the run began.
-    server: u8,
-    /// The source's mark, or `None` if the source has no namespace.
-    mark: Option<u8>,
-    /// What the source's clock showed after the fence.
-    clock: u8,
-}
-
 impl Fleet {
     /// The steps of the operator's command, in order.
     pub(super) fn steps(&self) -> &'static [Step] {

@@ -2,8 +2,6 @@
 
 use idgen_lease::remote::Incarnation;
 
-use super::client::Client;
-use super::command::Run;
 use super::{Change, Loss};
 use crate::remote::rule::time;
 
@@ -57,6 +55,66 @@ pub(super) struct Store {
     /// The identity of the server that answers.
     pub(super) server: u8,
     pub(super) data: Data,
+}
+
+/// A process that wants windows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Client {
+    pub(super) store: usize,
+    /// Whether the process is a released program, which knows no fleet record.
+    pub(super) is_released: bool,
+    pub(super) stage: Stage,
+    /// The end of the last window that the client was granted, or 0.
+    pub(super) end: u8,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Stage {
+    Closed,
+    /// The client has read the fleet's record first. Only without `Guard::Order`.
+    Admitted,
+    /// The client has read the namespace's record and the mark.
+    Read(Option<Namespace>, u8),
+    /// The client is about to replace this record of the namespace.
+    Recording(Option<Namespace>),
+    Open(Namespace),
+    /// The store has checked the window `start..end`, when the mark was `read`.
+    Landing {
+        namespace: Namespace,
+        read: u8,
+        start: u8,
+        end: u8,
+    },
+}
+
+impl Client {
+    pub(super) const fn new(store: usize, is_released: bool) -> Self {
+        Self { store, is_released, stage: Stage::Closed, end: 0 }
+    }
+
+    /// The namespace's record as the client has read it.
+    pub(super) const fn namespace(&mut self) -> Option<&mut Namespace> {
+        match &mut self.stage {
+            Stage::Closed | Stage::Admitted => None,
+            Stage::Read(namespace, _) | Stage::Recording(namespace) => namespace.as_mut(),
+            Stage::Open(namespace) | Stage::Landing { namespace, .. } => Some(namespace),
+        }
+    }
+}
+
+/// What one run of a command knows.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Run {
+    /// How many steps the run has taken.
+    pub(super) done: usize,
+    /// The number of the move.
+    pub(super) id: u8,
+    /// The source's server when the run began.
+    pub(super) server: u8,
+    /// The source's mark, or `None` if the source has no namespace.
+    pub(super) mark: Option<u8>,
+    /// What the source's clock showed after the fence.
+    pub(super) clock: u8,
 }
 
 /// The stores, the clients and the operator's commands at one step of the model.

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::replica::{Answer, Step, Task};
+use super::job::{Answer, Step, Task};
 use crate::lease::name;
 
 /// What can happen.

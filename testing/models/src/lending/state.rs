@@ -1,6 +1,6 @@
 //! The state of the `Lending` model, and the steps of its borrowers and its direct holder.
 
-use super::replica::{Answer, Job, Step};
+use super::job::{Answer, Job, Step};
 use super::store::{Entry, Stamp, Store, Ticket, window_end};
 
 /// The direct holder's index in [`State::granted`].

@@ -9,7 +9,7 @@ use crate::suspicion;
 
 impl<DB: Engine> SqlClient<DB> {
     /// The warnings for a starting process: about a second set of tables, and about losses that the
-    /// server cannot show. See `Client::warnings`.
+    /// server cannot show. See `StoreClient::warnings`.
     pub(in crate::sql) async fn startup_warnings(&self) -> Result<Vec<String>, Fault> {
         self.locate().await?;
         let others = self.other_tables().await?;
@@ -21,7 +21,7 @@ impl<DB: Engine> SqlClient<DB> {
         Ok(concerns.iter().flatten().map(Concern::to_string).collect())
     }
 
-    /// The findings of `idgen store check` about the server. See `Client::check`.
+    /// The findings of `idgen store check` about the server. See `StoreClient::check`.
     pub(in crate::sql) async fn findings(&self, is_durable: bool) -> Result<Vec<Finding>, Fault> {
         let prefix = &self.locate().await?.prefix;
         let others = self.other_tables().await?;

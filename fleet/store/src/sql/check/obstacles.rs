@@ -9,7 +9,7 @@ use crate::sql::{Engine, SqlClient, Value, split_prefix};
 impl<DB: Engine> SqlClient<DB> {
     /// Fails if the store's records are in another schema, or if row security hides them. The
     /// caller would treat the store as new, and grant the same node ids and numbers again. See
-    /// `Client::refuse_hidden_records`.
+    /// `StoreClient::refuse_hidden_records`.
     pub(in crate::sql) async fn refuse_hidden(&self, second_set: SecondSet) -> Result<(), Fault> {
         let tables = self.locate().await?;
         // Only PostgreSQL has schemas and row security.

@@ -205,7 +205,7 @@ impl Evidence {
         visited_token == self.get(TOKEN)
     }
 
-    /// See [`Client::has_safe_settings`](crate::client::Client::has_safe_settings).
+    /// See [`StoreClient::has_safe_settings`](crate::client::StoreClient::has_safe_settings).
     pub(super) fn has_safe_settings(&self) -> Option<bool> {
         // PostgreSQL writes true as `t`, and MySQL as `1`.
         self.get(SAFE).map(|is_safe| ["t", "1"].contains(&is_safe))

@@ -29,10 +29,11 @@ fn members() -> Vec<String> {
     list.split('"').skip(1).step_by(2).map(str::to_owned).collect()
 }
 
-/// The folders of the crates whose structure is checked: the product without its bindings, the
-/// testkit and the simulator.
+/// The folders of the crates whose structure is checked: the product, the Python package, the
+/// testkit, the simulator, the models and the benchmarks.
 fn checked_crates() -> Vec<String> {
-    let mut folders = vec!["testing/sim".to_owned(), "testing/testkit".to_owned()];
+    let others = ["benches", "bindings/python", "testing/models", "testing/sim", "testing/testkit"];
+    let mut folders = others.map(str::to_owned).to_vec();
     for parent in ["", "fleet/", "platform/", "programs/", "tools/"] {
         for entry in fs::read_dir(in_workspace(parent)).unwrap() {
             let folder = format!("{parent}{}", entry.unwrap().file_name().display());

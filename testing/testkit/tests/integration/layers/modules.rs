@@ -27,7 +27,8 @@ struct Paths {
 fn no_module_imports_one_that_imports_it() {
     let (mut found, mut report) = (0, String::new());
     for member in checked_crates() {
-        let roots = ["lib.rs", "main.rs"].map(|root| in_workspace(&member).join("src").join(root));
+        let roots = ["lib.rs", "main.rs", "bin/gauntlet/main.rs"]
+            .map(|root| in_workspace(&member).join("src").join(root));
         assert!(roots.iter().any(|root| root.exists()), "{member} has no sources");
         for root in roots.iter().filter(|root| root.exists()) {
             let mut modules = Modules::new();

@@ -161,8 +161,10 @@ impl<'a> Mistake<'a> {
         words.insert(at, format!("--{flag}"));
         let line: Vec<_> =
             ["idgen".into()].into_iter().chain(words.iter().map(Into::into)).collect();
-        grammar::matches(&mut self.root.clone(), &line).ok()?;
-        Some(format!("run `idgen {}`", for_a_shell(&words)))
+        Some(match grammar::matches(&mut self.root.clone(), &line) {
+            Ok(_) => format!("run `idgen {}`", for_a_shell(&words)),
+            Err(_) => format!("put the flag before this value, as in --{flag} {}", self.words[at]),
+        })
     }
 
     /// `idgen store check localhost:5432`. The tip omits the argument, which may have a password.

@@ -175,7 +175,7 @@ pub(crate) fn advice(fault: &Fault, is_selected: bool) -> &'static str {
     match fault {
         Fault::Encoding => "if the input is Latin-1, pass --encoding latin-1",
         Fault::Several if is_selected => {
-            "the selected key has several values here; keep one of them, or select another key"
+            "keep only one value of the selected key, or select another key"
         }
         Fault::Several => "select one with --column or --key",
         Fault::LongId if is_selected => "",

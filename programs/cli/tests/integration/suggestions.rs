@@ -385,10 +385,11 @@ fn advice_takes_the_passed_flags_into_account() {
     for (line, code, cause, passed) in [
         ("verify a.csv --column customer", 1, "one of the listed names", "--column"),
         ("verify a.csv --column mail", 1, "check that you selected the ids", "--column"),
-        ("verify a.log --key order", 1, "the selected key has several values", "--key"),
-        ("verify a.log --key order --scheme twitter", 1, "key has several values", "--key"),
-        ("inspect a.log --key order", 1, "the selected key has several values", "--key"),
+        ("verify a.log --key order", 1, "only one value of the selected key", "--key"),
+        ("verify a.log --key order --scheme twitter", 1, "only one value", "--key"),
+        ("inspect a.log --key order", 1, "only one value of the selected key", "--key"),
         (&format!("inspect {ID} --tz CET"), 2, "a time zone applies only", "--zone"),
+        ("range --at 2026-01-01 --tz Berlin", 2, "as in Europe/Berlin", "--zone"),
         ("generate --tz UTC", 2, "a time zone requires --at", "--zone"),
     ] {
         let ended = run(&folder, line, code);
@@ -411,6 +412,7 @@ fn an_argument_in_the_wrong_place_is_explained() {
         ("public encode order 12345 --key secret", 2, "IDGEN_PUBLIC_KEYS"),
         ("name uuid-v5 --namespace dns oders.csv --column a", 2, "there is no file 'oders.csv'"),
         ("node list localhost:5432", 2, "postgres://USER@HOST:PORT"),
+        ("sql postgres", 2, "--dialect postgres"),
         ("generate --node 1,000", 2, "without separators, as in 1000"),
         ("generate --epoch 2099-01-01", 1, "the epoch is in the future"),
         (&format!("inspect --scheme leaf -{ID}"), 1, "the number is negative"),

@@ -207,10 +207,6 @@ pub(crate) fn unreadable(name: &str, error: &Error) -> Failure {
         Error::Column { .. } => {
             failure.tip("select a column with --column NUMBER, or a value with --key")
         }
-        // Without `--key`, the reader looks for `id`.
-        Error::Key { wanted, .. } if wanted != "id" => {
-            failure.tip("pass one of the listed keys instead")
-        }
         Error::Key { .. } => failure.tip("select a key with --key, spelled as in this list"),
         Error::Dump { .. } => {
             failure.tip("select a column with --column NAME, TABLE.NAME or NUMBER")

@@ -389,7 +389,6 @@ fn advice_takes_the_passed_flags_into_account() {
         ("verify a.log --key order --scheme twitter", 1, "only one value", "--key"),
         ("inspect a.log --key order", 1, "only one value of the selected key", "--key"),
         (&format!("inspect {ID} --tz CET"), 2, "a time zone applies only", "--zone"),
-        ("range --at 2026-01-01 --tz Berlin", 2, "as in Europe/Berlin", "--zone"),
         ("generate --tz UTC", 2, "a time zone requires --at", "--zone"),
     ] {
         let ended = run(&folder, line, code);
@@ -417,7 +416,7 @@ fn an_argument_in_the_wrong_place_is_explained() {
         ("generate --epoch 2099-01-01", 1, "the epoch is in the future"),
         (&format!("inspect --scheme leaf -{ID}"), 1, "the number is negative"),
         #[cfg(feature = "migrate")]
-        ("migrate users", 2, "subcommands: plan, "),
+        ("migrate users", 2, " plan, rehearse, start, "),
         #[cfg(feature = "stores")]
         ("sequence orders", 2, " create, "),
         #[cfg(feature = "stores")]

@@ -352,7 +352,7 @@ fn refusal(why: &str, advice: &'static str) -> Refusal {
 
 fn unknown_zone(name: &str) -> Refusal {
     let why = format!("needs the time zone '{}', which this system does not know", excerpt(name));
-    refusal(&why, "name the zone as in Europe/Berlin, or by an offset such as +01:00")
+    refusal(&why, "--zone and --tz take a name such as Europe/Berlin, or an offset such as +01:00")
 }
 
 #[cold]

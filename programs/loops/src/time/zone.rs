@@ -101,6 +101,7 @@ impl Zones {
 
         let why = match ABBREVIATIONS.iter().find(|(name, _)| *name == short) {
             Some((_, [minutes])) => return Ok(60 * minutes),
+            Some(_) if zone.is_some() => format!("has the zone {short}"),
             Some((_, several)) => {
                 let offsets: Vec<_> =
                     several.iter().map(|minutes| shown_offset(60 * minutes)).collect();
@@ -113,14 +114,12 @@ impl Zones {
             let advice = "pass the zone's full name with --zone, such as --zone America/Chicago";
             return Err(refusal(&why, advice));
         };
-        let why = match self.get(name).ok_or_else(|| unknown_zone(name))?.stretch(seconds) {
-            Ok(stretch) => {
-                format!(
-                    "has the zone {short}, but {name} has {} on that date",
-                    stretch.abbreviation
-                )
+        let zone = self.get(name).ok_or_else(|| unknown_zone(name))?;
+        let why = match zone.stretch(seconds) {
+            Ok(Stretch { abbreviation, .. }) if abbreviation != name => {
+                format!("{why}, but {name} has {abbreviation} on that date")
             }
-            Err(_) => format!("has the zone {short}, which {name} does not have at that time"),
+            _ => format!("{why}, which does not match {name}"),
         };
         Err(refusal(&why, "remove the abbreviation, or replace it with an offset such as -08:00"))
     }

@@ -89,8 +89,8 @@ fn read_module(file: &Path, folder: &Path, module: &[String], modules: &mut Modu
     // Attributes can give a module another file for each processor.
     let mut files = Vec::new();
     for line in code.lines() {
-        if let Some((_, file)) = line.split_once("path = \"").filter(|_| line.starts_with("#[")) {
-            files.push(folder.join(file.split('"').next().unwrap()));
+        if let Some((_, path)) = line.split_once("path = \"").filter(|_| line.starts_with("#[")) {
+            files.push(file.with_file_name(path.split('"').next().unwrap()));
         }
         let Some(name) = declared_module(line).and_then(|rest| rest.strip_suffix(';')) else {
             continue;

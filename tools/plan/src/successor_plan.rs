@@ -46,6 +46,9 @@ pub struct SuccessorPlan {
     pub repeat_chance: Option<f64>,
     /// One sentence for each data field that will not take the values that callers give.
     pub data_warnings: Vec<String>,
+    /// The command that prepares the successor's namespace in a shared store.
+    #[serde(skip)]
+    pub(crate) store_setup: String,
 }
 
 /// A layout and the range of its ids. The ids are unsigned and decimal.
@@ -98,6 +101,7 @@ impl SuccessorPlan {
                 .ok()
                 .and_then(|blueprint| blueprint.repeat_chance()),
             data_warnings: data_warnings(change, new, load),
+            store_setup: format!("idgen store setup --for {}", quoted(&format!("--config {file}"))),
         }
     }
 

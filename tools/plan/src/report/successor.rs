@@ -132,9 +132,43 @@ pub(super) fn risk(plan: &SuccessorPlan) -> Option<Section> {
 
 pub(super) fn setup(plan: &SuccessorPlan) -> Section {
     let caption = "Configuration (--write saves it); do not change it once ids exist";
-    let blocks = vec![
-        Block::Code(caption.into(), plan.configuration.clone()),
-        Block::Code("Shell".into(), plan.shell.clone()),
-    ];
+    let mut blocks = vec![Block::Code(caption.into(), plan.configuration.clone())];
+
+    // A store cannot tell a new namespace from one that it has lost, so it grants no reserve there
+    // until any forgotten one has ended.
+    let is_leased = plan.repeat_chance.is_none();
+    if is_leased {
+        let caption =
+            "With a shared store, run this an hour ahead, or new processes have no reserve";
+        blocks.push(Block::Code(caption.into(), plan.store_setup.clone()));
+    }
+
+    blocks.push(Block::Code("Shell".into(), plan.shell.clone()));
     Section::new("Set it up", blocks)
+}
+
+#[cfg(test)]
+mod tests {
+    use idgen_core::{Scheme, UnixTime};
+    use idgen_snowflake::Snowflake;
+
+    use crate::{Change, Load, Planner};
+
+    fn report_for(new_layout: &str) -> String {
+        let mut change = Change::of(Scheme::of::<Snowflake>());
+        change.layout = Some(new_layout.parse().unwrap());
+
+        let planner = Planner::new(&[], UnixTime::from_seconds(1_767_225_600)).file("next.toml");
+        planner.successor(&change, &Load::new(1.0)).unwrap().report().text(80)
+    }
+
+    #[test]
+    fn only_a_leased_successor_is_prepared_in_the_store() {
+        let leased = report_for("43:10:10");
+        assert!(leased.contains("an hour ahead"), "{leased}");
+        assert!(leased.contains("idgen store setup --for '--config next.toml'"), "{leased}");
+
+        let random = report_for("tick=41:sequence=10:random=12");
+        assert!(!random.contains("idgen store setup"), "{random}");
+    }
 }

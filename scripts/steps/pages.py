@@ -200,7 +200,9 @@ NAMED_PAGE = re.compile(r"\b(docs/[\w/-]+\.md)(?:#([\w-]+))?")
 
 def anchors(text: str) -> set[str]:
     headings = re.findall(r"^#+ (.*)", BLOCK.sub("", text), re.MULTILINE)
-    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+    # A section that has moved or was renamed leaves its anchor behind.
+    kept = re.findall(r'<a id="([\w-]+)">', text)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings} | set(kept)
 
 
 def is_printed(path: str, line: str) -> bool:

@@ -87,6 +87,8 @@ step_restores() {
     for scenario in postgres postgres_connected mariadb sqlite wrecked staging; do
         lending_test restores.py "$scenario"
     done
+    mkdir -m 755 "$scratch/production"
+    run python3 -B testing/fleet/production.py "$scratch/production"
     for scenario in subscriber both_sealed replica unfit folder; do
         lending_test moves.py "$scenario"
     done

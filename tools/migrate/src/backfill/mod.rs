@@ -39,7 +39,8 @@ use crate::check::{Check, MISSING};
 use crate::engine::{and_refers, dialect};
 use crate::options::Options;
 use crate::plural;
-use crate::schema::{Plan, Property};
+use crate::schema::Plan;
+use crate::schema::keys::UNPLANNED_ROWS;
 use crate::session::{Address, Session};
 use crate::store::{self, Chunk, State};
 use crate::survey::HISTORY_ADVICE;
@@ -146,7 +147,7 @@ pub(crate) async fn fill(
 
         if generates_ids(plan, number) {
             // Rows that were inserted while the key's trigger was missing are in no chunk.
-            if plan.has(Property::UnplannedRows) {
+            if plan.has(UNPLANNED_ROWS) {
                 let steps = plan.method().complete_keys(plan, state.phase)?;
                 runner::carry_out(session, &steps, options).await?;
             }

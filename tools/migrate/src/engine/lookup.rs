@@ -11,7 +11,8 @@
 //! reads directly, so there the view reads a function of the same name.
 
 use super::{Step, dialect, mapping};
-use crate::schema::{Finding, Plan, Property, suffixed};
+use crate::schema::keys::LACKS_VIEW_RIGHTS;
+use crate::schema::{Finding, Plan, suffixed};
 use crate::session::Session;
 
 /// Returns the view's quoted name.
@@ -27,7 +28,7 @@ fn name(plan: &Plan) -> String {
 
 /// Whether the migration has the view.
 pub(crate) fn is_offered(plan: &Plan) -> bool {
-    !plan.widens() && !plan.has(Property::LacksViewRights)
+    !plan.widens() && !plan.has(LACKS_VIEW_RIGHTS)
 }
 
 /// Returns a warning if an earlier migration with this name has left its view.

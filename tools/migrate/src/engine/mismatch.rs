@@ -8,7 +8,8 @@
 use super::conditions::{and_refers, keeps_value_condition};
 use super::{Dialect, Side, dialect};
 use crate::Phase;
-use crate::schema::{Carrier, Plan, Property};
+use crate::schema::keys::IS_MYSQL;
+use crate::schema::{Carrier, Plan};
 
 /// The rows of one column of ids. In its conditions, the table has the alias `c`.
 pub(crate) struct Mismatch<'a> {
@@ -130,7 +131,7 @@ impl<'a> Mismatch<'a> {
             [given, given.other()].map(|side| self.sql.quote(side.column(self.plan.key())));
         let mut root = self.sql.table(self.plan, 0);
         // MySQL refuses a subquery that reads the updated table, unless it makes a copy first.
-        if self.carrier.table == 0 && self.plan.has(Property::MySql) {
+        if self.carrier.table == 0 && self.plan.has(IS_MYSQL) {
             root = format!("(SELECT DISTINCT {key}, {other_key} FROM {root})");
         }
 

@@ -55,6 +55,13 @@ pub(crate) use shape::{Twin, in_old_names, original_shape};
 pub(crate) use side::Side;
 pub use step::{Lock, Step, Work};
 
+// `store/pinned.rs` pins the stored names of each engine's keys.
+#[cfg(test)]
+#[cfg(all(feature = "postgres", feature = "mysql", feature = "sqlite"))]
+pub(crate) use {
+    mariadb::keys as mariadb_keys, postgres::keys as postgres_keys, sqlite::keys as sqlite_keys,
+};
+
 use fired::Firing;
 use table_copies::TableCopies;
 

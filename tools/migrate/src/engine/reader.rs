@@ -67,7 +67,7 @@ pub(crate) trait Reader {
     }
 
     /// Returns SQL for a digest of the objects on a plan's columns, if the steps that drop originals
-    /// can check it under their locks: see [`Property::Digest`](crate::schema::Property::Digest).
+    /// can check it under their locks: see [`SCHEMA_DIGEST`](crate::schema::keys::SCHEMA_DIGEST).
     fn schema_digest(&self, _plan: &Plan) -> Option<String> {
         None
     }

@@ -8,7 +8,8 @@
 
 use crate::check::{Check, DEPENDENTS, LOCKED};
 use crate::options::Options;
-use crate::schema::{Finding, Plan, Property};
+use crate::schema::keys::NEEDS_LOCK;
+use crate::schema::{Finding, Plan};
 use crate::session::Session;
 use crate::store::State;
 use crate::{Error, Phase};
@@ -74,7 +75,7 @@ fn record_locks(
     let checks = Vec::from_iter(findings.into_iter().map(check));
 
     if let Some(check) = checks.first() {
-        plan.set(Property::Locked(table), !super::verdict::blocks_gate(check, options));
+        plan.set(NEEDS_LOCK.of(table), !super::verdict::blocks_gate(check, options));
     }
     checks
 }

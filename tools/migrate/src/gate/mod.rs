@@ -38,7 +38,8 @@ use crate::check::{
 };
 use crate::engine::{Mismatch, Side, dialect, made_by_trigger};
 use crate::options::Options;
-use crate::schema::{Carrier, Plan, Property};
+use crate::schema::keys::VIEW_SCHEMA;
+use crate::schema::{Carrier, Plan};
 use crate::session::Session;
 use crate::store::{self, State};
 use crate::{Error, Phase, millis, plural, survey, verify};
@@ -366,7 +367,7 @@ async fn other_checks_for_rollback(
         checks.push(objects::key_dependents(session, &state.plan, Side::New).await?);
     }
 
-    if let Some(schema) = state.plan.text_of(Property::Views)
+    if let Some(schema) = state.plan.text_of(VIEW_SCHEMA)
         && state.way_back().is_some_and(|(_, to)| to < Phase::Verified)
     {
         let found = format!(

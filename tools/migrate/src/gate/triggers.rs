@@ -10,7 +10,8 @@ use super::schema::adopt_command;
 use crate::check::{Check, DEPENDENTS, SCHEMA, TRIGGERS};
 use crate::engine::expected::Expected;
 use crate::options::Options;
-use crate::schema::{Plan, Property};
+use crate::schema::Plan;
+use crate::schema::keys::EXCHANGING;
 use crate::session::Session;
 use crate::store::State;
 use crate::{Error, survey};
@@ -45,7 +46,7 @@ pub(crate) async fn after_exchange(
     plan: &Plan,
 ) -> Result<Option<Check>, Error> {
     let Some(copies) = plan.table_copies() else { return Ok(None) };
-    if !plan.has(Property::Exchanging) {
+    if !plan.has(EXCHANGING) {
         return Ok(None);
     }
     if session.number(&copies.is_exchanged(plan), &[]).await? == 0 {

@@ -4,7 +4,7 @@
 
 use crate::check::{Check, VIEWS};
 use crate::engine::viewing::{Comparison, Contents, Running, Scope};
-use crate::schema::Property;
+use crate::schema::keys::VIEW_SCHEMA;
 use crate::session::Session;
 use crate::store::{self, State};
 use crate::{Error, Phase};
@@ -25,9 +25,8 @@ pub(crate) async fn scope(
 /// each warning.
 pub(crate) async fn checks(session: &mut Session, state: &State) -> Result<Vec<Check>, Error> {
     // No refresh is possible during the last phase, so nothing may keep that phase from ending.
-    let is_asked = state.plan.has(Property::Views)
-        && state.phase >= Phase::Verified
-        && !state.is_contracting();
+    let is_asked =
+        state.plan.has(VIEW_SCHEMA) && state.phase >= Phase::Verified && !state.is_contracting();
     if !is_asked {
         return Ok(Vec::new());
     }

@@ -15,7 +15,7 @@ use super::restoration::flag_unplanned_rows;
 use super::{Differences, Migration};
 use crate::engine::Step;
 use crate::engine::adopting::Adopting;
-use crate::schema::{Catalog, Extent, Finding, Index, Plan, Property, Repair, Repairs};
+use crate::schema::{ADOPTING, Catalog, Extent, Finding, Index, Plan, REPAIRS, Repair, Repairs};
 use crate::session::Session;
 use crate::store::{self, State};
 use crate::survey::{self, Difference, Links, Remedy, sharing};
@@ -205,8 +205,8 @@ impl Migration {
 
         let mut plan = self.state.plan.clone();
         flag_unplanned_rows(&mut plan, self.state.phase, &self.state.plan.repairs());
-        plan.set(Property::Adopting, false);
-        plan.set(Property::Repairs, false);
+        plan.remove(ADOPTING);
+        plan.remove(REPAIRS);
         self.options.crash_point("before the state")?;
         // The audit trail has room for 200 characters of an event.
         let event: String = format!("adopted {}", names.join(", ")).chars().take(200).collect();
@@ -226,7 +226,7 @@ impl Migration {
 
         runner::carry_out(&mut self.session, &plan.steps_of(&repairs.early), &self.options).await?;
         let left = Repairs { early: Vec::new(), ..repairs };
-        plan.set_text(Property::Repairs, Some(store::json(&left)?));
+        plan.set_json(REPAIRS, &left)?;
         self.store_under_way(None, &plan, "adopting: removed what is outdated").await
     }
 

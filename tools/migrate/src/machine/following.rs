@@ -12,7 +12,8 @@ use super::{Migration, refresh};
 use crate::check::SCHEMA;
 use crate::engine::Step;
 use crate::evidence::Evidence;
-use crate::schema::{Edit, Plan, Property};
+use crate::schema::keys::{EXCHANGING, SCHEMA_DIGEST};
+use crate::schema::{Edit, Plan};
 use crate::survey::{self, Remedy};
 use crate::{Error, Phase, Work, gate, runner};
 
@@ -124,7 +125,7 @@ impl Migration {
         self.sync_plan_with_locks(evidence).await?;
 
         let mut plan = self.state.plan.clone();
-        plan.set_text(Property::Digest, digest);
+        plan.set_text(SCHEMA_DIGEST, digest);
         Ok(plan)
     }
 
@@ -151,7 +152,7 @@ impl Migration {
 
     /// Runs steps of the last phase of a widening that copies whole tables. If the app drops one of
     /// our triggers just before the exchange, the copy misses writes. So the triggers are checked
-    /// right after the exchange, before later steps drop them. `Property::Exchanging` records that
+    /// right after the exchange, before later steps drop them. `EXCHANGING` records that
     /// this check is due, in case of a crash.
     pub(super) async fn exchange_tables(
         &mut self,
@@ -164,13 +165,13 @@ impl Migration {
                 // An earlier step has exchanged the tables, and the check is due.
                 gate::enforce(evidence.to.name(), std::slice::from_ref(&check), &self.options)?;
                 evidence.add(check);
-                plan.set(Property::Exchanging, false);
+                plan.set(EXCHANGING, false);
                 self.store_under_way(Some(evidence.to), &plan, "exchanged the tables").await?;
             } else if let Some(copies) = plan.table_copies()
                 && self.session.number(&copies.is_exchanged(&plan), &[]).await? == 0
             {
                 // The tables are not exchanged yet, so this step may be the one that does it.
-                plan.set(Property::Exchanging, true);
+                plan.set(EXCHANGING, true);
                 self.store_under_way(Some(evidence.to), &plan, "exchanging the tables").await?;
             }
 

@@ -20,7 +20,8 @@ use crate::check::{Check, REFERENCES};
 use crate::evidence::Evidence;
 use crate::gate;
 use crate::options::Options;
-use crate::schema::{Plan, Property, check_name};
+use crate::schema::keys::{TRIGGER_DIGEST, UNPLANNED_ROWS};
+use crate::schema::{Plan, check_name};
 use crate::session::{Address, Session, without_password};
 use crate::status::{self, Status};
 use crate::store::{self, Note, State, Transition};
@@ -174,7 +175,7 @@ impl Migration {
         // ran. So compare the schema again, and rebuild the entering steps from the result.
         if matches!(to, Phase::Swapped | Phase::Contracted) {
             let mut plan = self.plan_to_drop_originals(&mut evidence).await?;
-            plan.set_text(Property::TriggerDigest, trigger_digest);
+            plan.set_text(TRIGGER_DIGEST, trigger_digest);
             [_, entering] = plan.steps_into(to)?;
         }
 
@@ -224,7 +225,7 @@ impl Migration {
             // The new columns are gone, so a later backfill must start from scratch.
             store::forget_chunks(&mut self.session, &self.state.plan.name).await?;
             self.state.plan.fence = None;
-            self.state.plan.set(Property::UnplannedRows, false);
+            self.state.plan.set(UNPLANNED_ROWS, false);
         }
         self.store_phase(&evidence).await?;
         Ok(evidence)
@@ -347,7 +348,7 @@ impl Migration {
                         .await?;
                 evidence.checks.extend(checks);
                 gate::enforce(to.name(), &evidence.checks, &self.options)?;
-                self.state.plan.set(Property::UnplannedRows, false);
+                self.state.plan.set(UNPLANNED_ROWS, false);
             }
             _ => {}
         }

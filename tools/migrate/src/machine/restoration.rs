@@ -15,7 +15,8 @@
 use super::{Differences, Migration};
 use crate::check::{Check, REFERENCES};
 use crate::engine::{Mismatch, Step, Work};
-use crate::schema::{Carrier, Catalog, Edit, Plan, Property, Repairs};
+use crate::schema::keys::UNPLANNED_ROWS;
+use crate::schema::{ADOPTING, Carrier, Catalog, Edit, Plan, REPAIRS, Repairs};
 use crate::store;
 use crate::survey::{Links, Remedy, has_backfilled_ids};
 use crate::{Error, Phase, backfill, gate, plural, runner};
@@ -141,8 +142,8 @@ impl Migration {
 
     /// Stores the repairs of a widening. No advance is allowed until they are done.
     async fn begin_restoring(&mut self, mut plan: Plan, repairs: &Repairs) -> Result<(), Error> {
-        plan.set_text(Property::Adopting, Some(store::json(&plan.extent())?));
-        plan.set_text(Property::Repairs, Some(store::json(repairs)?));
+        plan.set_json(ADOPTING, &plan.extent())?;
+        plan.set_json(REPAIRS, repairs)?;
         self.store_under_way(None, &plan, "adopting").await
     }
 
@@ -191,8 +192,8 @@ impl Migration {
             self.repair_wide_columns().await?;
         }
 
-        plan.set(Property::Adopting, false);
-        plan.set(Property::Repairs, false);
+        plan.remove(ADOPTING);
+        plan.remove(REPAIRS);
         self.options.crash_point("before the state")?;
         self.store_under_way(None, &plan, backfill::RENEWED).await
     }
@@ -363,7 +364,7 @@ impl Migration {
 /// backfill has not reserved ids for such rows.
 pub(super) fn flag_unplanned_rows(plan: &mut Plan, phase: Phase, repairs: &Repairs) {
     if phase == Phase::Backfilling && repairs.unwatched.contains(&KEY) {
-        plan.set(Property::UnplannedRows, true);
+        plan.set(UNPLANNED_ROWS, true);
     }
 }
 

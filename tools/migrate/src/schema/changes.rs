@@ -6,7 +6,8 @@
 //! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::fingerprint::{column_fact, full_name, index_fact, reference_fact};
-use super::{Catalog, Fingerprint, Index, Plan, Property, Reference, Table};
+use super::keys::OLD_IDS_DROPPED;
+use super::{Catalog, Fingerprint, Index, Plan, Reference, Table};
 use crate::Phase;
 use crate::check::OUTSIDE;
 
@@ -18,7 +19,7 @@ impl Plan {
                 catalog.tables[*number].is_same(&self.tables[table])
                     && self.carriers_of(table).any(|carrier| carrier.column.name == column.name)
             });
-            self.set(Property::Dropped(table), !has_old_ids);
+            self.set(OLD_IDS_DROPPED.of(table), !has_old_ids);
         }
     }
 
@@ -30,7 +31,7 @@ impl Plan {
     }
 
     pub(crate) fn has_old_ids(&self, table: usize) -> bool {
-        !self.has(Property::Dropped(table))
+        !self.has(OLD_IDS_DROPPED.of(table))
     }
 
     pub(crate) fn tables_with_old_ids(&self) -> impl DoubleEndedIterator<Item = usize> {

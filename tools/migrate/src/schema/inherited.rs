@@ -3,7 +3,11 @@
 //!
 //! See [the terms](crate::schema#terms) for *carrier*.
 
-use super::{Carrier, Catalog, Plan, Property, Settings, Table};
+use super::property::{Json, Key, PerObject};
+use super::{Carrier, Catalog, Plan, Setting, Settings, Table};
+
+/// The settings of this old column: see [`Plan::settings`].
+pub(super) const SETTINGS: Key<PerObject, Json<Vec<(Setting, String)>>> = Key::stored("settings");
 
 impl Catalog {
     pub(crate) fn settings_of(&self, table: &Table, column: &str) -> Settings {
@@ -18,15 +22,15 @@ impl Plan {
     /// The settings that both columns of `self.carriers[carrier]` had when they last agreed.
     pub(crate) fn settings(&self, carrier: usize) -> Settings {
         let Carrier { table, column, .. } = &self.carriers[carrier];
-        let pairs: Option<Vec<_>> = self.json_of(Property::Settings(*table, &column.name));
+        let pairs = self.json_of(SETTINGS.of(*table, &column.name));
         pairs.into_iter().flatten().collect()
     }
 
     pub(super) fn record_settings(&mut self, carrier: usize, settings: &Settings) {
         let Carrier { table, column, .. } = self.carriers[carrier].clone();
-        let property = Property::Settings(table, &column.name);
+        let property = SETTINGS.of(table, &column.name);
         // Serialising cannot fail here, because the list holds only strings and enums of strings.
-        let _ = self.set_list(property, &Vec::from_iter(settings));
+        let _ = self.set_list(property, Vec::from_iter(settings.clone()));
     }
 
     /// Records the settings of the old columns, from `self.carriers[first]` on.
@@ -36,5 +40,20 @@ impl Plan {
             let settings = catalog.settings_of(&self.tables[*table], &column.name);
             self.record_settings(carrier, &settings);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::property::assert_json_is_stable;
+
+    #[test]
+    fn reference_json_keeps_its_fields() {
+        let text = concat!(
+            r#"[["Comment","the key"],["StatisticsTarget","500"],[{"Option":"n_distinct"},"-1"],"#,
+            r#"[{"Privilege":{"privilege":"SELECT","grantee":"app"}},""]]"#,
+        );
+        assert_json_is_stable(SETTINGS.of(0, "id"), text);
     }
 }

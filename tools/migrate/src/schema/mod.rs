@@ -21,9 +21,10 @@ mod fingerprint;
 mod goal;
 mod inherited;
 mod json;
+pub(crate) mod keys;
 mod name;
 mod plan;
-mod property;
+pub(crate) mod property;
 mod revision;
 mod rowid;
 mod setting;
@@ -32,11 +33,11 @@ mod subjects;
 mod table;
 mod twins;
 
-pub(crate) use adopted::{Backlog, Extent};
+pub(crate) use adopted::{ADOPTING, Backlog, Extent};
 pub use breakage::Breakage;
 pub(crate) use catalog::{Catalog, FoundIndex, UnsupportedFeature};
 pub(crate) use changes::{changes, gone, gone_foreign_keys, outside, outside_partitioned};
-pub(crate) use declared::Declared;
+pub(crate) use declared::{DECLARED, Declared};
 #[cfg(test)]
 pub(crate) use example::example;
 pub use finding::{Finding, Risk};
@@ -47,8 +48,7 @@ pub(crate) use fingerprint::{
 pub(crate) use name::{check_name, words_of};
 pub(crate) use plan::{KEPT, LONGEST_SUFFIX, suffixed};
 pub use plan::{Order, Plan};
-pub(crate) use property::Property;
-pub(crate) use revision::{Edit, PlannedIndex, Repair, Repairs};
+pub(crate) use revision::{Edit, PlannedIndex, REPAIRS, Repair, Repairs};
 pub(crate) use setting::{Setting, Settings};
 pub use source::{Counter, Source};
 pub use table::{Carrier, Column, Definition, Index, Kind, Made, Reference, Table};

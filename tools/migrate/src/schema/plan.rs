@@ -6,7 +6,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::goal::{Goal, NEW_IDS, WIDER_KEY};
-use super::{Carrier, Column, Definition, Finding, Fingerprint, Index, Property, Reference, Table};
+use super::keys::{KEPT_NAME, NOT_VALID, PARTITIONED, SHAPE, TWIN_NAME};
+use super::{Carrier, Column, Definition, Finding, Fingerprint, Index, Reference, Table};
 use crate::Phase;
 use crate::session::Engine;
 use crate::target::Target;
@@ -206,14 +207,14 @@ impl Plan {
     #[must_use]
     pub fn twin_name(&self, name: &str) -> String {
         // If another migration changes the same index, the plan has a name that avoids a clash.
-        let shared = self.text_of(Property::TwinName(name));
+        let shared = self.text_of(TWIN_NAME.of(name));
         shared.map_or_else(|| suffixed(name, &self.suffix), String::from)
     }
 
     /// The name of the index that keeps the old ids unique once they are no longer the primary key.
     #[must_use]
     pub fn kept_name(&self, name: &str) -> String {
-        self.text_of(Property::KeptName(name)).map_or_else(|| suffixed(name, KEPT), String::from)
+        self.text_of(KEPT_NAME.of(name)).map_or_else(|| suffixed(name, KEPT), String::from)
     }
 
     /// The columns by which old rows are ordered.
@@ -233,11 +234,11 @@ impl Plan {
         let Order::Time { column, .. } = &self.order else { return None };
         let columns = vec![column.name.as_str(), &self.key().column.name];
         // The index must be on the migrated table, and be a plain list of exactly these columns.
-        // One with a `Shape` has more, such as a condition or a sort order.
+        // One with a `SHAPE` has more, such as a condition or a sort order.
         let serves = |index: &Index| {
             index.table == 0
                 && index.columns.iter().eq(columns.iter().copied())
-                && !self.has(Property::Shape(0, &index.name))
+                && !self.has(SHAPE.of(0, &index.name))
         };
         if self.indexes.iter().any(serves) {
             None
@@ -250,6 +251,14 @@ impl Plan {
         suffixed(&self.root().name, "_idgen_order")
     }
 
+    pub(crate) fn is_partitioned(&self, table: usize) -> bool {
+        self.has(PARTITIONED.of(table))
+    }
+
+    pub(crate) fn is_not_valid(&self, reference: &Reference) -> bool {
+        self.has(NOT_VALID.of(reference.table, &reference.name))
+    }
+
     /// The primary keys that include a column of migrated ids.
     pub fn primaries(&self) -> impl Iterator<Item = &Index> {
         self.indexes.iter().filter(|index| index.primary)
@@ -259,41 +268,6 @@ impl Plan {
     pub fn replaced(&self) -> impl Iterator<Item = &Index> {
         let replaced = if self.keep_key { None } else { Some(self.primaries()) };
         replaced.into_iter().flatten()
-    }
-}
-
-/// The properties that engines keep in a plan.
-impl Plan {
-    pub(crate) fn has(&self, property: Property<'_>) -> bool {
-        self.text_of(property).is_some()
-    }
-
-    pub(crate) fn is_partitioned(&self, table: usize) -> bool {
-        self.has(Property::Partitioned(table))
-    }
-
-    pub(crate) fn is_not_valid(&self, reference: &Reference) -> bool {
-        self.has(Property::NotValid(reference.table, &reference.name))
-    }
-
-    pub(crate) fn text_of(&self, property: Property<'_>) -> Option<&str> {
-        self.fingerprint.property(&property.name())
-    }
-
-    /// Lists the rest of each property's key that begins with the key of `start`. For example,
-    /// `Dismissed("")` yields all dismissed columns.
-    pub(crate) fn endings_of(&self, start: Property<'_>) -> impl Iterator<Item = &str> {
-        let start = start.name();
-        self.fingerprint.property_names().filter_map(move |name| name.strip_prefix(&start))
-    }
-
-    /// Adds a property without a value, which is stored as an empty string, or removes a property.
-    pub(crate) fn set(&mut self, property: Property<'_>, holds: bool) {
-        self.set_text(property, holds.then(String::new));
-    }
-
-    pub(crate) fn set_text(&mut self, property: Property<'_>, text: Option<String>) {
-        self.fingerprint.set_property(&property.name(), text);
     }
 }
 

@@ -1,210 +1,268 @@
-//! Engine-specific facts about a database, which a plan records so that its steps can adapt.
+//! Typed access to a plan's *properties*: the facts to which its steps adapt.
 //!
-//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. An
-//! *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
-//! schema.
+//! A plan holds its properties as strings. A [`Key`] says what a property is about, what type its
+//! value has, and whether it is stored:
+//!
+//! ```text
+//! const CHECKS: Key<PerTable, Json<Vec<Twin>>> = Key::stored("checks");
+//!
+//! let twins = plan.json_of(CHECKS.of(table));
+//! ```
+//!
+//! A key whose value has a type of its own is declared beside that type. Other keys are in their
+//! engine's `keys.rs`, or in [`super::keys`] if code outside that engine uses them.
 //!
 //! **Invariant:** every property is optional, because plans stored by the first release have none.
-//!
-//! See [the terms](crate::schema#terms) for *twin*.
+//! A table that an adoption adds lacks a property too, unless the engine's `refresh` or `inspect`
+//! in `survey/adoption.rs` sets it.
 
-/// A fact about a database that a plan can record. In each variant, the `usize` identifies a table
-/// by its position in `plan.tables`.
-///
-/// Most properties are either present or absent. Some also have a value, called the *stored text*
-/// below, which `Plan::text_of` returns.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Property<'a> {
-    /// The index with this name is not just a plain list of columns. The stored text is the SQL
-    /// that defines the equivalent index on the new id columns.
-    Shape(usize, &'a str),
-    /// The server is MySQL, not MariaDB.
-    MySql,
-    /// A widening copies whole tables. The stored text is the JSON of their definitions.
-    Originals,
-    /// The server cannot change this table without blocking writers.
-    Locked(usize),
-    /// This table has no primary key, and InnoDB stores its rows in a unique index on old ids.
-    Clustered(usize),
-    /// This table has virtual columns.
-    Virtual(usize),
-    /// We do not know whether adding a column makes the server copy a table. InnoDB's catalog would
-    /// tell us, but the operator lacks the privilege to read it.
-    CopiesUnknown,
-    /// The named new column exists and is not INVISIBLE, so `SELECT *` includes it.
-    Visible(usize, &'a str),
-    /// The operator has given this new column a default or a comment. The stored text is the SQL of
-    /// these clauses.
-    Added(usize, &'a str),
-    /// One of this table's new id columns is NOT NULL, but lacks the placeholder default (the
-    /// "blank") that lets an INSERT leave it out. The first release did not set this default.
-    LacksBlanks(usize),
-    /// The migration needs an extra trigger on this table, which fires before the app's own BEFORE
-    /// INSERT triggers. The stored text is the name of the app's first trigger. If the app has
-    /// dropped its triggers but our extra trigger still exists, the text is empty.
-    FirstTrigger(usize),
-    /// The triggers run as a different database user than the current operator.
-    OtherDefiner,
-    /// The server has the setting `innodb_snapshot_isolation`.
-    SnapshotIsolation,
-    /// PostgreSQL's logical replication may identify this table's rows by their old ids. The table
-    /// is published, is written by a subscription, or has an index as its replica identity.
-    Replicated(usize),
-    /// This table has `REPLICA IDENTITY USING INDEX`.
-    IdentityIndex(usize),
-    /// This table is partitioned. The stored text is an SQL array with the object ids of the
-    /// partitions that hold its rows.
-    Partitioned(usize),
-    /// The foreign key with this name belongs to a partitioned table. The stored text is its comment.
-    Comment(usize, &'a str),
-    /// The foreign key with this name is NOT VALID, so its twin is not validated either.
-    NotValid(usize, &'a str),
-    /// A publication includes this table.
-    Published(usize),
-    /// A subscription writes this table.
-    Subscribed(usize),
-    /// The rows' creation time is in a generated column. The stored text is a JSON list of the
-    /// columns from which that time is computed.
-    TimeInputs,
-    /// The database stores strings in UTF-16.
-    Utf16,
-    /// In `swapped`, SQLite's tables keep the keys on old ids that no trigger can imitate: a rowid
-    /// that SQLite generates, and foreign keys whose parent row may come later.
-    KeepsOldKeys,
-    /// On SQLite, the primary key has moved from the old key, which was the rowid, to the new id,
-    /// while the old column still exists. Earlier releases of idgen, which ignore `KeepsOldKeys`,
-    /// always swap that way.
-    RowidMoved,
-    /// The operator has declared this column a reference. The stored text is the JSON of a
-    /// `Declared`.
-    Declared(usize, &'a str),
-    /// The operator has said that the column with this full name holds no old ids. If
-    /// `:TYPE_COLUMN=VALUE` follows the name, that holds for the rows of this type.
-    Dismissed(&'a str),
-    /// This table has checks that mean the same on the new ids. The stored text is a JSON list of
-    /// their twins.
-    Checks(usize),
-    /// The last phase drops views or triggers of the app, and creates them again. The stored text is
-    /// a JSON list of them.
-    Recreated,
-    /// A sequence of 16 or 32 bits makes the old ids. The stored text is the JSON of its name and
-    /// its original bounds.
-    NarrowSequence,
-    /// That sequence continues with negative numbers when it has run out.
-    Wraps,
-    /// Nine tenths of the numbers of the key's AUTO_INCREMENT are used.
-    NearlyFull,
-    /// The operator may not create views, so the migration has no lookup.
-    LacksViewRights,
-    /// A schema of views shows this migration's new ids. The stored text is the schema's name.
-    Views,
-    /// Inserts through views may have made ids, with the backfill's node id.
-    ViewsMakeIds,
-    /// An interrupted last phase has already dropped this table's old ids.
-    Dropped(usize),
-    /// The plan has a finding of this name about this object.
-    Subject(&'a str, &'a str),
-    /// The plan records the subjects of its findings.
-    HasSubjects,
-    /// The plan has searched for references in every spelling of a UUID. Earlier releases searched
-    /// only for the spelling of a text key.
-    SearchedSpellings,
-    /// An adoption is unfinished. The stored text is the JSON of the plan's earlier `Extent`.
-    Adopting,
-    /// Another migration shares this index and uses our suffix. The stored text ends the names of
-    /// our twins instead.
-    Mark(usize, &'a str),
-    /// This index is another migration's twin of a shared index. Never stored.
-    Variant(usize, &'a str),
-    /// The text is the name of the twin of this shared index. Never stored.
-    TwinName(&'a str),
-    /// The text is the `kept_name` of this shared primary key. Never stored.
-    KeptName(&'a str),
-    /// Another migration replaces a column of this table's key.
-    UnstableKey(usize),
-    /// The plan records every detail that the migration copies. Plans of earlier releases lack the
-    /// settings of columns, and the first ones lack some details of indexes and foreign keys.
-    WholeDefinitions,
-    /// The stored text is the JSON of the settings of this old column: see `Plan::settings`.
-    Settings(usize, &'a str),
-    /// The stored text is the JSON of the `Repairs` of an unfinished adoption.
-    Repairs,
-    /// This column was part of a foreign key that the app has changed or dropped.
-    HadForeignKey(usize, &'a str),
-    /// This old or new column has a comment, which MariaDB's MODIFY must repeat. The stored text is
-    /// the SQL of that clause.
-    ColumnComment(usize, &'a str),
-    /// The text is the digest that the schema had at its last comparison. Never stored.
-    Digest,
-    /// The text is the digest that the migration's triggers had before the gate. Never stored.
-    TriggerDigest,
-    /// Rows were inserted during the backfill while the key had no trigger, so no chunk has them.
-    UnplannedRows,
-    /// The copies of a widening are replacing their tables, and the check after that has not passed yet.
-    Exchanging,
-    /// The text is the JSON of what the app has left of the tables that a widening copies. Never stored.
-    Remains,
+use std::marker::PhantomData;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::Plan;
+use crate::Error;
+
+/// Declares a kind of property. `Scope` says what each such property is about.
+pub(crate) struct Key<Scope, Value> {
+    name: &'static str,
+    types: PhantomData<(Scope, Value)>,
 }
 
-impl Property<'_> {
-    /// The key under which plans store this property.
-    // Stored text: every later release looks the properties of a stored plan up by these keys.
-    pub(super) fn name(self) -> String {
-        match self {
-            Self::Shape(table, index) => format!("shape {table} {index}"),
-            Self::MySql => "mysql".into(),
-            Self::Originals => "originals".into(),
-            Self::Locked(table) => format!("locked {table}"),
-            Self::Clustered(table) => format!("clustered {table}"),
-            Self::Virtual(table) => format!("virtual {table}"),
-            Self::CopiesUnknown => "copies-unknown".into(),
-            Self::Visible(table, column) => format!("visible {table} {column}"),
-            Self::Added(table, column) => format!("added {table} {column}"),
-            Self::LacksBlanks(table) => format!("lacks-blanks {table}"),
-            Self::FirstTrigger(table) => format!("first-trigger {table}"),
-            Self::OtherDefiner => "other-definer".into(),
-            Self::SnapshotIsolation => "snapshot-isolation".into(),
-            Self::Replicated(table) => format!("replicated {table}"),
-            Self::IdentityIndex(table) => format!("identity-index {table}"),
-            Self::Partitioned(table) => format!("partitioned {table}"),
-            Self::Comment(table, name) => format!("comment {table} {name}"),
-            Self::NotValid(table, name) => format!("not-valid {table} {name}"),
-            Self::Published(table) => format!("published {table}"),
-            Self::Subscribed(table) => format!("subscribed {table}"),
-            Self::TimeInputs => "time-inputs".into(),
-            Self::Utf16 => "utf-16".into(),
-            Self::KeepsOldKeys => "keeps-old-keys".into(),
-            Self::RowidMoved => "rowid-moved".into(),
-            Self::Declared(table, column) => format!("declared {table} {column}"),
-            Self::Dismissed(column) => format!("dismissed {column}"),
-            Self::Checks(table) => format!("checks {table}"),
-            Self::Recreated => "recreated".into(),
-            Self::NarrowSequence => "narrow-sequence".into(),
-            Self::Subject(name, subject) => format!("subject {name} {subject}"),
-            Self::HasSubjects => "has-subjects".into(),
-            Self::SearchedSpellings => "searched-spellings".into(),
-            Self::Adopting => "adopting".into(),
-            Self::Mark(table, index) => format!("mark {table} {index}"),
-            Self::Variant(table, index) => format!("variant {table} {index}"),
-            Self::TwinName(index) => format!("twin-name {index}"),
-            Self::KeptName(index) => format!("kept-name {index}"),
-            Self::UnstableKey(table) => format!("unstable-key {table}"),
-            Self::WholeDefinitions => "whole-definitions".into(),
-            Self::Settings(table, column) => format!("settings {table} {column}"),
-            Self::Repairs => "repairs".into(),
-            Self::HadForeignKey(table, column) => format!("had-foreign-key {table} {column}"),
-            Self::ColumnComment(table, column) => format!("column-comment {table} {column}"),
-            Self::Digest => "digest".into(),
-            Self::TriggerDigest => "trigger-digest".into(),
-            Self::UnplannedRows => "unplanned-rows".into(),
-            Self::Exchanging => "exchanging".into(),
-            Self::Remains => "remains".into(),
-            Self::Dropped(table) => format!("dropped {table}"),
-            Self::LacksViewRights => "lacks-view-rights".into(),
-            Self::Views => "views".into(),
-            Self::ViewsMakeIds => "views-make-ids".into(),
-            Self::Wraps => "wraps".into(),
-            Self::NearlyFull => "nearly-full".into(),
+/// The scope of a property of the whole plan.
+pub(crate) enum Whole {}
+/// The scope of a property of a table.
+pub(crate) enum PerTable {}
+/// The scope of a property of a table's column, index or foreign key.
+pub(crate) enum PerObject {}
+/// The scope of a property of something that its name alone identifies.
+pub(crate) enum PerName {}
+/// The scope of a property of a finding.
+pub(crate) enum PerFinding {}
+
+/// The value of a property that is only present or absent. It is stored as an empty string.
+pub(crate) enum Flag {}
+/// The value of a property that is a string.
+pub(crate) enum Text {}
+/// The value of a property that is a `T`. The names of its fields are stored too, so pin them with
+/// `assert_json_is_stable`.
+pub(crate) struct Json<T>(PhantomData<T>);
+
+/// One property: a key, and the thing that it is about.
+pub(crate) struct Property<Value> {
+    // Stored text: every later release looks the properties of a stored plan up by this name.
+    name: String,
+    value: PhantomData<Value>,
+}
+
+/// Whether the properties with this key are derived anew by each command, and never stored.
+///
+/// A `Plan` can be serialised by its user, and then holds only the names of its properties. So the
+/// name has to decide, and `Key`'s constructors check at compile time that they agree with it.
+const fn is_transient(key: &str) -> bool {
+    matches!(
+        key.as_bytes(),
+        b"digest" | b"kept-name" | b"remains" | b"trigger-digest" | b"twin-name" | b"variant"
+    )
+}
+
+impl<Scope, Value> Key<Scope, Value> {
+    /// Declares a key whose properties are stored with the plan.
+    pub(crate) const fn stored(name: &'static str) -> Self {
+        assert!(!is_transient(name), "a transient key has this name");
+        Self { name, types: PhantomData }
+    }
+
+    /// Declares a key whose properties are left out when the plan is stored.
+    pub(crate) const fn transient(name: &'static str) -> Self {
+        assert!(is_transient(name), "add this name to `is_transient`");
+        Self { name, types: PhantomData }
+    }
+}
+
+impl<Value> From<Key<Whole, Value>> for Property<Value> {
+    fn from(key: Key<Whole, Value>) -> Self {
+        Self::named(key.name.into())
+    }
+}
+
+impl<Value> Key<PerTable, Value> {
+    /// Returns the property of `plan.tables[table]`.
+    pub(crate) fn of(self, table: usize) -> Property<Value> {
+        Property::named(format!("{} {table}", self.name))
+    }
+}
+
+impl<Value> Key<PerObject, Value> {
+    /// Returns the property of the object with this name in `plan.tables[table]`.
+    pub(crate) fn of(self, table: usize, object: &str) -> Property<Value> {
+        Property::named(format!("{} {table} {object}", self.name))
+    }
+}
+
+impl<Value> Key<PerName, Value> {
+    /// Returns the property of the thing with this name.
+    pub(crate) fn of(self, name: &str) -> Property<Value> {
+        Property::named(format!("{} {name}", self.name))
+    }
+
+    /// Lists the names that have this property in `plan`.
+    pub(crate) fn names_in(self, plan: &Plan) -> impl Iterator<Item = &str> {
+        endings(plan, format!("{} ", self.name))
+    }
+}
+
+impl<Value> Key<PerFinding, Value> {
+    /// Returns the property of the finding with this name about `subject`.
+    pub(crate) fn of(self, finding: &str, subject: &str) -> Property<Value> {
+        Property::named(format!("{} {finding} {subject}", self.name))
+    }
+
+    /// Lists the subjects of the findings with this name that have this property in `plan`.
+    pub(crate) fn subjects_in<'a>(
+        self,
+        plan: &'a Plan,
+        finding: &str,
+    ) -> impl Iterator<Item = &'a str> {
+        endings(plan, format!("{} {finding} ", self.name))
+    }
+}
+
+/// Lists the rest of each property's name that begins with `start`.
+fn endings(plan: &Plan, start: String) -> impl Iterator<Item = &str> {
+    plan.fingerprint.property_names().filter_map(move |name| name.strip_prefix(&start))
+}
+
+impl<Value> Property<Value> {
+    fn named(name: String) -> Self {
+        Self { name, value: PhantomData }
+    }
+
+    fn read(self, plan: &Plan) -> Option<&str> {
+        plan.fingerprint.property(&self.name)
+    }
+
+    fn write(self, plan: &mut Plan, text: Option<String>) {
+        plan.fingerprint.set_property(&self.name, text);
+    }
+}
+
+impl Plan {
+    pub(crate) fn has<Value>(&self, property: impl Into<Property<Value>>) -> bool {
+        property.into().read(self).is_some()
+    }
+
+    pub(crate) fn remove<Value>(&mut self, property: impl Into<Property<Value>>) {
+        property.into().write(self, None);
+    }
+
+    /// Adds a flag if it `holds`, and removes it otherwise.
+    pub(crate) fn set(&mut self, property: impl Into<Property<Flag>>, holds: bool) {
+        property.into().write(self, holds.then(String::new));
+    }
+
+    pub(crate) fn text_of(&self, property: impl Into<Property<Text>>) -> Option<&str> {
+        property.into().read(self)
+    }
+
+    pub(crate) fn set_text(&mut self, property: impl Into<Property<Text>>, text: Option<String>) {
+        property.into().write(self, text);
+    }
+
+    /// Parses a property. Damaged text counts as no property, so that the operator can still read
+    /// the status. [`check_json`](Self::check_json) reports the damage, but only for four properties.
+    pub(crate) fn json_of<T: DeserializeOwned>(
+        &self,
+        property: impl Into<Property<Json<T>>>,
+    ) -> Option<T> {
+        self.undamaged_json(property).unwrap_or(None)
+    }
+
+    /// Parses a property without which the plan has no steps. Fails if it is absent or damaged.
+    pub(crate) fn required_json<T: DeserializeOwned>(
+        &self,
+        property: impl Into<Property<Json<T>>>,
+    ) -> Result<T, Error> {
+        let text = property.into().read(self).unwrap_or_default();
+        serde_json::from_str(text).map_err(|error| Error::Kept(error.to_string()))
+    }
+
+    /// Parses a property, and fails if it is damaged.
+    pub(super) fn undamaged_json<T: DeserializeOwned>(
+        &self,
+        property: impl Into<Property<Json<T>>>,
+    ) -> Result<Option<T>, Error> {
+        let name = property.into().name;
+        let Some(text) = self.fingerprint.property(&name) else { return Ok(None) };
+        serde_json::from_str(text).map(Some).map_err(|error| {
+            Error::Kept(format!(
+                "the plan's property '{name}' is damaged ({error}); restore its value from a backup"
+            ))
+        })
+    }
+
+    pub(crate) fn set_json<T: Serialize>(
+        &mut self,
+        property: impl Into<Property<Json<T>>>,
+        value: &T,
+    ) -> Result<(), Error> {
+        let text = serde_json::to_string(value).map_err(|error| Error::Kept(error.to_string()))?;
+        property.into().write(self, Some(text));
+        Ok(())
+    }
+
+    /// Like `set_json`, but removes the property if the list is empty.
+    pub(crate) fn set_list<T: Serialize>(
+        &mut self,
+        property: impl Into<Property<Json<Vec<T>>>>,
+        list: Vec<T>,
+    ) -> Result<(), Error> {
+        if list.is_empty() {
+            self.remove(property);
+            return Ok(());
+        }
+        self.set_json(property, &list)
+    }
+
+    /// Removes every property that must not be stored.
+    pub(crate) fn remove_transient_properties(&mut self) {
+        let names = Vec::from_iter(self.fingerprint.property_names().map(String::from));
+        for name in names {
+            let key = name.split_once(' ').map_or(name.as_str(), |(key, _)| key);
+            if is_transient(key) {
+                self.fingerprint.set_property(&name, None);
+            }
         }
     }
+}
+
+/// A property of any type with its text, as a test finds it in a stored plan.
+#[cfg(test)]
+pub(crate) struct StoredProperty {
+    pub(super) name: String,
+    text: &'static str,
+}
+
+#[cfg(test)]
+impl StoredProperty {
+    pub(crate) fn new<Value>(property: impl Into<Property<Value>>, text: &'static str) -> Self {
+        Self { name: property.into().name, text }
+    }
+
+    pub(crate) fn add_to(&self, plan: &mut Plan) {
+        plan.fingerprint.set_property(&self.name, Some(self.text.into()));
+    }
+}
+
+/// Checks that a property's type reads `text`, which a release has stored, and writes it back
+/// unchanged. A renamed field would otherwise make the property count as absent.
+#[cfg(test)]
+#[track_caller]
+pub(crate) fn assert_json_is_stable<T: Serialize + DeserializeOwned>(
+    _property: impl Into<Property<Json<T>>>,
+    text: &str,
+) {
+    let value: T = serde_json::from_str(text).unwrap();
+    assert_eq!(serde_json::to_string(&value).unwrap(), text);
 }

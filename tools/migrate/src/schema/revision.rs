@@ -12,13 +12,18 @@
 use serde::{Deserialize, Serialize};
 
 use super::fingerprint::index_fact;
-use super::{Index, Plan, Property, Reference, Setting};
+use super::keys::{HAD_FOREIGN_KEY, MARK, NOT_VALID, SHAPE};
+use super::property::{Json, Key, Whole};
+use super::{Index, Plan, Reference, Setting};
+
+/// The repairs of an unfinished adoption.
+pub(crate) const REPAIRS: Key<Whole, Json<Repairs>> = Key::stored("repairs");
 
 /// An index as a plan records it.
 #[derive(Clone, Debug)]
 pub(crate) struct PlannedIndex {
     pub(crate) index: Index,
-    /// The text of [`Property::Shape`].
+    /// The text of [`SHAPE`].
     pub(crate) shape: Option<String>,
 }
 
@@ -166,7 +171,7 @@ impl Plan {
 
     /// The repairs that an unfinished adoption still has to make.
     pub(crate) fn repairs(&self) -> Repairs {
-        self.json_of(Property::Repairs).unwrap_or_default()
+        self.json_of(REPAIRS).unwrap_or_default()
     }
 
     /// Finds a planned index by the name of its original.
@@ -185,16 +190,16 @@ impl Plan {
         let Some(position) = found else { return };
 
         // Remove what the plan has stored under the index's former name.
-        self.set(Property::Shape(table, name), false);
+        self.remove(SHAPE.of(table, name));
         let is_dropped_or_renamed = now.as_ref().is_none_or(|now| now.index.name != name);
         if is_dropped_or_renamed {
-            self.set(Property::Mark(table, name), false);
+            self.remove(MARK.of(table, name));
             self.fingerprint.remove(&index_fact(name, &self.tables[table]));
         }
 
         match now {
             Some(PlannedIndex { index, shape }) => {
-                self.set_text(Property::Shape(table, &index.name), shape);
+                self.set_text(SHAPE.of(table, &index.name), shape);
                 self.indexes[position] = index;
             }
             None => drop(self.indexes.remove(position)),
@@ -207,16 +212,39 @@ impl Plan {
 
         let before = self.references.remove(position);
         let is_not_valid = self.is_not_valid(&before);
-        self.set(Property::NotValid(table, name), false);
+        self.set(NOT_VALID.of(table, name), false);
         if let Some(now) = now {
-            self.set(Property::NotValid(table, &now.name), is_not_valid);
+            self.set(NOT_VALID.of(table, &now.name), is_not_valid);
             self.references.insert(position, now);
         }
 
         // These columns are still migrated, even if no foreign key is left on them. The property
         // makes the plan treat them like references that the operator has declared.
         for column in &before.columns {
-            self.set(Property::HadForeignKey(table, column), true);
+            self.set(HAD_FOREIGN_KEY.of(table, column), true);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::property::assert_json_is_stable;
+
+    #[test]
+    fn reference_json_keeps_its_fields() {
+        let text = concat!(
+            r#"{"early":[{"RenameIndex":{"table":1,"from":"a","to":"b"}},"#,
+            r#"{"DropIndex":{"table":1,"name":"a"}},"#,
+            r#"{"RenameForeignKey":{"table":1,"from":"a","to":"b"}},"#,
+            r#"{"DropForeignKey":{"table":1,"name":"a"}}],"#,
+            r#""late":[{"CreateIndex":{"table":1,"name":"a"}},"#,
+            r#"{"CreateForeignKey":{"table":1,"name":"a"}},"#,
+            r#"{"ValidateForeignKey":{"table":1,"name":"a"}},"#,
+            r#"{"SetNullable":{"carrier":1,"column":"a"}},"#,
+            r#"{"CopySetting":{"carrier":1,"setting":"Comment","value":"a"}}],"#,
+            r#""replaces_triggers":true,"restored":[1],"unwatched":[2]}"#,
+        );
+        assert_json_is_stable(REPAIRS, text);
     }
 }

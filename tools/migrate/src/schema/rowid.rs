@@ -5,7 +5,8 @@
 //! can drift apart after a delete or a restore, and `last_insert_rowid()` then returns the wrong
 //! id. So by default, a key that SQLite generates stays the rowid until the last phase.
 
-use super::{Finding, Order, Plan, Property};
+use super::keys::{KEEPS_OLD_KEYS, ROWID_MOVED};
+use super::{Finding, Order, Plan};
 
 impl Plan {
     /// On SQLite, makes the new id the declared primary key in the phase `swapped`, even if the old
@@ -15,7 +16,7 @@ impl Plan {
     /// NULL as the old id. The plan gets a finding that says so.
     pub fn move_primary_key_early(&mut self) {
         if self.keeps_rowid() {
-            self.set(Property::KeepsOldKeys, false);
+            self.set(KEEPS_OLD_KEYS, false);
             self.findings.extend(self.rowid_warning().map(Finding::care));
         }
     }
@@ -24,7 +25,7 @@ impl Plan {
     /// foreign keys move to the new ids. False with `--early-primary-key`, and if an earlier
     /// release has planned the migration or already moved the key.
     pub(crate) fn keeps_rowid(&self) -> bool {
-        self.can_keep_rowid() && self.has(Property::KeepsOldKeys) && !self.has(Property::RowidMoved)
+        self.can_keep_rowid() && self.has(KEEPS_OLD_KEYS) && !self.has(ROWID_MOVED)
     }
 
     /// If the old key stops being the rowid in the swap, returns a warning about what then goes
@@ -35,7 +36,7 @@ impl Plan {
         }
 
         let way_out = match self.can_keep_rowid() {
-            true if self.has(Property::KeepsOldKeys) => {
+            true if self.has(KEEPS_OLD_KEYS) => {
                 "roll back to reading-new, and advance again, which keeps the rowid"
             }
             true => {

@@ -5,20 +5,21 @@
 //! Stored text: plans store each subject, and the gates compare it with a fresh description of the
 //! object. If that is reworded, the operator's acceptance is lost.
 
-use super::{Finding, Plan, Property};
+use super::keys::{HAS_SUBJECTS, SUBJECT};
+use super::{Finding, Plan};
 
 impl Plan {
     /// Adds a finding about `subject` that stops the migration until the operator accepts `name`.
     pub(crate) fn stop_at(&mut self, name: &str, subject: &str, what: String) {
-        self.set(Property::HasSubjects, true);
-        self.set(Property::Subject(name, subject), true);
+        self.set(HAS_SUBJECTS, true);
+        self.set(SUBJECT.of(name, subject), true);
         self.findings.push(Finding::stop(name, what));
     }
 
     /// Whether the plan has a finding of this name about `subject`.
     pub(crate) fn has_blocking_finding(&self, name: &str, subject: &str) -> bool {
-        if self.has(Property::HasSubjects) {
-            return self.has(Property::Subject(name, subject));
+        if self.has(HAS_SUBJECTS) {
+            return self.has(SUBJECT.of(name, subject));
         }
         // The first releases stored a subject only as the first words of its finding.
         let start = format!("{subject} ");

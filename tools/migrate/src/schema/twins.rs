@@ -4,7 +4,8 @@
 //! If two migrations change columns of one index, each sees the other's twin as a *variant* of that
 //! index.
 
-use super::{Catalog, Index, Plan, Property, Reference};
+use super::keys::{KEPT_NAME, MARK, SHAPE, TWIN_NAME, VARIANT};
+use super::{Catalog, Index, Plan, Reference};
 
 impl Plan {
     /// The indexes that the phase `constrained` adds.
@@ -31,11 +32,11 @@ impl Plan {
 
     /// The suffix that this migration gives to the names of the twins of an index.
     pub(crate) fn mark(&self, table: usize, index: &str) -> &str {
-        self.text_of(Property::Mark(table, index)).unwrap_or(&self.suffix)
+        self.text_of(MARK.of(table, index)).unwrap_or(&self.suffix)
     }
 
     pub(crate) fn is_variant(&self, index: &Index) -> bool {
-        self.has(Property::Variant(index.table, &index.name))
+        self.has(VARIANT.of(index.table, &index.name))
     }
 
     /// Removes the variants and their names, which were derived from the state of other migrations.
@@ -43,11 +44,11 @@ impl Plan {
         for index in std::mem::take(&mut self.indexes) {
             let table = index.table;
             let name = &index.name;
-            self.set(Property::TwinName(name), false);
-            self.set(Property::KeptName(name), false);
+            self.remove(TWIN_NAME.of(name));
+            self.remove(KEPT_NAME.of(name));
             if self.is_variant(&index) {
-                self.set(Property::Variant(table, name), false);
-                self.set(Property::Shape(table, name), false);
+                self.set(VARIANT.of(table, name), false);
+                self.remove(SHAPE.of(table, name));
             } else {
                 self.indexes.push(index);
             }
@@ -76,7 +77,7 @@ impl Plan {
     pub(crate) fn shape_of_twin(&self, table: usize, twin: &str) -> Option<&str> {
         let is_original =
             |index: &&Index| index.table == table && self.twin_name(&index.name) == twin;
-        self.text_of(Property::Shape(table, &self.indexes.iter().find(is_original)?.name))
+        self.text_of(SHAPE.of(table, &self.indexes.iter().find(is_original)?.name))
     }
 
     pub(crate) fn twin_reference(&self, original: &Reference) -> Reference {

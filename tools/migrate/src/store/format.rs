@@ -12,7 +12,8 @@ use serde::Deserialize;
 
 use super::{json, parsed};
 use crate::Error;
-use crate::schema::{Plan, Property};
+use crate::schema::Plan;
+use crate::schema::keys::MARK;
 
 /// The latest format that this release knows.
 const LATEST: u32 = 3;
@@ -31,12 +32,11 @@ pub(super) fn write(plan: &Plan) -> Result<String, Error> {
     let mut plan = plan.clone();
     // Omit what each command derives from the database again.
     plan.forget_variants();
-    plan.set(Property::Remains, false);
+    plan.remove_transient_properties();
     let text = json(&plan)?;
 
     let has_partitions = (0..plan.tables.len()).any(|table| plan.is_partitioned(table));
-    let has_marks =
-        plan.indexes.iter().any(|index| plan.has(Property::Mark(index.table, &index.name)));
+    let has_marks = plan.indexes.iter().any(|index| plan.has(MARK.of(index.table, &index.name)));
     let format = if has_marks {
         3
     } else if plan.has_declared() || plan.widens() || has_partitions {
@@ -65,13 +65,14 @@ pub(super) fn read(text: &str) -> Result<Plan, Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::schema::{Declared, example};
+    use crate::schema::keys::{KEPT_NAME, SCHEMA_DIGEST, TRIGGER_DIGEST, TWIN_NAME, VARIANT};
+    use crate::schema::{DECLARED, Declared, example};
 
     #[test]
     fn declared_references_and_widenings_need_the_second_format() {
         let mut plan = example();
         assert_eq!(parsed::<Plan>(&write(&plan).unwrap()).unwrap(), plan);
-        plan.set_text(Property::Declared(1, "customer_id"), json(&Declared::default()).ok());
+        plan.set_json(DECLARED.of(1, "customer_id"), &Declared::default()).unwrap();
         let text = write(&plan).unwrap();
         assert_eq!(read(&text).unwrap(), plan);
         let refused = parsed::<Plan>(&text).unwrap_err().to_string();
@@ -83,11 +84,23 @@ mod tests {
     }
 
     #[test]
+    fn transient_properties_are_not_stored() {
+        let mut plan = example();
+        plan.set_text(SCHEMA_DIGEST, Some("1".into()));
+        plan.set_text(TRIGGER_DIGEST, Some("2".into()));
+        plan.set_text(TWIN_NAME.of("former_index"), Some("other".into()));
+        plan.set_text(KEPT_NAME.of("former_index"), Some("other".into()));
+        plan.set(VARIANT.of(1, "former_index"), true);
+
+        assert_eq!(write(&plan).unwrap(), write(&example()).unwrap());
+    }
+
+    #[test]
     fn a_mark_needs_the_third_format_and_derived_names_are_not_stored() {
         let mut plan = example();
-        plan.set_text(Property::TwinName("customers_pkey"), Some("other".into()));
+        plan.set_text(TWIN_NAME.of("customers_pkey"), Some("other".into()));
         assert_eq!(parsed::<Plan>(&write(&plan).unwrap()).unwrap(), example());
-        plan.set_text(Property::Mark(0, "customers_pkey"), Some("_new2".into()));
+        plan.set_text(MARK.of(0, "customers_pkey"), Some("_new2".into()));
         let text = write(&plan).unwrap();
         assert_eq!(parsed::<Header>(&text).unwrap().format, Some(3));
         assert_eq!(read(&text).unwrap().mark(0, "customers_pkey"), "_new2");

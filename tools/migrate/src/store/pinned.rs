@@ -10,59 +10,76 @@ use std::path::PathBuf;
 use super::format::{read, write};
 use crate::course::work;
 use crate::engine::Step;
-use crate::schema::{Plan, Property, Repairs};
+use crate::engine::mariadb_keys::{
+    ADDED_CLAUSES, CLUSTERED, COLUMN_COMMENT, COPIES_UNKNOWN, FIRST_TRIGGER, HAS_VIRTUAL,
+    LACKS_BLANKS, OTHER_DEFINER, VISIBLE,
+};
+use crate::engine::postgres_keys::{
+    FOREIGN_KEY_COMMENT, PUBLISHED, REPLICATED, SUBSCRIBED, TIME_INPUTS, UNSTABLE_KEY, WRAPS,
+};
+use crate::engine::sqlite_keys::UTF16;
+use crate::schema::keys::{
+    DISMISSED, EXCHANGING, HAD_FOREIGN_KEY, IDENTITY_INDEX, IS_MYSQL, LACKS_VIEW_RIGHTS,
+    NEARLY_FULL, NEEDS_LOCK, NOT_VALID, OLD_IDS_DROPPED, ROWID_MOVED, SHAPE, SUBJECT,
+    UNPLANNED_ROWS, VIEW_SCHEMA, VIEWS_MAKE_IDS,
+};
+use crate::schema::property::StoredProperty;
+use crate::schema::{ADOPTING, Plan, REPAIRS};
 
-const ADOPTING: &str = r#"{"tables":1,"carriers":1,"indexes":1,"references":0}"#;
-const REPAIRS: &str = r#"{"early":[{"RenameIndex":{"table":1,"from":"by_buyer","to":"orders_by_customer"}}],"late":[{"CreateForeignKey":{"table":1,"name":"orders_customer"}}],"replaces_triggers":true,"restored":[1],"unwatched":[1]}"#;
+const EXTENT_JSON: &str = r#"{"tables":1,"carriers":1,"indexes":1,"references":0}"#;
+const REPAIRS_JSON: &str = r#"{"early":[{"RenameIndex":{"table":1,"from":"by_buyer","to":"orders_by_customer"}}],"late":[{"CreateForeignKey":{"table":1,"name":"orders_customer"}}],"replaces_triggers":true,"restored":[1],"unwatched":[1]}"#;
 
-/// The stored properties that a saved plan lacks, each with a typical text.
-const FURTHER_PROPERTIES: &[(&str, &[(Property<'static>, &str)])] = &[
-    (
-        "mariadb-plain",
-        &[
-            (Property::MySql, ""),
-            (Property::Locked(1), ""),
-            (Property::Clustered(1), ""),
-            (Property::Virtual(1), ""),
-            (Property::CopiesUnknown, ""),
-            (Property::Visible(1, "customer_id_new"), ""),
-            (Property::Added(1, "customer_id_new"), " COMMENT 'added'"),
-            (Property::ColumnComment(1, "customer_id"), " COMMENT 'the buyer'"),
-            (Property::LacksBlanks(1), ""),
-            (Property::FirstTrigger(0), "first_of_the_app"),
-            (Property::OtherDefiner, ""),
-            (Property::NearlyFull, ""),
-            (Property::LacksViewRights, ""),
-            (Property::Dropped(1), ""),
-            (Property::Repairs, REPAIRS),
+/// Returns the stored properties that a saved plan lacks, each with a typical text.
+fn further_properties(plan: &str) -> Vec<StoredProperty> {
+    match plan {
+        "mariadb-plain" => vec![
+            StoredProperty::new(IS_MYSQL, ""),
+            StoredProperty::new(NEEDS_LOCK.of(1), ""),
+            StoredProperty::new(CLUSTERED.of(1), ""),
+            StoredProperty::new(HAS_VIRTUAL.of(1), ""),
+            StoredProperty::new(COPIES_UNKNOWN, ""),
+            StoredProperty::new(VISIBLE.of(1, "customer_id_new"), ""),
+            StoredProperty::new(ADDED_CLAUSES.of(1, "customer_id_new"), " COMMENT 'added'"),
+            StoredProperty::new(COLUMN_COMMENT.of(1, "customer_id"), " COMMENT 'the buyer'"),
+            StoredProperty::new(LACKS_BLANKS.of(1), ""),
+            StoredProperty::new(FIRST_TRIGGER.of(0), "first_of_the_app"),
+            StoredProperty::new(OTHER_DEFINER, ""),
+            StoredProperty::new(NEARLY_FULL, ""),
+            StoredProperty::new(LACKS_VIEW_RIGHTS, ""),
+            StoredProperty::new(OLD_IDS_DROPPED.of(1), ""),
+            StoredProperty::new(REPAIRS, REPAIRS_JSON),
         ],
-    ),
-    ("mariadb-widening", &[(Property::MySql, ""), (Property::Exchanging, "")]),
-    (
-        "postgres-plain",
-        &[
-            (Property::Shape(1, "orders_by_customer"), "(\"customer_id_new\" DESC)"),
-            (Property::Replicated(0), ""),
-            (Property::IdentityIndex(0), ""),
-            (Property::Published(0), ""),
-            (Property::Subscribed(0), ""),
-            (Property::NotValid(1, "orders_customer"), ""),
-            (Property::TimeInputs, r#"["name"]"#),
-            (Property::Wraps, ""),
-            (Property::Views, "next"),
-            (Property::ViewsMakeIds, ""),
-            (Property::UnstableKey(1), ""),
-            (Property::Dismissed("imports.customer_id"), ""),
-            (Property::Subject("lost", "orders"), ""),
-            (Property::HadForeignKey(1, "customer_id"), ""),
-            (Property::UnplannedRows, ""),
-            (Property::Adopting, ADOPTING),
-            (Property::Repairs, REPAIRS),
+        "mariadb-widening" => {
+            vec![StoredProperty::new(IS_MYSQL, ""), StoredProperty::new(EXCHANGING, "")]
+        }
+        "postgres-plain" => vec![
+            StoredProperty::new(SHAPE.of(1, "orders_by_customer"), "(\"customer_id_new\" DESC)"),
+            StoredProperty::new(REPLICATED.of(0), ""),
+            StoredProperty::new(IDENTITY_INDEX.of(0), ""),
+            StoredProperty::new(PUBLISHED.of(0), ""),
+            StoredProperty::new(SUBSCRIBED.of(0), ""),
+            StoredProperty::new(NOT_VALID.of(1, "orders_customer"), ""),
+            StoredProperty::new(TIME_INPUTS, r#"["name"]"#),
+            StoredProperty::new(WRAPS, ""),
+            StoredProperty::new(VIEW_SCHEMA, "next"),
+            StoredProperty::new(VIEWS_MAKE_IDS, ""),
+            StoredProperty::new(UNSTABLE_KEY.of(1), ""),
+            StoredProperty::new(DISMISSED.of("imports.customer_id"), ""),
+            StoredProperty::new(SUBJECT.of("lost", "orders"), ""),
+            StoredProperty::new(HAD_FOREIGN_KEY.of(1, "customer_id"), ""),
+            StoredProperty::new(UNPLANNED_ROWS, ""),
+            StoredProperty::new(ADOPTING, EXTENT_JSON),
+            StoredProperty::new(REPAIRS, REPAIRS_JSON),
         ],
-    ),
-    ("postgres-partitioned", &[(Property::Comment(1, "orders_customer"), "the buyer")]),
-    ("sqlite-plain", &[(Property::Utf16, ""), (Property::RowidMoved, "")]),
-];
+        "postgres-partitioned" => {
+            vec![StoredProperty::new(FOREIGN_KEY_COMMENT.of(1, "orders_customer"), "the buyer")]
+        }
+        "sqlite-plain" => {
+            vec![StoredProperty::new(UTF16, ""), StoredProperty::new(ROWID_MOVED, "")]
+        }
+        _ => Vec::new(),
+    }
+}
 
 fn folder() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/pinned")
@@ -93,7 +110,7 @@ fn steps(plan: &Plan) -> Vec<(String, Vec<Step>)> {
         }
     }
 
-    if let Some(repairs) = plan.json_of::<Repairs>(Property::Repairs) {
+    if let Some(repairs) = plan.json_of(REPAIRS) {
         all.push(("repairs".into(), plan.steps_of(&[repairs.early, repairs.late].concat())));
     }
     if let Some(before) = plan.unfinished_adoption() {
@@ -160,9 +177,9 @@ impl Listing {
     }
 
     /// Adds the key under which a property is stored, and the steps that the property changes.
-    fn add_property(&mut self, plan: &Plan, property: Property<'_>, text: &str) {
+    fn add_property(&mut self, plan: &Plan, property: &StoredProperty) {
         let mut changed = plan.clone();
-        changed.set_text(property, Some(text.into()));
+        property.add_to(&mut changed);
         assert_eq!(read(&write(&changed).unwrap()).unwrap(), changed);
 
         let stored = serde_json::to_value(&changed.fingerprint).unwrap();
@@ -192,10 +209,8 @@ fn reference_plans_keep_their_sql() {
         writeln!(listing.text, "\n==== {name}").unwrap();
         listing.add_plan(&plan, &[]);
 
-        for (_, properties) in FURTHER_PROPERTIES.iter().filter(|(owner, _)| *owner == name) {
-            for (property, text) in *properties {
-                listing.add_property(&plan, *property, text);
-            }
+        for property in further_properties(&name) {
+            listing.add_property(&plan, &property);
         }
     }
 

@@ -16,9 +16,12 @@ use super::losses::{add_default_findings, check_names_unused};
 use super::{conflict, sharing};
 use crate::check::ON_UPDATE;
 use crate::engine::dialect;
-use crate::schema::{Backlog, Carrier, Catalog, Extent, Order, Plan, Property, Repair, Repairs};
+use crate::schema::keys::{IDENTITY_INDEX, NEEDS_LOCK, NOT_VALID};
+use crate::schema::{
+    ADOPTING, Backlog, Carrier, Catalog, Extent, Order, Plan, REPAIRS, Repair, Repairs,
+};
 use crate::session::Session;
-use crate::store::{self, State};
+use crate::store::State;
 use crate::{Error, Phase, plural};
 
 /// Returns the plan that follows these differences and has the declared columns. The new findings
@@ -97,8 +100,8 @@ pub(crate) async fn revise_plan(
     if has_work {
         // If an earlier adoption was interrupted, its additions still have to catch up too.
         let before = earlier_plan.unfinished_adoption().unwrap_or(before);
-        plan.set_text(Property::Adopting, Some(store::json(&before)?));
-        plan.set_text(Property::Repairs, Some(store::json(&repairs)?));
+        plan.set_json(ADOPTING, &before)?;
+        plan.set_json(REPAIRS, &repairs)?;
     }
     Ok(plan)
 }
@@ -192,13 +195,11 @@ async fn inspect(
 
     for table in before.tables..plan.tables.len() {
         plan.tables[table].rewritten = revised.tables[table].rewritten;
-        for property in [Property::Locked(table), Property::IdentityIndex(table)] {
-            plan.set(property, revised.has(property));
-        }
+        plan.set(NEEDS_LOCK.of(table), revised.has(NEEDS_LOCK.of(table)));
+        plan.set(IDENTITY_INDEX.of(table), revised.has(IDENTITY_INDEX.of(table)));
     }
     for reference in &revised.references[before.references..] {
-        let property = Property::NotValid(reference.table, &reference.name);
-        plan.set(property, revised.has(property));
+        plan.set(NOT_VALID.of(reference.table, &reference.name), revised.is_not_valid(reference));
     }
     plan.method().refresh(session, plan).await
 }

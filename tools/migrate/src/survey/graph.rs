@@ -17,9 +17,10 @@ use super::sharing::without_variants;
 use crate::Error;
 use crate::check::{LOST, OUTSIDE};
 use crate::engine::{Twin, dialect};
+use crate::schema::keys::{SHAPE, WHOLE_DEFINITIONS};
 use crate::schema::{
     Carrier, Catalog, Column, Definition, Finding, Fingerprint, FoundIndex, Index, LONGEST_SUFFIX,
-    Order, Plan, PlannedIndex, Property, Reference, Table, outside_partitioned, suffixed,
+    Order, Plan, PlannedIndex, Reference, Table, outside_partitioned, suffixed,
 };
 use crate::session::Engine;
 use crate::store::State;
@@ -70,7 +71,7 @@ pub(super) fn graph(
         definitions: graph.definitions(),
     };
 
-    plan.set(Property::WholeDefinitions, true);
+    plan.set(WHOLE_DEFINITIONS, true);
     plan.read_settings(catalog, 0);
     plan.findings.extend(without_twin(catalog, &holds, &plan));
     graph.add_indexes(&mut plan, |_| true);
@@ -271,7 +272,7 @@ impl<'a> Graph<'a> {
         // added to a planned column. So take the losses out of it: the caller removes those that
         // the plan already has, by their text. Plans of earlier releases, which lack this property,
         // use other words, and would get each loss twice.
-        if earlier_plan.has(Property::WholeDefinitions) {
+        if earlier_plan.has(WHOLE_DEFINITIONS) {
             earlier.retain(|finding| finding.name != LOST);
         }
 
@@ -292,7 +293,7 @@ impl<'a> Graph<'a> {
             let (copy, finding) = copy_of_index(plan, table, found);
             plan.findings.extend(finding);
             if let Some(PlannedIndex { index, shape }) = copy {
-                plan.set_text(Property::Shape(table, &index.name), shape);
+                plan.set_text(SHAPE.of(table, &index.name), shape);
                 plan.indexes.push(index);
             }
         }

@@ -12,11 +12,12 @@ use super::polymorphic::{Meaning, guess_type_column, read_types, type_column};
 use super::text_references;
 use crate::check::TYPES;
 use crate::engine::{dialect, keeps_value_condition, type_constant};
+use crate::schema::keys::DISMISSED;
 use crate::schema::{
-    Carrier, Catalog, Column, Declared, Finding, Kind, Plan, Property, Risk, Table,
+    Carrier, Catalog, Column, DECLARED, Declared, Finding, Kind, Plan, Risk, Table,
 };
 use crate::session::Session;
-use crate::{Error, plural, schema, store};
+use crate::{Error, plural, schema};
 
 /// The advice for a column with ids of rows that no longer exist, and so get no new id.
 pub(crate) const HISTORY_ADVICE: &str = "a history table that must keep such ids needs --dismiss and a \
@@ -123,8 +124,8 @@ pub(super) async fn record(
         };
 
         let zero = zero_is_none(session, plan, carrier).await?;
-        let text = store::json(&Declared { when, zero })?;
-        plan.set_text(Property::Declared(carrier.table, &carrier.column.name), Some(text));
+        let declared = Declared { when, zero };
+        plan.set_json(DECLARED.of(carrier.table, &carrier.column.name), &declared)?;
 
         // If the declaration is wrong, rows of other types look like dangling references. Omit
         // the finding about those then, because it advises deleting the rows.
@@ -140,7 +141,7 @@ pub(super) async fn record(
 pub(crate) fn dismiss(catalog: &Catalog, plan: &mut Plan, name: &str) -> Result<(), Error> {
     let (table, column, of_type) = find_column_and_type(catalog, name)?;
     // Stored text: the last gate looks this name up in the plan.
-    plan.set(Property::Dismissed(&(full_name(table, column) + of_type)), true);
+    plan.set(DISMISSED.of(&(full_name(table, column) + of_type)), true);
     Ok(())
 }
 
@@ -365,8 +366,7 @@ async fn wrong_types(
                     format!("{name} is declared, but no row has this type: check its spelling");
                 // The type may be misspelt. The search for undeclared types normally finds the
                 // right spelling, so a warning is enough. But that search skips a dismissed column.
-                let is_dismissed =
-                    plan.has(Property::Dismissed(&full_name(table, &carrier.column)));
+                let is_dismissed = plan.has(DISMISSED.of(&full_name(table, &carrier.column)));
                 findings.push(if is_dismissed {
                     Finding::stop(TYPES, what)
                 } else {

@@ -12,7 +12,8 @@ use crate::Error;
 use crate::check::OUTLYING;
 use crate::engine::dialect;
 use crate::plural;
-use crate::schema::{Column, Finding, Kind, Order, Plan, Property};
+use crate::schema::keys::{NARROW_SEQUENCE, NEARLY_FULL};
+use crate::schema::{Column, Finding, Kind, Order, Plan};
 use crate::session::{Engine, Session};
 use crate::target::Lanes;
 
@@ -157,9 +158,9 @@ pub(super) async fn numbers_left(
         return Ok(None);
     }
 
-    let then = if plan.has(Property::NarrowSequence) {
+    let then = if plan.has(NARROW_SEQUENCE) {
         "from the phase expanded on, its sequence then continues with negative numbers"
-    } else if plan.has(Property::NearlyFull) && !plan.keep_key {
+    } else if plan.has(NEARLY_FULL) && !plan.keep_key {
         "inserts fail if it runs out before the phase swapped; from then on, a row that is \
          written with its new id gets a negative old id"
     } else {

@@ -4,7 +4,8 @@
 use super::hint::is_carrier;
 use super::sample::is_list;
 use crate::check::UNLINKED;
-use crate::schema::{Catalog, Column, Kind, Plan, Property, Table, full_name};
+use crate::schema::keys::{DISMISSED, SUBJECT};
+use crate::schema::{Catalog, Column, Kind, Plan, Table, full_name};
 
 pub(super) const GUIDE: &str = "docs/guides/migration/references.md#ids-stored-as-text";
 
@@ -49,8 +50,8 @@ pub(crate) fn warnings(catalog: &Catalog, plan: &Plan) -> Vec<String> {
 /// Whether the operator has dismissed a column or one of its types, or has accepted it as unlinked.
 fn is_excluded(plan: &Plan, table: &Table, column: &Column) -> bool {
     let names = [&table.name, &full_name(table)].map(|table| format!("{table}.{}", column.name));
-    let dismissed = plan.endings_of(Property::Dismissed(""));
-    let accepted = plan.endings_of(Property::Subject(UNLINKED, ""));
+    let dismissed = DISMISSED.names_in(plan);
+    let accepted = SUBJECT.subjects_in(plan, UNLINKED);
 
     // With a type, the subject is `table.column:type_column=value`, and may be quoted for the shell.
     dismissed.chain(accepted).any(|subject| {

@@ -26,7 +26,8 @@ use super::text_references::{self, is_text};
 use crate::Error;
 use crate::check::UNLINKED;
 use crate::engine::{dialect, keeps_value_condition};
-use crate::schema::{Catalog, Column, Finding, Kind, Plan, Property, Table};
+use crate::schema::keys::{DISMISSED, SEARCHED_SPELLINGS};
+use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table};
 use crate::session::Session;
 
 /// A value of this many characters does not equal an id by chance.
@@ -83,7 +84,7 @@ pub(super) async fn find(
     catalog: &Catalog,
     plan: &mut Plan,
 ) -> Result<(), Error> {
-    plan.set(Property::SearchedSpellings, plan.key().column.kind == Kind::Text);
+    plan.set(SEARCHED_SPELLINGS, plan.key().column.kind == Kind::Text);
 
     let harm = plan.goal().unlinked_harm;
     let root = plan.root().name.clone();
@@ -123,8 +124,7 @@ pub(crate) async fn suspects(
     let mut suspects = Vec::new();
     for (table, column) in catalog.all_columns() {
         let full_name = full_name(table, column);
-        let is_dismissed =
-            |of_type: &str| plan.has(Property::Dismissed(&format!("{full_name}{of_type}")));
+        let is_dismissed = |of_type: &str| plan.has(DISMISSED.of(&format!("{full_name}{of_type}")));
         let is_whole_column_dismissed = is_dismissed("");
         if is_whole_column_dismissed {
             continue;
@@ -483,7 +483,7 @@ impl Candidate<'_> {
         }
 
         // The plan of an earlier release could not report this column, so it must not close a gate.
-        if sample.is_respelled && !plan.has(Property::SearchedSpellings) {
+        if sample.is_respelled && !plan.has(SEARCHED_SPELLINGS) {
             likelihood = likelihood.min(Likelihood::Probable);
         }
 

@@ -6,7 +6,8 @@
 
 use super::{Dialect, MariaDb, flavor};
 use crate::engine::{Lock, Step, Work};
-use crate::schema::{Plan, Property};
+use crate::schema::Plan;
+use crate::schema::keys::NEEDS_LOCK;
 
 /// Changes the table in place, while others read and write it.
 pub(super) const ONLINE: &str = "ALGORITHM=INPLACE, LOCK=NONE";
@@ -70,7 +71,7 @@ pub(super) fn title_with_table(what: &str, plan: &Plan, table: usize) -> String 
 pub(super) fn alter(plan: &Plan, table: usize, changes: &[String]) -> String {
     let mut changes = changes.to_vec();
     if let Some(algorithm) = changes.last_mut() {
-        if plan.has(Property::Locked(table)) {
+        if plan.has(NEEDS_LOCK.of(table)) {
             *algorithm = SERVER_CHOICE.into();
         } else if algorithm == INSTANT {
             *algorithm = flavor(plan).instant.into();

@@ -14,12 +14,13 @@
 //! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::alter::{INSTANT, brief_step};
+use super::keys::ADDED_CLAUSES;
 use super::lookup::has_column;
 use super::{Dialect, MariaDb, is_unsigned};
 use crate::engine::Step;
 use crate::engine::conditions::Stage;
 use crate::engine::numbers::Numbers;
-use crate::schema::{Carrier, Column, Kind, Plan, Property};
+use crate::schema::{Carrier, Column, Kind, Plan};
 
 /// The default that marks a new id as left out. No scheme generates this value.
 pub(super) fn for_new_id(plan: &Plan) -> String {
@@ -52,7 +53,7 @@ fn for_old_id(column: &Column) -> Option<String> {
 pub(super) fn is_default_of(plan: &Plan, carrier: &Carrier, column: &Column) -> bool {
     if column.name == carrier.new {
         // This property holds the clauses that the operator has added to the column.
-        let added = plan.text_of(Property::Added(carrier.table, &carrier.new));
+        let added = plan.text_of(ADDED_CLAUSES.of(carrier.table, &carrier.new));
         return !added.is_some_and(|added| added.starts_with(" DEFAULT "));
     }
 

@@ -17,12 +17,17 @@ use crate::engine::reader::Dependents;
 use crate::engine::shape::twin_of_check;
 use crate::engine::step::yields_no_row;
 use crate::engine::{Side, Step};
-use crate::schema::{Finding, Plan, Property};
+use crate::schema::property::{Json, Key, PerTable};
+use crate::schema::{Finding, Plan};
 use crate::session::Session;
 
 /// Up to this many rows, the server copies a table so quickly that the operator is not asked to
 /// accept the lock.
 const FEW_ROWS: i64 = 10_000;
+
+/// This table's checks that mean the same on the new ids. PostgreSQL's plans have another type
+/// under this name.
+const MOVING_CHECKS: Key<PerTable, Json<Vec<Check>>> = Key::stored("checks");
 
 /// A check of the app.
 #[derive(Serialize, Deserialize)]
@@ -81,7 +86,7 @@ async fn read(session: &mut Session, plan: &Plan, table: usize) -> Result<Vec<Ch
 fn moving_checks(plan: &Plan, table: usize) -> Vec<Check> {
     // The property is absent if the list is empty. `refresh` replaces damaged text with the checks
     // that still name old ids.
-    plan.json_of(Property::Checks(table)).unwrap_or_default()
+    plan.json_of(MOVING_CHECKS.of(table)).unwrap_or_default()
 }
 
 /// Stores the checks that move in a new plan.
@@ -127,7 +132,7 @@ async fn record_moving_checks(
     if plan.keep_key {
         checks.clear();
     }
-    plan.set_list(Property::Checks(table), &checks)
+    plan.set_list(MOVING_CHECKS.of(table), checks)
 }
 
 /// Returns a finding for each check that moves in a table with more than a few rows.
@@ -216,4 +221,16 @@ pub(super) fn around_rename(plan: &Plan, table: usize) -> (Option<Step>, Option<
     let after =
         copying_step(plan, table, title_with_table("add the checks of", plan, table), &added);
     (Some(before.unless(is_dropped)), Some(after.unless(format!("SELECT EXISTS ({exists})"))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::property::assert_json_is_stable;
+
+    #[test]
+    fn reference_json_keeps_its_fields() {
+        let text = r#"[{"name":"a","sql":"`id` <> `parent`","is_plain":true}]"#;
+        assert_json_is_stable(MOVING_CHECKS.of(0), text);
+    }
 }

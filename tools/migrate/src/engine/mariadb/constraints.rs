@@ -6,11 +6,12 @@
 //! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::alter::{ONLINE, alter, brief_step, copying_step, on_mariadb, skip_on_mysql_if};
+use super::keys::{COLUMN_COMMENT, VISIBLE};
 use super::lookup::{has_column, has_reference};
 use super::{Dialect, MariaDb, blanks, keep_timestamps};
 use crate::engine::step::yields_no_row;
 use crate::engine::{Step, Work};
-use crate::schema::{Carrier, Plan, Property, Reference};
+use crate::schema::{Carrier, Plan, Reference};
 
 /// Returns the step that makes `column` nullable or NOT NULL, according to
 /// `carrier.column.nullable`. `column` names the carrier's old or new column.
@@ -28,13 +29,13 @@ pub(super) fn set_nullable(plan: &Plan, carrier: &Carrier, column: &str) -> Step
         } else {
             format!(" DEFAULT {}", blanks::for_new_id(plan))
         };
-        let hidden = if plan.has(Property::Visible(*table, new)) { "" } else { " INVISIBLE" };
+        let hidden = if plan.has(VISIBLE.of(*table, new)) { "" } else { " INVISIBLE" };
         format!("{kind} {null}{blank}{hidden}")
     } else {
         let default = old.constant_default().map(|default| format!(" DEFAULT {default}"));
         format!("{} {null}{}", old.sql_type, default.unwrap_or_default())
     };
-    let comment = plan.text_of(Property::ColumnComment(*table, column)).unwrap_or_default();
+    let comment = plan.text_of(COLUMN_COMMENT.of(*table, column)).unwrap_or_default();
     let change = [format!("MODIFY {} {definition}{comment}", MariaDb.quote(column)), ONLINE.into()];
 
     let name = &plan.tables[*table].name;

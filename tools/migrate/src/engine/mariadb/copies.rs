@@ -8,10 +8,12 @@
 
 use serde::Deserialize;
 
+use super::keys::{CLUSTERED, COPIES_UNKNOWN};
 use super::lookup::describes_table;
 use super::{catalog, flavor};
 use crate::check::{DEPENDENTS, LOCKED};
-use crate::schema::{Finding, Order, Plan, Property};
+use crate::schema::keys::NEEDS_LOCK;
+use crate::schema::{Finding, Order, Plan};
 use crate::session::Session;
 use crate::{Error, Phase};
 
@@ -30,7 +32,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
         // The phase `constrained` is still to come, and makes columns NOT NULL.
         let changes_nullability = true;
         reasons.extend(inspect_generated_columns(session, plan, table, changes_nullability).await?);
-        plan.set(Property::Locked(table), !reasons.is_empty());
+        plan.set(NEEDS_LOCK.of(table), !reasons.is_empty());
         if reasons.is_empty() {
             record_hidden_column(session, plan, table).await?;
         }
@@ -53,13 +55,13 @@ pub(super) async fn inspect_again(
     table: usize,
     phase: Phase,
 ) -> Result<Vec<Finding>, Error> {
-    if plan.has(Property::Locked(table)) {
+    if plan.has(NEEDS_LOCK.of(table)) {
         return Ok(Vec::new());
     }
 
     // The phase `constrained` makes columns NOT NULL. If a table stores its rows in a unique index
     // on old ids (`Clustered`), the last phase also makes those columns nullable.
-    let changes_nullability = phase == Phase::Constrained || plan.has(Property::Clustered(table));
+    let changes_nullability = phase == Phase::Constrained || plan.has(CLUSTERED.of(table));
 
     // The functions below change the plan, which must keep the findings with which it began.
     let mut scratch = plan.clone();
@@ -76,7 +78,7 @@ pub(super) async fn inspect_again(
 
         // If this user may not look for the column (`CopiesUnknown`), `rewritten` is only a
         // precaution.
-        let has_hidden_column = now.rewritten && !scratch.has(Property::CopiesUnknown);
+        let has_hidden_column = now.rewritten && !scratch.has(COPIES_UNKNOWN);
         if has_hidden_column || catalog::needs_copy_to_alter(session, now).await? {
             let what = "is now copied online when columns are added or dropped, because of its row \
                 format, a server setting or a dropped FULLTEXT index: accept that copy";
@@ -107,7 +109,7 @@ pub(super) async fn inspect_rename(
 
     // Without a foreign key, the rename needs at most a lock, which the operator may already have
     // accepted.
-    if !has_foreign_key && plan.has(Property::Locked(table)) {
+    if !has_foreign_key && plan.has(NEEDS_LOCK.of(table)) {
         return Ok(Vec::new());
     }
     if !has_foreign_key {
@@ -252,7 +254,7 @@ async fn record_hidden_column(
             )));
         }
         Err(error) if error.has_code(&[ACCESS_DENIED]) => {
-            plan.set(Property::CopiesUnknown, true);
+            plan.set(COPIES_UNKNOWN, true);
 
             // We cannot tell, so the steps will allow a copy. MariaDB still avoids it if it can,
             // but MySQL then always copies the table.

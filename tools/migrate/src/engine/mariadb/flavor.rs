@@ -1,7 +1,8 @@
 //! The differences between MariaDB and MySQL, which otherwise share all the code in this folder.
 
 use super::catalog;
-use crate::schema::{Plan, Property};
+use crate::schema::Plan;
+use crate::schema::keys::IS_MYSQL;
 
 /// The abilities and the SQL of one of the two servers.
 pub(super) struct Flavor {
@@ -50,7 +51,7 @@ pub(super) struct Flavor {
 
 /// Returns the flavor of the server for which a plan was made.
 pub(super) fn flavor(plan: &Plan) -> &'static Flavor {
-    if plan.has(Property::MySql) { &MYSQL } else { &MARIADB }
+    if plan.has(IS_MYSQL) { &MYSQL } else { &MARIADB }
 }
 
 static MARIADB: Flavor = Flavor {

@@ -16,6 +16,7 @@ mod defaults;
 mod dependents;
 mod flavor;
 mod indexes;
+pub(crate) mod keys;
 mod lookup;
 mod mapping;
 mod names;

@@ -7,7 +7,8 @@ use super::positions::Uuid;
 use super::{Dialect, INNODB, MariaDb, flavor, own_name};
 use crate::engine::ids::{self, Pieces};
 use crate::engine::numbers::Numbers;
-use crate::schema::{Kind, Plan, Property, suffixed};
+use crate::schema::keys::NEARLY_FULL;
+use crate::schema::{Kind, Plan, suffixed};
 
 /// How many times a trigger tries to generate an unused old id before it raises an error. The limit
 /// applies only if the ids come from the app's own DEFAULT, which might return used ids forever.
@@ -136,7 +137,7 @@ END IF"
 /// out. A row that is written with its new id gets a negative old id. Other rows still use the
 /// counter, because their clients may need `LAST_INSERT_ID()`.
 pub(super) fn bypass_nearly_full_counter(plan: &Plan) -> String {
-    if !plan.has(Property::NearlyFull) {
+    if !plan.has(NEARLY_FULL) {
         return String::new();
     }
 

@@ -9,10 +9,11 @@
 //! ends. Different connections use different rows where possible, so that they rarely wait for each
 //! other.
 
+use super::keys::SNAPSHOT_ISOLATION;
 use super::{INNODB, MariaDb, own_name};
 use crate::Error;
 use crate::engine::ids::{self, Pieces};
-use crate::schema::{Plan, Property};
+use crate::schema::Plan;
 use crate::target::Lanes;
 
 /// The name of the triggers' counter table. Each row is one shard of the counter.
@@ -99,7 +100,7 @@ fn begin_and_advance(plan: &Plan, lanes: &Lanes) -> String {
     // This update runs inside the app's transaction. With `innodb_snapshot_isolation` on, the
     // server would refuse it if another connection had advanced the counter since that transaction
     // took its snapshot. So turn the setting off for this one statement.
-    let without_snapshot = match plan.has(Property::SnapshotIsolation) {
+    let without_snapshot = match plan.has(SNAPSHOT_ISOLATION) {
         true => "SET STATEMENT innodb_snapshot_isolation = OFF FOR ",
         false => "",
     };

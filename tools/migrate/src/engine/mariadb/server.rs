@@ -7,12 +7,17 @@
 
 use serde::Deserialize;
 
+use super::keys::{
+    ADDED_CLAUSES, CLUSTERED, COLUMN_COMMENT, FIRST_TRIGGER, HAS_VIRTUAL, LACKS_BLANKS,
+    OTHER_DEFINER, SNAPSHOT_ISOLATION, VISIBLE,
+};
 use super::lookup::{describes_table, is_trigger_of};
 use super::{Dialect, MariaDb, blanks, catalog, numbers, triggers};
 use crate::Error;
 use crate::check::RIGHTS;
 use crate::engine::numbers::Numbers;
-use crate::schema::{Carrier, Finding, Plan, Property};
+use crate::schema::keys::{IS_MYSQL, LACKS_VIEW_RIGHTS, NEARLY_FULL};
+use crate::schema::{Carrier, Finding, Plan};
 use crate::session::Session;
 
 /// A statement that tests whether this user may create triggers. It always fails, because its table
@@ -26,7 +31,7 @@ const VIEW_PROBE: &str =
 /// Records whether the server is MySQL.
 /// Adds findings if the server's settings or the user's privileges would make the migration fail.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    plan.set(Property::MySql, session.is_mysql());
+    plan.set(IS_MYSQL, session.is_mysql());
 
     match session.run(TRIGGER_PROBE).await {
         Err(error) if error.has_code(&["1419"]) => plan.findings.push(Finding::stop(
@@ -82,11 +87,11 @@ async fn timestamp_without_default(
 /// Brings the plan's properties up to date.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let setting = session.row("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'", &[]).await?;
-    plan.set(Property::SnapshotIsolation, setting.is_some());
+    plan.set(SNAPSHOT_ISOLATION, setting.is_some());
 
     // The probe always fails, and only error 1142 says that a privilege is missing.
     let is_denied = session.run(VIEW_PROBE).await.is_err_and(|error| error.has_code(&["1142"]));
-    plan.set(Property::LacksViewRights, is_denied);
+    plan.set(LACKS_VIEW_RIGHTS, is_denied);
 
     let key = &plan.key().column;
     let counted = MariaDb.counted(session, plan.root(), key).await?;
@@ -95,7 +100,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     // clear this property: the last phase removes the AUTO_INCREMENT while the triggers still need
     // it.
     if counted.is_some_and(numbers::is_nearly_full) && !super::is_unsigned(&key.sql_type) {
-        plan.set(Property::NearlyFull, true);
+        plan.set(NEARLY_FULL, true);
     }
 
     let mut has_other_definer = false;
@@ -104,7 +109,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
         record_first_trigger(session, plan, table).await?;
         has_other_definer |= triggers_run_as_other_user(session, plan, table).await?;
     }
-    plan.set(Property::OtherDefiner, has_other_definer);
+    plan.set(OTHER_DEFINER, has_other_definer);
     Ok(())
 }
 
@@ -145,7 +150,7 @@ async fn record_first_trigger(
         None if has_ours => Some(String::new()),
         first => first,
     };
-    plan.set_text(Property::FirstTrigger(table), first);
+    plan.set_text(FIRST_TRIGGER.of(table), first);
     Ok(())
 }
 
@@ -188,7 +193,7 @@ async fn refresh_columns(
     );
     let columns: Vec<ColumnRow> = session.rows_as(&query, &[]).await?;
     let has_virtual = columns.iter().any(|column| column.extra().contains("VIRTUAL"));
-    plan.set(Property::Virtual(table), has_virtual);
+    plan.set(HAS_VIRTUAL.of(table), has_virtual);
 
     // Without a primary key, InnoDB stores the rows in a unique NOT NULL index. The catalog marks
     // the columns of that index as if it were the primary key.
@@ -198,10 +203,10 @@ async fn refresh_columns(
         .filter_map(|carrier| column_named(&columns, &carrier.column.name))
         .any(|column| column.column_key.as_deref() == Some("PRI"));
     let has_key = plan.primaries().any(|primary| primary.table == table);
-    plan.set(Property::Clustered(table), is_marked_as_key && !has_key);
+    plan.set(CLUSTERED.of(table), is_marked_as_key && !has_key);
 
     // `refresh_carrier` sets this again if it finds a NOT NULL column without a default.
-    plan.set(Property::LacksBlanks(table), false);
+    plan.set(LACKS_BLANKS.of(table), false);
     for carrier in &carriers {
         refresh_carrier(session, plan, carrier, &columns).await?;
     }
@@ -222,7 +227,7 @@ async fn refresh_carrier(
     let new_column = column_named(columns, new);
 
     let is_visible = new_column.is_some_and(|column| !column.extra().contains("INVISIBLE"));
-    plan.set(Property::Visible(table, new), is_visible);
+    plan.set(VISIBLE.of(table, new), is_visible);
 
     // A default other than the blank comes from the operator.
     let mut extra_clauses = String::new();
@@ -236,19 +241,19 @@ async fn refresh_carrier(
                 extra_clauses += &format!(" DEFAULT {default}");
             }
         } else if column.is_nullable == "NO" {
-            plan.set(Property::LacksBlanks(table), true);
+            plan.set(LACKS_BLANKS.of(table), true);
         }
     }
 
     // A new column without a comment gets that of the old one.
     let new_comment = new_column.and_then(ColumnRow::comment_clause);
     let old_comment = column_named(columns, old).and_then(ColumnRow::comment_clause);
-    plan.set_text(Property::ColumnComment(table, new), new_comment.clone());
-    plan.set_text(Property::ColumnComment(table, old), old_comment.clone());
+    plan.set_text(COLUMN_COMMENT.of(table, new), new_comment.clone());
+    plan.set_text(COLUMN_COMMENT.of(table, old), old_comment.clone());
     extra_clauses.extend(new_comment.or(old_comment));
 
     plan.set_text(
-        Property::Added(table, new),
+        ADDED_CLAUSES.of(table, new),
         if extra_clauses.is_empty() { None } else { Some(extra_clauses) },
     );
     Ok(())

@@ -13,12 +13,13 @@ use super::alter::{
 };
 use super::constraints::{add_reference, check_reference, drop_reference, set_nullable};
 use super::indexes::{change_primary_key, create_index, drop_index, drop_index_named};
+use super::keys::{COPIES_UNKNOWN, LACKS_BLANKS, OTHER_DEFINER};
 use super::lookup::has_id_columns;
 use super::{Dialect, MariaDb, blanks, triggers};
 use crate::engine::conditions::Stage;
 use crate::engine::step::yields_no_row;
 use crate::engine::{Side, Step};
-use crate::schema::{Carrier, Index, Plan, Property, Reference};
+use crate::schema::{Carrier, Index, Plan, Reference};
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
@@ -35,8 +36,8 @@ pub(super) fn repair_triggers(
     phase: Phase,
 ) -> Result<Vec<Step>, Error> {
     let lacks_blanks = phase >= Phase::Constrained
-        && (0..plan.tables.len()).any(|table| plan.has(Property::LacksBlanks(table)));
-    if !plan.has(Property::OtherDefiner) && !lacks_blanks {
+        && (0..plan.tables.len()).any(|table| plan.has(LACKS_BLANKS.of(table)));
+    if !plan.has(OTHER_DEFINER) && !lacks_blanks {
         return Ok(Vec::new());
     }
 
@@ -87,7 +88,7 @@ pub(super) fn add_columns<'a>(
         .collect();
 
     let title = title_with_table("add columns to", plan, table);
-    match plan.has(Property::CopiesUnknown) {
+    match plan.has(COPIES_UNKNOWN) {
         // Without access to InnoDB's catalog, we cannot tell whether the server must copy the
         // table to add a column. So allow a copy. The server still avoids it if it can.
         true => {

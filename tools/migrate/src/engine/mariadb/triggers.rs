@@ -16,6 +16,7 @@
 
 use super::alter::{exclusive_step, title_with_table};
 use super::defaults::value_if_omitted;
+use super::keys::FIRST_TRIGGER;
 use super::lookup::triggers_of;
 use super::{Dialect, MariaDb, blanks, flavor, keep_timestamps, old_ids, positions};
 use crate::Error;
@@ -23,7 +24,8 @@ use crate::engine::conditions::{self, Lookup, Stage};
 use crate::engine::expected::Expected;
 use crate::engine::method::COMPLETING_KEYS;
 use crate::engine::{Side, Step};
-use crate::schema::{Carrier, Plan, Property, suffixed};
+use crate::schema::keys::UNPLANNED_ROWS;
+use crate::schema::{Carrier, Plan, suffixed};
 use crate::target::Lanes;
 
 /// The names of all our triggers begin with this.
@@ -55,7 +57,7 @@ pub(super) fn drop_counters(plan: &Plan) -> Vec<String> {
 /// The step that drops a table's triggers.
 pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Step {
     let mut events = vec!["insert", "update"];
-    if plan.has(Property::FirstTrigger(table)) {
+    if plan.has(FIRST_TRIGGER.of(table)) {
         events.push("blanks");
     }
 
@@ -68,7 +70,7 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Step {
     }
 
     // If the step of `complete_keys` was interrupted, its temporary trigger still exists.
-    if table == 0 && plan.has(Property::UnplannedRows) {
+    if table == 0 && plan.has(UNPLANNED_ROWS) {
         names.push(name(plan, 0, "fill"));
     }
 
@@ -201,7 +203,7 @@ fn create(
     // If an INSERT omits a column of ids, the column may get one of our placeholder defaults
     // (see `blanks`). The app's own triggers must not see that placeholder. So add a trigger that
     // fires before them, and replaces the placeholder with NULL.
-    if let Some(first) = plan.text_of(Property::FirstTrigger(table)) {
+    if let Some(first) = plan.text_of(FIRST_TRIGGER.of(table)) {
         // The name is empty if the app has dropped its trigger since, so there is none to precede.
         let order = if first.is_empty() {
             String::new()

@@ -4,6 +4,10 @@
 use serde::{Deserialize, Serialize};
 
 use crate::schema::Table;
+use crate::schema::property::{Json, Key, Whole};
+
+/// The app's views and triggers that the last phase drops and creates again.
+pub(super) const RECREATED_OBJECTS: Key<Whole, Json<Vec<Recreated>>> = Key::stored("recreated");
 
 /// A view or a trigger that uses an old column.
 #[derive(Default, Serialize, Deserialize)]
@@ -30,4 +34,21 @@ pub(super) struct Recreated {
     pub(super) warning: Option<String>,
     /// Whether the phase `constrained` resolves that warning, by running `extended`.
     pub(super) awaits_extension: bool,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::property::assert_json_is_stable;
+
+    #[test]
+    fn reference_json_keeps_its_fields() {
+        let text = concat!(
+            r#"[{"what":"view v","digest":"1","drop":"DROP VIEW v","create":["a"],"trial":"b","#,
+            r#""obstacle":"c","view":[{"schema":"public","name":"v","rows":0,"bytes":0,"key":[],"#,
+            r#""rewritten":false,"touched":[]},["id"]],"has_rows":false,"extended":["d"],"#,
+            r#""warning":"e","awaits_extension":false}]"#,
+        );
+        assert_json_is_stable(RECREATED_OBJECTS, text);
+    }
 }

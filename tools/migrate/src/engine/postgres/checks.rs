@@ -11,8 +11,12 @@ use super::meaning::Meaning;
 use super::{Dialect, Postgres};
 use crate::Error;
 use crate::engine::{Step, shape};
-use crate::schema::{Finding, Plan, Property};
+use crate::schema::property::{Json, Key, PerTable};
+use crate::schema::{Finding, Plan};
 use crate::session::Session;
+
+/// The twins of this table's checks that mean the same on the new ids.
+const MOVING_CHECKS: Key<PerTable, Json<Vec<Twin>>> = Key::stored("checks");
 
 /// A check on the new ids, which takes the name of its original.
 #[derive(Serialize, Deserialize)]
@@ -43,7 +47,7 @@ struct CheckRow {
 pub(super) fn recorded_twins(plan: &Plan, table: usize) -> Vec<Twin> {
     // The property is absent if there are no twins. Invalid JSON also counts as empty, and `refresh`
     // then rebuilds the list from the checks that still use old ids.
-    plan.json_of(Property::Checks(table)).unwrap_or_default()
+    plan.json_of(MOVING_CHECKS.of(table)).unwrap_or_default()
 }
 
 /// Reads the checks again. A check that has moved stays in the plan, because an interrupted last
@@ -79,7 +83,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
                 twins.push(Twin { name, sql: on_new_ids, is_valid, comment });
             }
         }
-        plan.set_list(Property::Checks(table), &twins)?;
+        plan.set_list(MOVING_CHECKS.of(table), twins)?;
     }
     Ok(())
 }
@@ -147,4 +151,17 @@ pub(super) fn replace(plan: &Plan, table: usize) -> Vec<String> {
 pub(super) fn validations(plan: &Plan, table: usize) -> Vec<Step> {
     let valid = recorded_twins(plan, table).into_iter().filter(|twin| twin.is_valid);
     valid.map(|twin| validate(plan, table, &twin.name)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::property::assert_json_is_stable;
+
+    #[test]
+    fn reference_json_keeps_its_fields() {
+        let text =
+            r#"[{"name":"a","sql":"CHECK (id_new <> parent_new)","is_valid":true,"comment":"b"}]"#;
+        assert_json_is_stable(MOVING_CHECKS.of(0), text);
+    }
 }

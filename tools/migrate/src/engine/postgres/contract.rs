@@ -20,7 +20,8 @@ use crate::Error;
 use crate::engine::conditions::Stage;
 use crate::engine::missing::lacking;
 use crate::engine::{Side, Step, lookup};
-use crate::schema::{Index, Plan, Property};
+use crate::schema::keys::KEPT_NAME;
+use crate::schema::{Index, Plan};
 use crate::target::Lanes;
 
 pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
@@ -95,7 +96,7 @@ fn drop_old_ids(plan: &Plan, table: usize) -> Vec<String> {
 /// its own swap. The spare on our old columns has just been dropped. Returns the statement that
 /// passes its name on to the spare on our new columns.
 fn rename_spare_index(plan: &Plan, primary: &Index) -> Option<String> {
-    let kept = Postgres.quote(plan.text_of(Property::KeptName(&primary.name))?);
+    let kept = Postgres.quote(plan.text_of(KEPT_NAME.of(&primary.name))?);
     let spare = partition_indexes::full_name(plan, primary.table, &plan.twin_name(&primary.name));
     Some(format!("ALTER INDEX IF EXISTS {spare} RENAME TO {kept}"))
 }

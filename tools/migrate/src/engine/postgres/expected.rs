@@ -5,12 +5,14 @@
 //!
 //! See [the terms](crate::schema#terms) for *carrier*.
 
+use super::keys::SUBSCRIBED;
 use super::names::trigger_name;
 use super::triggers::always_enabled_names;
 use super::{Dialect, Postgres, clearing, partitions, rekey};
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
-use crate::schema::{Plan, Property};
+use crate::schema::Plan;
+use crate::schema::keys::VIEW_SCHEMA;
 
 /// Lists the triggers that exist in both stages, for the tables that have their old ids. The earlier
 /// stage comes first.
@@ -21,7 +23,7 @@ pub(super) fn of_new_ids(plan: &Plan, stages: [Stage; 2]) -> Vec<Expected> {
         // The writes of a subscription fire only the triggers that are enabled ALWAYS.
         let mut usual = Vec::new();
         let mut always = always_enabled_names(plan, i, stages[0]);
-        if !plan.has(Property::Subscribed(carrier.table)) {
+        if !plan.has(SUBSCRIBED.of(carrier.table)) {
             usual.append(&mut always);
         }
 
@@ -31,7 +33,7 @@ pub(super) fn of_new_ids(plan: &Plan, stages: [Stage; 2]) -> Vec<Expected> {
             // With a view schema, each reference has the triggers of `clearing.rs`. For
             // compatibility, the key's is not required: the first release with views did not create
             // it.
-            [Stage::Enforced, Stage::Enforced] if !is_key && plan.has(Property::Views) => {
+            [Stage::Enforced, Stage::Enforced] if !is_key && plan.has(VIEW_SCHEMA) => {
                 usual.extend(clearing::EVENTS.map(|event| trigger_name(plan, i, event)));
             }
             _ => {}

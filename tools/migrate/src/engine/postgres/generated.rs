@@ -1,13 +1,14 @@
 //! Handles a key or a creation time that is a generated column. The server computes such columns
 //! only after the BEFORE triggers have run, so our triggers cannot read them.
 
+use super::keys::TIME_INPUTS;
 use super::names::{changed, table_literal};
 use super::{Dialect, Postgres};
 use crate::Error;
 use crate::check::DEPENDENTS;
 use crate::engine::conditions;
 use crate::engine::tokens::{Token, tokens_of};
-use crate::schema::{Finding, Order, Plan, Property};
+use crate::schema::{Finding, Order, Plan};
 use crate::session::Session;
 
 /// Lists the migrated table's columns whose `attgenerated` is in the SQL list `ways`. The possible
@@ -32,8 +33,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     let named: Vec<_> = expression.iter().filter_map(Token::name).collect();
     let mut inputs = columns(session, plan, "''").await?;
     inputs.retain(|input| named.contains(input));
-    plan.set_text(Property::TimeInputs, Some(serde_json::Value::from(inputs).to_string()));
-    Ok(())
+    plan.set_json(TIME_INPUTS, &inputs)
 }
 
 /// Adds findings about generated columns with which the migration cannot work.
@@ -59,7 +59,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
 /// Returns an SQL condition for use in a BEFORE trigger. The condition is true if an UPDATE might
 /// change the row's key or its creation time.
 pub(super) fn may_move(plan: &Plan) -> String {
-    let Some(inputs) = plan.json_of::<Vec<String>>(Property::TimeInputs) else {
+    let Some(inputs) = plan.json_of(TIME_INPUTS) else {
         return conditions::changes_order(plan, changed);
     };
 

@@ -7,12 +7,14 @@
 
 use serde::Deserialize;
 
+use super::keys::{PUBLISHED, REPLICATED, SUBSCRIBED};
 use super::names::execute_for_each;
 use super::partition_indexes::full_name;
 use super::partitions::{tree, tree_of};
 use super::{Dialect, Postgres};
 use crate::check::RIGHTS;
-use crate::schema::{Finding, Index, Plan, Property};
+use crate::schema::keys::IDENTITY_INDEX;
+use crate::schema::{Finding, Index, Plan};
 use crate::session::Session;
 use crate::{Error, Phase};
 
@@ -60,12 +62,12 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     for table in 0..plan.tables.len() {
         let Some(replication) = replication_of(session, plan, table).await? else { continue };
         let is_subscribed = replication.subscriptions.is_some();
-        plan.set(Property::Subscribed(table), is_subscribed);
-        plan.set(Property::Published(table), replication.publications.is_some());
+        plan.set(SUBSCRIBED.of(table), is_subscribed);
+        plan.set(PUBLISHED.of(table), replication.publications.is_some());
 
         let takes_part =
             is_subscribed || replication.publications.is_some() || replication.has_identity_index;
-        plan.set(Property::Replicated(table), takes_part);
+        plan.set(REPLICATED.of(table), takes_part);
     }
     Ok(())
 }
@@ -74,7 +76,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in 0..plan.tables.len() {
         let Some(replication) = replication_of(session, plan, table).await? else { continue };
-        plan.set(Property::IdentityIndex(table), replication.has_identity_index);
+        plan.set(IDENTITY_INDEX.of(table), replication.has_identity_index);
 
         let name = &plan.tables[table].name;
         if session.number(&refuses_updates(plan, table), &[]).await? > 0 {
@@ -108,7 +110,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
 /// subscriber matches columns by name: if it kept its old columns, it would take the renamed new
 /// ids for old ones, find no row, and skip updates and deletes.
 pub(super) fn subscriber_steps(plan: &Plan, phase: Phase) -> Option<String> {
-    let is_published = |table: usize| plan.has(Property::Published(table));
+    let is_published = |table: usize| plan.has(PUBLISHED.of(table));
     if plan.keep_key || !(0..plan.tables.len()).any(is_published) {
         return None;
     }
@@ -146,7 +148,7 @@ pub(super) fn subscriber_steps(plan: &Plan, phase: Phase) -> Option<String> {
 /// a partition, and `i` is its current identity index. `i` is NULL if there is no such index, or it
 /// was dropped.
 fn set_identity(plan: &Plan, table: usize, condition: &str, index: Option<&str>) -> Option<String> {
-    if !plan.has(Property::Replicated(table)) {
+    if !plan.has(REPLICATED.of(table)) {
         return None;
     }
 
@@ -206,5 +208,5 @@ pub(super) fn move_identity(plan: &Plan, index: &Index) -> Option<String> {
 /// Returns the name of the primary key's index if the table had REPLICA IDENTITY USING INDEX before
 /// the migration. Otherwise returns `None`, which stands for REPLICA IDENTITY DEFAULT.
 fn key_as_identity<'a>(plan: &Plan, primary: &'a Index) -> Option<&'a str> {
-    plan.has(Property::IdentityIndex(primary.table)).then_some(&primary.name)
+    plan.has(IDENTITY_INDEX.of(primary.table)).then_some(&primary.name)
 }

@@ -12,7 +12,8 @@ use super::steps::is_contracted;
 use super::{Dialect, Postgres, expected, partitions};
 use crate::engine::expected::Expected;
 use crate::engine::{Step, Work, lookup, mapping};
-use crate::schema::{Plan, Property};
+use crate::schema::Plan;
+use crate::schema::keys::PARTITIONED;
 
 /// The name suffixes of the trigger for inserts and deletions, and of the trigger for updates.
 const EVENTS: [&str; 2] = ["log", "log_update"];
@@ -114,7 +115,7 @@ pub(super) fn complete(plan: &Plan) -> Vec<String> {
     let mut sql = Vec::new();
 
     // No trigger has seen the rows of a partition that was attached during the copy.
-    if let Some(earlier_partitions) = plan.text_of(Property::Partitioned(0)) {
+    if let Some(earlier_partitions) = plan.text_of(PARTITIONED.of(0)) {
         let leaves = partitions::leaves(plan, 0);
         let earlier_partitions = Postgres.literal(earlier_partitions);
         let insert = Postgres.literal(&format!("INSERT INTO {log} SELECT {old} FROM "));

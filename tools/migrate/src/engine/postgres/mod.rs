@@ -20,6 +20,7 @@ mod firing_order;
 mod generated;
 mod indexes;
 mod key_default;
+pub(crate) mod keys;
 mod late;
 mod locks;
 mod logical;

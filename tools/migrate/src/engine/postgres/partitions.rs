@@ -3,12 +3,14 @@
 //! The app may create, attach or drop a partition at any time. So no step names a partition: its
 //! SQL lists them when it runs.
 
+use super::keys::FOREIGN_KEY_COMMENT;
 use super::names::{do_block, table_literal};
 use super::template::fill;
 use super::{Dialect, Postgres};
 use crate::Error;
 use crate::check::DEPENDENTS;
-use crate::schema::{Finding, Plan, Property};
+use crate::schema::keys::{PARTITIONED, SHAPE};
+use crate::schema::{Finding, Plan};
 use crate::session::Session;
 
 /// Returns a subquery that lists a table or an index, and its partitions of all levels. `name` is
@@ -41,7 +43,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
             leaves(plan, table)
         );
         let leaf_oids = session.text(&query, &[Postgres.table(plan, table).into()]).await?;
-        plan.set_text(Property::Partitioned(table), leaf_oids);
+        plan.set_text(PARTITIONED.of(table), leaf_oids);
     }
 
     let comment = "SELECT obj_description(oid, 'pg_constraint') FROM pg_constraint \
@@ -54,7 +56,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
         let values = [Postgres.table(plan, table), name.clone(), plan.twin_name(name)];
         // While a foreign key is being recreated, only the plan has its comment.
         if let Some(row) = session.row(comment, &values.map(Into::into)).await? {
-            plan.set_text(Property::Comment(table, name), row.optional(0));
+            plan.set_text(FOREIGN_KEY_COMMENT.of(table, name), row.optional(0));
         }
     }
     Ok(())
@@ -64,7 +66,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 pub(super) fn inspect(plan: &mut Plan) {
     let key = &plan.key().column.name;
     let is_indexed = plan.indexes.iter().any(|index| {
-        let shape = plan.text_of(Property::Shape(0, &index.name));
+        let shape = plan.text_of(SHAPE.of(0, &index.name));
         let is_partial = shape.is_some_and(|shape| shape.contains(" WHERE "));
         index.table == 0 && index.columns[0] == *key && !is_partial
     });
@@ -84,7 +86,7 @@ pub(super) fn inspect(plan: &mut Plan) {
 pub(super) fn check_latecomers(plan: &Plan) -> Vec<String> {
     let mut sql = Vec::new();
     for carrier in plan.carriers.iter().filter(|carrier| plan.has_old_ids(carrier.table)) {
-        let Some(earlier_partitions) = plan.text_of(Property::Partitioned(carrier.table)) else {
+        let Some(earlier_partitions) = plan.text_of(PARTITIONED.of(carrier.table)) else {
             continue;
         };
         let old = Postgres.quote(&carrier.column.name);

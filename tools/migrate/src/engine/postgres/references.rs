@@ -7,6 +7,7 @@
 //! See [the terms](crate::schema#terms) for *twin*.
 
 use super::constraints::{constraint_exists, validate};
+use super::keys::FOREIGN_KEY_COMMENT;
 use super::locks::lock_both;
 use super::names::{do_block, execute_for_each};
 use super::partitions::{leaves, tree_of};
@@ -14,7 +15,8 @@ use super::template::fill;
 use super::{Dialect, Postgres};
 use crate::Error;
 use crate::engine::{Side, Step, Work};
-use crate::schema::{Plan, Property, Reference, suffixed};
+use crate::schema::keys::NOT_VALID;
+use crate::schema::{Plan, Reference, suffixed};
 use crate::session::Session;
 
 /// Whether the server enforces a foreign key. A NOT ENFORCED foreign key cannot be validated.
@@ -24,7 +26,7 @@ pub(super) fn is_enforced(reference: &Reference) -> bool {
 
 /// Records which foreign keys the app has left NOT VALID. Once the migration has begun, a NOT VALID
 /// key may instead be one that our own steps have added and not validated yet. So from then on,
-/// `Property::NotValid` is only ever cleared.
+/// `NOT_VALID` is only ever cleared.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let query = "SELECT convalidated FROM pg_constraint \
         WHERE conrelid = to_regclass(?::text) AND conname::text = ?::text";
@@ -35,7 +37,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
         let is_valid = row.integer(0)? == 1;
         let has_begun = plan.fence.is_some();
         if is_valid || !has_begun {
-            plan.set(Property::NotValid(table, &name), !is_valid);
+            plan.set(NOT_VALID.of(table, &name), !is_valid);
         }
     }
     Ok(())
@@ -76,7 +78,7 @@ fn add_clause(plan: &Plan, reference: &Reference, side: Side) -> String {
 /// Returns SQL that adds a foreign key to a whole partitioned table, with its comment.
 fn add_to_partitioned_table(plan: &Plan, reference: &Reference, side: Side) -> String {
     let on = Postgres.table(plan, reference.table);
-    let comment = plan.text_of(Property::Comment(reference.table, &reference.name));
+    let comment = plan.text_of(FOREIGN_KEY_COMMENT.of(reference.table, &reference.name));
     format!(
         "ALTER TABLE {on} {add}{not_valid}; COMMENT ON CONSTRAINT {name} ON {on} IS {comment}",
         add = add_clause(plan, reference, side),

@@ -20,6 +20,7 @@
 //!
 //! See [the terms](crate::schema#terms) for *carrier*.
 
+use super::keys::{SUBSCRIBED, UNSTABLE_KEY};
 use super::late::late_carriers;
 use super::names::{create_function, settling_function, settling_trigger};
 use super::template::fill;
@@ -28,7 +29,7 @@ use crate::Error;
 use crate::engine::Side;
 use crate::engine::conditions::{self, Stage};
 use crate::engine::numbers::Numbers;
-use crate::schema::{Carrier, Column, Kind, Plan, Property};
+use crate::schema::{Carrier, Column, Kind, Plan};
 use crate::session::Session;
 
 /// The setting that holds `pg_trigger_depth()` while the AFTER trigger updates a row. The app's
@@ -61,7 +62,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
             is_of_migration = names::is_migration_trigger()
         );
         let count = session.number(&query, &[]).await?;
-        plan.set(Property::UnstableKey(table), count > 0);
+        plan.set(UNSTABLE_KEY.of(table), count > 0);
     }
     Ok(())
 }
@@ -106,7 +107,7 @@ pub(super) fn trigger(plan: &Plan, i: usize, stage: Stage) -> Option<String> {
     // Defer the trigger until commit if the referenced row can arrive in a later statement. That
     // happens with a deferrable foreign key. It also happens with logical replication, which
     // replays a statement's rows one at a time.
-    let is_deferred = late_carriers(plan)[i] || plan.has(Property::Subscribed(carrier.table));
+    let is_deferred = late_carriers(plan)[i] || plan.has(SUBSCRIBED.of(carrier.table));
     let when = if is_deferred { " DEFERRABLE INITIALLY DEFERRED" } else { "" };
     Some(format!(
         "CREATE CONSTRAINT TRIGGER {name} AFTER INSERT OR UPDATE ON {table}{when} FOR EACH ROW WHEN ({lacks}) \
@@ -220,7 +221,7 @@ fn create_settling_function(plan: &Plan, i: usize, carrier: &Carrier, stage: Sta
 /// several rows.
 fn this_row(plan: &Plan, carrier: &Carrier) -> String {
     let key = &plan.tables[carrier.table].key;
-    let has_usable_key = !key.is_empty() && !plan.has(Property::UnstableKey(carrier.table));
+    let has_usable_key = !key.is_empty() && !plan.has(UNSTABLE_KEY.of(carrier.table));
     if has_usable_key {
         let columns = key.iter().map(|column| Postgres.quote(&column.name));
         let same: Vec<_> = columns.map(|column| format!("t.{column} = NEW.{column}")).collect();

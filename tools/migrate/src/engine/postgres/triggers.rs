@@ -6,6 +6,7 @@
 //!
 //! See [the terms](crate::schema#terms) for *carrier*.
 
+use super::keys::SUBSCRIBED;
 use super::names::{
     changed, create_function, edited_function, function_name, next_function,
     old_ids as old_sequence, positions, settling_function, settling_trigger, trigger_name,
@@ -16,7 +17,7 @@ use super::{Dialect, Postgres, clearing, generated, next, old_ids, rekey, settle
 use crate::Error;
 use crate::engine::Side;
 use crate::engine::conditions::{self, Lookup, Stage};
-use crate::schema::{Carrier, Plan, Property};
+use crate::schema::{Carrier, Plan};
 use crate::target::Lanes;
 
 /// Returns the statements that create the functions and sequences that the triggers use. What the
@@ -77,7 +78,7 @@ pub(super) fn triggers(plan: &Plan, table: usize, stage: Stage) -> Vec<String> {
 
         // The table may receive rows through logical replication (a subscription). Those writes do
         // not fire ordinary triggers, so mark our triggers as ENABLE ALWAYS.
-        if plan.has(Property::Subscribed(table)) {
+        if plan.has(SUBSCRIBED.of(table)) {
             for trigger in always_enabled_names(plan, i, stage) {
                 let trigger = Postgres.quote(&trigger);
                 sql.push(format!("ALTER TABLE {name} ENABLE ALWAYS TRIGGER {trigger}"));

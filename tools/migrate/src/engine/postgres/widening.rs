@@ -14,6 +14,7 @@ use super::constraints::{
     allow_null, keep_not_null_name, rename_not_null, restore_comments, save_comments, set_not_null,
 };
 use super::indexes::{analyze, copy_index_settings, create_index, drop_index, take_over_name};
+use super::keys::REPLICATED;
 use super::names::{column_block, create_function, function_name, trigger_name};
 use super::new_ids::prepared_star;
 use super::partition_indexes::{
@@ -29,7 +30,7 @@ use crate::engine::expected::Expected;
 use crate::engine::method::Method;
 use crate::engine::reader::{self, Answer, Dependents};
 use crate::engine::{Side, Step, programs};
-use crate::schema::{Breakage, Carrier, Finding, Index, Plan, Property, Repair};
+use crate::schema::{Breakage, Carrier, Finding, Index, Plan, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -140,7 +141,7 @@ impl Method for WiderKey {
 /// Returns a finding for each table that takes part in logical replication. The publisher or
 /// subscriber would have to add and rename its columns at the same moments.
 fn replication_findings(plan: &Plan) -> Vec<Finding> {
-    let tables = (0..plan.tables.len()).filter(|table| plan.has(Property::Replicated(*table)));
+    let tables = (0..plan.tables.len()).filter(|table| plan.has(REPLICATED.of(*table)));
     let finding = |table: usize| {
         let what = "is published, is subscribed or has an index as its replica identity, which a \
             widening cannot keep: undo that until the migration has ended";

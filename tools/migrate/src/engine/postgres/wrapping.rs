@@ -5,11 +5,13 @@
 
 use serde::Deserialize;
 
+use super::keys::WRAPS;
 use super::names::do_block;
 use super::{Dialect, Postgres};
 use crate::engine::Step;
 use crate::engine::numbers::Numbers;
-use crate::schema::{Kind, Plan, Property};
+use crate::schema::keys::NARROW_SEQUENCE;
+use crate::schema::{Kind, Plan};
 use crate::session::Session;
 use crate::{Error, Phase};
 
@@ -37,7 +39,7 @@ type Original = (String, i64, i64);
 /// Returns the sequence's bounds before the migration, or `None` if the key has no such sequence.
 /// Damaged stored text also gives `None`, which only means that a rollback keeps the wider bounds.
 fn original(plan: &Plan) -> Option<Original> {
-    plan.json_of(Property::NarrowSequence)
+    plan.json_of(NARROW_SEQUENCE)
 }
 
 /// The greatest value of the key's type. No integer type of PostgreSQL exceeds an `i64`.
@@ -57,10 +59,10 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     let owned = session.row_as::<OwnedSequence>(OWNED, &values).await?;
     let unchanged = owned.filter(|sequence| !sequence.seqcycle);
 
-    plan.set(Property::Wraps, unchanged.is_none());
+    plan.set(WRAPS, unchanged.is_none());
     if let Some(sequence) = unchanged {
         let original: Original = (sequence.name, sequence.seqmin, sequence.seqmax);
-        plan.set_json(Property::NarrowSequence, &original)?;
+        plan.set_json(NARROW_SEQUENCE, &original)?;
     }
     Ok(())
 }
@@ -71,7 +73,7 @@ pub(super) fn allow_negative_ids(plan: &Plan, to: Phase) -> Option<Step> {
     let (name, ..) = original(plan)?;
     let has_begun = plan.fence.is_some();
     let is_due = to == Phase::Expanded || (has_begun && to < Phase::Contracted);
-    if !is_due || plan.has(Property::Wraps) {
+    if !is_due || plan.has(WRAPS) {
         return None;
     }
 

@@ -17,9 +17,8 @@ use super::parser::parse;
 use super::tokens::tokens;
 use crate::Error;
 use crate::engine::tokens::Token;
-use crate::schema::{
-    self, Catalog, Column, FoundIndex, Index, Kind, Made, Plan, Property, Reference, Table,
-};
+use crate::schema::keys::ROWID_MOVED;
+use crate::schema::{self, Catalog, Column, FoundIndex, Index, Kind, Made, Plan, Reference, Table};
 use crate::session::Session;
 
 /// An SQL condition that selects the app's tables. Virtual tables are left out, because their
@@ -457,7 +456,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
         |FoundIndex { index, .. }: &FoundIndex| index.primary && index.columns == [&*key.new];
     let has_moved = found.column(plan.root(), &key.column.name).is_some()
         && found.indexes_of(plan.root()).any(is_new_key);
-    plan.set(Property::RowidMoved, has_moved && key.column.is_identity());
+    plan.set(ROWID_MOVED, has_moved && key.column.is_identity());
 
     super::following::follow_tables(plan, &found);
 

@@ -8,6 +8,7 @@ mod definition;
 mod fired;
 mod following;
 mod index;
+pub(crate) mod keys;
 mod losses;
 mod new_ids;
 mod numbers;

@@ -13,7 +13,8 @@ use crate::engine::method::{COMPLETING_KEYS, Method};
 use crate::engine::missing;
 use crate::engine::reader::{Answer, Dependents, Reader};
 use crate::engine::{Lock, Step, Work, cascade_order, programs};
-use crate::schema::{Breakage, Catalog, Finding, Index, Plan, Property, Reference};
+use crate::schema::keys::KEEPS_OLD_KEYS;
+use crate::schema::{Breakage, Catalog, Finding, Index, Plan, Reference};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -57,7 +58,7 @@ impl Method for NewIds {
 
             contents::inspect(session, plan).await?;
             if plan.is_rebuilt() {
-                plan.set(Property::KeepsOldKeys, true);
+                plan.set(KEEPS_OLD_KEYS, true);
                 plan.findings.extend(plan.rowid_warning().map(Finding::care));
 
                 // The foreign keys act in the order of their tables' creation, which copying changes.

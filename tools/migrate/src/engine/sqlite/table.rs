@@ -11,7 +11,8 @@ use super::{Dialect, Sqlite, same_names};
 use crate::Error;
 use crate::engine::shape::twin_of_check;
 use crate::engine::tokens::Token;
-use crate::schema::{Carrier, Made, Plan, Property, Reference};
+use crate::schema::keys::KEEPS_OLD_KEYS;
+use crate::schema::{Carrier, Made, Plan, Reference};
 
 /// The name of the constraint that keeps the new ids unique while the old key stays the rowid.
 ///
@@ -28,7 +29,7 @@ pub(super) enum Form {
     Original,
     /// The table after the swap. It has both ids, but the primary key and the foreign keys use the
     /// new ids. The old id columns allow NULL, because a row can be inserted without them, and a
-    /// trigger fills them in afterwards. [`Property::KeepsOldKeys`] names the exceptions.
+    /// trigger fills them in afterwards. [`KEEPS_OLD_KEYS`] names the exceptions.
     Both,
     /// The final table, with only the new ids.
     New,
@@ -105,7 +106,7 @@ pub(super) fn keeps_rowid(plan: &Plan, table: usize, form: Form) -> bool {
 /// before its parent. Our trigger must then let an unknown old id through, and the twin sees only a
 /// NULL new id. So only the old foreign key can refuse the row if the parent never comes.
 fn old_foreign_keys(plan: &Plan, table: usize) -> Vec<String> {
-    if !plan.has(Property::KeepsOldKeys) {
+    if !plan.has(KEEPS_OLD_KEYS) {
         return Vec::new();
     }
 

@@ -15,9 +15,10 @@ use super::outcome::{
 use super::{Addition, Comparison, Difference, Presence, Remedy};
 use crate::Phase;
 use crate::engine::{dialect, in_old_names};
+use crate::schema::keys::SHAPE;
 use crate::schema::{
-    Edit, Fingerprint, FoundIndex, Index, PlannedIndex, Property, Reference, Repair, Repairs,
-    index_fact, suffixed,
+    Edit, Fingerprint, FoundIndex, Index, PlannedIndex, Reference, Repair, Repairs, index_fact,
+    suffixed,
 };
 use crate::survey::graph::copy_of_index;
 use crate::survey::sharing;
@@ -107,7 +108,7 @@ impl Comparison<'_> {
             |index: &&Index| index.table == table && !index.primary && !self.plan.is_variant(index);
         let with_shape = |index: &Index| PlannedIndex {
             index: index.clone(),
-            shape: self.plan.text_of(Property::Shape(table, &index.name)).map(String::from),
+            shape: self.plan.text_of(SHAPE.of(table, &index.name)).map(String::from),
         };
         self.plan.indexes.iter().filter(of_app).map(with_shape).collect()
     }

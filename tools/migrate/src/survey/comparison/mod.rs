@@ -31,7 +31,8 @@ use super::addition::Addition;
 use super::losses::without_twin;
 use super::sharing;
 use crate::check::LOST;
-use crate::schema::{Backlog, Catalog, Edit, Finding, Plan, Property, Repairs, index_fact};
+use crate::schema::keys::WHOLE_DEFINITIONS;
+use crate::schema::{Backlog, Catalog, Edit, Finding, Plan, Repairs, index_fact};
 use crate::session::Session;
 use crate::store::State;
 use crate::{Error, Phase};
@@ -239,7 +240,7 @@ impl Comparison<'_> {
     /// Whether the plan has recorded all details, such as the settings of columns. Earlier releases
     /// left some out. In their plans, a detail may differ although the app has changed nothing.
     fn plan_has_all_details(&self) -> bool {
-        self.plan.has(Property::WholeDefinitions)
+        self.plan.has(WHOLE_DEFINITIONS)
     }
 
     /// Whether the plan has the SQL of each table, as on SQLite. [`Self::definitions`] then

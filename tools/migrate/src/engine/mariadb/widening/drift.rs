@@ -6,7 +6,11 @@
 use serde::{Deserialize, Serialize};
 
 use super::copy;
-use crate::schema::{Plan, Property};
+use crate::schema::Plan;
+use crate::schema::property::{Json, Key, Whole};
+
+/// What the app has left of the tables that a widening copies.
+pub(super) const REMAINS: Key<Whole, Json<Drift>> = Key::transient("remains");
 
 /// How the tables differ from the plan. The default stands for no difference.
 #[derive(Default, PartialEq, Serialize, Deserialize)]
@@ -22,8 +26,8 @@ pub(super) struct Drift {
 
 impl Drift {
     pub(super) fn of(plan: &Plan) -> Self {
-        // The property is never stored. `refresh` sets it, unless nothing is missing.
-        plan.json_of(Property::Remains).unwrap_or_default()
+        // `refresh` sets the property, unless nothing is missing.
+        plan.json_of(REMAINS).unwrap_or_default()
     }
 
     /// Whether triggers can still find the copy of each row of this table.

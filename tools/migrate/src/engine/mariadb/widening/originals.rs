@@ -17,9 +17,14 @@ use super::drift::Drift;
 use super::{TRIGGER_KIND, copy, may_block_writes, object_prefix};
 use crate::check::DEPENDENTS;
 use crate::engine::tokens::tokens_of;
-use crate::schema::{Finding, Plan, Property};
+use crate::schema::keys::NEEDS_LOCK;
+use crate::schema::property::{Json, Key, Whole};
+use crate::schema::{Finding, Plan};
 use crate::session::Session;
 use crate::{Error, Phase};
+
+/// The definitions of the tables, which a widening copies whole.
+pub(super) const ORIGINALS: Key<Whole, Json<Originals>> = Key::stored("originals");
 
 /// The tables of a plan, as they were when the plan was made.
 #[derive(Serialize, Deserialize)]
@@ -88,8 +93,7 @@ fn action(event: &str, rule: &str) -> String {
 impl Originals {
     /// Returns the definitions that [`inspect`] has stored in the plan.
     pub(super) fn of(plan: &Plan) -> Result<Self, Error> {
-        let text = plan.text_of(Property::Originals).unwrap_or_default();
-        serde_json::from_str(text).map_err(|error| Error::Kept(error.to_string()))
+        plan.required_json(ORIGINALS)
     }
 
     /// Lists the tables that the steps alter in order to widen `plan.tables[table]`: that table or
@@ -129,8 +133,7 @@ impl Originals {
 /// Stores the definitions in the plan, and adds the findings.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let originals = Originals::read(session, plan).await?;
-    let text = serde_json::to_string(&originals).map_err(|error| Error::Kept(error.to_string()))?;
-    plan.set_text(Property::Originals, Some(text));
+    plan.set_json(ORIGINALS, &originals)?;
 
     for table in 0..plan.tables.len() {
         inspect_table(session, plan, &originals, table).await?;
@@ -166,7 +169,7 @@ async fn inspect_table(
     plan.findings.extend(other);
 
     let locks = lock_findings(session, &originals.altered_tables(plan, table, None)).await?;
-    plan.set(Property::Locked(table), !locks.is_empty());
+    plan.set(NEEDS_LOCK.of(table), !locks.is_empty());
     plan.findings.extend(locks);
 
     let name = &plan.tables[table].name;
@@ -417,6 +420,7 @@ fn in_firing_order(mut keys: Vec<ForeignKey>) -> Vec<ForeignKey> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::schema::property::assert_json_is_stable;
 
     #[test]
     fn only_the_type_of_a_column_changes() {
@@ -427,5 +431,15 @@ mod tests {
         );
         assert_eq!(as_bigint("  `id` int DEFAULT NULL", "id").unwrap(), "`id` BIGINT DEFAULT NULL");
         assert_eq!(as_bigint("  KEY `id` (`id`),", "id"), None);
+    }
+
+    #[test]
+    fn reference_json_keeps_its_fields() {
+        let text = concat!(
+            r#"{"tables":[{"definition":"a","widened":["`id` bigint"],"columns":["id"]}],"#,
+            r#""keys":[{"table":"orders","name":"b","columns":["customer_id"],"to":"customers","#,
+            r#""to_columns":["id"],"on_delete":"CASCADE","on_update":"","index":"c","is_kept":true}]}"#,
+        );
+        assert_json_is_stable(ORIGINALS, text);
     }
 }

@@ -3,11 +3,11 @@
 use serde::Deserialize;
 
 use super::super::{Dialect, MariaDb};
-use super::drift::Drift;
+use super::drift::{Drift, REMAINS};
 use super::originals::Originals;
 use super::{TRIGGER_KIND, copy, object_prefix};
 use crate::Error;
-use crate::schema::{Plan, Property};
+use crate::schema::Plan;
 use crate::session::Session;
 
 /// Records the present [`Drift`] in the plan.
@@ -40,9 +40,9 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 
     let is_complete = drift == Drift::default();
     if is_complete {
-        plan.set_text(Property::Remains, None);
+        plan.remove(REMAINS);
     } else {
-        plan.set_json(Property::Remains, &drift)?;
+        plan.set_json(REMAINS, &drift)?;
     }
     Ok(())
 }

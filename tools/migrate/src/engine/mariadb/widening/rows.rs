@@ -300,12 +300,14 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::schema::{Property, example};
+    use crate::engine::mariadb::widening::originals::ORIGINALS;
+    use crate::schema::example;
+    use crate::schema::property::StoredProperty;
 
     #[test]
     fn damaged_definitions_give_an_error_instead_of_sql_without_columns() {
         let mut plan = example();
-        plan.set_text(Property::Originals, Some("{".into()));
+        StoredProperty::new(ORIGINALS, "{").add_to(&mut plan);
         assert!(matches!(MariaDb.fill(&plan, 0, "1 = 1"), Err(Error::Kept(_))));
         assert!(matches!(MariaDb.differing(&plan, 0), Err(Error::Kept(_))));
     }

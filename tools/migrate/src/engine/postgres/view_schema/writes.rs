@@ -10,7 +10,8 @@ use crate::engine::postgres::partitions::tree_of;
 use crate::engine::postgres::{Postgres, SCHEMA, next, steps};
 use crate::engine::viewing::Running;
 use crate::engine::{Dialect, Step, lookup};
-use crate::schema::{Plan, Property};
+use crate::schema::Plan;
+use crate::schema::keys::VIEW_SCHEMA;
 use crate::session::Session;
 use crate::target::Target;
 use crate::{Error, Phase};
@@ -21,7 +22,7 @@ pub(super) fn prepare(
     schema: &str,
 ) -> Result<Vec<Step>, Error> {
     let mut plan = plan.clone();
-    plan.set_text(Property::Views, Some(schema.into()));
+    plan.set_text(VIEW_SCHEMA, Some(schema.into()));
 
     // Before the swap, writes through the views need further triggers: see `clearing`.
     let mut steps = match *phase < Phase::Swapped {

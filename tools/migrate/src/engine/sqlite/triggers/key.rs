@@ -11,7 +11,8 @@ use super::{Bodies, refuse_null};
 use crate::Error;
 use crate::engine::conditions::{self, Stage};
 use crate::engine::ids::{self, Pieces};
-use crate::schema::{Kind, Plan, Property};
+use crate::engine::sqlite::keys::UTF16;
+use crate::schema::{Kind, Plan};
 use crate::target::Lanes;
 
 /// Returns an SQL condition that selects the recursion marker in the table `edited`.
@@ -162,7 +163,7 @@ fn generate_old_id(plan: &Plan, old: &str) -> Vec<String> {
 fn give_id(plan: &Plan, lanes: &Lanes, condition: &str) -> Result<[String; 2], Error> {
     let root = Sqlite.table(plan, 0);
     let new = Sqlite.quote(&plan.key().new);
-    let id = ids::of_position(&Sqlite, lanes, &Hex { is_utf16: plan.has(Property::Utf16) })?;
+    let id = ids::of_position(&Sqlite, lanes, &Hex { is_utf16: plan.has(UTF16) })?;
     let position = id_counter(plan);
     Ok([
         advance_id_counter(plan, lanes, condition),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::Error;
-use crate::schema::{Catalog, Column, Kind, Reference, Table};
+use crate::schema::{Catalog, Column, FoundReference, Kind, Table, TableId};
 use crate::session::Session;
 
 /// How full an integer key is, or a reference to one.
@@ -59,16 +59,16 @@ impl Headroom {
             catalog.all_columns().filter(|(_, column)| column.kind == Kind::Integer)
         {
             // `None` for a table that cannot be migrated, which `catalog.tables` omits.
-            let number = catalog.tables.iter().position(|known| known == table);
+            let id = catalog.tables.id_of(table);
             let Some(KeyRange { last, greatest }) =
-                read_key_range(session, &catalog, number, table, column).await?
+                read_key_range(session, &catalog, id, table, column).await?
             else {
                 continue;
             };
             all.push(entry(table, column, None, last, greatest));
 
             let name = format!("{}.{}", table.name, column.name);
-            let referring = number.map(|number| referring_columns(&catalog, number, &column.name));
+            let referring = id.map(|id| referring_columns(&catalog, id, &column.name));
             for (table, column) in referring.into_iter().flatten() {
                 all.push(entry(table, column, Some(name.clone()), last, sql.greatest(column)));
             }
@@ -137,7 +137,7 @@ struct KeyRange {
 async fn read_key_range(
     session: &mut Session,
     catalog: &Catalog,
-    number: Option<usize>,
+    id: Option<TableId>,
     table: &Table,
     column: &Column,
 ) -> Result<Option<KeyRange>, Error> {
@@ -152,8 +152,8 @@ async fn read_key_range(
         false => None,
     };
 
-    let is_on_column = |reference: &Reference| {
-        Some(reference.table) == number && reference.columns == [column.name.as_str()]
+    let is_on_column = |reference: &FoundReference| {
+        Some(reference.table) == id && reference.columns == [column.name.as_str()]
     };
     // Such a column is a key only if it has a counter of its own.
     if !is_primary || catalog.references.iter().any(is_on_column) {
@@ -184,14 +184,14 @@ async fn read_key_range(
 /// The integer columns that refer to a key, directly or through other foreign keys.
 fn referring_columns<'a>(
     catalog: &'a Catalog,
-    table: usize,
+    table: TableId,
     key: &str,
 ) -> Vec<(&'a Table, &'a Column)> {
     let found = catalog.with_referring(vec![(table, key.to_owned())], &[]);
     // The first entry of `found` is the key itself.
     let columns = catalog.columns.iter().filter(|(table, column)| {
         column.kind == Kind::Integer
-            && found[1..].iter().any(|(number, name)| number == table && *name == column.name)
+            && found[1..].iter().any(|(id, name)| id == table && *name == column.name)
     });
     columns.map(|(table, column)| (&catalog.tables[*table], column)).collect()
 }

@@ -271,9 +271,10 @@ fn being_dropped_error() -> Error {
 
 /// Lists the tables that are not partitions of another.
 fn top_level_tables(catalog: &Catalog) -> impl Iterator<Item = &Table> {
-    let numbered = catalog.tables.iter().enumerate();
-    numbered
-        .filter(|(number, _)| catalog.top_level_table(*number) == *number)
+    catalog
+        .tables
+        .with_ids()
+        .filter(|(id, _)| catalog.top_level_table(*id) == *id)
         .map(|(_, table)| table)
 }
 

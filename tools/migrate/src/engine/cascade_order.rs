@@ -5,19 +5,17 @@
 //! invoices also refer to orders, without a cascade. A customer can then be deleted only if the
 //! invoices go first.
 
-use crate::schema::{Catalog, Finding, Plan, Reference};
+use crate::schema::{Catalog, Finding, FoundReference, Plan, TableId};
 
 /// Returns a finding for each cascade that must remove rows before another foreign key checks them.
 /// `refuses_at_once` says whether a foreign key refuses a DELETE before the statement ends.
 pub(super) fn findings(
     plan: &Plan,
     catalog: &Catalog,
-    refuses_at_once: fn(&Reference) -> bool,
+    refuses_at_once: fn(&FoundReference) -> bool,
 ) -> Vec<Finding> {
-    let planned = catalog
-        .references
-        .iter()
-        .filter(|key| plan.table_number(&catalog.tables[key.table]).is_some());
+    let planned =
+        catalog.references.iter().filter(|key| plan.number_of(catalog, key.table).is_some());
 
     let mut findings = Vec::new();
     for first in planned.clone().filter(|key| deletes_rows(key)) {
@@ -27,7 +25,7 @@ pub(super) fn findings(
             let emptied_by_second = emptied_tables(catalog, second.table);
 
             // Look for a foreign key that would refuse `second`, because of rows that `first` deletes.
-            let blocks = |key: &&Reference| {
+            let blocks = |key: &&FoundReference| {
                 let loses_parents = deletes_rows(second) && emptied_by_second.contains(&key.to);
                 let is_checked = *key == second || loses_parents;
                 is_checked && refuses_at_once(key) && emptied_by_first.contains(&key.table)
@@ -45,14 +43,14 @@ pub(super) fn findings(
     findings
 }
 
-fn deletes_rows(reference: &Reference) -> bool {
+fn deletes_rows(reference: &FoundReference) -> bool {
     reference.clauses.contains("ON DELETE CASCADE")
 }
 
 /// Lists `table`, and the tables from which a DELETE in it removes rows through cascades.
-fn emptied_tables(catalog: &Catalog, table: usize) -> Vec<usize> {
+fn emptied_tables(catalog: &Catalog, table: TableId) -> Vec<TableId> {
     let mut tables = vec![table];
-    let leads_on = |key: &Reference, tables: &[usize]| {
+    let leads_on = |key: &FoundReference, tables: &[TableId]| {
         deletes_rows(key) && tables.contains(&key.to) && !tables.contains(&key.table)
     };
     while let Some(next) = catalog.references.iter().find(|key| leads_on(key, &tables)) {

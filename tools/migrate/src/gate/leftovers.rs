@@ -4,14 +4,16 @@
 
 use crate::Phase;
 use crate::engine::dialect;
-use crate::schema::{Catalog, Index, Plan, Reference, index_fact, reference_fact};
+use crate::schema::{
+    Catalog, FoundIndex, FoundReference, Index, Plan, TableId, index_fact, reference_fact,
+};
 use crate::store::State;
 
 /// Names these objects, and says how to move them to the old columns.
 pub(super) fn advice(State { plan, phase, .. }: &State, catalog: &Catalog) -> Option<String> {
     let facts = dialect(plan.engine).facts();
     let has_new_ids =
-        |table: usize, columns: &[String]| plan.holds_new_ids(&catalog.tables[table], columns);
+        |table: TableId, columns: &[String]| plan.holds_new_ids(&catalog.tables[table], columns);
     let mut found = Vec::new();
 
     // These rollbacks drop the index that a foreign key to new ids needs.
@@ -27,8 +29,7 @@ pub(super) fn advice(State { plan, phase, .. }: &State, catalog: &Catalog) -> Op
         }
     }
 
-    let indexes = catalog.indexes.iter().map(|found| &found.index);
-    for index in indexes.filter(|index| has_new_ids(index.table, &index.columns)) {
+    for index in catalog.indexes.iter().filter(|index| has_new_ids(index.table, &index.columns)) {
         let is_obstacle = match phase {
             // This rollback lets the new columns be NULL again, which a primary key forbids.
             Phase::Constrained => index.primary,
@@ -55,11 +56,9 @@ pub(super) fn advice(State { plan, phase, .. }: &State, catalog: &Catalog) -> Op
 }
 
 /// Returns the SQL that moves a foreign key to the old ids, or `None` if it cannot simply be moved.
-fn move_foreign_key(plan: &Plan, catalog: &Catalog, key: &Reference) -> Option<String> {
+fn move_foreign_key(plan: &Plan, catalog: &Catalog, key: &FoundReference) -> Option<String> {
     let sql = dialect(plan.engine);
-    let table = plan.table_number(&catalog.tables[key.table])?;
-    let to = plan.table_number(&catalog.tables[key.to])?;
-    let moved = plan.reference_on_old_columns(&Reference { table, to, ..key.clone() });
+    let moved = plan.reference_on_old_columns(&plan.reference_from(catalog, key)?);
 
     let has_old_columns = moved.columns != key.columns;
     // SQLite, whose plans hold the definitions of tables, cannot alter a constraint.
@@ -80,14 +79,14 @@ fn move_foreign_key(plan: &Plan, catalog: &Catalog, key: &Reference) -> Option<S
 }
 
 /// Returns the SQL that moves a primary key to the old ids, or `None` for any other index.
-fn move_primary_key(plan: &Plan, catalog: &Catalog, key: &Index) -> Option<String> {
+fn move_primary_key(plan: &Plan, catalog: &Catalog, key: &FoundIndex) -> Option<String> {
     if !key.primary {
         return None;
     }
 
     let adopting = plan.method().adoption_steps()?;
-    let table = plan.table_number(&catalog.tables[key.table])?;
-    let moved = Index { columns: plan.old_columns(table, &key.columns), ..key.clone() };
+    let table = plan.number_of(catalog, key.table)?;
+    let moved = Index { columns: plan.old_columns(table, &key.columns), ..key.in_plan(table) };
 
     Some(format!(
         "ALTER TABLE {table} {drop_key}, {add_key}",

@@ -132,7 +132,7 @@ fn needed_columns(state: &State, to: Option<Phase>) -> Vec<(usize, String)> {
 /// triggers may have made the rename fail, returns the advice to finish it.
 fn unfinished_rebuild(plan: &Plan, catalog: &Catalog, number: usize) -> Option<String> {
     let table = &plan.tables[number];
-    if catalog.tables.iter().any(|found| found.is_same(table)) {
+    if catalog.tables.contains(table) {
         return None;
     }
 

@@ -317,7 +317,7 @@ impl Migration {
             let table = &plan.tables[*table];
             catalog
                 .index(table, name)
-                .is_some_and(|found| plan.holds_old_ids(table, &found.index.columns))
+                .is_some_and(|found| plan.holds_old_ids(table, &found.columns))
         });
         if needs_constraints {
             steps.extend(adopting.constrain(plan, lanes, &backlog, self.state.phase)?);

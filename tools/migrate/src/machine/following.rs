@@ -185,8 +185,7 @@ impl Migration {
         if self.options.accepted.iter().any(|name| name == SCHEMA) {
             let catalog = self.session.sql().catalog(&mut self.session).await?;
             let planned = &self.state.plan.tables;
-            let exists =
-                |table: &usize| catalog.tables.iter().any(|found| found.is_same(&planned[*table]));
+            let exists = |table: &usize| catalog.tables.contains(&planned[*table]);
             steps.retain(|step| step.tables.is_empty() || step.tables.iter().any(exists));
         }
         Ok(())

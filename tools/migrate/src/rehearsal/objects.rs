@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use super::{Difference, gets_new_ids};
 use crate::Error;
 use crate::engine::dialect;
-use crate::schema::{Plan, full_name};
+use crate::schema::{Plan, TableId, full_name};
 use crate::session::Session;
 
 /// The objects of a catalog, by the names that the report gives them.
@@ -30,7 +30,7 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Objects, 
     let sql = dialect(plan.engine);
     let catalog = sql.catalog(session).await?;
     let mut objects = Objects::new();
-    let name = |table: usize| full_name(&catalog.tables[table]);
+    let name = |table: TableId| full_name(&catalog.tables[table]);
 
     for (table, column) in &catalog.columns {
         let whole = &catalog.tables[catalog.top_level_table(*table)];
@@ -57,7 +57,7 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Objects, 
             .or_insert_with(|| Object { definition: column.name.clone(), is_planned: true });
     }
 
-    for index in catalog.indexes.iter().map(|found| &found.index).filter(|index| index.unique) {
+    for index in catalog.indexes.iter().filter(|index| index.unique) {
         let object = format!("key ({}) of {}", index.columns.join(", "), name(index.table));
         objects.insert(object, Object::lasting("unique".into()));
     }

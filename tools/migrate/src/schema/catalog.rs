@@ -1,28 +1,29 @@
 //! A database's schema, as it was read.
-//!
-//! A table is given by its position in `Catalog::tables`.
 
 use std::collections::BTreeMap;
 
-use super::{Column, Definition, Index, Made, Reference, Settings, Table};
+use super::{
+    Column, FoundDefinition, FoundIndex, FoundReference, FoundTables, Made, Settings, Table,
+    TableId,
+};
 
 /// A database's schema, as it was read.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Catalog {
-    pub(crate) tables: Vec<Table>,
-    pub(crate) columns: Vec<(usize, Column)>,
+    pub(crate) tables: FoundTables,
+    pub(crate) columns: Vec<(TableId, Column)>,
     pub(crate) indexes: Vec<FoundIndex>,
-    pub(crate) references: Vec<Reference>,
+    pub(crate) references: Vec<FoundReference>,
     /// The foreign keys that are NOT VALID, by table and name.
-    pub(crate) unvalidated: Vec<(usize, String)>,
+    pub(crate) unvalidated: Vec<(TableId, String)>,
     /// The settings of the columns that have any, by table and name.
-    pub(crate) settings: BTreeMap<(usize, String), Settings>,
-    pub(crate) definitions: Vec<Definition>,
+    pub(crate) settings: BTreeMap<(TableId, String), Settings>,
+    pub(crate) definitions: Vec<FoundDefinition>,
     pub(crate) unsupported: Vec<UnsupportedFeature>,
     /// Each partition, with the partitioned table at the top of its tree.
-    pub(crate) partitions: Vec<(usize, usize)>,
+    pub(crate) partitions: Vec<(TableId, TableId)>,
     /// The columns by which such a table is partitioned, at any level.
-    pub(crate) partition_keys: Vec<(usize, String)>,
+    pub(crate) partition_keys: Vec<(TableId, String)>,
     /// The columns of the app's tables that cannot be migrated, such as MariaDB's partitioned
     /// tables. These tables are not in `tables`.
     pub(crate) unmigratable: Vec<(Table, Column)>,
@@ -32,7 +33,7 @@ pub(crate) struct Catalog {
 /// database. The plan reports it to the operator only if one of its `columns` holds migrated ids.
 #[derive(Clone, Debug)]
 pub(crate) struct UnsupportedFeature {
-    pub(crate) table: usize,
+    pub(crate) table: TableId,
     pub(crate) columns: Vec<String>,
     /// The name by which the operator can accept this finding.
     pub(crate) name: &'static str,
@@ -40,36 +41,36 @@ pub(crate) struct UnsupportedFeature {
 }
 
 impl Catalog {
-    pub(crate) fn columns_of(&self, table: usize) -> impl Iterator<Item = &Column> {
-        self.columns.iter().filter(move |(number, _)| *number == table).map(|(_, column)| column)
+    pub(crate) fn columns_of(&self, table: TableId) -> impl Iterator<Item = &Column> {
+        self.columns.iter().filter(move |(id, _)| *id == table).map(|(_, column)| column)
     }
 
     pub(crate) fn column(&self, table: &Table, name: &str) -> Option<&Column> {
         let mut named = self.columns.iter().filter(|(_, column)| column.name == name);
-        named.find(|(number, _)| self.tables[*number].is_same(table)).map(|(_, column)| column)
+        named.find(|(id, _)| self.tables[*id].is_same(table)).map(|(_, column)| column)
     }
 
     pub(crate) fn indexes_of(&self, table: &Table) -> impl Iterator<Item = &FoundIndex> {
-        self.indexes.iter().filter(|found| self.tables[found.index.table].is_same(table))
+        self.indexes.iter().filter(|found| self.tables[found.table].is_same(table))
     }
 
     pub(crate) fn index(&self, table: &Table, name: &str) -> Option<&FoundIndex> {
-        let mut named = self.indexes.iter().filter(|found| found.index.name == name);
-        named.find(|found| self.tables[found.index.table].is_same(table))
+        let mut named = self.indexes.iter().filter(|found| found.name == name);
+        named.find(|found| self.tables[found.table].is_same(table))
     }
 
-    pub(crate) fn foreign_key(&self, table: &Table, name: &str) -> Option<&Reference> {
+    pub(crate) fn foreign_key(&self, table: &Table, name: &str) -> Option<&FoundReference> {
         self.references.iter().find(|key| key.name == name && self.tables[key.table].is_same(table))
     }
 
     /// Appends to these columns every column that refers to one of them, directly or through other
-    /// foreign keys. A column is given as its table's number and its name. The search omits
+    /// foreign keys. A column is given as its table's id and its name. The search omits
     /// the columns in `except`.
     pub(crate) fn with_referring(
         &self,
-        mut found: Vec<(usize, String)>,
-        except: &[(usize, String)],
-    ) -> Vec<(usize, String)> {
+        mut found: Vec<(TableId, String)>,
+        except: &[(TableId, String)],
+    ) -> Vec<(TableId, String)> {
         // A breadth-first search: `found` is also the queue.
         let mut i = 0;
         while i < found.len() {
@@ -88,22 +89,28 @@ impl Catalog {
     }
 
     /// Returns the partitioned table at the top if `table` is a partition, and otherwise `table`.
-    pub(crate) fn top_level_table(&self, table: usize) -> usize {
+    pub(crate) fn top_level_table(&self, table: TableId) -> TableId {
         self.partitions.iter().find(|(part, _)| *part == table).map_or(table, |(_, whole)| *whole)
     }
 
     /// Whether a table is at the top of a tree of partitions.
-    pub(crate) fn is_partitioned(&self, table: usize) -> bool {
+    pub(crate) fn is_partitioned(&self, table: TableId) -> bool {
         self.partition_keys.iter().any(|(whole, _)| *whole == table)
     }
 
     /// Whether this column alone is the primary key of its table.
     pub(crate) fn is_primary_key(&self, table: &Table, column: &Column) -> bool {
-        self.indexes.iter().map(|found| &found.index).any(|index| {
-            index.primary
-                && index.columns == [column.name.as_str()]
-                && self.tables[index.table].is_same(table)
-        })
+        self.indexes_of(table).any(|index| index.primary && index.columns == [column.name.as_str()])
+    }
+
+    /// Whether this column alone has a unique index.
+    pub(crate) fn is_unique(&self, table: &Table, column: &Column) -> bool {
+        self.indexes_of(table).any(|index| index.unique && index.columns == [column.name.as_str()])
+    }
+
+    /// Whether an index begins with this column.
+    pub(crate) fn is_indexed(&self, table: &Table, column: &Column) -> bool {
+        self.indexes_of(table).any(|index| index.columns.first() == Some(&column.name))
     }
 
     /// Every column that holds values, with its table. A partitioned table stands for its partitions.
@@ -114,24 +121,7 @@ impl Catalog {
     }
 
     /// Keeps the SQL that created an object.
-    pub(crate) fn define(&mut self, table: usize, what: Made, name: &str, sql: String) {
-        self.definitions.push(Definition { table, what, name: name.into(), sql });
+    pub(crate) fn define(&mut self, table: TableId, what: Made, name: &str, sql: String) {
+        self.definitions.push(FoundDefinition { table, what, name: name.into(), sql });
     }
-}
-
-/// An index, as it was read.
-#[derive(Clone, Debug)]
-pub(crate) struct FoundIndex {
-    pub(crate) index: Index,
-    /// What is special about this index, for example that it is partial. `None` for an index that
-    /// is a plain list of columns.
-    // Stored text: part of a plan's fingerprint, which the `schema` check compares.
-    pub(crate) odd: Option<&'static str>,
-    /// How many of the index's leading columns together form a unique key. For example, this is 2
-    /// for a unique index on `(a, b) INCLUDE (c)`. It is 0 if the index is not unique, is partial,
-    /// or contains an expression. The columns may be nullable.
-    pub(crate) unique_by: usize,
-    /// The part of the index's SQL that follows the table name. Set only if that SQL is more than a
-    /// list of columns, and can be reused for the index on the new ids.
-    pub(crate) shape: Option<String>,
 }

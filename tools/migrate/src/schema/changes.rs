@@ -7,7 +7,7 @@
 
 use super::fingerprint::{column_fact, full_name, index_fact, reference_fact};
 use super::keys::OLD_IDS_DROPPED;
-use super::{Catalog, Fingerprint, Index, Plan, Reference, Table};
+use super::{Catalog, Fingerprint, FoundIndex, FoundReference, Plan, Reference, Table};
 use crate::Phase;
 use crate::check::OUTSIDE;
 
@@ -15,8 +15,8 @@ impl Plan {
     /// Records which tables have lost their old ids in an interrupted last phase.
     pub(crate) fn record_dropped_old_ids(&mut self, catalog: &Catalog) {
         for table in 0..self.tables.len() {
-            let has_old_ids = catalog.columns.iter().any(|(number, column)| {
-                catalog.tables[*number].is_same(&self.tables[table])
+            let has_old_ids = catalog.columns.iter().any(|(id, column)| {
+                catalog.tables[*id].is_same(&self.tables[table])
                     && self.carriers_of(table).any(|carrier| carrier.column.name == column.name)
             });
             self.set(OLD_IDS_DROPPED.of(table), !has_old_ids);
@@ -24,7 +24,7 @@ impl Plan {
     }
 
     /// Records that the plan knows this index, even if the index gets no twin.
-    pub(crate) fn note_index(&mut self, catalog: &Catalog, index: &Index) {
+    pub(crate) fn note_index(&mut self, catalog: &Catalog, index: &FoundIndex) {
         let fact = index_fact(&index.name, &catalog.tables[index.table]);
         let now = Fingerprint::new(catalog, &self.tables);
         self.fingerprint.copy(&fact, &now);
@@ -83,9 +83,9 @@ fn own_objects(plan: &Plan) -> Vec<String> {
 fn unplanned_foreign_keys<'a>(
     plan: &Plan,
     catalog: &'a Catalog,
-) -> impl Iterator<Item = &'a Reference> {
+) -> impl Iterator<Item = &'a FoundReference> {
     catalog.references.iter().filter(|reference| {
-        let from = plan.table_number(&catalog.tables[catalog.top_level_table(reference.table)]);
+        let from = plan.number_of(catalog, catalog.top_level_table(reference.table));
         let mut planned = plan.references.iter().filter(|planned| Some(planned.table) == from);
         plan.holds_old_ids(&catalog.tables[reference.to], &reference.to_columns)
             && !planned.any(|planned| planned.columns == reference.columns)
@@ -96,7 +96,7 @@ fn unplanned_foreign_keys<'a>(
 pub(crate) fn outside_partitioned(plan: &Plan, catalog: &Catalog) -> Vec<String> {
     let found =
         unplanned_foreign_keys(plan, catalog).filter(|key| catalog.is_partitioned(key.table));
-    let describe = |Reference { table, name, columns, .. }: &Reference| {
+    let describe = |FoundReference { table, name, columns, .. }: &FoundReference| {
         let mut keys = catalog.partition_keys.iter();
         let why = match keys.find(|(whole, key)| whole == table && columns.contains(key)) {
             Some((_, key)) => format!("the partition key {key} cannot be replaced"),
@@ -123,7 +123,7 @@ pub(crate) fn outside(plan: &Plan, catalog: &Catalog) -> Vec<String> {
 /// Lists the plan's tables that have been dropped, and those of these `columns`. Each column is
 /// given with the number of its table in the plan.
 pub(crate) fn gone(plan: &Plan, catalog: &Catalog, columns: &[(usize, String)]) -> Vec<String> {
-    let exists = |table: &Table| catalog.tables.iter().any(|found| found.is_same(table));
+    let exists = |table: &Table| catalog.tables.contains(table);
     let tables = plan.tables.iter().filter(|table| !exists(table));
     let tables = tables.map(|table| format!("table {}", full_name(table)));
 

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Catalog, Column, Reference, Table};
+use super::{Catalog, Column, FoundReference, Reference, Table, TableId};
 
 /// In a fingerprint, a key with this prefix holds an engine-specific property, and all other keys
 /// hold schema definitions. [`Fingerprint::until`] compares only the definitions.
@@ -27,18 +27,17 @@ impl Fingerprint {
     /// Takes the fingerprint of `tables` from the catalog. Tables are matched by name, because a
     /// newer catalog may number them differently.
     pub(crate) fn new(catalog: &Catalog, tables: &[Table]) -> Self {
-        let table = |number: usize| &catalog.tables[number];
-        let planned = |number: usize| tables.iter().any(|planned| planned.is_same(table(number)));
+        let table = |id: TableId| &catalog.tables[id];
+        let planned = |id: TableId| tables.iter().any(|planned| planned.is_same(table(id)));
         let mut facts = BTreeMap::new();
 
-        for (number, column) in catalog.columns.iter().filter(|(table, _)| planned(*table)) {
-            facts.insert(column_fact(&column.name, table(*number)), column_definition(column));
+        for (id, column) in catalog.columns.iter().filter(|(table, _)| planned(*table)) {
+            facts.insert(column_fact(&column.name, table(*id)), column_definition(column));
         }
 
-        for found in catalog.indexes.iter().filter(|found| planned(found.index.table)) {
-            let index = &found.index;
+        for index in catalog.indexes.iter().filter(|index| planned(index.table)) {
             let unique = if index.unique { "unique " } else { "" };
-            let odd = found.odd.map(|odd| format!(" and {odd}")).unwrap_or_default();
+            let odd = index.odd.map(|odd| format!(" and {odd}")).unwrap_or_default();
             let columns = index.columns.join(", ");
             let fact = index_fact(&index.name, table(index.table));
             facts.insert(fact, format!("{unique}({columns}){odd}"));
@@ -49,11 +48,12 @@ impl Fingerprint {
         // look newly added.
         let counts =
             |own, other| planned(own) && (planned(other) || !catalog.is_partitioned(other));
-        let is_included = |key: &&Reference| counts(key.table, key.to) || counts(key.to, key.table);
+        let is_included =
+            |key: &&FoundReference| counts(key.table, key.to) || counts(key.to, key.table);
         for reference in catalog.references.iter().filter(is_included) {
             facts.insert(
                 reference_fact(&reference.name, table(reference.table)),
-                reference_definition(reference, table(reference.to)),
+                reference.definition(table(reference.to)),
             );
         }
         Self(facts)
@@ -134,16 +134,31 @@ pub(crate) fn full_name(table: &Table) -> String {
     }
 }
 
-/// Describes a foreign key that refers to the table `to`.
-pub(crate) fn reference_definition(reference: &Reference, to: &Table) -> String {
-    let columns = reference.columns.join(", ");
-    let to_columns = reference.to_columns.join(", ");
-    let cleared: String = reference.cleared.iter().map(|column| format!(" of {column}")).collect();
-    format!(
-        "({columns}) to {table} ({to_columns}){clauses}{cleared}",
-        table = full_name(to),
-        clauses = reference.clauses
-    )
+impl Reference {
+    /// Describes this foreign key, which refers to the table `to`.
+    pub(crate) fn definition(&self, to: &Table) -> String {
+        reference_definition(&self.columns, to, &self.to_columns, &self.clauses, &self.cleared)
+    }
+}
+
+impl FoundReference {
+    /// Like [`Reference::definition`].
+    fn definition(&self, to: &Table) -> String {
+        reference_definition(&self.columns, to, &self.to_columns, &self.clauses, &self.cleared)
+    }
+}
+
+fn reference_definition(
+    columns: &[String],
+    to: &Table,
+    to_columns: &[String],
+    clauses: &str,
+    cleared: &[String],
+) -> String {
+    let columns = columns.join(", ");
+    let to_columns = to_columns.join(", ");
+    let cleared: String = cleared.iter().map(|column| format!(" of {column}")).collect();
+    format!("({columns}) to {table} ({to_columns}){clauses}{cleared}", table = full_name(to))
 }
 
 fn column_definition(column: &Column) -> String {

@@ -12,8 +12,7 @@ pub(super) const SETTINGS: Key<PerObject, Json<Vec<(Setting, String)>>> = Key::s
 impl Catalog {
     pub(crate) fn settings_of(&self, table: &Table, column: &str) -> Settings {
         let mut all = self.settings.iter();
-        let found =
-            all.find(|((number, name), _)| name == column && self.tables[*number].is_same(table));
+        let found = all.find(|((id, name), _)| name == column && self.tables[*id].is_same(table));
         found.map(|(_, settings)| settings.clone()).unwrap_or_default()
     }
 }

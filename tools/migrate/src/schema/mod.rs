@@ -18,11 +18,13 @@ mod declared;
 mod example;
 mod finding;
 mod fingerprint;
+mod found;
 mod goal;
 mod inherited;
 mod json;
 pub(crate) mod keys;
 mod name;
+mod numbering;
 mod plan;
 pub(crate) mod property;
 mod revision;
@@ -35,16 +37,15 @@ mod twins;
 
 pub(crate) use adopted::{ADOPTING, Backlog, Extent};
 pub use breakage::Breakage;
-pub(crate) use catalog::{Catalog, FoundIndex, UnsupportedFeature};
+pub(crate) use catalog::{Catalog, UnsupportedFeature};
 pub(crate) use changes::{changes, gone, gone_foreign_keys, outside, outside_partitioned};
 pub(crate) use declared::{DECLARED, Declared};
 #[cfg(test)]
 pub(crate) use example::example;
 pub use finding::{Finding, Risk};
 pub use fingerprint::Fingerprint;
-pub(crate) use fingerprint::{
-    column_fact, full_name, index_fact, reference_definition, reference_fact,
-};
+pub(crate) use fingerprint::{column_fact, full_name, index_fact, reference_fact};
+pub(crate) use found::{FoundDefinition, FoundIndex, FoundReference, FoundTables, TableId};
 pub(crate) use name::{check_name, words_of};
 pub(crate) use plan::{KEPT, LONGEST_SUFFIX, suffixed};
 pub use plan::{Order, Plan};

@@ -23,7 +23,7 @@ impl Plan {
             let key = key.and_then(|key| find(key.table, &key.name));
             let is_twin =
                 self.carriers_of(twin.table).any(|carrier| twin.columns.contains(&carrier.new));
-            is_twin && key.is_some_and(|key| key.index.columns == twin.columns)
+            is_twin && key.is_some_and(|key| key.columns == twin.columns)
         };
 
         let missing = self.added_indexes().filter(|index| find(index.table, &index.name).is_none());

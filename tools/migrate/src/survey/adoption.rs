@@ -18,7 +18,7 @@ use crate::check::ON_UPDATE;
 use crate::engine::dialect;
 use crate::schema::keys::{IDENTITY_INDEX, NEEDS_LOCK, NOT_VALID};
 use crate::schema::{
-    ADOPTING, Backlog, Carrier, Catalog, Extent, Order, Plan, REPAIRS, Repair, Repairs,
+    ADOPTING, Backlog, Carrier, Catalog, Extent, Order, Plan, REPAIRS, Repair, Repairs, TableId,
 };
 use crate::session::Session;
 use crate::store::State;
@@ -108,11 +108,10 @@ pub(crate) async fn revise_plan(
 
 /// The catalog without the indexes and foreign keys whose names the repairs free.
 fn catalog_after_repairs(catalog: &Catalog, plan: &Plan, repairs: &Repairs) -> Catalog {
-    let place = |table: usize| plan.table_number(&catalog.tables[table]);
+    let place = |table: TableId| plan.number_of(catalog, table);
     let mut repaired = catalog.clone();
     repaired.indexes.retain(|found| {
-        !place(found.index.table)
-            .is_some_and(|table| repairs.removes_index(table, &found.index.name))
+        !place(found.table).is_some_and(|table| repairs.removes_index(table, &found.name))
     });
     repaired.references.retain(|key| {
         !place(key.table).is_some_and(|table| repairs.removes_foreign_key(table, &key.name))
@@ -135,7 +134,7 @@ fn appended_part(plan: &Plan, before: Extent) -> Plan {
 fn check_undeclared(
     plan: &Plan,
     catalog: &Catalog,
-    declared: &[(usize, String)],
+    declared: &[(TableId, String)],
 ) -> Result<(), Error> {
     let settled = &plan.carriers[..plan.unfinished_adoption().unwrap_or(plan.extent()).carriers];
     for (table, column) in declared {

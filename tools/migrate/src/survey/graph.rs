@@ -19,8 +19,8 @@ use crate::check::{LOST, OUTSIDE};
 use crate::engine::{Twin, dialect};
 use crate::schema::keys::{SHAPE, WHOLE_DEFINITIONS};
 use crate::schema::{
-    Carrier, Catalog, Column, Definition, Finding, Fingerprint, FoundIndex, Index, LONGEST_SUFFIX,
-    Order, Plan, PlannedIndex, Reference, Table, outside_partitioned, suffixed,
+    Carrier, Catalog, Column, Finding, Fingerprint, FoundIndex, FoundReference, Index,
+    LONGEST_SUFFIX, Order, Plan, PlannedIndex, Table, TableId, outside_partitioned, suffixed,
 };
 use crate::session::Engine;
 use crate::store::State;
@@ -29,8 +29,8 @@ use crate::store::State;
 pub(super) fn graph(
     catalog: &Catalog,
     others: &[State],
-    (root, key): (usize, &Column),
-    declared: Vec<(usize, String)>,
+    (root, key): (TableId, &Column),
+    declared: Vec<(TableId, String)>,
     engine: Engine,
     wish: &Wish,
 ) -> Result<Plan, Error> {
@@ -51,8 +51,7 @@ pub(super) fn graph(
         findings.extend(tables.iter().filter(|table| table.key.is_empty()).map(keyless));
     }
 
-    let carriers = graph.carriers(&wish.suffix, 0)?;
-    let holds = |table: usize, columns: &[String]| graph.holds_ids(table, columns);
+    let holds = |table: TableId, columns: &[String]| graph.holds_ids(table, columns);
     let mut plan = Plan {
         name: wish.name.clone().unwrap_or_else(|| tables[0].name.clone()),
         engine,
@@ -62,14 +61,19 @@ pub(super) fn graph(
         order: Order::Key { millis: 0 },
         fingerprint: Fingerprint::new(catalog, &tables),
         tables,
-        carriers,
+        carriers: Vec::new(),
         indexes: Vec::new(),
-        references: graph.references(),
+        references: Vec::new(),
         findings,
         fence: None,
         keep_key: wish.keep_key,
-        definitions: graph.definitions(),
+        definitions: Vec::new(),
     };
+    plan.carriers = graph.carriers(&plan, 0)?;
+    plan.references =
+        graph.references().filter_map(|key| plan.reference_from(catalog, key)).collect();
+    plan.definitions =
+        catalog.definitions.iter().filter_map(|made| plan.definition_from(catalog, made)).collect();
 
     plan.set(WHOLE_DEFINITIONS, true);
     plan.read_settings(catalog, 0);
@@ -91,7 +95,7 @@ pub(super) fn extend(
     catalog: &Catalog,
     others: &[State],
     additions: &[Addition],
-    declared: Vec<(usize, String)>,
+    declared: Vec<(TableId, String)>,
     plan: &mut Plan,
 ) -> Result<Catalog, Error> {
     let earlier_plan = &plan.clone();
@@ -101,10 +105,10 @@ pub(super) fn extend(
     let mut found = Vec::new();
     for Carrier { table, column, .. } in &plan.carriers {
         let table = &plan.tables[*table];
-        let number = catalog.tables.iter().position(|found| found.is_same(table));
+        let id = catalog.tables.id_of(table);
         let gone =
             || Error::Schema(format!("{} was dropped; create it again as it was", table.name));
-        found.push((number.ok_or_else(gone)?, column.name.clone()));
+        found.push((id.ok_or_else(gone)?, column.name.clone()));
     }
 
     let graph = Graph::from(catalog, found, declared);
@@ -117,37 +121,38 @@ pub(super) fn extend(
             .iter()
             .map(|table| table_with_backfill_key(&app_catalog, *table)),
     );
-    plan.carriers.extend(graph.carriers(&earlier_plan.suffix, before.carriers)?);
+    let added_carriers = graph.carriers(plan, before.carriers)?;
+    plan.carriers.extend(added_carriers);
     plan.read_settings(&app_catalog, before.carriers);
-    let has_added_column = |table: usize, columns: &[String]| {
+    let has_added_column = |table: TableId, columns: &[String]| {
         graph.id_columns[before.carriers..]
             .iter()
-            .any(|(number, name)| *number == table && columns.contains(name))
+            .any(|(id, name)| *id == table && columns.contains(name))
     };
 
-    for reference in graph.references() {
+    for found in graph.references() {
+        let Some(reference) = plan.reference_from(&app_catalog, found) else { continue };
         let addition = Addition::foreign_key(&plan.tables[reference.table], &reference.name);
-        let is_added = additions.contains(&addition)
-            || has_added_column(graph.tables[reference.table], &reference.columns);
+        let is_added =
+            additions.contains(&addition) || has_added_column(found.table, &found.columns);
         if is_added && earlier_plan.foreign_key_named(reference.table, &reference.name).is_none() {
             plan.references.push(reference);
         }
     }
     graph.add_new_losses(earlier_plan, plan);
 
-    let is_added = |index: &Index| {
+    let is_added = |index: &FoundIndex| {
         let addition = Addition::index(&app_catalog.tables[index.table], &index.name);
-        let is_same = |other: Index| {
-            Some(other.table) == graph.number_in_plan(index.table) && other.name == index.name
-        };
+        let table = earlier_plan.number_of(&app_catalog, index.table);
+        let is_same = |other: Index| Some(other.table) == table && other.name == index.name;
         let is_known =
             earlier_plan.indexes.iter().cloned().chain(earlier_plan.added_indexes()).any(is_same);
         !is_known
             && (has_added_column(index.table, &index.columns) || additions.contains(&addition))
     };
     graph.add_indexes(plan, is_added);
-    for found in app_catalog.indexes.iter().filter(|found| is_added(&found.index)) {
-        plan.note_index(&app_catalog, &found.index);
+    for found in app_catalog.indexes.iter().filter(|found| is_added(found)) {
+        plan.note_index(&app_catalog, found);
     }
     Ok(app_catalog)
 }
@@ -157,11 +162,12 @@ pub(super) fn extend(
 pub(super) fn copy_of_index(
     plan: &Plan,
     table: usize,
-    FoundIndex { index, odd, shape, .. }: &FoundIndex,
+    found: &FoundIndex,
 ) -> (Option<PlannedIndex>, Option<Finding>) {
-    let index = Index { table, ..index.clone() };
-    let twin = shape.as_ref().map(|shape| Twin::rewrite(dialect(plan.engine), plan, table, shape));
-    match (twin, odd) {
+    let index = found.in_plan(table);
+    let twin =
+        found.shape.as_ref().map(|shape| Twin::rewrite(dialect(plan.engine), plan, table, shape));
+    match (twin, found.odd) {
         (Some(Twin { shape, is_exact: true }), _) => {
             (Some(PlannedIndex { index, shape: Some(shape) }), None)
         }
@@ -183,11 +189,11 @@ pub(super) fn copy_of_index(
 /// The tables and columns that hold ids.
 struct Graph<'a> {
     catalog: &'a Catalog,
-    /// Each column of ids, as a table number and a column name. The key is first, and each column
+    /// Each column of ids, as its table and its name. The key is first, and each column
     /// comes before the columns that refer to it.
-    id_columns: Vec<(usize, String)>,
-    /// The tables that hold ids, in the plan's order. Each is given by its number in the catalog.
-    tables: Vec<usize>,
+    id_columns: Vec<(TableId, String)>,
+    /// The tables that hold ids, in the plan's order.
+    tables: Vec<TableId>,
 }
 
 impl<'a> Graph<'a> {
@@ -195,8 +201,8 @@ impl<'a> Graph<'a> {
     /// foreign keys. The `declared` columns refer to the key without a foreign key.
     fn from(
         catalog: &'a Catalog,
-        mut found: Vec<(usize, String)>,
-        declared: Vec<(usize, String)>,
+        mut found: Vec<(TableId, String)>,
+        declared: Vec<(TableId, String)>,
     ) -> Self {
         for column in declared {
             if !found.contains(&column) {
@@ -215,20 +221,16 @@ impl<'a> Graph<'a> {
         Self { catalog, id_columns: found, tables: order }
     }
 
-    /// Converts a table's number in the catalog to its number in the plan.
-    fn number_in_plan(&self, table: usize) -> Option<usize> {
-        self.tables.iter().position(|number| *number == table)
-    }
-
     /// Whether one of these columns holds ids.
-    fn holds_ids(&self, table: usize, columns: &[String]) -> bool {
-        columns.iter().any(|column| {
-            self.id_columns.iter().any(|(number, name)| *number == table && name == column)
-        })
+    fn holds_ids(&self, table: TableId, columns: &[String]) -> bool {
+        columns
+            .iter()
+            .any(|column| self.id_columns.iter().any(|(id, name)| *id == table && name == column))
     }
 
     /// The columns that hold ids from `first` on, each with the name of its new column.
-    fn carriers(&self, suffix: &str, first: usize) -> Result<Vec<Carrier>, Error> {
+    fn carriers(&self, plan: &Plan, first: usize) -> Result<Vec<Carrier>, Error> {
+        let suffix = &plan.suffix;
         if suffix.len() > LONGEST_SUFFIX {
             return Err(Error::Schema(format!(
                 "the suffix has {} bytes, and the database would truncate names that end in it; \
@@ -250,7 +252,7 @@ impl<'a> Graph<'a> {
                 )));
             }
             let column = column.clone();
-            carriers.extend(self.number_in_plan(*table).map(|table| Carrier {
+            carriers.extend(plan.number_of(self.catalog, *table).map(|table| Carrier {
                 table,
                 column,
                 new,
@@ -263,7 +265,7 @@ impl<'a> Graph<'a> {
     /// problem too.
     fn add_new_losses(&self, earlier_plan: &Plan, plan: &mut Plan) {
         let catalog = self.catalog;
-        let had_ids = |table: usize, columns: &[String]| {
+        let had_ids = |table: TableId, columns: &[String]| {
             earlier_plan.holds_old_ids(&catalog.tables[table], columns)
         };
         let mut earlier = without_twin(catalog, &had_ids, earlier_plan);
@@ -282,15 +284,14 @@ impl<'a> Graph<'a> {
 
     /// Adds to the plan each wanted index that can be copied to the new columns. Adds a finding for
     /// each that cannot.
-    fn add_indexes(&self, plan: &mut Plan, is_wanted: impl Fn(&Index) -> bool) {
-        for found in &self.catalog.indexes {
-            let index = &found.index;
-            let Some(table) = self.number_in_plan(index.table) else { continue };
+    fn add_indexes(&self, plan: &mut Plan, is_wanted: impl Fn(&FoundIndex) -> bool) {
+        for index in &self.catalog.indexes {
+            let Some(table) = plan.number_of(self.catalog, index.table) else { continue };
             if !self.holds_ids(index.table, &index.columns) || !is_wanted(index) {
                 continue;
             }
 
-            let (copy, finding) = copy_of_index(plan, table, found);
+            let (copy, finding) = copy_of_index(plan, table, index);
             plan.findings.extend(finding);
             if let Some(PlannedIndex { index, shape }) = copy {
                 plan.set_text(SHAPE.of(table, &index.name), shape);
@@ -300,26 +301,11 @@ impl<'a> Graph<'a> {
     }
 
     /// The foreign keys between columns that hold ids.
-    fn references(&self) -> Vec<Reference> {
-        let holds = |key: &&Reference| {
+    fn references(&self) -> impl Iterator<Item = &FoundReference> {
+        let holds = |key: &&FoundReference| {
             self.holds_ids(key.table, &key.columns) && self.holds_ids(key.to, &key.to_columns)
         };
-        let placed = |key: &Reference| {
-            Some(Reference {
-                table: self.number_in_plan(key.table)?,
-                to: self.number_in_plan(key.to)?,
-                ..key.clone()
-            })
-        };
-        self.catalog.references.iter().filter(holds).filter_map(placed).collect()
-    }
-
-    /// The definitions that belong to the plan's tables.
-    fn definitions(&self) -> Vec<Definition> {
-        let placed = |found: &Definition| {
-            Some(Definition { table: self.number_in_plan(found.table)?, ..found.clone() })
-        };
-        self.catalog.definitions.iter().filter_map(placed).collect()
+        self.catalog.references.iter().filter(holds)
     }
 }
 
@@ -334,12 +320,12 @@ fn table_copy_findings(plan: &Plan) -> impl Iterator<Item = Finding> {
 
 /// Returns a copy of the table with `key` filled in. The backfill identifies rows by these columns,
 /// which are taken from the table's most suitable unique index.
-fn table_with_backfill_key(catalog: &Catalog, table: usize) -> Table {
+fn table_with_backfill_key(catalog: &Catalog, table: TableId) -> Table {
     let mut found = catalog.tables[table].clone();
 
-    let of_table = catalog.indexes.iter().filter(|found| found.index.table == table);
+    let of_table = catalog.indexes.iter().filter(|found| found.table == table);
     let keys = of_table.filter_map(|found| {
-        let columns = found.index.columns.get(..found.unique_by)?;
+        let columns = found.columns.get(..found.unique_by)?;
         if columns.is_empty() { None } else { Some((found, columns)) }
     });
 
@@ -349,11 +335,11 @@ fn table_with_backfill_key(catalog: &Catalog, table: usize) -> Table {
         .map(|column| column.name.as_str())
         .collect();
     let has_no_nulls = |(found, columns): &(&FoundIndex, &[String])| {
-        found.index.primary || !columns.iter().any(|column| nullable.contains(column.as_str()))
+        found.primary || !columns.iter().any(|column| nullable.contains(column.as_str()))
     };
 
     // Primary keys are best, then indexes on plain columns.
-    let best = |(found, _): &(&FoundIndex, &[String])| (found.index.primary, found.odd.is_none());
+    let best = |(found, _): &(&FoundIndex, &[String])| (found.primary, found.odd.is_none());
     if let Some((_, key)) = keys.filter(has_no_nulls).max_by_key(best) {
         let named =
             |name: &String| catalog.columns_of(table).find(|column| column.name == *name).cloned();
@@ -365,9 +351,9 @@ fn table_with_backfill_key(catalog: &Catalog, table: usize) -> Table {
 /// Chooses another key for the backfill of a table, if a column of its key was dropped or renamed.
 pub(super) fn renew_key(catalog: &Catalog, table: &mut Table) {
     if table.key.iter().any(|column| catalog.column(table, &column.name).is_none())
-        && let Some(number) = catalog.tables.iter().position(|found| found.is_same(table))
+        && let Some(id) = catalog.tables.id_of(table)
     {
-        table.key = table_with_backfill_key(catalog, number).key;
+        table.key = table_with_backfill_key(catalog, id).key;
     }
 }
 

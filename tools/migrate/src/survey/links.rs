@@ -14,7 +14,7 @@ use crate::check::TYPES;
 use crate::engine::{dialect, keeps_value_condition, type_constant};
 use crate::schema::keys::DISMISSED;
 use crate::schema::{
-    Carrier, Catalog, Column, DECLARED, Declared, Finding, Kind, Plan, Risk, Table,
+    Carrier, Catalog, Column, DECLARED, Declared, Finding, Kind, Plan, Risk, Table, TableId,
 };
 use crate::session::Session;
 use crate::{Error, plural, schema};
@@ -85,8 +85,8 @@ impl Links {
         self
     }
 
-    /// Returns each declared column as its table's number in the catalog, and its name.
-    pub(super) fn columns(&self, catalog: &Catalog) -> Result<Vec<(usize, String)>, Error> {
+    /// Returns each declared column as its table's id in the catalog, and its name.
+    pub(super) fn columns(&self, catalog: &Catalog) -> Result<Vec<(TableId, String)>, Error> {
         let each = self.declared.iter().map(|declaration| {
             let (table, column) = find_declarable_column(catalog, &declaration.column)?;
             Ok((table, column.name.clone()))
@@ -172,11 +172,11 @@ pub(super) fn has_name(table: &Table, column: &Column, name: &str) -> bool {
     name == full_name(table, column) || name == format!("{}.{}", table.name, column.name)
 }
 
-/// Finds a column that the operator may declare, with its table's number in the catalog.
+/// Finds a column that the operator may declare, with its table's id in the catalog.
 fn find_declarable_column<'a>(
     catalog: &'a Catalog,
     name: &str,
-) -> Result<(usize, &'a Column), Error> {
+) -> Result<(TableId, &'a Column), Error> {
     if catalog.unmigratable.iter().any(|(table, column)| has_name(table, column, name)) {
         return Err(Error::Schema(format!(
             "{name} is in a partitioned or system-versioned table, which cannot be migrated; add \
@@ -217,10 +217,10 @@ fn declared_type_condition(
     }
     let Some(type_name) = first.type_column() else { return Ok(None) };
 
-    let (number, _) = find_declarable_column(catalog, name)?;
+    let (id, _) = find_declarable_column(catalog, name)?;
     // The type column must exist, and must not be a column whose values the migration replaces.
     let holds_ids = plan.migrates_column(carrier.table, type_name);
-    let column = catalog.columns_of(number).find(|column| column.name == type_name && !holds_ids);
+    let column = catalog.columns_of(id).find(|column| column.name == type_name && !holds_ids);
     let column = column.ok_or_else(|| {
         Error::Schema(format!("{} has no column {type_name} that can name a table", table.name))
     })?;

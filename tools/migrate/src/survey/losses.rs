@@ -13,7 +13,7 @@
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
 use crate::engine::{OUTDATED, RECREATED, SAFEGUARD, Side, Twin, UNREAD, dialect};
-use crate::schema::{Carrier, Catalog, Column, Finding, Index, Plan, Reference};
+use crate::schema::{Carrier, Catalog, Column, Finding, FoundReference, Index, Plan, TableId};
 use crate::session::Session;
 
 /// Returns findings about constraints and defaults that depend on old ids and cannot be copied to
@@ -21,7 +21,7 @@ use crate::session::Session;
 /// `holds_old_ids` says whether any of these columns of a table in the catalog holds old ids.
 pub(super) fn without_twin(
     catalog: &Catalog,
-    holds_old_ids: &dyn Fn(usize, &[String]) -> bool,
+    holds_old_ids: &dyn Fn(TableId, &[String]) -> bool,
     plan: &Plan,
 ) -> Vec<Finding> {
     let Plan { carriers, tables, .. } = plan;
@@ -52,7 +52,7 @@ pub(super) fn without_twin(
         return findings;
     }
 
-    let points_outside = |key: &&Reference| {
+    let points_outside = |key: &&FoundReference| {
         holds_old_ids(key.table, &key.columns) && !holds_old_ids(key.to, &key.to_columns)
     };
     findings.extend(catalog.references.iter().filter(points_outside).map(|reference| {
@@ -259,7 +259,7 @@ pub(super) fn check_names_unused(plan: &Plan, catalog: &Catalog) -> Result<(), E
     let facts = dialect(plan.engine).facts();
     for Index { table, name, .. } in plan.added_indexes().chain(plan.backfill_index()) {
         let planned = &plan.tables[table];
-        let taken = catalog.indexes.iter().map(|found| &found.index).find(|index| {
+        let taken = catalog.indexes.iter().find(|index| {
             let owner = &catalog.tables[index.table];
             index.name.eq_ignore_ascii_case(&name)
                 && owner.schema == planned.schema

@@ -48,7 +48,7 @@ use rows::count_and_check_rows;
 use crate::Error;
 use crate::check::{DEPENDENTS, ON_UPDATE};
 use crate::engine::{column_counts, lookup};
-use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table, check_name};
+use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table, TableId, check_name};
 use crate::session::Session;
 use crate::target::{Target, TargetError};
 
@@ -242,19 +242,23 @@ pub(crate) async fn locate(
     Ok((catalog.tables[root].clone(), find_key(&catalog, root, key)?))
 }
 
-async fn find_table(session: &mut Session, catalog: &Catalog, name: &str) -> Result<usize, Error> {
+async fn find_table(
+    session: &mut Session,
+    catalog: &Catalog,
+    name: &str,
+) -> Result<TableId, Error> {
     let fits = |table: &Table, (schema, bare): &(Option<String>, String)| {
         table.name == *bare && (schema.is_none() || table.schema == *schema)
     };
     let matching = |reading| {
-        let all = catalog.tables.iter().enumerate();
-        all.filter(|(_, table)| fits(table, reading)).map(|(i, _)| i).collect::<Vec<_>>()
+        let all = catalog.tables.with_ids();
+        all.filter(|(_, table)| fits(table, reading)).map(|(id, _)| id).collect::<Vec<_>>()
     };
 
     // A table's name may contain a dot, so try the whole text as a name first.
     let found = interpretations(name).iter().map(matching).find(|found| !found.is_empty());
     match found.as_deref() {
-        Some([i]) => Ok(*i),
+        Some([id]) => Ok(*id),
         Some(_) => Err(Error::Schema(format!(
             "there are several tables named {name}; choose one by writing schema.{name}"
         ))),
@@ -323,12 +327,11 @@ fn unescaped(part: &str) -> Option<String> {
 
 /// Finds the column to migrate in `catalog.tables[root]`: the unique column `name`, or else the
 /// primary key.
-fn find_key(catalog: &Catalog, root: usize, name: Option<&str>) -> Result<Column, Error> {
+fn find_key(catalog: &Catalog, root: TableId, name: Option<&str>) -> Result<Column, Error> {
     let is_partition_key =
         |name: &&String| catalog.partition_keys.contains(&(root, (*name).clone()));
-    let unique = catalog.indexes.iter().filter(|found| found.odd.is_none());
-    let unique =
-        unique.map(|found| &found.index).filter(|index| index.table == root && index.unique);
+    let plain = catalog.indexes.iter().filter(|index| index.odd.is_none());
+    let unique = plain.filter(|index| index.table == root && index.unique);
 
     // A unique index of a partitioned table must include the partition key, so that does not count.
     let mut candidates = Vec::new();

@@ -1,7 +1,7 @@
 //! Heuristics that match the names of columns and ORM classes to the names of tables, as `post_id`
 //! and `Post` match `posts`. They help to find references that have no foreign key.
 
-use crate::schema::{Table, words_of};
+use crate::schema::{FoundTables, Table, words_of};
 
 /// Returns the names that a column would usually have if it referred to this key. The names are in
 /// lower case and have no separators. For example, the table `wp_posts` gives `postid`.
@@ -32,7 +32,7 @@ pub(super) fn is_named_after(column: &str, table: &str, key: &str) -> bool {
 
 /// Whether a column's name has the form `TABLE_WORD_id`, as `issue_from_id` has for `issues`. It does
 /// not count if one of `tables` is named WORD or TABLE_WORD, as `roles` is for `user_role_id`.
-pub(super) fn is_named_after_with_role(column: &str, root: &Table, tables: &[Table]) -> bool {
+pub(super) fn is_named_after_with_role(column: &str, root: &Table, tables: &FoundTables) -> bool {
     let words = words_of(column);
     let [noun @ .., _role, id] = &words[..] else { return false };
     if id != "id" || !is_named_after(&format!("{}_id", noun.join("_")), &root.name, "id") {
@@ -107,7 +107,7 @@ pub(super) fn role(column: &str) -> String {
 
 /// Returns the tables whose names fit a class best. `Forum::Post` gives `forum_posts` if that table
 /// exists, and otherwise `posts`.
-pub(super) fn tables_of_class<'a>(class: &str, tables: &'a [Table]) -> Vec<&'a Table> {
+pub(super) fn tables_of_class<'a>(class: &str, tables: &'a FoundTables) -> Vec<&'a Table> {
     let best = tables.iter().filter_map(|table| fit(class, table)).max();
     tables.iter().filter(|table| best.is_some() && fit(class, table) == best).collect()
 }
@@ -167,6 +167,7 @@ mod tests {
     fn a_class_names_the_tables_that_fit_best() {
         let tables = ["posts", "forum_posts", "shop_orderline", "a_tags", "b_tags"]
             .map(|name| Table { name: name.into(), ..example().root().clone() });
+        let tables = FoundTables::from_iter(tables);
         for (class, expected) in [
             ("Post", &["posts"][..]),
             ("App\\Models\\Post", &["posts"]),

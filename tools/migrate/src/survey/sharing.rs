@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 
 use crate::engine::{Twin, dialect};
 use crate::schema::keys::{KEPT_NAME, MARK, SHAPE, TWIN_NAME, VARIANT};
-use crate::schema::{Carrier, Catalog, FoundIndex, Index, KEPT, Plan, Table, suffixed};
+use crate::schema::{Carrier, Catalog, FoundIndex, Index, KEPT, Plan, Table, TableId, suffixed};
 use crate::session::Session;
 use crate::store::{self, State};
 use crate::{Error, Phase};
@@ -75,7 +75,7 @@ impl Sharer<'_> {
     }
 
     /// Whether the table has this migration's old and new columns.
-    fn is_expanded(&self, catalog: &Catalog, table: usize) -> bool {
+    fn is_expanded(&self, catalog: &Catalog, table: TableId) -> bool {
         let exists = |name: &String| catalog.columns_of(table).any(|column| column.name == *name);
         self.carriers().any(|carrier| exists(&carrier.column.name) && exists(&carrier.new))
     }
@@ -113,16 +113,15 @@ fn subsets<T: Copy>(all: &[T]) -> Vec<Vec<T>> {
 }
 
 /// The name of the variant for `subset`, and for the migration with the mark `own` if there is one.
-fn variant_name(index: &Index, subset: &[Sharer<'_>], own: Option<&str>) -> String {
-    let mut marks: Vec<_> =
-        subset.iter().map(|sharer| sharer.mark(&index.name)).chain(own).collect();
+fn variant_name(index: &str, is_primary: bool, subset: &[Sharer<'_>], own: Option<&str>) -> String {
+    let mut marks: Vec<_> = subset.iter().map(|sharer| sharer.mark(index)).chain(own).collect();
     marks.sort_unstable();
     // The primary key takes its name along when it moves to new ids. So the variant with only old
     // columns is the index that keeps those unique.
-    if marks.is_empty() && index.primary {
-        return suffixed(&index.name, KEPT);
+    if marks.is_empty() && is_primary {
+        return suffixed(index, KEPT);
     }
-    marks.iter().fold(index.name.clone(), |name, mark| suffixed(&name, mark))
+    marks.iter().fold(index.to_owned(), |name, mark| suffixed(&name, mark))
 }
 
 /// Replaces the new columns among `columns` with their old ones.
@@ -139,11 +138,11 @@ fn rename_to_old_columns<'a>(columns: &mut [String], carriers: impl Iterator<Ite
 pub(super) fn without_variants(
     catalog: &Catalog,
     others: &[State],
-    holds_old_ids: impl Fn(usize, &[String]) -> bool,
+    holds_old_ids: impl Fn(TableId, &[String]) -> bool,
 ) -> Catalog {
     let mut plain = catalog.clone();
     let mut variants = Vec::new();
-    for FoundIndex { index, .. } in &mut plain.indexes {
+    for index in &mut plain.indexes {
         if !holds_old_ids(index.table, &index.columns) {
             continue;
         }
@@ -154,13 +153,13 @@ pub(super) fn without_variants(
         }
 
         rename_to_old_columns(&mut index.columns, sharers.iter().flat_map(Sharer::carriers));
-        let names = subsets(&sharers).into_iter().map(|subset| variant_name(index, &subset, None));
+        let names = subsets(&sharers)
+            .into_iter()
+            .map(|subset| variant_name(&index.name, index.primary, &subset, None));
         variants.extend(names.filter(|name| *name != index.name).map(|name| (index.table, name)));
     }
 
-    plain
-        .indexes
-        .retain(|found| !variants.contains(&(found.index.table, found.index.name.clone())));
+    plain.indexes.retain(|found| !variants.contains(&(found.table, found.name.clone())));
     plain
 }
 
@@ -171,7 +170,7 @@ pub(crate) fn catalog_as_app_defined_it(
     others: &[State],
 ) -> Catalog {
     without_variants(catalog, others, |table, columns| {
-        let Some(place) = plan.table_number(&catalog.tables[table]) else { return false };
+        let Some(place) = plan.number_of(catalog, table) else { return false };
         may_share(plan, place)
             && plan.carriers_of(place).any(|carrier| columns.contains(&carrier.column.name))
     })
@@ -212,7 +211,7 @@ pub(super) fn update_shared_indexes(
         sharing.extend(
             sharers.iter().map(|sharer| (sharer.state.plan.name.clone(), sharer.state.phase)),
         );
-        sharers.retain(|sharer| sharer.is_expanded(catalog, found.index.table));
+        sharers.retain(|sharer| sharer.is_expanded(catalog, found.table));
 
         // Take over changed columns only if another migration may have changed them. A change by
         // the app must remain visible to the comparison with the plan.
@@ -220,7 +219,7 @@ pub(super) fn update_shared_indexes(
             follow_columns(plan, number, found, &sharers);
         }
         if !sharers.is_empty() || plan.has(MARK.of(table, &name)) {
-            add_variants(plan, number, catalog, &found.index, &sharers);
+            add_variants(plan, number, catalog, found, &sharers);
         }
     }
 
@@ -233,11 +232,11 @@ pub(super) fn update_shared_indexes(
 /// columns of both, but the app may have changed only one of them. A primary key that has moved to the
 /// new ids is its own twin.
 fn twin_agrees(plan: &Plan, table: usize, found: &FoundIndex, catalog: &Catalog) -> bool {
-    let twin = catalog.index(&plan.tables[table], &plan.twin_name(&found.index.name));
-    let columns = BTreeSet::from_iter(plan.twin_columns(table, &found.index.columns));
+    let twin = catalog.index(&plan.tables[table], &plan.twin_name(&found.name));
+    let columns = BTreeSet::from_iter(plan.twin_columns(table, &found.columns));
     match twin {
-        Some(twin) => BTreeSet::from_iter(twin.index.columns.clone()) == columns,
-        None => found.index.primary,
+        Some(twin) => BTreeSet::from_iter(twin.columns.clone()) == columns,
+        None => found.primary,
     }
 }
 
@@ -245,7 +244,7 @@ fn twin_agrees(plan: &Plan, table: usize, found: &FoundIndex, catalog: &Catalog)
 /// migration both change them.
 fn follow_columns(plan: &mut Plan, number: usize, found: &FoundIndex, sharers: &[Sharer<'_>]) {
     let Index { table, name, columns: planned, .. } = plan.indexes[number].clone();
-    let mut columns = found.index.columns.clone();
+    let mut columns = found.columns.clone();
     rename_to_old_columns(
         &mut columns,
         sharers.iter().flat_map(Sharer::carriers).chain(plan.carriers_of(table)),
@@ -270,7 +269,7 @@ fn add_variants(
     plan: &mut Plan,
     number: usize,
     catalog: &Catalog,
-    present: &Index,
+    present: &FoundIndex,
     sharers: &[Sharer<'_>],
 ) {
     let original = plan.indexes[number].clone();
@@ -282,8 +281,8 @@ fn add_variants(
     let moved = sharers.iter().filter(|sharer| has_moved(sharer)).count();
 
     for subset in subsets(sharers) {
-        let name = variant_name(&original, &subset, None);
-        let twin = variant_name(&original, &subset, Some(&mark));
+        let name = variant_name(&original.name, original.primary, &subset, None);
+        let twin = variant_name(&original.name, original.primary, &subset, Some(&mark));
         let mut columns = original.columns.clone();
         let mut shape = plan.text_of(SHAPE.of(table, &original.name)).map(String::from);
         for Sharer { state: State { plan: other, .. }, table } in &subset {

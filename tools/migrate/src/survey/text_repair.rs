@@ -84,13 +84,11 @@ fn find_type_column<'a>(
 /// Lists the other columns of each unique index that includes `column`.
 fn unique_with<'a>(catalog: &'a Catalog, table: &Table, column: &Column) -> Vec<Vec<&'a str>> {
     let mut lists = Vec::new();
-    for found in &catalog.indexes {
-        let index = &found.index;
+    for index in catalog.indexes_of(table) {
         // The columns of an INCLUDE come last, and are no part of the key.
-        let key_length = if found.unique_by > 0 { found.unique_by } else { index.columns.len() };
+        let key_length = if index.unique_by > 0 { index.unique_by } else { index.columns.len() };
         let key = &index.columns[..key_length.min(index.columns.len())];
-        if index.unique && catalog.tables[index.table].is_same(table) && key.contains(&column.name)
-        {
+        if index.unique && key.contains(&column.name) {
             lists.push(
                 key.iter().filter(|name| **name != column.name).map(String::as_str).collect(),
             );

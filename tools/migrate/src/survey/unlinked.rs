@@ -324,7 +324,7 @@ impl Candidate<'_> {
     fn is_reference_with_role(self) -> bool {
         let Self { catalog, plan, table, column } = self;
         let is_in_index =
-            catalog.indexes_of(table).any(|found| found.index.columns.contains(&column.name));
+            catalog.indexes_of(table).any(|found| found.columns.contains(&column.name));
         is_in_index
             && !column.is_counted()
             && is_named_after_with_role(&column.name, plan.root(), &catalog.tables)
@@ -442,11 +442,7 @@ impl Candidate<'_> {
     /// all rows of a table, but a flag or a status matches the first ids too.
     fn may_refer_to_few(self, ids: usize) -> bool {
         let name = &self.column.name;
-        let is_unique = self.catalog.indexes.iter().map(|found| &found.index).any(|index| {
-            index.unique
-                && index.columns == [name.as_str()]
-                && self.catalog.tables[index.table].is_same(self.table)
-        });
+        let is_unique = self.catalog.is_unique(self.table, self.column);
 
         // A unique column probably numbers its own rows, and 1, 2, 3 match the first ids by chance.
         let is_shared = ids > 1 && !is_unique && !names_a_category(name);
@@ -455,10 +451,7 @@ impl Candidate<'_> {
 
     /// Whether an index begins with the column, as it does for most references.
     fn is_indexed(self) -> bool {
-        self.catalog.indexes.iter().map(|found| &found.index).any(|index| {
-            index.columns.first() == Some(&self.column.name)
-                && self.catalog.tables[index.table].is_same(self.table)
-        })
+        self.catalog.is_indexed(self.table, self.column)
     }
 
     fn describe_matches(self, is_certain: bool, Sample { values, ids, .. }: &Sample) -> String {

@@ -17,7 +17,7 @@ use super::{Dialect, MariaDb};
 use crate::Error;
 use crate::check::{LOST, OUTSIDE};
 use crate::schema::{
-    Catalog, Column, FoundIndex, Index, Kind, Reference, Table, UnsupportedFeature,
+    Catalog, Column, FoundIndex, FoundReference, Kind, Table, TableId, UnsupportedFeature,
 };
 use crate::session::Session;
 
@@ -155,35 +155,33 @@ struct OutsideRow {
     to_columns: Vec<String>,
 }
 
-/// Maps a table's name to its index in the catalog.
-type TablePositions = BTreeMap<String, usize>;
+/// Maps a table's name to its id in the catalog.
+type TableIds = BTreeMap<String, TableId>;
 
 pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
     let mut catalog = Catalog::default();
-    let table_positions = read_tables(session, &mut catalog).await?;
-    read_columns(session, &mut catalog, &table_positions).await?;
-    read_indexes(session, &mut catalog, &table_positions).await?;
-    read_references(session, &mut catalog, &table_positions).await?;
-    read_outside_references(session, &mut catalog, &table_positions).await?;
+    let table_ids = read_tables(session, &mut catalog).await?;
+    read_columns(session, &mut catalog, &table_ids).await?;
+    read_indexes(session, &mut catalog, &table_ids).await?;
+    read_references(session, &mut catalog, &table_ids).await?;
+    read_outside_references(session, &mut catalog, &table_ids).await?;
     Ok(catalog)
 }
 
-async fn read_tables(
-    session: &mut Session,
-    catalog: &mut Catalog,
-) -> Result<TablePositions, Error> {
+async fn read_tables(session: &mut Session, catalog: &mut Catalog) -> Result<TableIds, Error> {
+    let mut tables = Vec::new();
     for row in session.rows_as::<TableRow>(TABLES, &[]).await? {
-        catalog.tables.push(Table {
+        tables.push(Table {
             rows: row.row_estimate,
             bytes: row.total_bytes,
             rewritten: row.is_rewritten,
             ..Table::new(None, row.table_name)
         });
     }
-    record_auto_updated_columns(session, &mut catalog.tables).await?;
+    record_auto_updated_columns(session, &mut tables).await?;
 
-    let numbered = catalog.tables.iter().enumerate();
-    Ok(numbered.map(|(number, table)| (table.name.clone(), number)).collect())
+    catalog.tables = tables.into_iter().collect();
+    Ok(catalog.tables.with_ids().map(|(id, table)| (table.name.clone(), id)).collect())
 }
 
 /// Whether a table's row format or a setting of the server rules out an instant change at present.
@@ -198,7 +196,7 @@ pub(super) async fn needs_copy_to_alter(
 async fn read_columns(
     session: &mut Session,
     catalog: &mut Catalog,
-    table_positions: &TablePositions,
+    table_ids: &TableIds,
 ) -> Result<(), Error> {
     let app_tables = session.texts(ALL_TABLES).await?;
     for row in session.rows_as::<ColumnRow>(COLUMNS, &[]).await? {
@@ -214,7 +212,7 @@ async fn read_columns(
         };
 
         let name = row.table_name;
-        match table_positions.get(&name) {
+        match table_ids.get(&name) {
             Some(&table) => catalog.columns.push((table, column)),
             None if app_tables.contains(&name) => {
                 catalog.unmigratable.push((Table::new(None, name), column))
@@ -264,10 +262,10 @@ pub(super) fn unescaped(catalog_text: &str) -> String {
 async fn read_indexes(
     session: &mut Session,
     catalog: &mut Catalog,
-    table_positions: &TablePositions,
+    table_ids: &TableIds,
 ) -> Result<(), Error> {
     for row in session.rows_as::<IndexRow>(INDEXES, &[]).await? {
-        let Some(&table) = table_positions.get(&row.table_name) else { continue };
+        let Some(&table) = table_ids.get(&row.table_name) else { continue };
         let odd = row.unsupported_feature();
         let primary = row.index_name == "PRIMARY";
 
@@ -297,8 +295,17 @@ async fn read_indexes(
             .filter(|column| columns.contains(&column.name))
             .all(has_order);
         let unique_by = if unique && has_order { columns.len() } else { 0 };
-        let index = Index { table, name, columns, primary, unique, constraint: false };
-        catalog.indexes.push(FoundIndex { index, odd, unique_by, shape });
+        catalog.indexes.push(FoundIndex {
+            table,
+            name,
+            columns,
+            primary,
+            unique,
+            constraint: false,
+            odd,
+            unique_by,
+            shape,
+        });
     }
     Ok(())
 }
@@ -341,7 +348,7 @@ pub(super) fn references_query(condition: &str) -> String {
 async fn read_references(
     session: &mut Session,
     catalog: &mut Catalog,
-    table_positions: &TablePositions,
+    table_ids: &TableIds,
 ) -> Result<(), Error> {
     let action = |event: &str, rule: String| match rule.as_str() {
         "RESTRICT" | "NO ACTION" => String::new(),
@@ -350,7 +357,7 @@ async fn read_references(
 
     for row in session.rows_as::<ReferenceRow>(&references_query("TRUE"), &[]).await? {
         let ReferenceRow { table_name: from, constraint_name: name, to_columns, .. } = row;
-        let Some(&to) = table_positions.get(&row.to_table) else { continue };
+        let Some(&to) = table_ids.get(&row.to_table) else { continue };
 
         // The copies of another migration's tables have the same foreign keys as the tables.
         if from.starts_with(OWN_PREFIX) {
@@ -359,7 +366,7 @@ async fn read_references(
 
         // `TABLES` omits partitioned and system-versioned tables. Only the latter can have
         // foreign keys.
-        let Some(&table) = table_positions.get(&from) else {
+        let Some(&table) = table_ids.get(&from) else {
             let what = format!(
                 "{name} of {from} refers to old ids, but {from} is system-versioned, so the server \
                  cannot change its columns: drop this foreign key before the last phase"
@@ -373,7 +380,7 @@ async fn read_references(
             continue;
         };
 
-        catalog.references.push(Reference {
+        catalog.references.push(FoundReference {
             table,
             name,
             columns: row.from_columns,
@@ -391,10 +398,10 @@ async fn read_references(
 async fn read_outside_references(
     session: &mut Session,
     catalog: &mut Catalog,
-    table_positions: &TablePositions,
+    table_ids: &TableIds,
 ) -> Result<(), Error> {
     for row in session.rows_as::<OutsideRow>(OUTSIDE_REFERENCES, &[]).await? {
-        let Some(&table) = table_positions.get(&row.to_table) else { continue };
+        let Some(&table) = table_ids.get(&row.to_table) else { continue };
         let what = format!(
             "{} of {} refers to old ids, but is in another database, so it is not migrated: drop \
              this foreign key before the last phase",

@@ -15,7 +15,7 @@ use crate::Error;
 use crate::check::{DEPENDENTS, READERS};
 use crate::engine::fired::{self, Fired, Firing};
 use crate::engine::reader::{Answer, Dependents, Reader, SAFEGUARD};
-use crate::schema::{Catalog, Column, Index, Plan, Reference, suffixed};
+use crate::schema::{Catalog, Column, FoundIndex, Plan, Reference, suffixed};
 use crate::session::Session;
 
 /// Selects the server's time zone if it differs from UTC in winter or in summer.
@@ -119,7 +119,7 @@ struct Blocker {
 }
 
 impl Blocker {
-    fn is_index(&self, table: &str, index: &Index) -> bool {
+    fn is_index(&self, table: &str, index: &FoundIndex) -> bool {
         self.table_name == table && self.index_name.as_ref() == Some(&index.name)
     }
 }
@@ -183,12 +183,13 @@ fn extract_needed_indexes(
     let mut advised = Vec::new();
     for Reference { table, name: key, columns, .. } in &plan.references {
         let on = &plan.tables[*table];
-        let indexes = catalog.indexes_of(on).map(|found| &found.index);
+        let indexes = catalog.indexes_of(on);
         let serving: Vec<_> = indexes.filter(|index| index.columns.starts_with(columns)).collect();
 
         // The operator can simply drop an index if another one stays to serve the foreign key.
-        let position =
-            |index: &Index| blockers.iter().position(|blocker| blocker.is_index(&on.name, index));
+        let position = |index: &FoundIndex| {
+            blockers.iter().position(|blocker| blocker.is_index(&on.name, index))
+        };
         if serving.iter().any(|index| position(index).is_none()) {
             continue;
         }

@@ -10,6 +10,8 @@
 //! text of each `UnsupportedFeature`, including the parts that the queries build. The `schema` check and `adopt`
 //! compare them with a fresh catalog.
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 
 use super::rights::{self, SettingRow};
@@ -17,7 +19,7 @@ use crate::Error;
 use crate::check::{DEPENDENTS, LOST, OPERATORS, OUTSIDE};
 use crate::engine::tokens::tokens_of;
 use crate::schema::{
-    Catalog, Column, FoundIndex, Index, Kind, Reference, Table, UnsupportedFeature,
+    Catalog, Column, FoundIndex, FoundReference, Kind, Table, TableId, UnsupportedFeature,
 };
 use crate::session::Session;
 
@@ -237,7 +239,7 @@ async fn read_settings(
     table_oids: &TableOids,
 ) -> Result<(), Error> {
     for row in session.rows_as::<SettingRow>(rights::SETTINGS, &[]).await? {
-        let Some(table) = table_oids.position_of(row.table_oid) else { continue };
+        let Some(table) = table_oids.id_of(row.table_oid) else { continue };
         let setting = row.setting();
         catalog.settings.entry((table, row.column_name)).or_default().insert(setting, row.value);
     }
@@ -250,7 +252,7 @@ async fn read_periods(
     table_oids: &TableOids,
 ) -> Result<(), Error> {
     for PeriodRow { table_oid, name, columns } in session.rows_as(PERIODS, &[]).await? {
-        let Some(table) = table_oids.position_of(table_oid) else { continue };
+        let Some(table) = table_oids.id_of(table_oid) else { continue };
         let what = format!(
             "{name} of {} has a PERIOD, so it cannot be copied to the new ids: drop it until the \
              migration has ended",
@@ -267,7 +269,7 @@ async fn read_inheritance(
     table_oids: &TableOids,
 ) -> Result<(), Error> {
     for row in session.rows_as::<InheritanceRow>(INHERITANCE, &[]).await? {
-        let Some(table) = table_oids.position_of(row.table_oid) else { continue };
+        let Some(table) = table_oids.id_of(row.table_oid) else { continue };
         let name = &catalog.tables[table].name;
         let other = row.other_table;
 
@@ -292,22 +294,22 @@ async fn read_inheritance(
     Ok(())
 }
 
-/// The object ids of the catalog's tables.
-struct TableOids(Vec<i64>);
+/// The catalog's tables by their object ids.
+struct TableOids(BTreeMap<i64, TableId>);
 
 impl TableOids {
-    /// The table's position in the catalog. `None` if the catalog does not include the table.
-    fn position_of(&self, oid: i64) -> Option<usize> {
-        self.0.iter().position(|listed| *listed == oid)
+    /// Returns `None` if the catalog does not include the table.
+    fn id_of(&self, oid: i64) -> Option<TableId> {
+        self.0.get(&oid).copied()
     }
 }
 
 async fn read_tables(session: &mut Session, catalog: &mut Catalog) -> Result<TableOids, Error> {
-    let mut oids = Vec::new();
+    let mut oids = BTreeMap::new();
     for row in session.rows_as::<TableRow>(TABLES, &[]).await? {
-        oids.push(row.oid);
         let table = Table::new(Some(row.schema_name), row.name);
-        catalog.tables.push(Table { rows: row.row_count, bytes: row.bytes, ..table });
+        let id = catalog.tables.add(Table { rows: row.row_count, bytes: row.bytes, ..table });
+        oids.insert(row.oid, id);
     }
     Ok(TableOids(oids))
 }
@@ -318,7 +320,7 @@ async fn read_columns(
     table_oids: &TableOids,
 ) -> Result<(), Error> {
     for row in session.rows_as::<ColumnRow>(COLUMNS, &[]).await? {
-        let Some(table) = table_oids.position_of(row.table_oid) else { continue };
+        let Some(table) = table_oids.id_of(row.table_oid) else { continue };
         let column = Column {
             name: row.name,
             sql_type: row.sql_type,
@@ -350,15 +352,7 @@ async fn read_indexes(
     table_oids: &TableOids,
 ) -> Result<(), Error> {
     for row in session.rows_as::<IndexRow>(INDEXES, &[]).await? {
-        let Some(table) = table_oids.position_of(row.table_oid) else { continue };
-        let index = Index {
-            table,
-            name: row.name,
-            columns: row.columns,
-            primary: row.is_primary,
-            unique: row.is_unique,
-            constraint: row.is_constraint,
-        };
+        let Some(table) = table_oids.id_of(row.table_oid) else { continue };
 
         let odd = match row.special_kind.as_deref() {
             None => None,
@@ -377,16 +371,26 @@ async fn read_indexes(
         // properties.
         let loses_properties = shape.is_none() && odd.is_none() && !properties.is_empty();
         if loses_properties {
-            let name = &index.name;
+            let name = &row.name;
             let what = format!(
                 "index {name} of {} {properties}, which its copy on the new ids would not preserve",
                 catalog.tables[table].name
             );
-            let columns = index.columns.clone();
+            let columns = row.columns.clone();
             catalog.unsupported.push(UnsupportedFeature { table, columns, name: LOST, what });
         }
 
-        catalog.indexes.push(FoundIndex { index, odd, unique_by: row.unique_by, shape });
+        catalog.indexes.push(FoundIndex {
+            table,
+            name: row.name,
+            columns: row.columns,
+            primary: row.is_primary,
+            unique: row.is_unique,
+            constraint: row.is_constraint,
+            odd,
+            unique_by: row.unique_by,
+            shape,
+        });
     }
     Ok(())
 }
@@ -404,13 +408,13 @@ async fn read_references(
     table_oids: &TableOids,
 ) -> Result<(), Error> {
     for row in session.rows_as::<ReferenceRow>(REFERENCES, &[]).await? {
-        let Some(table) = table_oids.position_of(row.table_oid) else { continue };
-        let Some(to) = table_oids.position_of(row.to_oid) else { continue };
+        let Some(table) = table_oids.id_of(row.table_oid) else { continue };
+        let Some(to) = table_oids.id_of(row.to_oid) else { continue };
 
         if !row.is_valid {
             catalog.unvalidated.push((table, row.name.clone()));
         }
-        catalog.references.push(Reference {
+        catalog.references.push(FoundReference {
             table,
             name: row.name,
             columns: row.columns,
@@ -430,12 +434,12 @@ async fn read_partitions(
     table_oids: &TableOids,
 ) -> Result<(), Error> {
     for row in session.rows_as::<PartitionRow>(PARTITIONS, &[]).await? {
-        let Some(root) = table_oids.position_of(row.root_oid) else { continue };
+        let Some(root) = table_oids.id_of(row.root_oid) else { continue };
         let name = row.name;
         let root_name = catalog.tables[root].name.clone();
 
         // `TABLES` omits foreign tables, so that is what an unlisted partition is.
-        let Some(table) = table_oids.position_of(row.table_oid) else {
+        let Some(table) = table_oids.id_of(row.table_oid) else {
             let what = "is a foreign table, which cannot get the new columns: detach it first";
             refuse_table(catalog, root, format!("the partition {name} of {root_name} {what}"));
             continue;
@@ -473,7 +477,7 @@ async fn read_partitions(
 }
 
 /// Records that no column of a table can be migrated.
-fn refuse_table(catalog: &mut Catalog, table: usize, what: String) {
+fn refuse_table(catalog: &mut Catalog, table: TableId, what: String) {
     let columns = catalog.columns_of(table).map(|column| column.name.clone()).collect();
     catalog.unsupported.push(UnsupportedFeature { table, columns, name: DEPENDENTS, what });
 }

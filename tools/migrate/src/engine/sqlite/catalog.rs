@@ -18,7 +18,9 @@ use super::tokens::tokens;
 use crate::Error;
 use crate::engine::tokens::Token;
 use crate::schema::keys::ROWID_MOVED;
-use crate::schema::{self, Catalog, Column, FoundIndex, Index, Kind, Made, Plan, Reference, Table};
+use crate::schema::{
+    Catalog, Column, FoundIndex, FoundReference, Kind, Made, Plan, Table, TableId,
+};
 use crate::session::Session;
 
 /// An SQL condition that selects the app's tables. Virtual tables are left out, because their
@@ -99,25 +101,31 @@ struct TriggerOrView {
     sql: String,
 }
 
-/// Maps a table's name, in lower case, to its index in the catalog.
-type TablePositions = BTreeMap<String, usize>;
+/// Maps a table's name, in lower case, to its id in the catalog.
+type TableIds = BTreeMap<String, TableId>;
+
+/// The columns of each table's primary key, in order. A table without one has no entry.
+type PrimaryKeys = BTreeMap<TableId, Vec<String>>;
 
 pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
     let mut catalog = Catalog::default();
     let mut texts = Vec::new();
     for TableRow { name, sql } in query_app_tables(session, TABLES, "s.name").await? {
-        catalog.tables.push(Table::new(None, name));
-        texts.push(sql);
+        let table = catalog.tables.add(Table::new(None, name));
+        texts.push((table, sql));
     }
-    let numbered = catalog.tables.iter().enumerate();
-    let table_positions: TablePositions =
-        numbered.map(|(i, table)| (table.name.to_ascii_lowercase(), i)).collect();
+    let table_ids: TableIds = catalog
+        .tables
+        .with_ids()
+        .map(|(id, table)| (table.name.to_ascii_lowercase(), id))
+        .collect();
 
-    let primary_keys = read_columns(session, &mut catalog, &table_positions).await?;
-    read_indexes(session, &mut catalog, &table_positions, &primary_keys).await?;
+    let primary_keys = read_columns(session, &mut catalog, &table_ids).await?;
+    read_indexes(session, &mut catalog, &table_ids, &primary_keys).await?;
 
-    let reported = reported_foreign_keys(session, &table_positions).await?;
-    for (table, (sql, reported)) in texts.into_iter().zip(reported).enumerate() {
+    let mut all_reported = reported_foreign_keys(session, &table_ids).await?;
+    for (table, sql) in texts {
+        let reported = all_reported.remove(&table).unwrap_or_default();
         let foreign_keys = match parse_if_agreeing(&sql, &catalog, table, &reported) {
             Some(parsed) => {
                 let name = catalog.tables[table].name.clone();
@@ -126,10 +134,10 @@ pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
             }
             None => reported,
         };
-        add_references(&mut catalog, table, foreign_keys, &table_positions, &primary_keys);
+        add_references(&mut catalog, table, foreign_keys, &table_ids, &primary_keys);
     }
 
-    read_triggers_and_views(session, &mut catalog, &table_positions).await?;
+    read_triggers_and_views(session, &mut catalog, &table_ids).await?;
     Ok(catalog)
 }
 
@@ -137,7 +145,7 @@ pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
 fn parse_if_agreeing(
     sql: &str,
     catalog: &Catalog,
-    table: usize,
+    table: TableId,
     reported: &[ForeignKey],
 ) -> Option<Vec<ForeignKey>> {
     // If a migration involves the table, `contents::inspect` reports this error.
@@ -157,20 +165,20 @@ async fn query_app_tables<T: DeserializeOwned + Send>(
     session.rows_as(&format!("{query} WHERE {IS_APP_TABLE} ORDER BY {order}"), &[]).await
 }
 
-/// Adds the columns. Returns the columns of each table's primary key, in order.
+/// Adds the columns, and returns those of the primary keys.
 async fn read_columns(
     session: &mut Session,
     catalog: &mut Catalog,
-    table_positions: &TablePositions,
-) -> Result<Vec<Vec<String>>, Error> {
-    let mut primary_keys = vec![BTreeMap::new(); table_positions.len()];
+    table_ids: &TableIds,
+) -> Result<PrimaryKeys, Error> {
+    let mut primary_keys = BTreeMap::<TableId, BTreeMap<i64, String>>::new();
     for row in query_app_tables::<ColumnRow>(session, COLUMNS, "s.name, x.cid").await? {
-        let Some(&table) = table_positions.get(&row.table_name.to_ascii_lowercase()) else {
+        let Some(&table) = table_ids.get(&row.table_name.to_ascii_lowercase()) else {
             continue;
         };
         let is_in_key = row.key_position > 0;
         if is_in_key {
-            primary_keys[table].insert(row.key_position, row.name.clone());
+            primary_keys.entry(table).or_default().insert(row.key_position, row.name.clone());
         }
 
         // Treat every column of a primary key as NOT NULL. SQLite itself allows NULL in most
@@ -182,20 +190,20 @@ async fn read_columns(
         };
         catalog.columns.push((table, column));
     }
-    Ok(primary_keys.into_iter().map(|key| key.into_values().collect()).collect())
+    Ok(primary_keys.into_iter().map(|(table, key)| (table, key.into_values().collect())).collect())
 }
 
 /// Adds the primary keys, whose columns are `primary_keys`, and then the other indexes.
 async fn read_indexes(
     session: &mut Session,
     catalog: &mut Catalog,
-    table_positions: &TablePositions,
-    primary_keys: &[Vec<String>],
+    table_ids: &TableIds,
+    primary_keys: &PrimaryKeys,
 ) -> Result<(), Error> {
     let mut with_key_index = BTreeSet::new();
     let mut others = Vec::new();
     for row in query_app_tables::<IndexRow>(session, INDEXES, "s.name, l.seq DESC").await? {
-        let Some(&table) = table_positions.get(&row.table_name.to_ascii_lowercase()) else {
+        let Some(&table) = table_ids.get(&row.table_name.to_ascii_lowercase()) else {
             continue;
         };
         if row.is_primary {
@@ -205,7 +213,7 @@ async fn read_indexes(
         }
     }
 
-    for (table, key) in primary_keys.iter().enumerate().filter(|(_, key)| !key.is_empty()) {
+    for (&table, key) in primary_keys {
         add_primary_key(catalog, table, key.clone(), with_key_index.contains(&table));
     }
     for (table, row) in others {
@@ -219,10 +227,9 @@ async fn read_indexes(
 /// A key that consists of one INTEGER column is normally the rowid. The exception is a key declared
 /// as `INTEGER PRIMARY KEY DESC`. To tell the two apart, the caller passes `indexed`: whether
 /// SQLite has an index for the key. A rowid never has one.
-fn add_primary_key(catalog: &mut Catalog, table: usize, columns: Vec<String>, indexed: bool) {
+fn add_primary_key(catalog: &mut Catalog, table: TableId, columns: Vec<String>, indexed: bool) {
     if let [only] = columns.as_slice() {
-        let of_key =
-            |(number, column): &&mut (usize, Column)| *number == table && column.name == *only;
+        let of_key = |(id, column): &&mut (TableId, Column)| *id == table && column.name == *only;
         if let Some((_, column)) = catalog.columns.iter_mut().find(of_key)
             && column.sql_type.eq_ignore_ascii_case("INTEGER")
             && !indexed
@@ -234,12 +241,21 @@ fn add_primary_key(catalog: &mut Catalog, table: usize, columns: Vec<String>, in
 
     let name = format!("{}_pk", catalog.tables[table].name);
     let unique_by = columns.len();
-    let index = Index { table, name, columns, primary: true, unique: true, constraint: true };
-    catalog.indexes.push(FoundIndex { index, odd: None, unique_by, shape: None });
+    catalog.indexes.push(FoundIndex {
+        table,
+        name,
+        columns,
+        primary: true,
+        unique: true,
+        constraint: true,
+        odd: None,
+        unique_by,
+        shape: None,
+    });
 }
 
 /// Adds an index other than the primary key.
-fn add_index(catalog: &mut Catalog, table: usize, row: IndexRow) {
+fn add_index(catalog: &mut Catalog, table: TableId, row: IndexRow) {
     // An index that is partial or contains an expression does not make its columns unique. It can
     // also use an old id anywhere in its SQL.
     let is_plain = !row.is_partial && row.expression_count == 0;
@@ -261,12 +277,21 @@ fn add_index(catalog: &mut Catalog, table: usize, row: IndexRow) {
     }
 
     let unique_by = if unique { columns.len() } else { 0 };
-    let index = Index { table, name, columns, primary: false, unique, constraint };
-    catalog.indexes.push(FoundIndex { index, odd: None, unique_by, shape: None });
+    catalog.indexes.push(FoundIndex {
+        table,
+        name,
+        columns,
+        primary: false,
+        unique,
+        constraint,
+        odd: None,
+        unique_by,
+        shape: None,
+    });
 }
 
 /// Lists the table's columns that the SQL of an index mentions.
-fn mentioned_columns(catalog: &Catalog, table: usize, sql: &str) -> Vec<String> {
+fn mentioned_columns(catalog: &Catalog, table: TableId, sql: &str) -> Vec<String> {
     let words = tokens(sql);
     let open = words.iter().position(|word| word.is_word("(")).unwrap_or(words.len());
 
@@ -298,21 +323,22 @@ struct ForeignKey {
 /// lacks DEFERRABLE, for example), so `name` and `clauses` are left empty.
 async fn reported_foreign_keys(
     session: &mut Session,
-    table_positions: &TablePositions,
-) -> Result<Vec<Vec<ForeignKey>>, Error> {
+    table_ids: &TableIds,
+) -> Result<BTreeMap<TableId, Vec<ForeignKey>>, Error> {
     // SQLite numbers a table's foreign keys from the last to the first, so `f.id DESC` gives the
     // order of the SQL. Each row is one column, and position 0 begins the next foreign key.
-    let mut all: Vec<_> = table_positions.iter().map(|_| Vec::<ForeignKey>::new()).collect();
+    let mut all = BTreeMap::<TableId, Vec<ForeignKey>>::new();
     for row in
         query_app_tables::<ReferenceRow>(session, REFERENCES, "s.name, f.id DESC, f.seq").await?
     {
-        let Some(&table) = table_positions.get(&row.table_name.to_ascii_lowercase()) else {
+        let Some(&table) = table_ids.get(&row.table_name.to_ascii_lowercase()) else {
             continue;
         };
+        let of_table = all.entry(table).or_default();
         if row.position == 0 {
-            all[table].push(ForeignKey { to: row.to_table, ..ForeignKey::default() });
+            of_table.push(ForeignKey { to: row.to_table, ..ForeignKey::default() });
         }
-        if let Some(foreign) = all[table].last_mut() {
+        if let Some(foreign) = of_table.last_mut() {
             foreign.columns.push(row.from_column);
             foreign.to_columns.extend(row.to_column);
         }
@@ -348,25 +374,25 @@ fn same_foreign_keys(parsed: &[ForeignKey], reported: &[ForeignKey]) -> bool {
 }
 
 /// Whether a definition has the same columns as the catalog.
-fn has_columns(definition: &Definition, catalog: &Catalog, table: usize) -> bool {
+fn has_columns(definition: &Definition, catalog: &Catalog, table: TableId) -> bool {
     definition
         .columns()
         .map(|column| &column.name)
         .eq(catalog.columns_of(table).map(|column| &column.name))
 }
 
-/// Adds a table's foreign keys. `primary_keys` has the columns of each table's primary key.
+/// Adds a table's foreign keys.
 fn add_references(
     catalog: &mut Catalog,
-    table: usize,
+    table: TableId,
     foreign: Vec<ForeignKey>,
-    table_positions: &TablePositions,
-    primary_keys: &[Vec<String>],
+    table_ids: &TableIds,
+    primary_keys: &PrimaryKeys,
 ) {
     for ForeignKey { name, columns, to, to_columns, clauses } in foreign {
-        let Some(&to) = table_positions.get(&to.to_ascii_lowercase()) else { continue };
+        let Some(&to) = table_ids.get(&to.to_ascii_lowercase()) else { continue };
         let to_columns = match to_columns.is_empty() {
-            true => primary_keys[to].clone(),
+            true => primary_keys.get(&to).cloned().unwrap_or_default(),
             false => to_columns.iter().map(|name| declared_spelling(catalog, to, name)).collect(),
         };
         let columns: Vec<_> =
@@ -375,7 +401,7 @@ fn add_references(
         let default_name = format!("{}_{}_fkey", catalog.tables[table].name, columns.join("_"));
         let name = name.unwrap_or(default_name);
         let cleared = Vec::new();
-        catalog.references.push(Reference {
+        catalog.references.push(FoundReference {
             table,
             name,
             columns,
@@ -388,7 +414,7 @@ fn add_references(
 }
 
 /// Returns a column's name in the letter case of the table's definition.
-fn declared_spelling(catalog: &Catalog, table: usize, name: &str) -> String {
+fn declared_spelling(catalog: &Catalog, table: TableId, name: &str) -> String {
     let found = catalog.columns_of(table).find(|column| column.name.eq_ignore_ascii_case(name));
     found.map_or(name, |column| &column.name).to_owned()
 }
@@ -417,15 +443,12 @@ fn kind(sql_type: &str) -> Kind {
 async fn read_triggers_and_views(
     session: &mut Session,
     catalog: &mut Catalog,
-    table_positions: &TablePositions,
+    table_ids: &TableIds,
 ) -> Result<(), Error> {
     for row in session.rows_as(TRIGGERS_AND_VIEWS, &[]).await? {
         let TriggerOrView { is_trigger, name, tbl_name, sql } = row;
-        let trigger_table = if is_trigger {
-            table_positions.get(&tbl_name.to_ascii_lowercase()).copied()
-        } else {
-            None
-        };
+        let trigger_table =
+            if is_trigger { table_ids.get(&tbl_name.to_ascii_lowercase()).copied() } else { None };
         if let Some(table) = trigger_table {
             catalog.define(table, Made::Trigger, &name, sql.clone());
         }
@@ -433,7 +456,7 @@ async fn read_triggers_and_views(
         let words = tokens(&sql);
         let mentioned = words.iter().filter_map(Token::name);
         let mentioned =
-            mentioned.filter_map(|name| table_positions.get(&name.to_ascii_lowercase()).copied());
+            mentioned.filter_map(|name| table_ids.get(&name.to_ascii_lowercase()).copied());
         let object_kind = if is_trigger { Made::Caller } else { Made::View };
         for table in
             mentioned.filter(|table| Some(*table) != trigger_table).collect::<BTreeSet<_>>()
@@ -452,8 +475,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 
     // Record whether an old key that was the rowid has handed the primary key to the new column.
     let key = plan.key();
-    let is_new_key =
-        |FoundIndex { index, .. }: &FoundIndex| index.primary && index.columns == [&*key.new];
+    let is_new_key = |index: &FoundIndex| index.primary && index.columns == [&*key.new];
     let has_moved = found.column(plan.root(), &key.column.name).is_some()
         && found.indexes_of(plan.root()).any(is_new_key);
     plan.set(ROWID_MOVED, has_moved && key.column.is_identity());
@@ -470,14 +492,12 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     // Keep the tables' definitions, which describe them without our columns, and replace all
     // others.
     plan.definitions.retain(|definition| definition.what == Made::Table);
-    for definition in found.definitions {
+    for definition in &found.definitions {
         if definition.what == Made::Table || ours.contains(&definition.name) {
             continue;
         }
-        let name = &found.tables[definition.table].name;
-        if let Some(table) = plan.tables.iter().position(|table| table.name == *name) {
-            plan.definitions.push(schema::Definition { table, ..definition });
-        }
+        let planned = plan.definition_from(&found, definition);
+        plan.definitions.extend(planned);
     }
     Ok(())
 }

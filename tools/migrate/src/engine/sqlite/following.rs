@@ -18,7 +18,7 @@ pub(super) fn follow_tables(plan: &mut Plan, catalog: &Catalog) {
 
     let mirrored = plan.mirrored();
     for found in catalog.definitions.iter().filter(|made| made.what == Made::Table) {
-        let Some(number) = plan.table_number(&catalog.tables[found.table]) else { continue };
+        let Some(number) = plan.number_of(catalog, found.table) else { continue };
         // Without both definitions, the plan stays as it is. The step that recreates the table
         // reports an unreadable plan, and the catalog holds only SQL that parses.
         let (Ok(planned), Ok(now)) = (table::definition(plan, number), parse(&found.sql)) else {

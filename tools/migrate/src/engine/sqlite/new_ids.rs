@@ -14,7 +14,7 @@ use crate::engine::missing;
 use crate::engine::reader::{Answer, Dependents, Reader};
 use crate::engine::{Lock, Step, Work, cascade_order, programs};
 use crate::schema::keys::KEEPS_OLD_KEYS;
-use crate::schema::{Breakage, Catalog, Finding, Index, Plan, Reference};
+use crate::schema::{Breakage, Catalog, Finding, FoundReference, Index, Plan};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -63,7 +63,8 @@ impl Method for NewIds {
 
                 // The foreign keys act in the order of their tables' creation, which copying changes.
                 let catalog = catalog::read(session).await?;
-                let refuses_at_once = |key: &Reference| key.clauses.contains("ON DELETE RESTRICT");
+                let refuses_at_once =
+                    |key: &FoundReference| key.clauses.contains("ON DELETE RESTRICT");
                 let found = cascade_order::findings(plan, &catalog, refuses_at_once);
                 plan.findings.extend(found);
             }

@@ -59,9 +59,9 @@ async fn our_parser_agrees_with_sqlite() {
         session.run(sql).await.unwrap_or_else(|error| panic!("{error}: {sql}"));
     }
     let found = read(&mut session).await.unwrap();
-    assert!(found.tables.len() > 40, "those that modules keep are tables too");
-    for (number, table) in found.tables.iter().enumerate() {
-        let mut made = found.definitions.iter().filter(|definition| definition.table == number);
+    assert!(found.tables.iter().count() > 40, "those that modules keep are tables too");
+    for (id, table) in found.tables.with_ids() {
+        let mut made = found.definitions.iter().filter(|definition| definition.table == id);
         let made = made.find(|definition| definition.what == Made::Table);
         let sql = &made.unwrap_or_else(|| panic!("{} is not read", table.name)).sql;
         let read = parse(sql).unwrap();

@@ -13,7 +13,7 @@ use super::{Addition, Comparison, Difference, Presence, Remedy};
 use crate::Phase;
 use crate::engine::dialect;
 use crate::schema::{
-    Catalog, Edit, Index, Plan, Reference, Repair, reference_definition, reference_fact,
+    Catalog, Edit, FoundReference, Index, Plan, Reference, Repair, reference_fact,
 };
 
 impl Comparison<'_> {
@@ -105,7 +105,7 @@ impl Comparison<'_> {
     fn expected_original_keys(&self) -> Presence {
         let is_on_old_ids = |primary: &Index| {
             let found = self.catalog.index(&self.plan.tables[primary.table], &primary.name);
-            found.is_some_and(|found| self.has_old_ids(found.index.table, &found.index.columns))
+            found.is_some_and(|found| self.has_old_ids(found.table, &found.columns))
         };
 
         // The swap may have been interrupted after that transaction, before the phase was recorded.
@@ -131,9 +131,9 @@ impl Comparison<'_> {
     }
 
     /// Whether a foreign key of the catalog refers to old ids, and the plan lacks it.
-    fn is_added(&self, found: &Reference, matched: &[(usize, String)]) -> bool {
+    fn is_added(&self, found: &FoundReference, matched: &[(usize, String)]) -> bool {
         let whole = self.catalog.top_level_table(found.table);
-        let table = self.plan.table_number(&self.catalog.tables[whole]);
+        let table = self.plan.number_of(self.catalog, whole);
         let is_planned = |key: &Reference| Some(key.table) == table && key.columns == found.columns;
         // SQLite's foreign keys have made-up names, and those of a partition have names of their
         // own. So these are matched by their columns, and all others by name.
@@ -330,7 +330,7 @@ pub(crate) fn follow_twins(plan: &mut Plan, catalog: &Catalog) {
         let Some(twin) = catalog.foreign_key(&plan.tables[table], &plan.twin_name(&name)) else {
             continue;
         };
-        if let Some(twin) = with_plan_table_numbers(plan, catalog, twin) {
+        if let Some(twin) = plan.reference_from(catalog, twin) {
             let now = Reference { name: name.clone(), ..plan.reference_on_old_columns(&twin) };
             plan.apply(&Edit::ForeignKey { table, name, now: Some(now) });
         }
@@ -359,13 +359,7 @@ fn take_replacement(
 }
 
 fn definition(plan: &Plan, reference: &Reference) -> String {
-    reference_definition(reference, &plan.tables[reference.to])
-}
-
-/// Returns a foreign key of the catalog with the plan's numbers for its tables.
-fn with_plan_table_numbers(plan: &Plan, catalog: &Catalog, found: &Reference) -> Option<Reference> {
-    let table = plan.table_number(&catalog.tables[found.table])?;
-    Some(Reference { table, to: plan.table_number(&catalog.tables[found.to])?, ..found.clone() })
+    reference.definition(&plan.tables[reference.to])
 }
 
 /// The foreign keys of `plan.tables[table]` that lead from old ids to old ids, and that need no
@@ -380,8 +374,7 @@ fn find_originals(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Ref
         points_to_ids && !needs_further_column
     };
 
-    let all =
-        catalog.references.iter().filter_map(|key| with_plan_table_numbers(plan, catalog, key));
+    let all = catalog.references.iter().filter_map(|key| plan.reference_from(catalog, key));
     all.filter(|key| key.table == table && links_ids(key)).map(|key| describe(plan, key)).collect()
 }
 

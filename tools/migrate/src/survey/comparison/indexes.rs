@@ -129,9 +129,9 @@ impl Comparison<'_> {
         let mut originals = Vec::new();
         let mut twins = Vec::new();
         for found in self.catalog.indexes_of(&plan.tables[table]) {
-            let Index { name, columns, primary, .. } = &found.index;
+            let FoundIndex { name, columns, primary, .. } = found;
             let is_planned_key = *primary && has_primary;
-            if ours.contains(name) || is_planned_key || self.is_beside_rowid(table, &found.index) {
+            if ours.contains(name) || is_planned_key || self.is_beside_rowid(table, found) {
                 continue;
             }
             if plan.holds_old_ids(&plan.tables[table], columns) {
@@ -145,7 +145,7 @@ impl Comparison<'_> {
 
     /// Describes an index on old columns, so that it compares with the plan.
     fn describe_original(&self, table: usize, found: &FoundIndex) -> Found<PlannedIndex> {
-        let name = found.index.name.clone();
+        let name = found.name.clone();
         match copy_of_index(self.plan, table, found) {
             (Some(copy), finding) => Found {
                 name,
@@ -165,8 +165,8 @@ impl Comparison<'_> {
     /// Describes an index on new columns in terms of the old ones, so that it compares with the
     /// plan.
     fn describe_twin(&self, table: usize, found: &FoundIndex) -> Found<PlannedIndex> {
-        let columns = self.plan.old_columns(table, &found.index.columns);
-        let index = Index { table, columns, constraint: false, ..found.index.clone() };
+        let columns = self.plan.old_columns(table, &found.columns);
+        let index = Index { columns, constraint: false, ..found.in_plan(table) };
         let twin = PlannedIndex { index, shape: found.shape.clone() };
 
         // Try to copy the index to the old columns, with a plan that has old and new names exchanged.
@@ -177,10 +177,10 @@ impl Comparison<'_> {
 
         let common_definition = self.common_definition(&twin);
         Found {
-            name: found.index.name.clone(),
+            name: found.name.clone(),
             definition: common_definition.clone(),
             common_definition,
-            planned: if can_be_copied_back && !found.index.primary { Some(twin) } else { None },
+            planned: if can_be_copied_back && !found.primary { Some(twin) } else { None },
         }
     }
 
@@ -329,8 +329,8 @@ impl Comparison<'_> {
 
         let has_no_other_index = |key: &Reference| {
             let all = self.catalog.indexes_of(&self.plan.tables[index.table]);
-            let serving = all.filter(|found| found.index.columns.starts_with(&key.columns));
-            serving.map(|found| &found.index.name).eq([&index.name])
+            let serving = all.filter(|found| found.columns.starts_with(&key.columns));
+            serving.map(|found| &found.name).eq([&index.name])
         };
         let mut of_table = self.plan.references.iter().filter(|key| key.table == index.table);
         of_table.any(|key| twin_stays(key, foreign_keys) && has_no_other_index(key))

@@ -32,7 +32,7 @@ use super::losses::without_twin;
 use super::sharing;
 use crate::check::LOST;
 use crate::schema::keys::WHOLE_DEFINITIONS;
-use crate::schema::{Backlog, Catalog, Edit, Finding, Plan, Repairs, index_fact};
+use crate::schema::{Backlog, Catalog, Edit, Finding, Plan, Repairs, TableId, index_fact};
 use crate::session::Session;
 use crate::store::State;
 use crate::{Error, Phase};
@@ -250,7 +250,7 @@ impl Comparison<'_> {
     }
 
     /// Whether `catalog.tables[table]` has old ids in one of these columns.
-    fn has_old_ids(&self, table: usize, columns: &[String]) -> bool {
+    fn has_old_ids(&self, table: TableId, columns: &[String]) -> bool {
         self.plan.holds_old_ids(&self.catalog.tables[table], columns)
     }
 

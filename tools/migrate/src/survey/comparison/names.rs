@@ -5,7 +5,7 @@
 use super::{Comparison, Difference, Presence};
 use crate::Phase;
 use crate::engine::dialect;
-use crate::schema::{Index, Plan, index_fact, reference_fact};
+use crate::schema::{FoundIndex, Index, Plan, index_fact, reference_fact};
 use crate::survey::sharing;
 
 impl Comparison<'_> {
@@ -47,7 +47,7 @@ impl Comparison<'_> {
             let moves_key = original.primary && !plan.keep_key && !plan.widens();
             let kept = if moves_key { Some(plan.kept_name(&original.name)) } else { None };
 
-            for index in self.catalog.indexes.iter().map(|found| &found.index) {
+            for index in &self.catalog.indexes {
                 let owner = &self.catalog.tables[index.table];
                 let may_be_ours = if index.name == twin {
                     plan.holds_new_ids(owner, &index.columns) || self.is_remnant(original, index)
@@ -72,7 +72,7 @@ impl Comparison<'_> {
     }
 
     /// Whether `found` is what a dropped or renamed column has left of the twin of `original`.
-    fn is_remnant(&self, original: &Index, found: &Index) -> bool {
+    fn is_remnant(&self, original: &Index, found: &FoundIndex) -> bool {
         self.expected_twins() != Presence::None
             && self.damaged.tables().contains(&original.table)
             && !self.has_old_ids(found.table, &found.columns)

@@ -13,7 +13,9 @@
 
 use super::{Comparison, Difference, Presence, Remedy};
 use crate::engine::{Step, and_refers, dialect, keeps_value_condition};
-use crate::schema::{Backlog, Carrier, Column, Edit, Index, Reference, Repair, column_fact};
+use crate::schema::{
+    Backlog, Carrier, Column, Edit, FoundIndex, Index, Reference, Repair, column_fact,
+};
 use crate::session::Session;
 use crate::survey::{has_backfilled_ids, triggers};
 use crate::{Error, Phase, store};
@@ -252,14 +254,14 @@ impl Comparison<'_> {
     /// Says for each planned index and foreign key whether its twin exists under its name.
     fn twins_present(&self, carrier: &Carrier, planned: &Backlog) -> Vec<bool> {
         let table = &self.plan.tables[carrier.table];
-        let indexes = self.catalog.indexes_of(table).map(|found| &found.index);
+        let indexes = self.catalog.indexes_of(table);
         let on_column =
             Vec::from_iter(indexes.filter(|index| index.columns.contains(&carrier.new)));
 
         let has_index = |original: &Index| {
             let name = self.plan.twin_name(&original.name);
             let is_key =
-                |index: &Index| index.primary || self.is_beside_rowid(carrier.table, index);
+                |index: &FoundIndex| index.primary || self.is_beside_rowid(carrier.table, index);
             on_column.iter().any(|index| index.name == name || original.primary && is_key(index))
         };
         let has_foreign_key = |key: &Reference| {
@@ -284,12 +286,12 @@ impl Comparison<'_> {
     }
 
     /// The index that has the name of this original's twin, unless it must be one of the app's own.
-    fn twin_of(&self, original: &Index) -> Option<&Index> {
+    fn twin_of(&self, original: &Index) -> Option<&FoundIndex> {
         if self.expected_twins() == Presence::None {
             return None;
         }
         let table = &self.plan.tables[original.table];
-        let found = &self.catalog.index(table, &self.plan.twin_name(&original.name))?.index;
+        let found = self.catalog.index(table, &self.plan.twin_name(&original.name))?;
         if self.has_old_ids(found.table, &found.columns) { None } else { Some(found) }
     }
 
@@ -339,7 +341,7 @@ impl Comparison<'_> {
         let Some(adopting) = plan.method().adoption_steps() else { return Ok(None) };
         let Carrier { table, new, .. } = &plan.carriers[number];
         // The column has another index. So the app has renamed or replaced a twin, on purpose.
-        if catalog.indexes_of(&plan.tables[*table]).any(|found| found.index.columns.contains(new)) {
+        if catalog.indexes_of(&plan.tables[*table]).any(|found| found.columns.contains(new)) {
             return Ok(None);
         }
 

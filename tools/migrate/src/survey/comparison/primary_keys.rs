@@ -9,7 +9,7 @@ use super::outcome::Found;
 use super::{Comparison, Difference, Presence, Remedy};
 use crate::Phase;
 use crate::engine::dialect;
-use crate::schema::{Edit, Index, Plan, PlannedIndex, Repair, index_fact};
+use crate::schema::{Edit, FoundIndex, Index, Plan, PlannedIndex, Repair, index_fact};
 use crate::survey::sharing;
 
 impl Comparison<'_> {
@@ -19,7 +19,7 @@ impl Comparison<'_> {
 
     /// Whether this index of `plan.tables[table]` keeps the new ids unique while the old key stays
     /// SQLite's rowid.
-    pub(super) fn is_beside_rowid(&self, table: usize, index: &Index) -> bool {
+    pub(super) fn is_beside_rowid(&self, table: usize, index: &FoundIndex) -> bool {
         let is_on_new_key = table == 0 && index.columns == [self.plan.key().new.as_str()];
         self.plan.keeps_rowid() && index.constraint && is_on_new_key
     }
@@ -72,8 +72,7 @@ impl Comparison<'_> {
     /// Returns a difference if the app has dropped, changed or renamed this primary key.
     fn primary_key(&self, planned: &Index) -> Option<Difference> {
         let table = &self.plan.tables[planned.table];
-        let found =
-            self.catalog.indexes_of(table).map(|found| &found.index).find(|index| index.primary);
+        let found = self.catalog.indexes_of(table).find(|index| index.primary);
         let is_damaged = self.damaged.indexes.contains(planned);
         let has_moved = self.state.phase >= Phase::Swapped && !is_damaged;
         let columns = match has_moved {
@@ -86,7 +85,7 @@ impl Comparison<'_> {
         // whole table.
         let may_be_on_either_side =
             is_damaged || self.state.under_way.is_some() || self.has_table_sql();
-        let is_in_place = |found: &Index| {
+        let is_in_place = |found: &FoundIndex| {
             if may_be_on_either_side {
                 let in_old_names = self.plan.old_columns(planned.table, &found.columns);
                 in_old_names == planned.columns
@@ -116,11 +115,11 @@ impl Comparison<'_> {
     /// Returns advice with the statement that replaces the primary key `found` with `wanted`.
     /// Undoing the app's own schema change would put the key on the old columns, which is wrong
     /// after the swap.
-    fn advice_to_restore(&self, wanted: &Index, found: Option<&Index>) -> Option<String> {
+    fn advice_to_restore(&self, wanted: &Index, found: Option<&FoundIndex>) -> Option<String> {
         let adopting = self.plan.method().adoption_steps()?;
         let table = &self.plan.tables[wanted.table];
         let is_name_taken =
-            self.catalog.index(table, &wanted.name).is_some_and(|found| !found.index.primary);
+            self.catalog.index(table, &wanted.name).is_some_and(|found| !found.primary);
         let lacks_column =
             wanted.columns.iter().any(|name| self.catalog.column(table, name).is_none());
         if is_name_taken || lacks_column {
@@ -137,7 +136,7 @@ impl Comparison<'_> {
     }
 
     /// Returns a difference if a primary key that is in place has another name than planned.
-    fn renamed_key(&self, planned: &Index, found: &Index) -> Option<Difference> {
+    fn renamed_key(&self, planned: &Index, found: &FoundIndex) -> Option<Difference> {
         let Index { table, name, .. } = planned;
         let subject = index_fact(name, &self.plan.tables[*table]);
         if found.name == *name {

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::Error;
-use crate::check::{Check, FENCE, FIRM, INSTANCES, OLD_WRITERS};
+use crate::check::{Check, Rule};
 use crate::options::Options;
 use crate::schema::{Finding, Risk};
 
@@ -19,8 +19,7 @@ struct Failure<'a> {
 /// description of what they are waiting for. Otherwise returns `None`.
 pub(crate) fn reason_to_wait(checks: &[Check], options: &Options) -> Option<String> {
     let closed: Vec<_> = checks.iter().filter(|check| blocks_gate(check, options)).collect();
-    let by_itself =
-        closed.iter().all(|check| [INSTANCES, FENCE, OLD_WRITERS].contains(&check.name));
+    let by_itself = closed.iter().all(|check| Rule::PassesByItself.applies_to(check.name));
     if closed.is_empty() || !by_itself {
         return None;
     }
@@ -31,12 +30,14 @@ pub(crate) fn reason_to_wait(checks: &[Check], options: &Options) -> Option<Stri
 
 /// Checks that each name in `options.accepted` belongs to an existing finding or check.
 pub(crate) fn check_accepted_names(options: &Options) -> Result<(), Error> {
-    let mut known = [Finding::ACCEPTABLE, Check::ACCEPTABLE, &Check::OF_SEGMENTS].concat();
+    let mut known = Vec::from_iter(
+        [Rule::Finding, Rule::Gate, Rule::Segments].into_iter().flat_map(Rule::names),
+    );
     let is_known = |name: &&String| {
         let name = name.as_str();
-        // `FIRM` lists the checks that the operator cannot override. Naming one is not an error
-        // here, but has no effect: if the check fails, the gate still stays closed.
-        known.contains(&name) || FIRM.contains(&name)
+        // The operator cannot override a firm check. Naming one is not an error here, but has no
+        // effect: if the check fails, the gate still stays closed.
+        known.contains(&name) || Rule::Firm.applies_to(name)
     };
     let Some(name) = options.accepted.iter().find(|name| !is_known(name)) else { return Ok(()) };
 
@@ -64,7 +65,7 @@ pub(crate) fn enforce_findings(
 /// Whether a check has failed and was not accepted.
 pub(crate) fn blocks_gate(check: &Check, options: &Options) -> bool {
     let accepted = options.accepted.iter().any(|name| name == check.name);
-    !check.open && (FIRM.contains(&check.name) || !accepted)
+    !check.open && (Rule::Firm.applies_to(check.name) || !accepted)
 }
 
 /// Returns an error if a check has failed and was not accepted. The error says how to accept it.
@@ -105,7 +106,7 @@ fn refuse_if_any(into: &'static str, closed: &[Failure<'_>], advice: &str) -> Re
 /// Returns advice that names the `--accept` flags for these failures. Empty if any failure cannot
 /// be accepted.
 fn how_to_accept(closed: &[Failure<'_>]) -> String {
-    if closed.iter().any(|Failure { name, .. }| FIRM.contains(name)) {
+    if closed.iter().any(|Failure { name, .. }| Rule::Firm.applies_to(name)) {
         return String::new();
     }
 

@@ -14,16 +14,13 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::check::{COLUMNS, CONVERSION, INSTANCES, KEY_DEFAULT, OLD_WRITERS, READERS, SHADOW};
+use crate::check::{CONVERSION, Rule};
 use crate::engine::{Blocking, dialect, statements};
-use crate::schema::{Finding, Plan, Risk, full_name};
+use crate::schema::{Plan, Risk, full_name};
 use crate::session::{Session, shortened};
 use crate::survey::{Likelihood, Links, Wish, survey_with, suspects};
 use crate::{Error, Migration, Options, Phase};
 use answers::{Answer, MOST_ROWS, Question, ask};
-
-/// The checks that need a running app, which a copy does not have.
-const CHECKS_NEEDING_APP: [&str; 3] = [INSTANCES, SHADOW, OLD_WRITERS];
 
 /// The pause between the two runs before the migration. It is long enough for a timestamp in whole
 /// seconds to change, so that such a column is recognized as varying.
@@ -101,9 +98,9 @@ impl Rehearsal {
 
         // Migrate the copy. Accept findings and failed checks, so that one run reports all
         // obstacles.
-        let accepted =
-            [Finding::ACCEPTABLE, &CHECKS_NEEDING_APP, &[READERS, COLUMNS, KEY_DEFAULT]].concat();
-        options.accepted.extend(accepted.into_iter().map(String::from));
+        for rule in [Rule::Finding, Rule::NeedsApp, Rule::RehearsalAccepts] {
+            options.accepted.extend(rule.names().map(String::from));
+        }
         options.gate_patience = options.gate_patience.max(options.patience);
         let mut migration = Migration::begin(copy, &plan, options).await?;
         let mut set_aside = Vec::new();
@@ -223,7 +220,7 @@ impl Rehearsal {
 
         // Every gate repeats the plan's `conversion` finding, which is an obstacle already.
         let closed = evidence.checks.iter().filter(|check| {
-            !check.open && check.name != CONVERSION && !CHECKS_NEEDING_APP.contains(&check.name)
+            !check.open && check.name != CONVERSION && !Rule::NeedsApp.applies_to(check.name)
         });
         self.obstacles.extend(closed.map(|check| format!("{} ({})", check.found, check.name)));
         Ok(())

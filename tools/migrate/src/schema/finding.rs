@@ -10,7 +10,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::check::{
-    CASCADES, CONVERSION, FIRM, LATE, LOCKED, LOST, ON_UPDATE, OUTLYING, OUTSIDE, TYPES, UNLINKED,
+    CASCADES, CONVERSION, LATE, LOCKED, LOST, ON_UPDATE, OUTLYING, OUTSIDE, Rule, TYPES, UNLINKED,
 };
 
 /// A problem or a notable fact that was found while planning a migration.
@@ -38,7 +38,7 @@ impl Finding {
     /// Whether the migration cannot begin even if the operator accepts the finding.
     #[must_use]
     pub fn is_firm(&self) -> bool {
-        FIRM.contains(&self.name.as_str())
+        Rule::Firm.applies_to(&self.name)
     }
 
     /// Something that the operator only needs to know.
@@ -54,8 +54,8 @@ impl Finding {
     /// A finding that stops the migration until its cause is removed, or until the operator accepts
     /// `name`.
     pub(crate) fn stop(name: &str, what: impl Into<String>) -> Self {
-        let is_known = FIRM.contains(&name) || Self::ACCEPTABLE.contains(&name);
-        debug_assert!(is_known, "{name} is missing in the names of findings");
+        let is_known = Rule::Firm.applies_to(name) || Rule::Finding.applies_to(name);
+        debug_assert!(is_known, "{name} is not listed as a finding");
         Self { risk: Risk::Stop, what: what.into(), name: name.into() }
     }
 }

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use idgen_migrate::{Migration, Options};
+use idgen_migrate::{Check, Migration, Options};
 
 use super::{ask, failure, show, with_operator};
 use crate::exit::{self, Failure};
@@ -18,7 +18,7 @@ pub(super) struct Rename {
     #[arg(short, long)]
     yes: bool,
     /// Continue even if this check fails; can be repeated
-    #[arg(long, value_name = "CHECK", value_parser = PossibleValuesParser::new(["instances", "readers", "locked"]))]
+    #[arg(long, value_name = "CHECK", value_parser = PossibleValuesParser::new(Check::OF_RENAME))]
     accept: Vec<String>,
 }
 

@@ -5,7 +5,7 @@
 //! tick for new rows. All backfilled ids lie before it. A `number` is a position in
 //! `plan.carriers`, the list of the columns that hold migrated ids. The key has number 0.
 
-use super::rows::{earliest_position, old_id_scheme, row_locations};
+use super::rows::{earliest_position, old_id_scheme};
 use super::{statements, stored_pass_number};
 use crate::Error;
 use crate::engine::{between, dialect};
@@ -138,9 +138,10 @@ pub(crate) async fn plan_reference(
     let table = plan.carriers[number].table;
     let chunk_rows = options.chunk_rows.max(1);
     let has_key = !plan.tables[table].key.is_empty();
-    let ends = match row_locations(plan, table, chunk_rows) {
+    let ends = match sql.row_locations() {
         // A table without a key is split by the physical locations of its rows.
-        Some((_, query)) if !has_key => {
+        Some(locations) if !has_key => {
+            let query = locations.chunk_ends(&sql.table(plan, table), chunk_rows);
             session.texts(&query).await?.into_iter().map(|end| vec![end]).collect()
         }
         _ => chunk_ends(session, plan, table, chunk_rows).await?,

@@ -81,21 +81,8 @@ pub(super) fn chunking_columns(plan: &Plan, number: usize) -> Vec<Column> {
     let table = plan.carriers[number].table;
     let key = plan.tables[table].key.clone();
     if key.is_empty() {
-        // Only the column is needed, so the chunk size is a dummy.
-        row_locations(plan, table, 1).map(|(place, _)| place).into_iter().collect()
+        Vec::from_iter(dialect(plan.engine).row_locations().map(|locations| locations.column()))
     } else {
         key
     }
-}
-
-/// Returns the pseudo-column that holds a row's physical location, such as PostgreSQL's `ctid`, and
-/// a query for the location at which each chunk ends. Returns `None` if the engine does not expose
-/// locations.
-pub(super) fn row_locations(
-    plan: &Plan,
-    table: usize,
-    chunk_rows: i64,
-) -> Option<(Column, String)> {
-    let sql = dialect(plan.engine);
-    sql.row_places(&sql.table(plan, table), chunk_rows)
 }

@@ -17,6 +17,7 @@ use super::numbers::Numbers;
 use super::reader::{Answer, Reader};
 use super::rehearsing::Rehearsing;
 use super::repairing::Repairing;
+use super::row_locations::RowLocations;
 use super::step::Step;
 use super::tokens::Syntax;
 use super::viewing::Viewing;
@@ -131,15 +132,8 @@ pub(crate) trait Dialect: Reader + Numbers + Repairing + Sync {
     /// timestamps, or numbers as in [`millis_of_number`].
     fn millis(&self, expression: &str, column: &Column) -> String;
 
-    /// Splits a table that has no key into chunks, using the physical location of its rows.
-    ///
-    /// Returns the column that holds the location (such as `ctid`), and a query that lists the end
-    /// of each chunk in order. A chunk has about `chunk_rows` rows. Returns `None` if the engine
-    /// does not expose locations.
-    ///
-    /// If a row moves during the backfill, two chunks may see it, which is harmless. It is also
-    /// possible that no chunk sees it. Such rows are filled after all chunks are done.
-    fn row_places(&self, _table: &str, _chunk_rows: i64) -> Option<(Column, String)> {
+    /// Returns `None` if the engine does not expose the physical locations of rows.
+    fn row_locations(&self) -> Option<&'static dyn RowLocations> {
         None
     }
 

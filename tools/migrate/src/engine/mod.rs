@@ -31,6 +31,7 @@ mod programs;
 mod reader;
 mod rehearsing;
 mod repairing;
+mod row_locations;
 mod shape;
 mod side;
 #[cfg(feature = "sqlite")]

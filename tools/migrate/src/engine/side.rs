@@ -18,7 +18,7 @@ impl Side {
     }
 
     /// The name of a carrier's column on this side.
-    pub(super) fn column(self, carrier: &Carrier) -> &str {
+    pub(crate) fn column(self, carrier: &Carrier) -> &str {
         match self {
             Self::Old => &carrier.column.name,
             Self::New => &carrier.new,

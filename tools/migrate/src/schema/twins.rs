@@ -10,8 +10,14 @@ use super::{Catalog, Index, Plan, Reference};
 impl Plan {
     /// The indexes that the phase `constrained` adds.
     pub(crate) fn added_indexes(&self) -> impl Iterator<Item = Index> {
-        let twins = self.indexes.iter().map(|original| self.twin_index(original));
-        twins.chain(self.replaced().map(|primary| self.kept_index(primary)))
+        self.indexes_added_for(&self.indexes)
+    }
+
+    /// Those of [`added_indexes`](Self::added_indexes) that belong to these `originals`.
+    pub(crate) fn indexes_added_for(&self, originals: &[Index]) -> impl Iterator<Item = Index> {
+        let twins = originals.iter().map(|original| self.twin_index(original));
+        let replaced = originals.iter().filter(|original| original.primary && !self.keep_key);
+        twins.chain(replaced.map(|primary| self.kept_index(primary)))
     }
 
     /// Those of [`added_indexes`](Self::added_indexes) that should exist, but do not. A primary key
@@ -92,13 +98,23 @@ impl Plan {
 
     /// Returns a foreign key with each new column replaced by its old one. Its name stays.
     pub(crate) fn reference_on_old_columns(&self, key: &Reference) -> Reference {
-        Reference { name: key.name.clone(), ..self.mirrored().twin_reference(key) }
+        Reference {
+            columns: self.old_columns(key.table, &key.columns),
+            to_columns: self.old_columns(key.to, &key.to_columns),
+            cleared: self.old_columns(key.table, &key.cleared),
+            ..key.clone()
+        }
     }
 
     /// Returns `columns`, with each new column replaced by its old one.
     pub(crate) fn old_columns(&self, table: usize, columns: &[String]) -> Vec<String> {
-        // The mirrored plan has old and new names exchanged, so its twins are the old columns.
-        self.mirrored().twin_columns(table, columns)
+        columns.iter().map(|column| self.old_column(table, column).into()).collect()
+    }
+
+    /// The inverse of [`Plan::twin`].
+    fn old_column<'a>(&'a self, table: usize, column: &'a str) -> &'a str {
+        let carrier = self.carriers_of(table).find(|carrier| carrier.new == column);
+        carrier.map_or(column, |carrier| &carrier.column.name)
     }
 
     /// Like [`Plan::twins`], with owned names.

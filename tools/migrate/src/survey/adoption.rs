@@ -18,7 +18,7 @@ use crate::check::ON_UPDATE;
 use crate::engine::dialect;
 use crate::schema::keys::{IDENTITY_INDEX, NEEDS_LOCK, NOT_VALID};
 use crate::schema::{
-    ADOPTING, Backlog, Carrier, Catalog, Extent, Order, Plan, REPAIRS, Repair, Repairs, TableId,
+    ADOPTING, Backlog, Carrier, Catalog, Extent, Plan, REPAIRS, Repair, Repairs, TableId,
 };
 use crate::session::Session;
 use crate::store::State;
@@ -70,7 +70,9 @@ pub(crate) async fn revise_plan(
     sharing::choose_twin_suffixes(&mut plan, &others, before.indexes);
     conflict::check(&plan, &others)?;
     check_names_unused(
-        &appended_part(&plan, before),
+        &plan,
+        plan.indexes_added_for(&plan.indexes[before.indexes..]),
+        &plan.references[before.references..],
         &catalog_after_repairs(&catalog, &plan, &repairs),
     )?;
     inspect(session, earlier_plan, before, &mut plan).await?;
@@ -117,17 +119,6 @@ fn catalog_after_repairs(catalog: &Catalog, plan: &Plan, repairs: &Repairs) -> C
         !place(key.table).is_some_and(|table| repairs.removes_foreign_key(table, &key.name))
     });
     repaired
-}
-
-/// The plan with only the indexes and foreign keys that it has gained.
-fn appended_part(plan: &Plan, before: Extent) -> Plan {
-    let mut part = plan.clone();
-    part.indexes.drain(..before.indexes);
-    part.references.drain(..before.references);
-    // The backfill's index exists already, and must not be reported as a name in use. A plan in key
-    // order has no such index.
-    part.order = Order::Key { millis: 0 };
-    part
 }
 
 /// Checks that the operator declares no column twice, unless that repeats an interrupted adoption.

@@ -44,10 +44,8 @@ pub(super) fn graph(
     let mut findings = Vec::new();
     let tables: Vec<_> =
         graph.tables.iter().map(|table| table_with_backfill_key(catalog, *table)).collect();
-    // Some engines can split a table without a key by the physical locations of its rows. The
-    // arguments are dummies, since only the existence of such a query matters.
-    let can_locate_rows = dialect(engine).row_places("", 1).is_some();
-    if !can_locate_rows {
+    // Some engines can split a table without a key by the physical locations of its rows.
+    if dialect(engine).row_locations().is_none() {
         findings.extend(tables.iter().filter(|table| table.key.is_empty()).map(keyless));
     }
 

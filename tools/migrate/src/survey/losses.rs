@@ -13,7 +13,9 @@
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
 use crate::engine::{OUTDATED, RECREATED, SAFEGUARD, Side, Twin, UNREAD, dialect};
-use crate::schema::{Carrier, Catalog, Column, Finding, FoundReference, Index, Plan, TableId};
+use crate::schema::{
+    Carrier, Catalog, Column, Finding, FoundReference, Index, Plan, Reference, TableId,
+};
 use crate::session::Session;
 
 /// Returns findings about constraints and defaults that depend on old ids and cannot be copied to
@@ -253,11 +255,17 @@ pub(super) async fn add_dependent_findings(
     Ok(())
 }
 
-/// Checks that the names of the new indexes and foreign keys are unused. If an object with such a
-/// name already existed, the step that creates it would assume that its work was done.
-pub(super) fn check_names_unused(plan: &Plan, catalog: &Catalog) -> Result<(), Error> {
+/// Checks that the names of `new_indexes`, and of the twins of `references`, are unused. If an
+/// object with such a name already existed, the step that creates it would assume that its work was
+/// done.
+pub(super) fn check_names_unused(
+    plan: &Plan,
+    new_indexes: impl Iterator<Item = Index>,
+    references: &[Reference],
+    catalog: &Catalog,
+) -> Result<(), Error> {
     let facts = dialect(plan.engine).facts();
-    for Index { table, name, .. } in plan.added_indexes().chain(plan.backfill_index()) {
+    for Index { table, name, .. } in new_indexes {
         let planned = &plan.tables[table];
         let taken = catalog.indexes.iter().find(|index| {
             let owner = &catalog.tables[index.table];
@@ -276,7 +284,7 @@ pub(super) fn check_names_unused(plan: &Plan, catalog: &Catalog) -> Result<(), E
         }
     }
 
-    for reference in &plan.references {
+    for reference in references {
         let planned = &plan.tables[reference.table];
         let name = plan.twin_name(&reference.name);
         let taken = catalog.references.iter().find(|reference| {

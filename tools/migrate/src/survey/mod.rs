@@ -170,8 +170,12 @@ pub async fn survey_with(
     // Name the new indexes, some of which other migrations may share.
     sharing::choose_twin_suffixes(&mut plan, &others, 0);
     sharing::update_shared_indexes(&mut plan, &catalog, &others);
-    let name_check =
-        check_names_unused(&plan, &sharing::catalog_as_app_defined_it(&catalog, &plan, &others));
+    let name_check = check_names_unused(
+        &plan,
+        plan.added_indexes().chain(plan.backfill_index()),
+        &plan.references,
+        &sharing::catalog_as_app_defined_it(&catalog, &plan, &others),
+    );
     let name_check = match name_check {
         Ok(()) => Ok(()),
         // The name may belong to an index of another migration. An error that names that migration

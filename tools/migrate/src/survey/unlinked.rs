@@ -56,8 +56,8 @@ pub(crate) struct Suspect {
 
 /// What the values of a column show.
 struct Evidence {
-    /// `:TYPE_COLUMN=VALUE` if only the rows of one type were read, and otherwise empty.
-    of_type: String,
+    /// `:TYPE_COLUMN=VALUE` if only the rows of one type were read.
+    of_type: Option<String>,
     likelihood: Likelihood,
     why: String,
     sample: Sample,
@@ -66,7 +66,7 @@ struct Evidence {
 impl Evidence {
     /// Creates the evidence about a column of which no value was read.
     fn new(likelihood: Likelihood, why: String) -> Self {
-        Self { of_type: String::new(), likelihood, why, sample: Sample::default() }
+        Self { of_type: None, likelihood, why, sample: Sample::default() }
     }
 
     fn is_likely(&self) -> bool {
@@ -74,7 +74,7 @@ impl Evidence {
     }
 
     fn for_whole_column(self) -> Self {
-        Self { of_type: String::new(), ..self }
+        Self { of_type: None, ..self }
     }
 }
 
@@ -124,9 +124,7 @@ pub(crate) async fn suspects(
     let mut suspects = Vec::new();
     for (table, column) in catalog.all_columns() {
         let full_name = full_name(table, column);
-        let is_dismissed = |of_type: &str| plan.has(DISMISSED.of(&format!("{full_name}{of_type}")));
-        let is_whole_column_dismissed = is_dismissed("");
-        if is_whole_column_dismissed {
+        if plan.has(DISMISSED.of(&full_name)) {
             continue;
         }
 
@@ -153,7 +151,10 @@ pub(crate) async fn suspects(
             }
         };
 
-        found.retain(|evidence| !is_dismissed(&evidence.of_type));
+        found.retain(|evidence| match &evidence.of_type {
+            Some(of_type) => !plan.has(DISMISSED.of(&format!("{full_name}{of_type}"))),
+            None => true,
+        });
         // A widening changes the whole column, so one type is enough.
         if plan.widens() {
             let first_likely = found.iter().position(Evidence::is_likely);
@@ -316,7 +317,7 @@ impl Candidate<'_> {
         }
 
         let why = self.describe_matches(likelihood == Likelihood::Likely, &sample);
-        Ok(Some(Evidence { of_type: String::new(), likelihood, why, sample }))
+        Ok(Some(Evidence { of_type: None, likelihood, why, sample }))
     }
 
     /// Whether the column is part of an index, and is named like `issue_from_id`. That is no proof,
@@ -428,10 +429,7 @@ impl Candidate<'_> {
         // References to deleted rows stay behind and match no id, so half of the values are enough.
         let is_likely = is_certain || sample.ids.len() * 2 >= sample.values;
         Ok(Some(Evidence {
-            of_type: match &row_type.value {
-                Some(value) => format!(":{}={value}", types.name),
-                None => String::new(),
-            },
+            of_type: row_type.value.as_ref().map(|value| format!(":{}={value}", types.name)),
             likelihood: if is_likely { Likelihood::Likely } else { Likelihood::Possible },
             why: self.describe_matches(is_certain, &sample) + &doubt,
             sample,
@@ -471,7 +469,7 @@ impl Candidate<'_> {
             true => full_name(table, column),
             false => format!("{}.{}", table.name, column.name),
         };
-        if !of_type.is_empty() {
+        if let Some(of_type) = &of_type {
             name = quoted(&format!("{name}{of_type}")).to_string();
         }
 
@@ -480,7 +478,7 @@ impl Candidate<'_> {
             likelihood = likelihood.min(Likelihood::Probable);
         }
 
-        let is_polymorphic = !of_type.is_empty();
+        let is_polymorphic = of_type.is_some();
         let has_unmatched = sample.ids.len() < sample.values;
         let advice = if is_list(column) {
             plan.goal().list_advice.into()

@@ -59,6 +59,7 @@ mod wrapping;
 
 use super::dialect::{Dialect, Facts, Link, OldTransactions, millis_of_number};
 use super::method::Method;
+use super::row_locations::RowLocations;
 use super::step::Step;
 use super::tokens::Syntax;
 use super::viewing::Viewing;
@@ -217,19 +218,8 @@ impl Dialect for Postgres {
         }
     }
 
-    /// Splits the table into ranges of disk pages, which hold about `chunk_rows` rows on average.
-    /// Counting off exactly `chunk_rows` rows would be slow, because finding the end of each chunk
-    /// would read all remaining rows. In a partitioned table, a chunk has the same range of each
-    /// partition.
-    fn row_places(&self, table: &str, chunk_rows: i64) -> Option<(Column, String)> {
-        let ends = format!(
-            "SELECT format('(%s,0)', page) FROM (SELECT (SELECT count(*) FROM {table}) AS rows, \
-             (SELECT max(pg_relation_size(part)) FROM {} AS tree (part)) / current_setting('block_size')::bigint AS pages) AS of, \
-             LATERAL (SELECT greatest(1, {chunk_rows} * pages / greatest(1, rows)) AS each) AS chunk, \
-             generate_series(each, pages - 1, each) AS page",
-            partitions::tree(table)
-        );
-        Some((Column::new("ctid", "tid", Kind::Other), ends))
+    fn row_locations(&self) -> Option<&'static dyn RowLocations> {
+        Some(&Postgres)
     }
 
     fn assign(&self, plan: &Plan, new: &Column) -> String {
@@ -291,6 +281,26 @@ impl Dialect for Postgres {
 
     fn rename(&self, plan: &Plan) -> Vec<Step> {
         steps::rename(plan)
+    }
+}
+
+impl RowLocations for Postgres {
+    fn column(&self) -> Column {
+        Column::new("ctid", "tid", Kind::Other)
+    }
+
+    /// Splits the table into ranges of disk pages, which hold about `chunk_rows` rows on average.
+    /// Counting off exactly `chunk_rows` rows would be slow, because finding the end of each chunk
+    /// would read all remaining rows. In a partitioned table, a chunk has the same range of each
+    /// partition.
+    fn chunk_ends(&self, table: &str, chunk_rows: i64) -> String {
+        format!(
+            "SELECT format('(%s,0)', page) FROM (SELECT (SELECT count(*) FROM {table}) AS rows, \
+             (SELECT max(pg_relation_size(part)) FROM {} AS tree (part)) / current_setting('block_size')::bigint AS pages) AS of, \
+             LATERAL (SELECT greatest(1, {chunk_rows} * pages / greatest(1, rows)) AS each) AS chunk, \
+             generate_series(each, pages - 1, each) AS page",
+            partitions::tree(table)
+        )
     }
 }
 

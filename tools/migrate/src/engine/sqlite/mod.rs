@@ -27,6 +27,7 @@ mod words;
 
 use super::dialect::{Dialect, Facts, Link, millis_of_number};
 use super::method::Method;
+use super::row_locations::RowLocations;
 use super::step::Step;
 use super::tokens::Syntax;
 use crate::schema::{Column, Kind, Plan};
@@ -149,12 +150,8 @@ impl Dialect for Sqlite {
         )
     }
 
-    fn row_places(&self, table: &str, chunk_rows: i64) -> Option<(Column, String)> {
-        let ends = format!(
-            "SELECT rowid FROM (SELECT rowid, row_number() OVER (ORDER BY rowid) AS n FROM {table}) \
-             WHERE n % {chunk_rows} = 0 ORDER BY rowid"
-        );
-        Some((Column::new("rowid", "INTEGER", Kind::Integer), ends))
+    fn row_locations(&self) -> Option<&'static dyn RowLocations> {
+        Some(&Sqlite)
     }
 
     fn assign(&self, plan: &Plan, new: &Column) -> String {
@@ -187,6 +184,19 @@ impl Dialect for Sqlite {
 
     fn rename(&self, plan: &Plan) -> Vec<Step> {
         steps::rename(plan)
+    }
+}
+
+impl RowLocations for Sqlite {
+    fn column(&self) -> Column {
+        Column::new("rowid", "INTEGER", Kind::Integer)
+    }
+
+    fn chunk_ends(&self, table: &str, chunk_rows: i64) -> String {
+        format!(
+            "SELECT rowid FROM (SELECT rowid, row_number() OVER (ORDER BY rowid) AS n FROM {table}) \
+             WHERE n % {chunk_rows} = 0 ORDER BY rowid"
+        )
     }
 }
 

@@ -11,7 +11,7 @@ use super::outcome::{
 };
 use super::{Addition, Comparison, Difference, Presence, Remedy};
 use crate::Phase;
-use crate::engine::dialect;
+use crate::engine::{Side, dialect};
 use crate::schema::{
     Catalog, Edit, FoundReference, Index, Plan, Reference, Repair, reference_fact,
 };
@@ -362,10 +362,12 @@ fn definition(plan: &Plan, reference: &Reference) -> String {
     reference.definition(&plan.tables[reference.to])
 }
 
-/// The foreign keys of `plan.tables[table]` that lead from old ids to old ids, and that need no
-/// further column to be migrated.
-fn find_originals(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Reference>> {
-    let holds_ids = |table, column: &String| plan.migrates_column(table, column);
+/// The foreign keys of `plan.tables[table]` that lead from ids to ids of this `side`, and that need
+/// no further column to be migrated.
+fn between_ids(plan: &Plan, catalog: &Catalog, table: usize, side: Side) -> Vec<Reference> {
+    let holds_ids = |table, column: &String| {
+        plan.carriers_of(table).any(|carrier| side.column(carrier) == column)
+    };
     let links_ids = |key: &Reference| {
         let points_to_ids = key.to_columns.iter().any(|to| holds_ids(key.to, to));
         let mut pairs = key.columns.iter().zip(&key.to_columns);
@@ -375,16 +377,19 @@ fn find_originals(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Ref
     };
 
     let all = catalog.references.iter().filter_map(|key| plan.reference_from(catalog, key));
-    all.filter(|key| key.table == table && links_ids(key)).map(|key| describe(plan, key)).collect()
+    all.filter(|key| key.table == table && links_ids(key)).collect()
+}
+
+/// Describes a table's foreign keys between old ids.
+fn find_originals(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Reference>> {
+    let originals = between_ids(plan, catalog, table, Side::Old);
+    originals.into_iter().map(|original| describe(plan, original)).collect()
 }
 
 /// Like `find_originals`, for the new ids. The definitions name the old columns.
 fn find_twins(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Reference>> {
-    // The mirrored plan has old and new names exchanged, so its originals are our twins.
-    let mirrored = plan.mirrored();
-    let twins =
-        find_originals(&mirrored, catalog, table).into_iter().filter_map(|found| found.planned);
-    twins.map(|twin| describe(plan, plan.reference_on_old_columns(&twin))).collect()
+    let twins = between_ids(plan, catalog, table, Side::New);
+    twins.iter().map(|twin| describe(plan, plan.reference_on_old_columns(twin))).collect()
 }
 
 fn describe(plan: &Plan, reference: Reference) -> Found<Reference> {

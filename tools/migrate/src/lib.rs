@@ -25,7 +25,8 @@
 //! state in the meantime. Every step is idempotent, so after a crash the next call continues where
 //! the last one stopped.
 //!
-//! To add an engine, see CONTRIBUTING.md.
+//! To add an engine or a check, see CONTRIBUTING.md. The source uses a few terms of its own, which
+//! `schema/mod.rs` defines.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 #![cfg_attr(

@@ -2,9 +2,8 @@
 //! splits them into chunks. Then several workers fill the chunks in any order.
 //!
 //! A `number` is a position in `plan.carriers`, the list of the columns that hold migrated ids. The
-//! key has number 0. A *widening* is a migration that keeps the ids, and only makes their columns
-//! 64 bits wide. On MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two
-//! in the last phase. A *pass* fills one column, or one such copy.
+//! key has number 0. On MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the
+//! two in the last phase. A *pass* fills one column, or one such copy.
 //!
 //! **Invariant:** the number of rows without a new id never grows. This matters because planning
 //! sets ids aside for each chunk. If a chunk gained unfilled rows later, it could run out of ids.

@@ -1,8 +1,7 @@
 //! Waits for transactions that began before the backfill's latest writes. They read from older
 //! snapshots, so they may not see the new ids.
 //!
-//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
-//! MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
+//! On MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
 //! phase.
 
 use std::time::Duration;

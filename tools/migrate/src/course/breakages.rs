@@ -1,8 +1,4 @@
 //! Lists the queries that a migration breaks unless the app is changed.
-//!
-//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use crate::Phase;
 use crate::engine::dialect;

@@ -1,7 +1,6 @@
 //! What may go wrong in each phase.
 //!
-//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
-//! MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
+//! On MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
 //! phase.
 
 use std::fmt;

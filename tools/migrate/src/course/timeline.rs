@@ -1,7 +1,5 @@
 //! Builds a bar chart of a planned migration, which shows how long each phase takes and what it
 //! locks.
-//!
-//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
 
 use std::fmt;
 

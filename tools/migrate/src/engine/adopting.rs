@@ -2,8 +2,6 @@
 //! it.
 //!
 //! The app may add one after the plan was made. The `Backlog` lists these additions.
-//!
-//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::step::Step;
 use crate::schema::{Backlog, Index, Plan};

@@ -1,10 +1,7 @@
 //! Builds the SQL conditions that the triggers of all engines share.
 //!
 //! A *declared* reference has no foreign key: the operator has named it, and it may also hold
-//! values that are not ids. A *widening* is a migration that keeps the ids, and only makes their
-//! columns 64 bits wide.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
+//! values that are not ids.
 
 use super::{Dialect, Side};
 use crate::schema::{Carrier, Column, Declared, Kind, Plan, Reference};

@@ -7,8 +7,6 @@
 //! the key values at its two ends. The *ledger* is the table of completed chunks. `Lanes` holds the
 //! layout of the new ids, and the node ids of the backfill and the triggers. A *declared* reference
 //! has no foreign key: the operator has named it, and it may also hold values that are not ids.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use serde::Deserialize;
 

@@ -1,8 +1,6 @@
 //! Creates the lookup view, in which an app can translate an old id to its new id. The view has a
 //! predictable name, which stays the same when the old ids are dropped.
 //!
-//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
-//!
 //! The view reads the migrated table from `verified` on. The last phase points it to the mapping
 //! table, before it drops the old ids.
 //!

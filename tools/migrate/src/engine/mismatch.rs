@@ -1,9 +1,5 @@
 //! Builds the SQL that finds and repairs the rows whose two ids disagree, because a client has
 //! written them while no trigger fired.
-//!
-//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::conditions::{and_refers, keeps_value_condition};
 use super::{Dialect, Side, dialect};

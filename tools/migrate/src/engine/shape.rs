@@ -2,8 +2,6 @@
 //! called the *twin*, has the original's SQL with each old column replaced by its new column.
 //!
 //! An index's *shape* is its SQL after the table name, if that is more than a list of columns.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::tokens::{Token, replaced, tokens_of};
 use super::{Dialect, dialect};

@@ -1,6 +1,4 @@
 //! Finds the keys and indexes that the app has put on new columns, and on which a rollback would fail.
-//!
-//! See [the terms](crate::schema#terms) for *twin*.
 
 use crate::Phase;
 use crate::engine::dialect;

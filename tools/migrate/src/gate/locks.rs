@@ -3,8 +3,6 @@
 //! that before the steps run.
 //!
 //! Tables are given by their position in `plan.tables`, where 0 is the migrated table.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use crate::check::{Check, DEPENDENTS, LOCKED};
 use crate::options::Options;

@@ -4,8 +4,7 @@
 //! position in `plan.carriers`, the list of the columns that hold migrated ids, which begins with
 //! the key.
 //!
-//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
-//! MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
+//! On MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
 //! phase. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has
 //! changed its schema.
 

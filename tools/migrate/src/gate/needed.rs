@@ -1,11 +1,8 @@
 //! Finds the dropped or renamed tables and columns that the steps need, and that only the operator can
 //! bring back.
 //!
-//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. An
-//! *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
+//! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
 //! schema.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use crate::Phase;
 use crate::engine::dialect;

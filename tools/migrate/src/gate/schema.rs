@@ -3,8 +3,6 @@
 //!
 //! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
 //! schema.
-//!
-//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use std::collections::BTreeMap;
 

@@ -2,8 +2,7 @@
 //! the writes that the trigger did not see. In the other phases, the check `schema` reports such a
 //! trigger.
 //!
-//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
-//! MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
+//! On MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
 //! phase. The narrow tables are then called *retired*.
 
 use super::schema::adopt_command;

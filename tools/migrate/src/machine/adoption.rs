@@ -8,8 +8,6 @@
 //! late ones run once the new twins exist. An `Extent` holds the lengths of the plan's lists before
 //! the adoption, and the *backlog* is the added or restored objects, which must catch up with the
 //! migration's current phase.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*, *original* and *twin*.
 
 use super::restoration::flag_unplanned_rows;
 use super::{Differences, Migration};

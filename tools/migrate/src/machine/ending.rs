@@ -1,8 +1,7 @@
 //! What an operator does around the last phase: dismiss a column, repair ids stored as text, export
 //! the mapping, rename the new columns to the old names, and forget the migration.
 //!
-//! A *gate* is the set of checks that must pass before a phase. A *widening* is a migration that
-//! keeps the ids, and only makes their columns 64 bits wide.
+//! A *gate* is the set of checks that must pass before a phase.
 
 use idgen_input::escaped;
 

@@ -2,11 +2,8 @@
 //! made, and steps that are built from an outdated plan could fail or undo the app's change.
 //!
 //! `Evidence` is the record of a phase change, with its checks and steps. An *adoption* (`idgen
-//! migrate adopt`) updates a running migration after the app has changed its schema. A *widening*
-//! is a migration that keeps the ids, and only makes their columns 64 bits wide. On MariaDB, a
+//! migrate adopt`) updates a running migration after the app has changed its schema. On MariaDB, a
 //! widening fills a wide *copy* of each table, and *exchanges* the two in the last phase.
-//!
-//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use super::{Migration, refresh};
 use crate::check::SCHEMA;

@@ -2,8 +2,6 @@
 //! *gate*. It then runs its steps, and records the results in the audit trail.
 //!
 //! `Evidence` holds those results.
-//!
-//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 mod adoption;
 mod ending;

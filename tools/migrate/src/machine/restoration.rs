@@ -2,15 +2,12 @@
 //! while a trigger was missing.
 //!
 //! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
-//! schema. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits
-//! wide.
+//! schema.
 //!
 //! A carrier is *unwatched* if it has lacked a trigger. A row is *doubtful* if its old and its new
 //! id disagree, and either may be the right one.
 //!
 //! **Invariant:** the triggers come back before the rows are repaired, so no write falls in between.
-//!
-//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::{Differences, Migration};
 use crate::check::{Check, REFERENCES};

@@ -1,6 +1,4 @@
 //! Compares the catalog before and after a rehearsal.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use std::collections::BTreeMap;
 

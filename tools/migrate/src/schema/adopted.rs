@@ -5,8 +5,6 @@
 //!
 //! **Invariant:** a plan's lists of tables and carriers only grow, at their ends. The names of
 //! triggers and the chunks of the backfill depend on the positions in these lists.
-//!
-//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use std::collections::BTreeSet;
 

@@ -2,8 +2,6 @@
 //! are missing, and for foreign keys that the migration cannot move.
 //!
 //! A *fact* names an object in a fingerprint, as in `column id of users`.
-//!
-//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::fingerprint::{column_fact, full_name, index_fact, reference_fact};
 use super::keys::OLD_IDS_DROPPED;

@@ -1,7 +1,5 @@
 //! Records the settings that a new column inherits from its old one, such as its comment and
 //! privileges. If the two columns later differ, the record shows which one the app has changed.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::property::{Json, Key, PerObject};
 use super::{Carrier, Catalog, Plan, Setting, Settings, Table};

@@ -4,10 +4,13 @@
 //!
 //! # Terms
 //!
+//! The whole crate uses these.
+//!
 //! - A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference
 //!   to it.
 //! - An *original* is an index or a constraint on the old columns. Its *twin* is its copy on the new
 //!   columns.
+//! - A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
 
 mod adopted;
 mod breakage;

@@ -6,8 +6,6 @@
 //! schema.
 //!
 //! In all types here, a `table` is a position in `plan.tables`, and a `carrier` in `plan.carriers`.
-//!
-//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use serde::{Deserialize, Serialize};
 

@@ -5,8 +5,6 @@
 //! begins. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has
 //! changed its schema. A *finding* is a message in the plan: `Finding::care` warns, and
 //! `Finding::stop` blocks the migration.
-//!
-//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::addition::Addition;
 use super::comparison::Difference;

@@ -1,6 +1,4 @@
 //! Finds out whether two migrations would change the same columns.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::sharing::may_share;
 use crate::schema::{Carrier, Plan};

@@ -5,8 +5,6 @@
 //! migration.
 //!
 //! Other migrations may have twins of the same indexes. Those *variants* are left out here.
-//!
-//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use std::collections::BTreeSet;
 

@@ -5,8 +5,6 @@
 //! does not. A *polymorphic* column refers to rows of several tables, and its *type column* says
 //! which table each row means. A *finding* is a message in the plan: `Finding::care` warns, and
 //! `Finding::stop` blocks the migration.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::polymorphic::{Meaning, guess_type_column, read_types, type_column};
 use super::text_references;

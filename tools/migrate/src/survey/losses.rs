@@ -2,13 +2,10 @@
 //! *twin* (a copy on the new columns).
 //!
 //! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
-//! migration. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits
-//! wide.
+//! migration.
 //!
 //! Stored text: plans store these findings, and the `schema` check and `adopt` compare them with
 //! fresh ones (see `schema/finding.rs`).
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};

@@ -1,8 +1,7 @@
 //! Makes a plan from a database's schema and rows.
 //!
 //! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
-//! migration. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits
-//! wide.
+//! migration.
 
 mod addition;
 mod adoption;

@@ -15,8 +15,6 @@
 //! their originals, they have the names that the remaining migrations expect.
 //!
 //! **Invariant:** variants are never stored. They are derived from the catalog before each change.
-//!
-//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use std::collections::BTreeSet;
 

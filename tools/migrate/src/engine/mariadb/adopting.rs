@@ -2,8 +2,6 @@
 //! it after the plan was made.
 //!
 //! The *swap* is the step that moves the keys to the new ids.
-//!
-//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::alter::{mark_blocking_steps, skip_on_mysql_if};
 use super::lookup::has_column;

@@ -10,8 +10,6 @@
 //!
 //! **Invariant:** a column has its blank only while the table has triggers that recognize the
 //! blank.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::alter::{INSTANT, brief_step};
 use super::keys::ADDED_CLAUSES;

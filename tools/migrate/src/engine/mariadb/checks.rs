@@ -3,8 +3,6 @@
 //! A check moves at the start of the last phase. Until then the triggers keep both ids of a
 //! reference NULL or not NULL together, so the original check protects both. The server adds a check
 //! only by copying the table.
-//!
-//! See [the terms](crate::schema#terms) for *twin*.
 
 use serde::{Deserialize, Serialize};
 

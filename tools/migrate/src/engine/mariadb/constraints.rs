@@ -2,8 +2,6 @@
 //! the rows, so a separate step checks the rows.
 //!
 //! A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column out.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::alter::{ONLINE, alter, brief_step, copying_step, on_mariadb, skip_on_mysql_if};
 use super::keys::{COLUMN_COMMENT, VISIBLE};

@@ -5,8 +5,6 @@
 //!
 //! **Invariant:** a table loses its triggers only after its old columns. The server cannot drop both
 //! at once, so the triggers are first replaced with ones that outlive the columns.
-//!
-//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::alter::{
     INSTANT, NO_COPY, ONLINE, brief_step, column_change_step, copying_step, exclusive_step,

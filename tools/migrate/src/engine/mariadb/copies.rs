@@ -3,8 +3,6 @@
 //!
 //! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
 //! migration.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use serde::Deserialize;
 

@@ -1,10 +1,7 @@
 //! Finds the app's objects whose definitions name the old columns.
 //!
 //! A *dependent* is an object of the app that uses an old column, paired with the check that
-//! reports it. A *widening* is a migration that keeps the ids, and only makes their columns 64 bits
-//! wide.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
+//! reports it.
 
 use serde::Deserialize;
 

@@ -1,7 +1,5 @@
 //! Gives the new columns, indexes and foreign keys the names of the old ones, for `idgen migrate
 //! rename` after the last phase.
-//!
-//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::alter::{ONLINE, brief_step, mark_blocking_steps, title_with_table};
 use super::constraints::rename_reference;

@@ -3,8 +3,6 @@
 //!
 //! For example, if the app drops an index, a repair drops its twin. A *blank* is a placeholder
 //! default, by which a trigger sees that an INSERT left a column out.
-//!
-//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::blanks;
 use super::constraints::{add_reference, drop_reference, rename_reference, set_nullable};

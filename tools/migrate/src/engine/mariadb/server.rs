@@ -2,8 +2,6 @@
 //! and triggers that may change during a migration.
 //!
 //! A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column out.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use serde::Deserialize;
 

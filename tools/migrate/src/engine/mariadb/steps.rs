@@ -4,8 +4,6 @@
 //!
 //! The server commits after each change of the schema, so an interrupted step may be half done. Each
 //! statement must therefore be safe to run again.
-//!
-//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::alter::{
     INSTANT, ONLINE, column_change_step, exclusive_step, on_mariadb, skip_on_mysql_if,

@@ -11,8 +11,6 @@
 //!
 //! Stored text: the error messages in these triggers are installed in the database, where they
 //! outlive an upgrade. Apps match them to handle the errors.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::alter::{exclusive_step, title_with_table};
 use super::defaults::value_if_omitted;

@@ -1,14 +1,10 @@
 //! Reads the app's triggers that have an old column in UPDATE OF or WHEN.
 //!
-//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
-//!
 //! UPDATE OF fires only if the statement itself sets a listed column. An old id that our triggers
 //! fill in does not count. So from the phase `constrained` on, such a trigger is *extended*: it
 //! also lists the new column. It also gets a WHEN condition that skips our own follow-up updates
 //! (see `settle.rs`), which complete a write that the trigger has already seen. That condition is
 //! also how we recognize an extended trigger.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use std::ops::Range;
 

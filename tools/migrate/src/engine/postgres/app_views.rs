@@ -1,9 +1,6 @@
 //! Reads the app's views that use old columns, directly or through other views.
 //!
-//! The last phase drops these views, and creates them again on the new columns. A *widening* is a
-//! migration that keeps the ids, and only makes their columns 64 bits wide.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
+//! The last phase drops these views, and creates them again on the new columns.
 
 use serde::Deserialize;
 

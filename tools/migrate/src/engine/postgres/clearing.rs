@@ -10,8 +10,6 @@
 //!
 //! The main triggers also silently undo a change of a row's own new id. A client of the views gets
 //! an error instead.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::names::{changed, create_function, object_name, trigger_name};
 use super::{Dialect, Postgres};

@@ -2,8 +2,6 @@
 //! without reading the rows, and validated later without blocking other clients.
 //!
 //! The *swap* is the step that moves the keys to the new ids.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::names::{do_block, execute_for_each, literals, table_literal};
 use super::partitions::tree_of;

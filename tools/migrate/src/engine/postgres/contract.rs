@@ -4,8 +4,6 @@
 //!
 //! **Invariant:** one transaction drops the triggers and the old columns. So a write by an old id
 //! either passes the triggers, or fails because its column is gone.
-//!
-//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::constraints::{keep_not_null_name, rename_not_null, restore_comments, save_comments};
 use super::indexes::{copy_index_settings, take_over_name};

@@ -1,8 +1,7 @@
 //! Finds the sequences that make a column's values, and what would keep those values narrow.
 //!
-//! A value is *narrow* if it has fewer than 64 bits. A *widening* is a migration that keeps the
-//! ids, and only makes their columns 64 bits wide. A *dependent* is an object of the app that uses
-//! an old column, paired with the check that reports it.
+//! A value is *narrow* if it has fewer than 64 bits. A *dependent* is an object of the app that
+//! uses an old column, paired with the check that reports it.
 //!
 //! In this SQL, `a` is the column's row of `pg_attribute`.
 

@@ -3,8 +3,6 @@
 //!
 //! So the plan stores a digest (a hash of the relevant catalog rows) at the time of the check. The
 //! step computes it again under its locks, and fails if it differs.
-//!
-//! See [the terms](crate::schema#terms) for *original*.
 
 use super::names::{do_block, literals, table_literal};
 use super::{Dialect, Postgres, triggers};

@@ -2,8 +2,6 @@
 //!
 //! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
 //! migration.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::late::late_carriers;
 use super::{old_ids, settle};

@@ -2,8 +2,6 @@
 //!
 //! The mode is either the default, or ENABLE ALWAYS, in which a trigger also fires for replicated
 //! writes and for other sessions that have turned ordinary triggers off.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::keys::SUBSCRIBED;
 use super::names::trigger_name;

@@ -5,8 +5,6 @@
 //! names. Each name is `RI_ConstraintTrigger_a_` plus an object id, so a foreign key that is created
 //! again acts later than before. A DELETE can depend on that order: one cascade may remove the rows
 //! that would block another one.
-//!
-//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::names::{execute_for_each, table_literal};
 use super::references::{family, name_on};

@@ -2,8 +2,6 @@
 //!
 //! A *declared* reference has no foreign key: the operator has named it, and it may also hold
 //! values that are not ids.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use crate::check::LATE;
 use crate::schema::{Carrier, Finding, Plan, Reference};

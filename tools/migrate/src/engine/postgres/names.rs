@@ -1,7 +1,5 @@
 //! Names a migration's triggers, functions and sequences, and writes the SQL that all trigger
 //! functions share.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::template::fill;
 use super::{Dialect, Postgres};

@@ -3,8 +3,6 @@
 //!
 //! A *breakage* warns of a kind of statement that stops working from some phase on. A *dependent*
 //! is an object of the app that uses an old column, paired with the check that reports it.
-//!
-//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::{
     Dialect, Postgres, checks, contract, counters, dependents, domains, expected, generated, late,

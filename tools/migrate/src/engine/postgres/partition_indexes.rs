@@ -4,8 +4,6 @@
 //! It can do both for a partition. So each partition first gets its own index, called a *piece*. The
 //! statement for the whole table then adopts the pieces, and reads only the partitions that have
 //! arrived in between.
-//!
-//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::locks::lock;
 use super::names::{do_block, execute_for_each};

@@ -1,11 +1,7 @@
 //! Rewrites row-security policies for the new columns.
 //!
-//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
-//!
 //! The migration only prints the result. A policy may compare an id with a setting or a function,
 //! and only the operator knows when those give new ids.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use serde::Deserialize;
 

@@ -2,15 +2,12 @@
 //! PostgreSQL refuses to drop those columns in the last phase.
 //!
 //! A trigger is *extended* while its UPDATE OF also lists the new columns: see `app_triggers`. A
-//! *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. A
 //! *dependent* is an object of the app that uses an old column, paired with the check that reports
 //! it.
 //!
 //! The objects' SQL is never rewritten. Instead, the transaction gives the new columns the old
 //! names, recreates the objects, and renames the columns back. PostgreSQL updates the objects for
 //! that rename by itself. In a widening, the columns simply keep the old names.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::app_object::{RECREATED_OBJECTS, Recreated};
 use super::meaning::Meaning;

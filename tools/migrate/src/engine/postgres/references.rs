@@ -3,8 +3,6 @@
 //!
 //! Before version 18, a partitioned table cannot have a foreign key that is not validated. So each
 //! partition gets its own. Once these are valid, the foreign key of the whole table adopts them.
-//!
-//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::constraints::{constraint_exists, validate};
 use super::keys::FOREIGN_KEY_COMMENT;

@@ -2,8 +2,6 @@
 //! during a migration.
 //!
 //! For example, if the app drops an index, a repair drops its twin.
-//!
-//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::constraints::{allow_null, constraint_exists, set_not_null, validate};
 use super::indexes::{index_exists, shaped_index};

@@ -17,8 +17,6 @@
 //!
 //! Stored text: the error messages in these triggers are installed in the database, where they
 //! outlive an upgrade. Apps match them to handle the errors.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::keys::{SUBSCRIBED, UNSTABLE_KEY};
 use super::late::late_carriers;

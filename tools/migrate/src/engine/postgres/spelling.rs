@@ -3,8 +3,6 @@
 //! The parser expands `IN`, `BETWEEN` and comparisons of rows into trees that it would not build from
 //! their printed text. So a twin, or an object from a dump, can print differently from its original.
 //! The rules here make the two changes that the second parsing makes. Both keep the meaning.
-//!
-//! See [the terms](crate::schema#terms) for *twin*.
 
 use crate::engine::tokens::{Token, replaced, tokens_of};
 

@@ -2,8 +2,6 @@
 //!
 //! The *swap* is the step that moves the keys to the new ids. Tables are given by their position in
 //! `plan.tables`, where 0 is the migrated table.
-//!
-//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::constraints::{
     allow_null, constraint_exists, rename_not_null, restore_comments, save_comments, set_not_null,

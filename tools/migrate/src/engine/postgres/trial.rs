@@ -3,8 +3,6 @@
 //!
 //! A *dependent* is an object of the app that uses an old column, paired with the check that
 //! reports it.
-//!
-//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::app_object::Recreated;
 use super::{Dialect, FACTS, Postgres, checks};

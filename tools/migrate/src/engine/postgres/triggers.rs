@@ -3,8 +3,6 @@
 //! A `Stage` is the mode of the triggers, which decides which id wins if a row's ids disagree. The
 //! *swap* is the step that moves the keys to the new ids. Tables are given by their position in
 //! `plan.tables`, where 0 is the migrated table.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use super::keys::SUBSCRIBED;
 use super::names::{

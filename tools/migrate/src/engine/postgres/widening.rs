@@ -7,8 +7,6 @@
 //!
 //! **Invariant:** no statement of that transaction reads the rows, except in a partition that
 //! has just arrived.
-//!
-//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::constraints::{
     allow_null, keep_not_null_name, rename_not_null, restore_comments, save_comments, set_not_null,

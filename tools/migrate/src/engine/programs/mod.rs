@@ -1,14 +1,11 @@
 //! Searches the SQL text of the app's triggers, routines and views for uses of old ids.
 //!
-//! We call these objects *programs*. An integer is *narrow* if it has fewer than 64 bits. A
-//! *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
+//! We call these objects *programs*. An integer is *narrow* if it has fewer than 64 bits.
 //!
 //! Databases do not record which columns such a program uses, so we have to guess from its text. A
 //! program is reported if it mentions both a table and an old column of that table, unless the
 //! column clearly belongs to another table. Doubtful cases are reported too, because the operator
 //! can accept a false alarm.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 mod groups;
 mod positions;

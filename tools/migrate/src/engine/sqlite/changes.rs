@@ -3,8 +3,6 @@
 //!
 //! An *item* is the text of a column, of a constraint, or of a table's options. The *swap* is the
 //! step that moves the keys to the new ids.
-//!
-//! See [the terms](crate::schema#terms) for *twin*.
 
 use super::definition::{Definition, Item};
 use super::index::{self, uses_value_of};

@@ -5,8 +5,6 @@
 //!
 //! Stored text: the description of each lost object, including any advice, is the subject of a
 //! `lost` finding. The last gate looks it up in the plan to see whether the loss was accepted.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use serde::Deserialize;
 

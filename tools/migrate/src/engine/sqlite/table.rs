@@ -1,8 +1,6 @@
 //! The SQL that defines a table before the swap, after the swap, and after the old ids are dropped.
 //!
 //! The *swap* is the step that moves the keys to the new ids.
-//!
-//! See [the terms](crate::schema#terms) for *carrier* and *twin*.
 
 use super::definition::{Clause, Column, Definition, Item, Rule};
 use super::parser::parse;

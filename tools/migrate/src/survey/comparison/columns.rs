@@ -2,8 +2,6 @@
 //!
 //! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
 //! schema.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,5 @@
 //! Compares the tables of a widening that copies them whole, as on MariaDB and MySQL. The copies
 //! were made from the planned definitions, so such a migration can follow no change.
-//!
-//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
 
 use super::{Difference, Remedy};
 use crate::Error;

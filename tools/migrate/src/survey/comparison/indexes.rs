@@ -4,8 +4,6 @@
 //! index's *shape* is its SQL after the table name, if that is more than a list of columns. An
 //! *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
 //! schema.
-//!
-//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,4 @@
 //! Finds the app's indexes and foreign keys that have a name that the migration needs for a twin.
-//!
-//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use super::{Comparison, Difference, Presence};
 use crate::Phase;

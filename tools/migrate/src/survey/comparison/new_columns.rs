@@ -8,8 +8,6 @@
 //! the app's wish to drop these twins, an adoption would drop their originals as well.
 //!
 //! In this file, `number` is the position of a pair of old and new column in `plan.carriers`.
-//!
-//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use super::{Comparison, Difference, Presence, Remedy};
 use crate::engine::{Step, and_refers, dialect, keeps_value_condition};

@@ -2,8 +2,6 @@
 //!
 //! The original and its twin are the two *sides*. If the app has changed one, the migration
 //! *follows* it, by making the same change in the plan and on the other side.
-//!
-//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use super::{Difference, Presence, Remedy};
 use crate::Phase;

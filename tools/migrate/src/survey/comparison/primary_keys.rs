@@ -2,8 +2,6 @@
 //!
 //! A key is *damaged* if the app may have dropped one of its new columns. An *adoption* (`idgen
 //! migrate adopt`) updates a running migration after the app has changed its schema.
-//!
-//! See [the terms](crate::schema#terms) for *original* and *twin*.
 
 use super::outcome::Found;
 use super::{Comparison, Difference, Presence, Remedy};

@@ -1,10 +1,9 @@
 //! Reads the definitions from which a widening builds its copies, and finds what a copy cannot take
 //! over.
 //!
-//! A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
-//! MariaDB and MySQL, it builds a copy of each table, and then exchanges the two. A *twin* is the
-//! foreign key that a copy gets in place of the table's. A *finding* is a message in the plan:
-//! `Finding::care` warns, and `Finding::stop` blocks the migration.
+//! On MariaDB and MySQL, a widening builds a copy of each table, and then exchanges the two. A
+//! *twin* is the foreign key that a copy gets in place of the table's. A *finding* is a message in
+//! the plan: `Finding::care` warns, and `Finding::stop` blocks the migration.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,8 +3,6 @@
 //! A migration is *shown* if the views present its new ids under the names of the old columns. An
 //! *alias* is such a name. The schema's *record* (`Contents`) keeps the aliases after a migration
 //! has been forgotten.
-//!
-//! See [the terms](crate::schema#terms) for *carrier*.
 
 use std::collections::{BTreeMap, BTreeSet};
 

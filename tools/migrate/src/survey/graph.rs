@@ -6,18 +6,18 @@
 //!
 //! Other migrations may have twins of the same indexes. Those *variants* are left out here.
 
-use std::collections::BTreeSet;
-
 use super::Wish;
 use super::addition::Addition;
-use super::losses::{compares_differently, uncopyable_index_finding, without_twin};
+use super::losses::{
+    compares_differently, short_key_finding, uncopyable_index_finding, without_twin,
+};
 use super::sharing::without_variants;
 use crate::Error;
 use crate::check::{LOST, OUTSIDE};
 use crate::engine::{Twin, dialect};
 use crate::schema::keys::{SHAPE, WHOLE_DEFINITIONS};
 use crate::schema::{
-    Carrier, Catalog, Column, Finding, Fingerprint, FoundIndex, FoundReference, Index,
+    Carrier, Catalog, Column, Extent, Finding, Fingerprint, FoundIndex, FoundReference,
     LONGEST_SUFFIX, Order, Plan, PlannedIndex, Table, TableId, outside_partitioned, suffixed,
 };
 use crate::session::Engine;
@@ -32,22 +32,10 @@ pub(super) fn graph(
     engine: Engine,
     wish: &Wish,
 ) -> Result<Plan, Error> {
-    // Find the columns first, because they decide which indexes are variants. Then continue with a
-    // catalog that lacks those variants.
-    let graph = Graph::from(catalog, vec![(root, key.name.clone())], declared);
-    let catalog =
-        &without_variants(catalog, others, |table, columns| graph.holds_ids(table, columns));
-    let graph = Graph { catalog, ..graph };
+    let graph = Graph::new(catalog, others, vec![(root, key.name.clone())], declared);
+    let catalog = &graph.catalog;
 
-    let mut findings = Vec::new();
-    let tables: Vec<_> =
-        graph.tables.iter().map(|table| table_with_backfill_key(catalog, *table)).collect();
-    // Some engines can split a table without a key by the physical locations of its rows.
-    if dialect(engine).row_locations().is_none() {
-        findings.extend(tables.iter().filter(|table| table.key.is_empty()).map(keyless));
-    }
-
-    let holds = |table: TableId, columns: &[String]| graph.holds_ids(table, columns);
+    let tables = graph.tables(0);
     let mut plan = Plan {
         name: wish.name.clone().unwrap_or_else(|| tables[0].name.clone()),
         engine,
@@ -60,28 +48,34 @@ pub(super) fn graph(
         carriers: Vec::new(),
         indexes: Vec::new(),
         references: Vec::new(),
-        findings,
+        findings: Vec::new(),
         fence: None,
         keep_key: wish.keep_key,
         definitions: Vec::new(),
     };
-    plan.carriers = graph.carriers(&plan, 0)?;
-    plan.references =
-        graph.references().filter_map(|key| plan.reference_from(catalog, key)).collect();
-    plan.definitions =
-        catalog.definitions.iter().filter_map(|made| plan.definition_from(catalog, made)).collect();
-
     plan.set(WHOLE_DEFINITIONS, true);
-    plan.read_settings(catalog, 0);
-    plan.findings.extend(without_twin(catalog, &holds, &plan));
-    graph.add_indexes(&mut plan, |_| true);
 
-    let outside = outside_partitioned(&plan, catalog);
-    plan.findings.extend(outside.into_iter().map(|what| Finding::stop(OUTSIDE, what)));
-    let room = super::losses::short_key_finding(&plan);
-    plan.findings.extend(room);
-    let rewritten: Vec<_> = table_copy_findings(&plan).collect();
-    plan.findings.extend(rewritten);
+    graph.add_carriers(&mut plan, 0)?;
+    for key in &catalog.references {
+        if graph.links_ids(key) {
+            plan.references.extend(plan.reference_from(catalog, key));
+        }
+    }
+    for definition in &catalog.definitions {
+        plan.definitions.extend(plan.definition_from(catalog, definition));
+    }
+
+    plan.findings.extend(keyless_findings(&plan));
+    plan.findings.extend(graph.findings_without_twin(&plan));
+    for index in &catalog.indexes {
+        graph.add_index(&mut plan, index);
+    }
+
+    for what in outside_partitioned(&plan, catalog) {
+        plan.findings.push(Finding::stop(OUTSIDE, what));
+    }
+    plan.findings.extend(short_key_finding(&plan));
+    plan.findings.extend(table_copy_findings(&plan));
     Ok(plan)
 }
 
@@ -94,63 +88,30 @@ pub(super) fn extend(
     declared: Vec<(TableId, String)>,
     plan: &mut Plan,
 ) -> Result<Catalog, Error> {
-    let earlier_plan = &plan.clone();
-    let before = plan.extent();
-
     // Search again, starting from the columns that the plan has already.
-    let mut found = Vec::new();
-    for Carrier { table, column, .. } in &plan.carriers {
-        let table = &plan.tables[*table];
-        let id = catalog.tables.id_of(table);
-        let gone =
-            || Error::Schema(format!("{} was dropped; create it again as it was", table.name));
-        found.push((id.ok_or_else(gone)?, column.name.clone()));
+    let graph = Graph::new(catalog, others, planned_columns(catalog, plan)?, declared);
+
+    let extension =
+        Extension { graph: &graph, additions, earlier_plan: plan.clone(), before: plan.extent() };
+    extension.add_tables_and_carriers(plan)?;
+    extension.add_references(plan);
+    extension.add_losses(plan);
+    extension.add_indexes(plan);
+    Ok(graph.catalog)
+}
+
+/// Finds the plan's columns of ids in the catalog. Fails if one of their tables is gone.
+fn planned_columns(catalog: &Catalog, plan: &Plan) -> Result<Vec<(TableId, String)>, Error> {
+    let mut columns = Vec::new();
+    for carrier in &plan.carriers {
+        let table = &plan.tables[carrier.table];
+        let Some(id) = catalog.tables.id_of(table) else {
+            let name = &table.name;
+            return Err(Error::Schema(format!("{name} was dropped; create it again as it was")));
+        };
+        columns.push((id, carrier.column.name.clone()));
     }
-
-    let graph = Graph::from(catalog, found, declared);
-    let app_catalog =
-        without_variants(catalog, others, |table, columns| graph.holds_ids(table, columns));
-    let graph = Graph { catalog: &app_catalog, ..graph };
-
-    plan.tables.extend(
-        graph.tables[before.tables..]
-            .iter()
-            .map(|table| table_with_backfill_key(&app_catalog, *table)),
-    );
-    let added_carriers = graph.carriers(plan, before.carriers)?;
-    plan.carriers.extend(added_carriers);
-    plan.read_settings(&app_catalog, before.carriers);
-    let has_added_column = |table: TableId, columns: &[String]| {
-        graph.id_columns[before.carriers..]
-            .iter()
-            .any(|(id, name)| *id == table && columns.contains(name))
-    };
-
-    for found in graph.references() {
-        let Some(reference) = plan.reference_from(&app_catalog, found) else { continue };
-        let addition = Addition::foreign_key(&plan.tables[reference.table], &reference.name);
-        let is_added =
-            additions.contains(&addition) || has_added_column(found.table, &found.columns);
-        if is_added && earlier_plan.foreign_key_named(reference.table, &reference.name).is_none() {
-            plan.references.push(reference);
-        }
-    }
-    graph.add_new_losses(earlier_plan, plan);
-
-    let is_added = |index: &FoundIndex| {
-        let addition = Addition::index(&app_catalog.tables[index.table], &index.name);
-        let table = earlier_plan.number_of(&app_catalog, index.table);
-        let is_same = |other: Index| Some(other.table) == table && other.name == index.name;
-        let is_known =
-            earlier_plan.indexes.iter().cloned().chain(earlier_plan.added_indexes()).any(is_same);
-        !is_known
-            && (has_added_column(index.table, &index.columns) || additions.contains(&addition))
-    };
-    graph.add_indexes(plan, is_added);
-    for found in app_catalog.indexes.iter().filter(|found| is_added(found)) {
-        plan.note_index(&app_catalog, found);
-    }
-    Ok(app_catalog)
+    Ok(columns)
 }
 
 /// Returns what the plan records of an index of `plan.tables[table]`, if the index can be copied to
@@ -183,20 +144,20 @@ pub(super) fn copy_of_index(
 }
 
 /// The tables and columns that hold ids.
-struct Graph<'a> {
-    catalog: &'a Catalog,
-    /// Each column of ids, as its table and its name. The key is first, and each column
-    /// comes before the columns that refer to it.
+struct Graph {
+    /// The catalog without the variants of other migrations.
+    catalog: Catalog,
+    /// Each column of ids, as its table and its name. The key is first, and each column comes
+    /// before the columns that refer to it.
     id_columns: Vec<(TableId, String)>,
-    /// The tables that hold ids, in the plan's order.
-    tables: Vec<TableId>,
 }
 
-impl<'a> Graph<'a> {
+impl Graph {
     /// Collects every column that refers to one of the columns `found`, directly or through other
     /// foreign keys. The `declared` columns refer to the key without a foreign key.
-    fn from(
-        catalog: &'a Catalog,
+    fn new(
+        catalog: &Catalog,
+        others: &[State],
         mut found: Vec<(TableId, String)>,
         declared: Vec<(TableId, String)>,
     ) -> Self {
@@ -206,26 +167,45 @@ impl<'a> Graph<'a> {
             }
         }
         // A partition key cannot be replaced, so its foreign key stays outside the migration.
-        let found = catalog.with_referring(found, &catalog.partition_keys);
+        let id_columns = catalog.with_referring(found, &catalog.partition_keys);
 
-        let mut order = Vec::new();
-        for (table, _) in &found {
-            if !order.contains(table) {
-                order.push(*table);
-            }
-        }
-        Self { catalog, id_columns: found, tables: order }
+        // The columns decide which indexes are variants.
+        let catalog = without_variants(catalog, others, |table, columns| {
+            includes_any(&id_columns, table, columns)
+        });
+        Self { catalog, id_columns }
     }
 
     /// Whether one of these columns holds ids.
     fn holds_ids(&self, table: TableId, columns: &[String]) -> bool {
-        columns
-            .iter()
-            .any(|column| self.id_columns.iter().any(|(id, name)| *id == table && name == column))
+        includes_any(&self.id_columns, table, columns)
     }
 
-    /// The columns that hold ids from `first` on, each with the name of its new column.
-    fn carriers(&self, plan: &Plan, first: usize) -> Result<Vec<Carrier>, Error> {
+    /// Whether a foreign key has a column of ids at both ends.
+    fn links_ids(&self, key: &FoundReference) -> bool {
+        self.holds_ids(key.table, &key.columns) && self.holds_ids(key.to, &key.to_columns)
+    }
+
+    /// Returns the tables that hold ids in the plan's order, from `first` on.
+    fn tables(&self, first: usize) -> Vec<Table> {
+        let mut ids = Vec::new();
+        for (table, _) in &self.id_columns {
+            if !ids.contains(table) {
+                ids.push(*table);
+            }
+        }
+
+        let mut tables = Vec::new();
+        for &id in &ids[first..] {
+            let key = backfill_key(&self.catalog, id);
+            tables.push(Table { key, ..self.catalog.tables[id].clone() });
+        }
+        tables
+    }
+
+    /// Adds the columns that hold ids from `first` on, each with the name of its new column. The
+    /// plan must have their tables already.
+    fn add_carriers(&self, plan: &mut Plan, first: usize) -> Result<(), Error> {
         let suffix = &plan.suffix;
         if suffix.len() > LONGEST_SUFFIX {
             return Err(Error::Schema(format!(
@@ -235,113 +215,159 @@ impl<'a> Graph<'a> {
             )));
         }
 
-        let mut carriers = Vec::new();
-        for (table, name) in &self.id_columns[first..] {
-            let named =
-                |name: &str| self.catalog.columns_of(*table).find(|column| column.name == name);
-            let column = named(name).ok_or_else(|| Error::Schema(format!("no column {name}")))?;
+        for (id, name) in &self.id_columns[first..] {
+            let table = &self.catalog.tables[*id];
+            let Some(column) = self.catalog.column(table, name) else {
+                return Err(Error::Schema(format!("no column {name}")));
+            };
+
             let new = suffixed(name, suffix);
-            if named(&new).is_some() {
+            if self.catalog.column(table, &new).is_some() {
                 return Err(Error::Schema(format!(
                     "{} already has a column {new}; choose a suffix other than {suffix}",
-                    self.catalog.tables[*table].name
+                    table.name
                 )));
             }
-            let column = column.clone();
-            carriers.extend(plan.number_of(self.catalog, *table).map(|table| Carrier {
-                table,
-                column,
-                new,
-            }));
+
+            if let Some(table) = plan.table_number(table) {
+                plan.carriers.push(Carrier { table, column: column.clone(), new });
+            }
         }
-        Ok(carriers)
+
+        plan.read_settings(&self.catalog, first);
+        Ok(())
     }
 
-    /// Adds a finding for each object that can get no twin, unless `earlier_plan` had that
+    /// Adds an index to the plan, if it includes a column of ids. Adds a finding instead if it
+    /// cannot be copied to the new columns.
+    fn add_index(&self, plan: &mut Plan, found: &FoundIndex) {
+        if !self.holds_ids(found.table, &found.columns) {
+            return;
+        }
+        let Some(table) = plan.number_of(&self.catalog, found.table) else { return };
+
+        let (copy, finding) = copy_of_index(plan, table, found);
+        plan.findings.extend(finding);
+        if let Some(PlannedIndex { index, shape }) = copy {
+            plan.set_text(SHAPE.of(table, &index.name), shape);
+            plan.indexes.push(index);
+        }
+    }
+
+    /// Returns a finding for each constraint or default on these columns that can get no twin.
+    fn findings_without_twin(&self, plan: &Plan) -> Vec<Finding> {
+        without_twin(&self.catalog, &|table, columns| self.holds_ids(table, columns), plan)
+    }
+}
+
+/// Appends to the plan of a running migration what a newer graph has in addition.
+struct Extension<'a> {
+    graph: &'a Graph,
+    /// The indexes and foreign keys that the app has added.
+    additions: &'a [Addition],
+    /// The plan before anything was appended.
+    earlier_plan: Plan,
+    /// The lengths of that plan's lists.
+    before: Extent,
+}
+
+impl Extension<'_> {
+    fn add_tables_and_carriers(&self, plan: &mut Plan) -> Result<(), Error> {
+        plan.tables.extend(self.graph.tables(self.before.tables));
+        self.graph.add_carriers(plan, self.before.carriers)
+    }
+
+    fn add_references(&self, plan: &mut Plan) {
+        let catalog = &self.graph.catalog;
+        for key in &catalog.references {
+            if self.graph.links_ids(key) && self.is_new_reference(key) {
+                plan.references.extend(plan.reference_from(catalog, key));
+            }
+        }
+    }
+
+    /// Adds a finding for each object that can get no twin, unless the earlier plan had that
     /// problem too.
-    fn add_new_losses(&self, earlier_plan: &Plan, plan: &mut Plan) {
-        let catalog = self.catalog;
-        let had_ids = |table: TableId, columns: &[String]| {
-            earlier_plan.holds_old_ids(&catalog.tables[table], columns)
-        };
-        let mut earlier = without_twin(catalog, &had_ids, earlier_plan);
+    fn add_losses(&self, plan: &mut Plan) {
+        let mut earlier = without_twin(
+            &self.graph.catalog,
+            &|table, columns| self.held_ids_before(table, columns),
+            &self.earlier_plan,
+        );
 
         // `earlier` comes from today's catalog, so it would also hide a loss that the app has just
         // added to a planned column. So take the losses out of it: the caller removes those that
         // the plan already has, by their text. Plans of earlier releases, which lack this property,
         // use other words, and would get each loss twice.
-        if earlier_plan.has(WHOLE_DEFINITIONS) {
+        if self.earlier_plan.has(WHOLE_DEFINITIONS) {
             earlier.retain(|finding| finding.name != LOST);
         }
 
-        let all = without_twin(catalog, &|table, columns| self.holds_ids(table, columns), plan);
-        plan.findings.extend(all.into_iter().filter(|finding| !earlier.contains(finding)));
-    }
-
-    /// Adds to the plan each wanted index that can be copied to the new columns. Adds a finding for
-    /// each that cannot.
-    fn add_indexes(&self, plan: &mut Plan, is_wanted: impl Fn(&FoundIndex) -> bool) {
-        for index in &self.catalog.indexes {
-            let Some(table) = plan.number_of(self.catalog, index.table) else { continue };
-            if !self.holds_ids(index.table, &index.columns) || !is_wanted(index) {
-                continue;
-            }
-
-            let (copy, finding) = copy_of_index(plan, table, index);
-            plan.findings.extend(finding);
-            if let Some(PlannedIndex { index, shape }) = copy {
-                plan.set_text(SHAPE.of(table, &index.name), shape);
-                plan.indexes.push(index);
+        for finding in self.graph.findings_without_twin(plan) {
+            if !earlier.contains(&finding) {
+                plan.findings.push(finding);
             }
         }
     }
 
-    /// The foreign keys between columns that hold ids.
-    fn references(&self) -> impl Iterator<Item = &FoundReference> {
-        let holds = |key: &&FoundReference| {
-            self.holds_ids(key.table, &key.columns) && self.holds_ids(key.to, &key.to_columns)
-        };
-        self.catalog.references.iter().filter(holds)
+    fn add_indexes(&self, plan: &mut Plan) {
+        let catalog = &self.graph.catalog;
+        for index in &catalog.indexes {
+            if self.is_new_index(index) {
+                self.graph.add_index(plan, index);
+                plan.note_index(catalog, index);
+            }
+        }
+    }
+
+    /// Whether the earlier plan lacks a foreign key that the app has added, or that has an added
+    /// column.
+    fn is_new_reference(&self, key: &FoundReference) -> bool {
+        let table = &self.graph.catalog.tables[key.table];
+        if let Some(number) = self.earlier_plan.table_number(table)
+            && self.earlier_plan.foreign_key_named(number, &key.name).is_some()
+        {
+            return false;
+        }
+
+        self.additions.contains(&Addition::foreign_key(table, &key.name))
+            || self.has_added_column(key.table, &key.columns)
+    }
+
+    /// Like `is_new_reference`, for an index.
+    fn is_new_index(&self, index: &FoundIndex) -> bool {
+        let table = &self.graph.catalog.tables[index.table];
+        if self.knew_index(table, &index.name) {
+            return false;
+        }
+
+        self.additions.contains(&Addition::index(table, &index.name))
+            || self.has_added_column(index.table, &index.columns)
+    }
+
+    /// Whether the earlier plan has this index, as one of the app's or as one that it creates.
+    fn knew_index(&self, table: &Table, name: &str) -> bool {
+        let plan = &self.earlier_plan;
+        let Some(number) = plan.table_number(table) else { return false };
+
+        plan.index_named(number, name).is_some()
+            || plan.added_indexes().any(|ours| ours.table == number && ours.name == name)
+    }
+
+    /// Whether one of these columns holds ids, and is not in the earlier plan.
+    fn has_added_column(&self, table: TableId, columns: &[String]) -> bool {
+        includes_any(&self.graph.id_columns[self.before.carriers..], table, columns)
+    }
+
+    /// Whether one of these columns is in the earlier plan.
+    fn held_ids_before(&self, table: TableId, columns: &[String]) -> bool {
+        self.earlier_plan.holds_old_ids(&self.graph.catalog.tables[table], columns)
     }
 }
 
-/// Findings for tables that the server copies when columns are added or dropped.
-fn table_copy_findings(plan: &Plan) -> impl Iterator<Item = Finding> {
-    plan.tables.iter().filter(|table| table.rewritten).map(|table| {
-        let what = "is copied online when columns are added or dropped: its row format or a server \
-            setting rules out an instant change";
-        Finding::care(format!("{} {what}", table.name))
-    })
-}
-
-/// Returns a copy of the table with `key` filled in. The backfill identifies rows by these columns,
-/// which are taken from the table's most suitable unique index.
-fn table_with_backfill_key(catalog: &Catalog, table: TableId) -> Table {
-    let mut found = catalog.tables[table].clone();
-
-    let of_table = catalog.indexes.iter().filter(|found| found.table == table);
-    let keys = of_table.filter_map(|found| {
-        let columns = found.columns.get(..found.unique_by)?;
-        if columns.is_empty() { None } else { Some((found, columns)) }
-    });
-
-    let nullable: BTreeSet<_> = catalog
-        .columns_of(table)
-        .filter(|column| column.nullable)
-        .map(|column| column.name.as_str())
-        .collect();
-    let has_no_nulls = |(found, columns): &(&FoundIndex, &[String])| {
-        found.primary || !columns.iter().any(|column| nullable.contains(column.as_str()))
-    };
-
-    // Primary keys are best, then indexes on plain columns.
-    let best = |(found, _): &(&FoundIndex, &[String])| (found.primary, found.odd.is_none());
-    if let Some((_, key)) = keys.filter(has_no_nulls).max_by_key(best) {
-        let named =
-            |name: &String| catalog.columns_of(table).find(|column| column.name == *name).cloned();
-        found.key = key.iter().filter_map(named).collect();
-    }
-    found
+/// Whether `id_columns` includes one of these `columns` of a table.
+fn includes_any(id_columns: &[(TableId, String)], table: TableId, columns: &[String]) -> bool {
+    id_columns.iter().any(|(id, name)| *id == table && columns.contains(name))
 }
 
 /// Chooses another key for the backfill of a table, if a column of its key was dropped or renamed.
@@ -349,11 +375,60 @@ pub(super) fn renew_key(catalog: &Catalog, table: &mut Table) {
     if table.key.iter().any(|column| catalog.column(table, &column.name).is_none())
         && let Some(id) = catalog.tables.id_of(table)
     {
-        table.key = table_with_backfill_key(catalog, id).key;
+        table.key = backfill_key(catalog, id);
     }
 }
 
-fn keyless(table: &Table) -> Finding {
-    let what = "has no key: the backfill fills the whole table in one long transaction";
-    Finding::care(format!("{} {what}", table.name))
+/// Returns the columns by which the backfill identifies a table's rows. They are taken from its most
+/// suitable unique index, and are empty if it has none.
+fn backfill_key(catalog: &Catalog, id: TableId) -> Vec<Column> {
+    let table = &catalog.tables[id];
+
+    let mut candidates = Vec::new();
+    for index in catalog.indexes_of(table) {
+        let names = index.columns.get(..index.unique_by).unwrap_or_default();
+        let mut columns = Vec::new();
+        for name in names {
+            columns.extend(catalog.column(table, name).cloned());
+        }
+
+        let allows_null = !index.primary && columns.iter().any(|column| column.nullable);
+        if !names.is_empty() && !allows_null {
+            candidates.push((index, columns));
+        }
+    }
+
+    // Primary keys are best, then indexes on plain columns.
+    let best = candidates.into_iter().max_by_key(|(index, _)| (index.primary, index.odd.is_none()));
+    best.map(|(_, columns)| columns).unwrap_or_default()
+}
+
+/// Findings for tables that the backfill cannot split into chunks.
+fn keyless_findings(plan: &Plan) -> Vec<Finding> {
+    // Some engines can split a table without a key by the physical locations of its rows.
+    if dialect(plan.engine).row_locations().is_some() {
+        return Vec::new();
+    }
+
+    let mut findings = Vec::new();
+    for table in &plan.tables {
+        if table.key.is_empty() {
+            let what = "has no key: the backfill fills the whole table in one long transaction";
+            findings.push(Finding::care(format!("{} {what}", table.name)));
+        }
+    }
+    findings
+}
+
+/// Findings for tables that the server copies when columns are added or dropped.
+fn table_copy_findings(plan: &Plan) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for table in &plan.tables {
+        if table.rewritten {
+            let what = "is copied online when columns are added or dropped: its row format or a \
+                server setting rules out an instant change";
+            findings.push(Finding::care(format!("{} {what}", table.name)));
+        }
+    }
+    findings
 }

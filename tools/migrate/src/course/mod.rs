@@ -23,7 +23,7 @@ use serde::Serialize;
 use risk::hazard;
 
 use crate::engine::{Lock, Step, Work, dialect};
-use crate::schema::{Plan, Table};
+use crate::schema::Plan;
 use crate::{Error, Phase};
 
 /// The preview of one phase: its steps, their cost, and its risk.
@@ -69,28 +69,27 @@ impl Plan {
     /// # Errors
     /// If the plan's target can make no ids.
     pub fn course(&self, basis: Settings) -> Result<Vec<Leg>, Error> {
-        let sql = dialect(self.engine);
         let estimate = Estimate::of(self, basis);
-        let planned = |steps: Vec<Step>| -> Vec<Planned> {
-            steps.into_iter().map(|step| Planned::new(self, &estimate, step)).collect()
+        self.phases().skip(1).map(|phase| Leg::new(self, &estimate, phase)).collect()
+    }
+}
+
+impl Leg {
+    fn new(plan: &Plan, estimate: &Estimate, phase: Phase) -> Result<Self, Error> {
+        let mut steps = plan.steps_into(phase)?.concat();
+        steps.extend(work(plan, phase)?);
+        let on = Planned::all(plan, estimate, steps);
+
+        // `previous` is `None` for a phase that cannot be rolled back.
+        let back = match phase.previous() {
+            Some(_) => Some(Planned::all(plan, estimate, plan.steps_out_of(phase)?)),
+            None => None,
         };
 
-        let leg = |phase: Phase| {
-            let mut steps = self.steps_into(phase)?.concat();
-            steps.extend(work(self, phase)?);
-            let on = planned(steps);
-            // `previous` is `None` for a phase that cannot be rolled back.
-            let back = match phase.previous() {
-                Some(_) => Some(self.steps_out_of(phase)?),
-                None => None,
-            };
-
-            let seconds = on.iter().map(|step| step.seconds).sum();
-            let bytes = on.iter().map(|step| step.bytes).sum();
-            let risk = hazard(phase, sql.facts(), self);
-            Ok(Leg { phase, on, back: back.map(planned), seconds, bytes, risk })
-        };
-        self.phases().skip(1).map(leg).collect()
+        let seconds = on.iter().map(|step| step.seconds).sum();
+        let bytes = on.iter().map(|step| step.bytes).sum();
+        let risk = hazard(phase, dialect(plan.engine).facts(), plan);
+        Ok(Self { phase, on, back, seconds, bytes, risk })
     }
 }
 
@@ -100,17 +99,23 @@ impl Plan {
 /// table needs the extra space only for a while, so only the largest copy counts.
 #[must_use]
 pub fn room(course: &[Leg]) -> i64 {
-    let steps = || course.iter().flat_map(|leg| &leg.on);
-    let is_copy = |planned: &&Planned| planned.step.work == Work::Rewrite;
-    let permanent: i64 =
-        steps().filter(|planned| !is_copy(planned)).map(|planned| planned.bytes).sum();
-    permanent + steps().filter(is_copy).map(|planned| planned.bytes).max().unwrap_or(0)
+    let steps = course.iter().flat_map(|leg| &leg.on);
+    let (copies, others): (Vec<&Planned>, Vec<&Planned>) =
+        steps.partition(|planned| planned.step.work == Work::Rewrite);
+
+    let permanent: i64 = others.iter().map(|planned| planned.bytes).sum();
+    let largest_copy = copies.iter().map(|planned| planned.bytes).max().unwrap_or(0);
+    permanent + largest_copy
 }
 
 impl Planned {
+    fn all(plan: &Plan, estimate: &Estimate, steps: Vec<Step>) -> Vec<Self> {
+        steps.into_iter().map(|step| Self::new(plan, estimate, step)).collect()
+    }
+
     fn new(plan: &Plan, estimate: &Estimate, step: Step) -> Self {
-        let name = |table: &usize| plan.tables.get(*table).map(|table: &Table| table.name.clone());
-        let tables: Vec<_> = step.tables.iter().filter_map(name).collect();
+        let tables = step.tables.iter().filter_map(|&table| plan.tables.get(table));
+        let tables: Vec<_> = tables.map(|table| table.name.clone()).collect();
         Self {
             holds: describe_lock(step.lock, &tables, dialect(plan.engine).facts().writes_alone),
             held_seconds: estimate.held_seconds(plan, &step),

@@ -31,14 +31,23 @@ pub(super) struct Answer {
 }
 
 impl Answer {
+    /// Counts a row, and keeps its values unless the answer is too long.
+    fn add(&mut self, row: &Row) {
+        self.count += 1;
+        if self.count <= MOST_ROWS {
+            self.rows.push((0..row.0.len()).map(|at| row.optional(at)).collect());
+        } else {
+            // Only the number of rows will be compared.
+            self.rows.clear();
+        }
+    }
+
     /// The columns whose values differ in a second answer, such as times and generated ids.
     pub(super) fn varying(&self, again: &Self) -> Vec<usize> {
         let width = self.rows.first().map_or(0, Vec::len);
-        let varies = |&column: &usize| {
-            let only_this = |other| other == column;
-            self.sorted(&only_this) != again.sorted(&only_this)
-        };
-        (0..width).filter(varies).collect()
+        (0..width)
+            .filter(|&column| self.sorted_column(column) != again.sorted_column(column))
+            .collect()
     }
 
     /// Describes both answers if they differ. The order of the rows does not count.
@@ -73,6 +82,11 @@ impl Answer {
         }
     }
 
+    /// Returns the sorted rows, with only this column.
+    fn sorted_column(&self, column: usize) -> Vec<Vec<Option<&str>>> {
+        self.sorted(&|other| other == column)
+    }
+
     /// Returns the sorted rows, with only the columns whose position `is_included`.
     fn sorted(&self, is_included: &dyn Fn(usize) -> bool) -> Vec<Vec<Option<&str>>> {
         let cut = self.rows.iter().map(|row| {
@@ -96,14 +110,7 @@ pub(super) async fn ask(
         session.run("SAVEPOINT idgen_probe").await?;
         let mut answer = Answer::default();
         let mut keep = |row: Row| {
-            answer.count += 1;
-            match answer.count {
-                ..=MOST_ROWS => {
-                    answer.rows.push((0..row.0.len()).map(|at| row.optional(at)).collect())
-                }
-                // The answer is too long to keep, so only its number of rows will be compared.
-                _ => answer.rows.clear(),
-            }
+            answer.add(&row);
             Ok(())
         };
 
@@ -130,31 +137,39 @@ pub(super) async fn restore_ids(
     let is_binary = migration.plan().key().column.kind == Kind::Bytes;
     let is_gap =
         |c: char| if is_uuid { !c.is_ascii_hexdigit() && c != '-' } else { !c.is_ascii_digit() };
-    // Binary ids arrive as digits without hyphens.
-    let plain = |id: &str| id.replace('-', "");
 
     // Any word of any cell may be a new id. Keep the old ids of only these words, because the whole
     // mapping may not fit in memory.
     let cells: Vec<_> =
         answers.iter_mut().flat_map(|answer| &mut answer.rows).flatten().flatten().collect();
-    let mut old_ids: HashMap<_, Option<String>> =
-        cells.iter().flat_map(|cell| cell.split(is_gap)).map(|word| (plain(word), None)).collect();
+    let mut old_ids: HashMap<_, Option<String>> = cells
+        .iter()
+        .flat_map(|cell| cell.split(is_gap))
+        .map(|word| (without_hyphens(word), None))
+        .collect();
     let mut keep = |old: String, new: String| {
-        if let Some(slot) = old_ids.get_mut(&plain(&new)) {
-            *slot = Some(if is_binary { plain(&old) } else { old });
+        if let Some(slot) = old_ids.get_mut(&without_hyphens(&new)) {
+            *slot = Some(if is_binary { without_hyphens(&old) } else { old });
         }
         Ok(())
     };
     migration.export(&mut keep).await?;
 
     for cell in cells {
-        let pieces = cell.split_inclusive(is_gap).flat_map(|piece| {
+        let mut restored = String::new();
+        for piece in cell.split_inclusive(is_gap) {
             let word = piece.trim_end_matches(is_gap);
             let gap = &piece[word.len()..];
-            let old_id = old_ids.get(&plain(word)).and_then(Option::as_deref);
-            [old_id.unwrap_or(word), gap]
-        });
-        *cell = pieces.collect();
+            let old_id = old_ids.get(&without_hyphens(word)).and_then(Option::as_deref);
+            restored += old_id.unwrap_or(word);
+            restored += gap;
+        }
+        *cell = restored;
     }
     Ok(())
+}
+
+/// Returns an id in the form in which binary ids arrive: as digits without hyphens.
+fn without_hyphens(id: &str) -> String {
+    id.replace('-', "")
 }

@@ -219,15 +219,16 @@ async fn ledger_warnings(session: &mut Session, plan: &Plan) -> Result<Vec<Findi
     let Some(query) = sql.other_ledger_readers(plan) else { return Ok(Vec::new()) };
     let shared = ["state", "ledger", "edited", "audit"].map(|name| sql.own_name(name)).join(", ");
 
-    let warning = |role| {
-        Finding::care(format!(
+    let mut warnings = Vec::new();
+    for role in session.texts(&query).await? {
+        warnings.push(Finding::care(format!(
             "the role {role} may not read {table}, but can read the migration's records, which will \
              hold some of its keys and creation times: unless that role needs them for pg_dump, \
              run: REVOKE SELECT ON {shared} FROM {role}",
             table = plan.root().name
-        ))
-    };
-    Ok(session.texts(&query).await?.iter().map(warning).collect())
+        )));
+    }
+    Ok(warnings)
 }
 
 /// Finds a table by its name, and returns it with its key column.
@@ -250,34 +251,39 @@ async fn find_table(
     catalog: &Catalog,
     name: &str,
 ) -> Result<TableId, Error> {
-    let fits = |table: &Table, (schema, bare): &(Option<String>, String)| {
-        table.name == *bare && (schema.is_none() || table.schema == *schema)
-    };
-    let matching = |reading| {
-        let all = catalog.tables.with_ids();
-        all.filter(|(_, table)| fits(table, reading)).map(|(id, _)| id).collect::<Vec<_>>()
-    };
-
     // A table's name may contain a dot, so try the whole text as a name first.
-    let found = interpretations(name).iter().map(matching).find(|found| !found.is_empty());
-    match found.as_deref() {
-        Some([id]) => Ok(*id),
-        Some(_) => Err(Error::Schema(format!(
-            "there are several tables named {name}; choose one by writing schema.{name}"
-        ))),
-        None => Err(Error::Schema(why_not_found(session, catalog, name).await)),
+    for (schema, bare) in interpretations(name) {
+        match tables_named(catalog, schema.as_deref(), &bare)[..] {
+            [] => {}
+            [id] => return Ok(id),
+            _ => {
+                return Err(Error::Schema(format!(
+                    "there are several tables named {name}; choose one by writing schema.{name}"
+                )));
+            }
+        }
     }
+    Err(Error::Schema(why_not_found(session, catalog, name).await))
+}
+
+/// Lists the tables with this name in `schema`, or in any schema if that is `None`.
+fn tables_named(catalog: &Catalog, schema: Option<&str>, name: &str) -> Vec<TableId> {
+    let found = catalog.tables.with_ids().filter(|(_, table)| {
+        table.name == name && (schema.is_none() || table.schema.as_deref() == schema)
+    });
+    found.map(|(id, _)| id).collect()
 }
 
 /// Explains why the catalog has no table with this name.
 async fn why_not_found(session: &mut Session, catalog: &Catalog, name: &str) -> String {
     let readings = interpretations(name);
-    let differs_in_case = |table: &&Table| {
-        let is_near = |bare: &String| table.name != *bare && table.name.eq_ignore_ascii_case(bare);
-        readings.iter().any(|(_, bare)| is_near(bare))
-    };
-    if let Some(table) = catalog.tables.iter().find(differs_in_case) {
-        return format!("there is no table {name}; did you mean {}?", table.name);
+    for table in catalog.tables.iter() {
+        let differs_in_case = readings
+            .iter()
+            .any(|(_, bare)| table.name != *bare && table.name.eq_ignore_ascii_case(bare));
+        if differs_in_case {
+            return format!("there is no table {name}; did you mean {}?", table.name);
+        }
     }
 
     // The catalog omits what cannot be migrated, so ask whether anything has this name.

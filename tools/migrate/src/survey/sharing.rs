@@ -67,7 +67,15 @@ struct Sharer<'a> {
     table: usize,
 }
 
-impl Sharer<'_> {
+impl<'a> Sharer<'a> {
+    /// Returns `None` unless the migration has this index in its plan, and may share it.
+    fn of(state: &'a State, table: &Table, index: &str) -> Option<Self> {
+        let plan = &state.plan;
+        let table = plan.table_number(table).filter(|table| may_share(plan, *table))?;
+        let has_index = plan.indexes.iter().any(|own| own.table == table && own.name == index);
+        has_index.then_some(Self { state, table })
+    }
+
     fn carriers(&self) -> impl Iterator<Item = &Carrier> {
         self.state.plan.carriers_of(self.table)
     }
@@ -78,6 +86,11 @@ impl Sharer<'_> {
         self.carriers().any(|carrier| exists(&carrier.column.name) && exists(&carrier.new))
     }
 
+    /// Whether the index is on this migration's new columns.
+    fn has_moved(&self, index: &FoundIndex) -> bool {
+        self.carriers().any(|carrier| index.columns.contains(&carrier.new))
+    }
+
     fn mark(&self, index: &str) -> &str {
         self.state.plan.mark(self.table, index)
     }
@@ -85,14 +98,7 @@ impl Sharer<'_> {
 
 /// The migrations among `others` that have this index in their plans, and may share it.
 fn sharers<'a>(others: &'a [State], table: &Table, index: &str) -> Vec<Sharer<'a>> {
-    let sharer = |state: &'a State| {
-        let table =
-            state.plan.table_number(table).filter(|table| may_share(&state.plan, *table))?;
-        let has_index =
-            state.plan.indexes.iter().any(|own| own.table == table && own.name == index);
-        has_index.then_some(Sharer { state, table })
-    };
-    others.iter().filter_map(sharer).collect()
+    others.iter().filter_map(|state| Sharer::of(state, table, index)).collect()
 }
 
 /// Whether another migration has this index in its plan too.
@@ -273,10 +279,7 @@ fn add_variants(
     let original = plan.indexes[number].clone();
     let table = original.table;
     let mark = plan.mark(table, &original.name).to_owned();
-    let has_moved = |sharer: &Sharer<'_>| {
-        sharer.carriers().any(|carrier| present.columns.contains(&carrier.new))
-    };
-    let moved = sharers.iter().filter(|sharer| has_moved(sharer)).count();
+    let moved = sharers.iter().filter(|sharer| sharer.has_moved(present)).count();
 
     for subset in subsets(sharers) {
         let name = variant_name(&original.name, original.primary, &subset, None);
@@ -292,7 +295,8 @@ fn add_variants(
         // One variant goes by the index's own name. At first, that is the variant with only old
         // columns. Once other migrations have moved a primary key to their new ids, it is the
         // variant for exactly those migrations.
-        let is_index_itself = subset.len() == moved && subset.iter().all(has_moved);
+        let is_index_itself =
+            subset.len() == moved && subset.iter().all(|sharer| sharer.has_moved(present));
         let exists = |name: &str| catalog.index(&plan.tables[table], name).is_some();
         if is_index_itself {
             plan.indexes[number].columns = columns;

@@ -18,15 +18,12 @@ use crate::session::Session;
 /// The second foreign key then refuses the child's change, because it does not see the parent's new
 /// value yet.
 pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
-    let shares_a_column = |reference: &&Reference| {
-        let carriers = || plan.carriers.iter().filter(|carrier| carrier.table == reference.table);
-        let holds_ids = |name: &String| carriers().any(|carrier| carrier.column.name == *name);
-        !reference.columns.iter().all(holds_ids)
-    };
-    let cascades =
-        plan.references.iter().filter(|reference| reference.clauses.contains("ON UPDATE CASCADE"));
+    let mut findings = Vec::new();
+    for reference in &plan.references {
+        if !reference.clauses.contains("ON UPDATE CASCADE") || has_only_ids(plan, reference) {
+            continue;
+        }
 
-    let finding = |reference: &Reference| {
         let name = &reference.name;
         let table = &plan.tables[reference.table].name;
         let what = format!(
@@ -35,9 +32,16 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
              constrained on, the server refuses updates of the key's columns that hold no ids \
              (error 1452); do not update those columns until the migration ends"
         );
-        Finding::stop(CASCADES, what)
-    };
-    cascades.filter(shares_a_column).map(finding).collect()
+        findings.push(Finding::stop(CASCADES, what));
+    }
+    findings
+}
+
+/// Whether all columns of a foreign key hold ids, so that it shares none with its twin.
+fn has_only_ids(plan: &Plan, reference: &Reference) -> bool {
+    let mut columns = reference.columns.iter();
+    columns
+        .all(|name| plan.carriers_of(reference.table).any(|carrier| carrier.column.name == *name))
 }
 
 /// Findings about cascades whose twins act in another order.
@@ -50,25 +54,28 @@ pub(super) fn reordered(plan: &Plan) -> Vec<Finding> {
         return Vec::new();
     }
 
-    let cascades = plan.references.iter().filter(|key| key.clauses.contains("ON DELETE"));
-    let pairs =
-        cascades.flat_map(|first| plan.references.iter().map(move |second| (first, second)));
-    let is_reordered = |(first, second): &(&Reference, &Reference)| {
-        first.to == second.to
-            && first.table != second.table
-            && first.name < second.name
-            && plan.twin_name(&first.name) > plan.twin_name(&second.name)
-    };
+    let mut findings = Vec::new();
+    for first in plan.references.iter().filter(|key| key.clauses.contains("ON DELETE")) {
+        for second in &plan.references {
+            let is_reordered = first.to == second.to
+                && first.table != second.table
+                && first.name < second.name
+                && plan.twin_name(&first.name) > plan.twin_name(&second.name);
+            if is_reordered {
+                findings.push(reordering_warning(plan, first, second));
+            }
+        }
+    }
+    findings
+}
 
-    let finding = |(first, second): (&Reference, &Reference)| {
-        let [first, second] =
-            [first, second].map(|key| format!("{} of {}", key.name, plan.tables[key.table].name));
-        Finding::care(format!(
-            "{first} acts before {second}, but their twins act in the other order until the rename: if \
-             a DELETE relies on the order, give them names that differ before the end of the shorter one"
-        ))
-    };
-    pairs.filter(is_reordered).map(finding).collect()
+fn reordering_warning(plan: &Plan, first: &Reference, second: &Reference) -> Finding {
+    let [first, second] =
+        [first, second].map(|key| format!("{} of {}", key.name, plan.tables[key.table].name));
+    Finding::care(format!(
+        "{first} acts before {second}, but their twins act in the other order until the rename: if \
+         a DELETE relies on the order, give them names that differ before the end of the shorter one"
+    ))
 }
 
 /// On MySQL, adds a finding for each pair of cascades on whose order a DELETE can depend. The names

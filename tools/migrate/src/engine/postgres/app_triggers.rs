@@ -198,6 +198,19 @@ fn mentions(code: &str, column: &str) -> bool {
     tokens.iter().filter_map(Token::name).any(|name| name.eq_ignore_ascii_case(column))
 }
 
+/// Returns where these words first stand in a row, spelled exactly so.
+fn position_of(words: &[&str], tokens: &[Token<'_>]) -> Option<usize> {
+    let mut parts = tokens.windows(words.len());
+    parts.position(|part| part.iter().zip(words).all(|(token, word)| token.text == *word))
+}
+
+/// Returns the bytes of the SQL that `tokens[range]` covers. If that range is empty, so is the
+/// result, which then lies at the start of the next token.
+fn byte_range(tokens: &[Token<'_>], range: Range<usize>) -> Range<usize> {
+    let start = tokens[range.start].start;
+    if range.is_empty() { start..start } else { start..tokens[range.end - 1].end() }
+}
+
 /// The result of `pg_get_triggerdef`, with the positions of its parts.
 struct Definition<'a> {
     sql: &'a str,
@@ -215,12 +228,7 @@ struct Definition<'a> {
 impl<'a> Definition<'a> {
     fn parse(sql: &'a str) -> Option<Self> {
         let all = tokens_of(FACTS.syntax, sql);
-        let find = |words: &[&str]| {
-            let has_words = |part: &[Token<'_>]| {
-                part.iter().zip(words).all(|(token, word)| token.text == *word)
-            };
-            all.windows(words.len()).position(has_words)
-        };
+        let find = |words: &[&str]| position_of(words, &all);
 
         // The text begins `CREATE TRIGGER … [UPDATE OF columns] [OR TRUNCATE] ON schema.table`.
         let on = find(&["ON"])?;
@@ -245,18 +253,14 @@ impl<'a> Definition<'a> {
             None
         };
 
-        let bytes_of = |tokens: Range<usize>| match tokens.is_empty() {
-            true => all[tokens.start].start..all[tokens.start].start,
-            false => all[tokens.start].start..all[tokens.end - 1].end(),
-        };
         Some(Self {
             sql,
             columns: all[listed.clone()].iter().filter_map(Token::name).collect(),
-            condition: app_condition.map(|app_condition| &sql[bytes_of(app_condition)]),
+            condition: app_condition.map(|range| &sql[byte_range(&all, range)]),
             is_extended,
-            list: bytes_of(listed),
+            list: byte_range(&all, listed),
             // The server always writes the table with its schema.
-            table: bytes_of(on + 1..on + 4),
+            table: byte_range(&all, on + 1..on + 4),
             when: all[when].start..all[execute].start,
         })
     }

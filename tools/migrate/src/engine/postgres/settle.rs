@@ -147,10 +147,7 @@ pub(super) fn stand_in_for(plan: &Plan, carrier: &Carrier, row: &str, missing: S
 /// id is not mistaken for a placeholder just because it equals another row's placeholder.
 pub(super) fn stand_in(column: &Column, other: &str) -> String {
     let hash = |seed| format!("pg_catalog.hashtextextended({other}::text, {seed})");
-    let hex = || {
-        let part = |seed| format!("lpad(to_hex({}), 16, '0')", hash(seed));
-        format!("{} || {}", part(0), part(1))
-    };
+    let [high, low] = [0, 1].map(|seed| format!("lpad(to_hex({}), 16, '0')", hash(seed)));
 
     // If the column's type is a domain, cast to the underlying type. A cast to the domain would run
     // its CHECK constraints, which the placeholder may break. Merely comparing a column with the
@@ -161,8 +158,8 @@ pub(super) fn stand_in(column: &Column, other: &str) -> String {
             // Mask the hash to the type's range, and mirror it into the negative numbers.
             format!("-1 - ({} & {})", hash(0), Postgres.greatest(column))
         }
-        Kind::Bytes => format!("decode({}, 'hex')", hex()),
-        _ => format!("({})::uuid::text", hex()),
+        Kind::Bytes => format!("decode({high} || {low}, 'hex')"),
+        _ => format!("({high} || {low})::uuid::text"),
     };
     format!("({value})::{sql_type}")
 }
@@ -174,13 +171,6 @@ pub(super) fn stand_in(column: &Column, other: &str) -> String {
 /// function also raises an error unless the old and the new id point to the same row.
 fn create_settling_function(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) -> String {
     let cell = |column: &str| format!("t.{}", Postgres.quote(column));
-    let lacks = |side: Side| {
-        let id = cell(side.column(carrier));
-        if carrier.column.nullable {
-            return format!("{id} IS NULL");
-        }
-        format!("({id} IS NULL OR {id} = {})", stand_in_for(plan, carrier, "t", side))
-    };
 
     // A value needs no parent row if its foreign key is partly NULL, or if it is not an id.
     let mut refers = conditions::and_refers(plan, carrier, &cell);
@@ -199,8 +189,8 @@ fn create_settling_function(plan: &Plan, i: usize, carrier: &Carrier, stage: Sta
         ("id_new", &Postgres.quote(&plan.key().new)),
         ("is_this_row", &this_row(plan, carrier)),
         ("setting", SETTLING),
-        ("lacks_new", &lacks(Side::New)),
-        ("lacks_old", &lacks(Side::Old)),
+        ("lacks_new", &lacks_id(plan, carrier, Side::New)),
+        ("lacks_old", &lacks_id(plan, carrier, Side::Old)),
         ("refers", &refers),
         ("refuse", &raise_missing_parent(plan, carrier)),
     ];
@@ -210,6 +200,15 @@ fn create_settling_function(plan: &Plan, i: usize, carrier: &Carrier, stage: Sta
         body += "\n";
     }
     create_function(&settling_function(plan, i), "", &body)
+}
+
+/// Returns an SQL condition that is true if the row `t` has no real id on this `side`.
+fn lacks_id(plan: &Plan, carrier: &Carrier, side: Side) -> String {
+    let id = format!("t.{}", Postgres.quote(side.column(carrier)));
+    if carrier.column.nullable {
+        return format!("{id} IS NULL");
+    }
+    format!("({id} IS NULL OR {id} = {})", stand_in_for(plan, carrier, "t", side))
 }
 
 /// Returns an SQL condition that is true if `t` is the row for which the trigger fired.

@@ -54,6 +54,10 @@ struct Program {
 struct Word(String);
 
 impl Word {
+    fn of(token: &Token<'_>) -> Self {
+        Self(lower(token.name().as_deref().unwrap_or(token.text)).collect())
+    }
+
     fn is_any(&self, names: &[&str]) -> bool {
         names.iter().any(|name| self.spells(name))
     }
@@ -77,14 +81,20 @@ pub(super) async fn readers(
     let Programs { readable: programs, hidden } = read(session, plan).await?;
 
     // A program whose text we may not read could use old ids, so it is always reported.
-    let possibly = |what| format!("{what} (possibly; this user may not read its definition)");
-    let mut found = Vec::from_iter(hidden.iter().map(possibly));
+    let mut found = Vec::new();
+    for what in hidden {
+        found.push(format!("{what} (possibly; this user may not read its definition)"));
+    }
+
     for carrier in &plan.carriers {
         let tables = sources(plan, carrier, &programs);
-        let reads = |program: &&Program| {
-            program.reads(&tables, &carrier.column.name) || program.uses_counter(plan, counters)
-        };
-        found.extend(programs.iter().filter(reads).map(|program| program.what.clone()));
+        for program in &programs {
+            let handles_ids = program.reads(&tables, &carrier.column.name)
+                || program.uses_counter(plan, counters);
+            if handles_ids {
+                found.push(program.what.clone());
+            }
+        }
     }
     Ok(as_readers(found))
 }
@@ -239,15 +249,12 @@ fn sources<'a>(plan: &'a Plan, carrier: &Carrier, programs: &'a [Program]) -> Ve
 /// Splits SQL into lower-case tokens. String literals are split into tokens too, because a program
 /// may run a string as SQL, for example with EXECUTE.
 fn words(syntax: Syntax, text: &str) -> Vec<Word> {
-    let word =
-        |token: &Token<'_>| Word(lower(token.name().as_deref().unwrap_or(token.text)).collect());
-
     let mut words = Vec::new();
     for token in tokens_of(syntax, text) {
-        words.push(word(&token));
+        words.push(Word::of(&token));
         let may_be_sql = token.text.starts_with(syntax.quotes_of_code);
         if may_be_sql && let Some(inner) = token.label() {
-            words.extend(tokens_of(syntax, &inner).iter().map(word));
+            words.extend(tokens_of(syntax, &inner).iter().map(Word::of));
         }
     }
     words
@@ -300,11 +307,14 @@ impl Program {
 
     /// Whether the program uses one of the key's sequences.
     fn uses_counter(&self, plan: &Plan, counters: &[String]) -> bool {
-        // A call such as `lastval()` reaches a sequence without naming it. It counts only if the
-        // key has a sequence at all, which is why it is tested inside `any`.
-        let may_use_unnamed =
-            || self.mentions(&SEQUENCE_FUNCTIONS) && self.mentions(&[&plan.root().name]);
-        counters.iter().any(|name| self.mentions(&[name]) || may_use_unnamed())
+        // If the key has no sequence, even a call of `lastval()` cannot use one.
+        if counters.is_empty() {
+            return false;
+        }
+
+        // A call such as `lastval()` reaches a sequence without naming it.
+        counters.iter().any(|name| self.mentions(&[name]))
+            || (self.mentions(&SEQUENCE_FUNCTIONS) && self.mentions(&[&plan.root().name]))
     }
 
     /// Whether the program might read `column` from one of `tables`.
@@ -381,17 +391,21 @@ impl Program {
     /// If in doubt, this returns true. It returns false only if the qualifier is clearly the name
     /// or alias of another table.
     fn may_stand_for(&self, qualifier: &str, tables: &[&str]) -> bool {
-        let has_name_or_alias = |table: usize| {
-            let alias = self.next_skipping(table, "AS");
-            self.word_is(table, &[qualifier]) || self.word_is(alias, &[qualifier])
-        };
-        let candidates = || (0..self.words.len()).filter(|at| has_name_or_alias(*at));
+        let mut means_other_table = false;
+        for at in 0..self.words.len() {
+            let alias = self.next_skipping(at, "AS");
+            if !self.word_is(at, &[qualifier]) && !self.word_is(alias, &[qualifier]) {
+                continue;
+            }
+            if self.word_is(at, tables) {
+                return true;
+            }
+            means_other_table = means_other_table || self.is_table(at);
+        }
 
         // If the program uses WITH, we cannot rule the qualifier out. For example, after
         // `WITH w AS (SELECT * FROM orders)`, `w.id` reads `orders.id`.
-        candidates().any(|at| self.word_is(at, tables))
-            || !candidates().any(|at| self.is_table(at))
-            || self.mentions(&["WITH"])
+        !means_other_table || self.mentions(&["WITH"])
     }
 }
 

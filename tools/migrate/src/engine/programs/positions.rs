@@ -66,29 +66,30 @@ impl Program {
 
     /// Whether the program has an INSERT that copies `*` from one of these tables.
     pub(super) fn inserts_from_star(&self, tables: &[&str]) -> bool {
-        self.words.split(|word| word.spells(";")).any(|statement| {
-            let Some(start) = statement.iter().position(|word| word.spells("INTO")) else {
-                return false;
-            };
+        let mut statements = self.words.split(|word| word.spells(";"));
+        statements.any(|statement| self.is_insert_from_star(statement, tables))
+    }
 
-            // A subquery in EXISTS supplies no columns, so neither its tables nor its `*` count.
-            let rest = without_groups(statement[start..].iter(), &["EXISTS"]);
+    fn is_insert_from_star(&self, statement: &[Word], tables: &[&str]) -> bool {
+        let Some(start) = statement.iter().position(|word| word.spells("INTO")) else {
+            return false;
+        };
 
-            let mentions = |names: &[&str]| rest.iter().any(|word| word.is_any(names));
-            let reads_trigger_row = self.is_trigger_of(tables) && mentions(&["NEW", "OLD"]);
-            if !mentions(tables) && !reads_trigger_row {
-                return false;
-            }
+        // A subquery in EXISTS supplies no columns, so neither its tables nor its `*` count.
+        let rest = without_groups(statement[start..].iter(), &["EXISTS"]);
 
-            let takes_all_columns = |pair: &[&Word]| {
-                let is_table_query = pair[0].spells("TABLE") && pair[1].is_any(tables);
-                let is_star =
-                    pair[0].is_any(&["SELECT", "DISTINCT", ".", ","]) && pair[1].spells("*");
-                is_table_query || is_star
-            };
-            without_groups(rest.iter().copied(), &ACCEPT_ANY_COLUMN_COUNT)
-                .windows(2)
-                .any(takes_all_columns)
+        let reads_table = rest.iter().any(|word| word.is_any(tables));
+        let reads_trigger_row =
+            self.is_trigger_of(tables) && rest.iter().any(|word| word.is_any(&["NEW", "OLD"]));
+        if !reads_table && !reads_trigger_row {
+            return false;
+        }
+
+        let words = without_groups(rest.iter().copied(), &ACCEPT_ANY_COLUMN_COUNT);
+        words.windows(2).any(|pair| {
+            let is_table_query = pair[0].spells("TABLE") && pair[1].is_any(tables);
+            let is_star = pair[0].is_any(&["SELECT", "DISTINCT", ".", ","]) && pair[1].spells("*");
+            is_table_query || is_star
         })
     }
 
@@ -111,14 +112,19 @@ impl Program {
 
     /// Whether a UNION or the like combines `*` of these tables with other columns.
     fn is_uneven_union(&self, statement: &[Word], tables: &[&str]) -> bool {
-        let parts = || statement.split(|word| word.is_any(&["UNION", "EXCEPT", "INTERSECT"]));
-        let has_independent_columns = |part| {
+        let mut has_growing_part = false;
+        let mut has_fixed_part = false;
+        for part in statement.split(|word| word.is_any(&["UNION", "EXCEPT", "INTERSECT"])) {
             // A `*` of another table does not grow with ours. But parentheses have been reduced to
             // `)`, which may hide a subquery on our table, so a `*` beside one proves nothing.
             let has_plain_star = has(part, &["*"]) && !has(part, &[")"]);
-            (lists_columns(part) || has_plain_star) && !self.selects_all(part, tables)
-        };
-        parts().any(|part| self.selects_all(part, tables)) && parts().any(has_independent_columns)
+            if self.selects_all(part, tables) {
+                has_growing_part = true;
+            } else if lists_columns(part) || has_plain_star {
+                has_fixed_part = true;
+            }
+        }
+        has_growing_part && has_fixed_part
     }
 
     /// Whether only one of a function's result type and its returned query changes with the table.
@@ -271,12 +277,10 @@ fn lists_columns(statement: &[Word]) -> bool {
 
 /// Omits each pair of parentheses that follows one of `openers`, with its contents.
 fn without_groups<'a>(words: impl Iterator<Item = &'a Word>, openers: &[&str]) -> Vec<&'a Word> {
-    let mut kept = Vec::new();
+    let mut kept: Vec<&Word> = Vec::new();
     let mut depth = 0;
-    let opens = |word: &&Word| openers.iter().any(|opener| word.spells(opener));
-
     for word in words {
-        if word.spells("(") && (depth > 0 || kept.last().is_some_and(opens)) {
+        if word.spells("(") && (depth > 0 || kept.last().is_some_and(|last| last.is_any(openers))) {
             depth += 1;
         } else if depth == 0 {
             kept.push(word);

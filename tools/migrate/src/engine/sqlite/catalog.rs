@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use super::definition::{Clause, Definition, Rule};
+use super::definition::{Definition, Rule};
 use super::parser::parse;
 use super::tokens::tokens;
 use crate::Error;
@@ -319,6 +319,15 @@ struct ForeignKey {
     clauses: String,
 }
 
+impl ForeignKey {
+    /// Whether both have the same columns, target table and target columns.
+    fn links_same_columns(&self, other: &Self) -> bool {
+        super::same_names(&self.columns, &other.columns)
+            && self.to.eq_ignore_ascii_case(&other.to)
+            && super::same_names(&self.to_columns, &other.to_columns)
+    }
+}
+
 /// Returns the foreign keys of each table, as SQLite reports them. The report is incomplete (it
 /// lacks DEFERRABLE, for example), so `name` and `clauses` are left empty.
 async fn reported_foreign_keys(
@@ -348,29 +357,25 @@ async fn reported_foreign_keys(
 
 /// The foreign keys in a table's definition.
 fn foreign_keys_in(definition: &Definition) -> Vec<ForeignKey> {
-    let foreign = |(columns, clause): (Vec<String>, &Clause)| match &clause.rule {
-        Rule::References { table, columns: to_columns, clauses } => Some(ForeignKey {
-            name: clause.name.clone(),
-            columns,
-            to: table.clone(),
-            to_columns: to_columns.clone(),
-            clauses: clauses.clone(),
-        }),
-        _ => None,
-    };
-    definition.clauses().filter_map(foreign).collect()
+    let mut keys = Vec::new();
+    for (columns, clause) in definition.clauses() {
+        if let Rule::References { table, columns: to_columns, clauses } = &clause.rule {
+            keys.push(ForeignKey {
+                name: clause.name.clone(),
+                columns,
+                to: table.clone(),
+                to_columns: to_columns.clone(),
+                clauses: clauses.clone(),
+            });
+        }
+    }
+    keys
 }
 
 /// Whether the foreign keys that we parsed match those that SQLite reports.
-/// Only their columns, target tables and target columns are compared.
 fn same_foreign_keys(parsed: &[ForeignKey], reported: &[ForeignKey]) -> bool {
-    let names = |one: &[String], others: &[String]| super::same_names(one, others);
-    let are_equal = |(one, other): (&ForeignKey, &ForeignKey)| {
-        names(&one.columns, &other.columns)
-            && one.to.eq_ignore_ascii_case(&other.to)
-            && names(&one.to_columns, &other.to_columns)
-    };
-    parsed.len() == reported.len() && parsed.iter().zip(reported).all(are_equal)
+    parsed.len() == reported.len()
+        && parsed.iter().zip(reported).all(|(parsed, reported)| parsed.links_same_columns(reported))
 }
 
 /// Whether a definition has the same columns as the catalog.

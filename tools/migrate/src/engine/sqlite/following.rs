@@ -74,10 +74,13 @@ fn merged<'a>(
 
     // SQLite wants the constraints after the columns.
     items.sort_by_key(|item| matches!(item, Item::Constraint(_)));
-    let text = |item: &'a Item| match item {
-        Item::Column(Column { text, .. }) | Item::Constraint(Clause { text, .. }) => text.as_str(),
-    };
-    Some(items.into_iter().map(text).collect())
+    Some(items.into_iter().map(item_sql).collect())
+}
+
+fn item_sql(item: &Item) -> &str {
+    match item {
+        Item::Column(Column { text, .. }) | Item::Constraint(Clause { text, .. }) => text,
+    }
 }
 
 fn column_name(item: &Item) -> Option<&str> {

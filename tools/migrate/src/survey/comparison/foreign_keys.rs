@@ -363,19 +363,21 @@ fn definition(plan: &Plan, reference: &Reference) -> String {
 /// The foreign keys of `plan.tables[table]` that lead from ids to ids of this `side`, and that need
 /// no further column to be migrated.
 fn between_ids(plan: &Plan, catalog: &Catalog, table: usize, side: Side) -> Vec<Reference> {
+    let all = catalog.references.iter().filter_map(|key| plan.reference_from(catalog, key));
+    all.filter(|key| key.table == table && links_ids(plan, key, side)).collect()
+}
+
+/// Whether a foreign key points to ids of this `side`, and only from columns that hold such ids.
+fn links_ids(plan: &Plan, key: &Reference, side: Side) -> bool {
     let holds_ids = |table, column: &String| {
         plan.carriers_of(table).any(|carrier| side.column(carrier) == column)
     };
-    let links_ids = |key: &Reference| {
-        let points_to_ids = key.to_columns.iter().any(|to| holds_ids(key.to, to));
-        let mut pairs = key.columns.iter().zip(&key.to_columns);
-        let needs_further_column =
-            pairs.any(|(from, to)| holds_ids(key.to, to) && !holds_ids(table, from));
-        points_to_ids && !needs_further_column
-    };
 
-    let all = catalog.references.iter().filter_map(|key| plan.reference_from(catalog, key));
-    all.filter(|key| key.table == table && links_ids(key)).collect()
+    let points_to_ids = key.to_columns.iter().any(|to| holds_ids(key.to, to));
+    let mut pairs = key.columns.iter().zip(&key.to_columns);
+    let needs_further_column =
+        pairs.any(|(from, to)| holds_ids(key.to, to) && !holds_ids(key.table, from));
+    points_to_ids && !needs_further_column
 }
 
 /// Describes a table's foreign keys between old ids.

@@ -313,15 +313,14 @@ async fn read_original(
     let rows: Vec<ShownTable> = session.batch_as(&show, super::locks::RESTORE_SESSION).await?;
     let create_sql = rows.first().map_or("", |row| &row.definition);
 
-    let widen = |name: &String| {
-        create_sql.lines().find_map(|line| as_bigint(line, name)).ok_or_else(|| {
-            Error::Schema(format!("{} has no column {name}", plan.tables[table].name))
-        })
-    };
-    let widened = plan
-        .carriers_of(table)
-        .map(|carrier| widen(&carrier.column.name))
-        .collect::<Result<_, _>>()?;
+    let mut widened = Vec::new();
+    for carrier in plan.carriers_of(table) {
+        let name = &carrier.column.name;
+        let Some(definition) = create_sql.lines().find_map(|line| as_bigint(line, name)) else {
+            return Err(Error::Schema(format!("{} has no column {name}", plan.tables[table].name)));
+        };
+        widened.push(definition);
+    }
 
     let query = format!(
         "SELECT column_name FROM information_schema.columns WHERE {} \
@@ -364,19 +363,14 @@ async fn foreign_keys(session: &mut Session, plan: &Plan) -> Result<Vec<ForeignK
         "r.constraint_schema = DATABASE() AND (k.table_name IN ({names}) OR k.referenced_table_name IN ({names}))"
     ));
 
-    let widens = |table: &str, column: &String| {
-        plan.carriers.iter().any(|carrier| {
-            plan.tables[carrier.table].name == table && carrier.column.name == *column
-        })
-    };
-
     let unless_default = |rule: String| if rule == default_action { String::new() } else { rule };
 
     let mut keys = Vec::new();
     for row in session.rows_as::<catalog::ReferenceRow>(&query, &[]).await? {
         let mut pairs = row.from_columns.iter().zip(&row.to_columns);
-        let is_kept =
-            pairs.all(|(from, to)| widens(&row.table_name, from) == widens(&row.to_table, to));
+        let is_kept = pairs.all(|(from, to)| {
+            is_widened(plan, &row.table_name, from) == is_widened(plan, &row.to_table, to)
+        });
         let index = index_on(session, &row.table_name, &row.from_columns).await?;
         keys.push(ForeignKey {
             table: row.table_name,
@@ -391,6 +385,12 @@ async fn foreign_keys(session: &mut Session, plan: &Plan) -> Result<Vec<ForeignK
         });
     }
     Ok(in_firing_order(keys))
+}
+
+fn is_widened(plan: &Plan, table: &str, column: &str) -> bool {
+    plan.carriers
+        .iter()
+        .any(|carrier| plan.tables[carrier.table].name == table && carrier.column.name == column)
 }
 
 /// The name of the first index on exactly these columns.

@@ -170,12 +170,18 @@ fn topic(arg: &Arg, flag_ids: &[String]) -> Option<&'static str> {
         return None;
     }
 
-    let has = |list: &str, id: &str| list.split(' ').any(|listed| listed == id);
-    let applies = |list: &str| {
-        list.split_once('|').is_some_and(|(keys, _)| flag_ids.iter().any(|id| has(keys, id)))
-    };
-    let found = TOPICS.iter().find(|(_, list)| has(list, arg.get_id().as_str()) && applies(list));
-    found.map(|(heading, _)| *heading)
+    for (heading, list) in TOPICS {
+        let Some((key_flags, _)) = list.split_once('|') else { continue };
+        let is_used = flag_ids.iter().any(|id| has_word(key_flags, id));
+        if is_used && has_word(list, arg.get_id().as_str()) {
+            return Some(heading);
+        }
+    }
+    None
+}
+
+fn has_word(list: &str, word: &str) -> bool {
+    list.split(' ').any(|listed| listed == word)
 }
 
 /// Returns the argument and its help text. If its possible values need explaining, the text lists
@@ -210,22 +216,27 @@ fn short(command: &Command) -> StyledStr {
     ranked.sort_by_key(|arg| (!arg.is_required_set(), rank(arg)));
 
     let name = command.get_bin_name().unwrap_or_default();
-    let examples = examples(command);
-    // Try with fewer and fewer flags, until the help fits.
-    let mut tries = (0..=ranked.len().min(SCREEN_LINES / 2)).rev().map(|count| {
-        let summary = command.clone().mut_args(|arg| {
-            let is_shown = arg.is_positional()
-                || ranked[..count].iter().any(|flag| flag.get_id() == arg.get_id());
-            let help = first_clause(arg.get_help());
-            let arg = arg.help(help).help_heading(None).hide_short_help(!is_shown);
-            if arg.get_action().takes_values() { arg.hide_possible_values(true) } else { arg }
-        });
-        let examples = if command.get_subcommands().count() > FEW_FLAGS { "" } else { &examples };
-        summary.after_help(format!("{examples}More: {name} --help")).render_help()
-    });
+    let has_many_subcommands = command.get_subcommands().count() > FEW_FLAGS;
+    let examples = if has_many_subcommands { String::new() } else { examples(command) };
 
-    let fitting = tries.find(|help| help.to_string().lines().count() <= SCREEN_LINES);
-    fitting.unwrap_or_else(|| names_only(command))
+    // Try with fewer and fewer flags, until the help fits.
+    for count in (0..=ranked.len().min(SCREEN_LINES / 2)).rev() {
+        let summary = command.clone().mut_args(|arg| summarized(arg, &ranked[..count]));
+        let help = summary.after_help(format!("{examples}More: {name} --help")).render_help();
+        if help.to_string().lines().count() <= SCREEN_LINES {
+            return help;
+        }
+    }
+    names_only(command)
+}
+
+/// Shortens an argument's help for `-h`. A flag that is not among `shown_flags` is hidden.
+fn summarized(arg: Arg, shown_flags: &[&Arg]) -> Arg {
+    let is_shown =
+        arg.is_positional() || shown_flags.iter().any(|flag| flag.get_id() == arg.get_id());
+    let help = first_clause(arg.get_help());
+    let arg = arg.help(help).help_heading(None).hide_short_help(!is_shown);
+    if arg.get_action().takes_values() { arg.hide_possible_values(true) } else { arg }
 }
 
 /// Renders `-h` for a command that has too many subcommands to give each a line.

@@ -70,14 +70,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         is_selected: arguments.source.selects(),
         is_quiet: arguments.raw.into(),
     };
-    let answer = |name: &[u8]| {
-        let mut id = Vec::new();
-        namer.append(name, &mut id);
-        let id = String::from_utf8_lossy(&id);
-        if arguments.json { record(arguments, name, &id) } else { format!("{id}\n") }
-    };
+    let answers = Answers { arguments, namer: &namer };
     if arguments.raw && arguments.names.is_empty() {
-        return arguments.source.open().try_for_each(|input| each_raw_line(input?, &answer));
+        return arguments.source.open().try_for_each(|input| each_raw_line(input?, &answers));
     }
 
     if arguments.source.is_by_number() {
@@ -86,15 +81,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
              of its number",
         );
     }
-    let answer = |name: &str| {
-        if let Some(warning) = namer.first_warning(name) {
-            note(&format!("'{}' is hashed {warning}", excerpt(name)));
-        }
-        answer(name.as_bytes())
-    };
 
     if arguments.names.is_empty() {
-        let mut all = |names: &[Value]| names.iter().map(|name| Ok(answer(&name.text))).collect();
+        let mut all =
+            |names: &[Value]| names.iter().map(|name| Ok(answers.for_text(&name.text))).collect();
         let quick = (!arguments.json).then_some(&namer as _);
         let rows =
             Rows { output, quick, trims_end: !arguments.source.selects(), ..Rows::default() };
@@ -102,8 +92,31 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
 
     note_likely_mistakes(arguments);
-    let text: String = arguments.names.iter().map(|name| answer(name)).collect();
+    let text: String = arguments.names.iter().map(|name| answers.for_text(name)).collect();
     stdout::print(text)
+}
+
+/// Makes the line of output for each name.
+struct Answers<'a> {
+    arguments: &'a Arguments,
+    namer: &'a Namer,
+}
+
+impl Answers<'_> {
+    fn for_bytes(&self, name: &[u8]) -> String {
+        let mut id = Vec::new();
+        self.namer.append(name, &mut id);
+        let id = String::from_utf8_lossy(&id);
+        if self.arguments.json { record(self.arguments, name, &id) } else { format!("{id}\n") }
+    }
+
+    /// Like `for_bytes`, but warns of the first name that may not be hashed as the user expects.
+    fn for_text(&self, name: &str) -> String {
+        if let Some(warning) = self.namer.first_warning(name) {
+            note(&format!("'{}' is hashed {warning}", excerpt(name)));
+        }
+        self.for_bytes(name.as_bytes())
+    }
 }
 
 fn hash(arguments: &Arguments) -> Result<Hash, Failure> {
@@ -144,7 +157,7 @@ fn namespace(text: &str) -> Result<Namespace, UnknownNamespace> {
 /// Hashes the exact bytes of each line, and prints the results.
 fn each_raw_line(
     (file, bytes): (Option<String>, Box<dyn Read>),
-    answer: &dyn Fn(&[u8]) -> String,
+    answers: &Answers<'_>,
 ) -> Result<(), Failure> {
     let mut input = BufReader::new(bytes);
     let mut out = stdout::Lines::new();
@@ -161,7 +174,7 @@ fn each_raw_line(
         if name.len() > MAX_LINE_BYTES {
             return Err(Failure::Data(format!("line {number}: {}", Fault::LongLine)));
         }
-        out.write_all(answer(name).as_bytes())?;
+        out.write_all(answers.for_bytes(name).as_bytes())?;
     }
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! `idgen public`: encrypts ids for use in URLs, and decrypts them.
 
 use clap::{Args, Subcommand};
+use idgen::Scheme;
 use idgen::input::excerpt;
 use idgen::public::{Error, KEYS_VARIABLE, Numbers, PublicIds};
 
@@ -89,37 +90,10 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
         None => idgen::Recipe::load_with_data(name).map_err(Failure::usage)?.scheme,
     };
 
-    let is_chosen = given.scheme.is_some() || given.custom.has_scheme();
-    let hint = if is_chosen { "" } else { "; if the ids are not decimal numbers, pass --scheme" };
-    let line = |id: &str, text: &str, result: &str| match given.json {
-        true => input::json_line(&serde_json::json!({ "id": id, "text": text })),
-        false => format!("{result}\n"),
-    };
+    let converter = Converter { public: &public, scheme: &scheme, given };
     let convert = |id: &input::Id| match action {
-        Action::Encode(_) => {
-            let word = word_of(id, &scheme, false).map_err(|why| match why {
-                Unread::MayBeHex => format!(
-                    "'{}' may be hex or decimal; add 0x for hex, or remove the leading zeros for \
-                     decimal",
-                    excerpt(&id.text)
-                ),
-                Unread::Invalid(error) => format!("{error}{hint}"),
-            })?;
-            let text = idgen_loops::public::encode(&public, &scheme, word);
-            Ok(line(&id.text, &text, &text))
-        }
-        _ => {
-            let word =
-                idgen_loops::public::decode(&public, &scheme, &id.text).map_err(|error| {
-                    let prefix = &given.prefix;
-                    format!(
-                        "{error}; the prefix '{prefix}', the keys in {KEYS_VARIABLE} and the \
-                         scheme must be the same as when it was encoded"
-                    )
-                })?;
-            let decoded = scheme.format(word);
-            Ok(line(decoded.as_str(), &id.text, decoded.as_str()))
-        }
+        Action::Encode(_) => converter.encode(id),
+        _ => converter.decode(id),
     };
 
     let rows =
@@ -131,6 +105,58 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
     });
     rounding.note(&scheme);
     done
+}
+
+/// Turns each id into its line of output, or into the reason why it is invalid.
+struct Converter<'a> {
+    public: &'a PublicIds<Numbers>,
+    scheme: &'a Scheme,
+    given: &'a Conversion,
+}
+
+impl Converter<'_> {
+    fn encode(&self, id: &input::Id) -> Result<String, String> {
+        let word = word_of(id, self.scheme, false).map_err(|why| self.explain(id, why))?;
+        let text = idgen_loops::public::encode(self.public, self.scheme, word);
+        Ok(self.line(&id.text, &text, &text))
+    }
+
+    fn decode(&self, id: &input::Id) -> Result<String, String> {
+        let word = idgen_loops::public::decode(self.public, self.scheme, &id.text);
+        let word = word.map_err(|error| {
+            let prefix = &self.given.prefix;
+            format!(
+                "{error}; the prefix '{prefix}', the keys in {KEYS_VARIABLE} and the scheme must \
+                 be the same as when it was encoded"
+            )
+        })?;
+        let decoded = self.scheme.format(word);
+        Ok(self.line(decoded.as_str(), &id.text, decoded.as_str()))
+    }
+
+    /// Returns a line with the `result`, or a JSON object with the `id` and its public `text`.
+    fn line(&self, id: &str, text: &str, result: &str) -> String {
+        match self.given.json {
+            true => input::json_line(&serde_json::json!({ "id": id, "text": text })),
+            false => format!("{result}\n"),
+        }
+    }
+
+    /// Explains why an id cannot be read.
+    fn explain(&self, id: &input::Id, why: Unread) -> String {
+        let has_chosen_scheme = self.given.scheme.is_some() || self.given.custom.has_scheme();
+        match why {
+            Unread::MayBeHex => format!(
+                "'{}' may be hex or decimal; add 0x for hex, or remove the leading zeros for \
+                 decimal",
+                excerpt(&id.text)
+            ),
+            Unread::Invalid(error) if has_chosen_scheme => error.to_string(),
+            Unread::Invalid(error) => {
+                format!("{error}; if the ids are not decimal numbers, pass --scheme")
+            }
+        }
+    }
 }
 
 /// Explains why the keys or the prefix cannot be used. The message never quotes a key.

@@ -250,14 +250,10 @@ impl Grants {
     /// Describes how many node ids this range takes from namespaces whose node field is not as wide
     /// as that of `own`.
     fn cost(&self, range: Nodes, own: &Layout) -> String {
-        let count = |nodes: Nodes, layout| {
-            nodes.of(layout).map_or(0, |nodes| u128::from(nodes.end() - nodes.start()) + 1)
-        };
-
         let mut losers = BTreeMap::<_, Vec<_>>::new();
         for (name, layout) in &self.schemes {
-            let before = count(self.nodes, layout);
-            let after = count(range, layout);
+            let before = node_count(self.nodes, layout);
+            let after = node_count(range, layout);
             if after < before && layout.node_bits() != own.node_bits() {
                 losers.entry((before, after)).or_default().push(name.as_str());
             }
@@ -289,6 +285,11 @@ impl Warning {
     }
 }
 
+/// Returns how many of a layout's node ids are among `nodes`.
+fn node_count(nodes: Nodes, layout: &Layout) -> u128 {
+    nodes.of(layout).map_or(0, |nodes| u128::from(nodes.end() - nodes.start()) + 1)
+}
+
 /// Returns the warning for a store that could not be read.
 fn unknown(what: String, kept: Option<RangeInclusive<u64>>) -> Warning {
     let Some(kept) = kept else { return Warning { what, steps: Vec::new(), cost: None } };
@@ -311,8 +312,7 @@ fn narrowed(
     in_use: &[Layout],
 ) -> Option<RangeInclusive<u64>> {
     let count = |range: &RangeInclusive<u64>, layout: &Layout| {
-        let nodes = Nodes::Range(*range.start(), *range.end()).of(layout);
-        nodes.map_or(0, |nodes| u128::from(nodes.end() - nodes.start()) + 1)
+        node_count(Nodes::Range(*range.start(), *range.end()), layout)
     };
     let stops_ids = |range: &RangeInclusive<u64>| {
         in_use.iter().any(|layout| count(range, layout) == 0 && count(granted, layout) > 0)

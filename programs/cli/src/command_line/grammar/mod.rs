@@ -20,20 +20,18 @@ const TABLE_FLAGS: [&str; 6] = ["column", "key", "encoding", "add_column", "time
 
 /// Parses a command line in any spelling.
 pub(crate) fn matches(root: &mut Command, words: &[OsString]) -> Result<ArgMatches, clap::Error> {
-    let mut parse = |moves_store| {
-        let mut line = Line::new(root, words);
-        if moves_store {
-            line.store_as_flag();
-        }
-        line.files_as_flags();
-        line.scheme_as_declared();
-        let words = line.into_words();
-        root.try_get_matches_from_mut(words)
-    };
-
     // A sequence's name may look like an address. So first parse the line without turning an
     // address into `--store`, and do that only if the first attempt fails.
-    parse(false).or_else(|error| if error.use_stderr() { parse(true) } else { Err(error) })
+    let rewritten = Line::new(root, words).into_declared_spelling();
+    match root.try_get_matches_from_mut(rewritten) {
+        Err(error) if error.use_stderr() => {}
+        parsed => return parsed,
+    }
+
+    let mut line = Line::new(root, words);
+    line.store_as_flag();
+    let rewritten = line.into_declared_spelling();
+    root.try_get_matches_from_mut(rewritten)
 }
 
 /// A command line, split as clap will split it.
@@ -110,10 +108,6 @@ impl<'a> Line<'a> {
             return;
         }
 
-        let is_address = |text: &str| text.contains("://") || text.starts_with("sqlite:");
-        let is_folder =
-            |text: &str| text.contains(std::path::is_separator) && Path::new(text).is_dir();
-
         // Some subcommands take addresses of their own, such as the source of a takeover. Skip
         // those.
         let own_addresses =
@@ -137,16 +131,7 @@ impl<'a> Line<'a> {
             return;
         }
 
-        let is_file = |text: &str| {
-            // A file may be named after an id. Nearly every id has a digit, so an argument with a
-            // digit must also look like a path.
-            let is_path = has_table
-                || text.contains(|letter| letter == '.' || std::path::is_separator(letter))
-                || !text.contains(char::is_numeric);
-            text == "-"
-                || (is_path && Path::new(text).metadata().is_ok_and(|found| !found.is_dir()))
-        };
-
+        let is_file = |text: &str| names_file(text, has_table);
         let mut values = self.values();
         values.drain(..self.required_positionals().min(values.len()));
         if self.has_list() {
@@ -196,7 +181,11 @@ impl<'a> Line<'a> {
         }
     }
 
-    fn into_words(self) -> Vec<OsString> {
+    /// Returns the words, with the files and the scheme spelled as the subcommand declares them.
+    fn into_declared_spelling(mut self) -> Vec<OsString> {
+        self.files_as_flags();
+        self.scheme_as_declared();
+
         let words = self.parts.into_iter().flat_map(|part| match part {
             Part::Value(word) | Part::Scheme(word) => vec![word],
             Part::Other(_, words) => words,
@@ -214,11 +203,13 @@ impl<'a> Line<'a> {
 
     /// Returns the positional arguments, each with its index in `parts`.
     fn values(&self) -> Vec<(usize, String)> {
-        let value = |(at, part): (usize, &Part<'_>)| match part {
-            Part::Value(word) => Some((at, word.to_string_lossy().into_owned())),
-            _ => None,
-        };
-        self.parts.iter().enumerate().filter_map(value).collect()
+        let mut values = Vec::new();
+        for (at, part) in self.parts.iter().enumerate() {
+            if let Part::Value(word) = part {
+                values.push((at, word.to_string_lossy().into_owned()));
+            }
+        }
+        values
     }
 
     fn is_given(&self, ids: &[&str]) -> bool {
@@ -265,6 +256,29 @@ pub(crate) fn is_called(arg: &Arg, name: &str) -> bool {
 
 fn is_flag(word: &OsStr) -> bool {
     matches!(word.as_encoded_bytes(), [b'-', next, ..] if !next.is_ascii_digit())
+}
+
+fn is_address(text: &str) -> bool {
+    text.contains("://") || text.starts_with("sqlite:")
+}
+
+fn is_folder(text: &str) -> bool {
+    text.contains(std::path::is_separator) && Path::new(text).is_dir()
+}
+
+/// Returns whether an argument means a file or standard input. `has_table` says whether one of
+/// [`TABLE_FLAGS`] is given.
+fn names_file(text: &str, has_table: bool) -> bool {
+    if text == "-" {
+        return true;
+    }
+
+    // A file may be named after an id. Nearly every id has a digit, so an argument with a digit
+    // must also look like a path.
+    let is_path = has_table
+        || text.contains(|letter| letter == '.' || std::path::is_separator(letter))
+        || !text.contains(char::is_numeric);
+    is_path && Path::new(text).metadata().is_ok_and(|found| !found.is_dir())
 }
 
 fn is_scheme(text: &str) -> bool {

@@ -27,8 +27,11 @@ fn details(configuration: Option<&Configuration>, realm: &Realm) -> Vec<(&'stati
     }
 
     if let Some(Configuration { window, nodes, .. }) = configuration {
-        let all = || "all that the store grants".into();
-        rows.push(("node ids", nodes.as_ref().map_or_else(all, |nodes| format!("{nodes:?}"))));
+        let node_ids = match nodes {
+            Some(nodes) => format!("{nodes:?}"),
+            None => "all that the store grants".into(),
+        };
+        rows.push(("node ids", node_ids));
         rows.push(("window", format!("{window:?}")));
     }
     rows
@@ -79,8 +82,8 @@ const fn stage_name(stage: Stage) -> &'static str {
 
 /// Returns whether the holders' ballots are about the next configuration.
 fn has_votes(status: &Status) -> bool {
-    let is_open = |stage| stage != Stage::Aborted || status.configuration.is_none();
-    status.change.as_ref().is_some_and(|change| is_open(change.stage))
+    let Some(change) = &status.change else { return false };
+    change.stage != Stage::Aborted || status.configuration.is_none()
 }
 
 /// Splits the holders that are still on the previous configuration into two lists. Those that voted
@@ -134,43 +137,49 @@ pub(super) fn status(status: &Status) -> String {
 }
 
 pub(super) fn json(status: &Status) -> String {
-    let configuration = |configuration: Option<&Configuration>, realm: &Realm| {
-        let base = realm.scheme().timebase;
-        json!({
-            "number": configuration.map_or(0, |known| known.number),
-            "from": configuration.map(|known| known.at.to_string()),
-            "namespace": realm.namespace().as_str(),
-            "layout": realm.scheme().layout.to_string(),
-            "epoch": base.map(|base| base.epoch().to_string()),
-            "tick_nanos": base.map(|base| base.tick_nanos()),
-            "nodes": configuration.and_then(|known| known.nodes.clone()).map(|nodes| nodes.into_inner()),
-            "window_seconds": configuration.map(|known| known.window.as_secs_f64()),
-        })
-    };
-
-    let voters = |voters: &[Voter], key: &str| -> Value {
-        let voter = |Voter { node, ballot, .. }: &Voter| {
-            let (is_yes, reason) =
-                ballot.as_ref().map(|ballot| (ballot.is_yes, &ballot.reason)).unzip();
-            json!({ "node": node.first, "last": node.last(), "holder": node.holder, key: is_yes, "reason": reason })
-        };
-        voters.iter().map(voter).collect()
-    };
-
     let next = status.change.as_ref().map(|change| {
         let new = &change.configuration;
-        let mut next = configuration(Some(new), &new.realm(&status.realm));
+        let mut next = configuration_json(Some(new), &new.realm(&status.realm));
         next["stage"] = stage_name(change.stage).into();
         next
     });
 
     let (idle, stopped) = idle_and_stopped(&status.left_behind);
     let all = json!({
-        "configuration": configuration(status.configuration.as_ref(), &status.realm),
+        "configuration": configuration_json(status.configuration.as_ref(), &status.realm),
         "next": next,
-        "holders": voters(&status.holders, if has_votes(status) { "vote" } else { "settled" }),
-        "idle": voters(&idle, "vote"),
-        "left_behind": voters(&stopped, "vote"),
+        "holders": voters_json(&status.holders, if has_votes(status) { "vote" } else { "settled" }),
+        "idle": voters_json(&idle, "vote"),
+        "left_behind": voters_json(&stopped, "vote"),
     });
     format!("{all:#}\n")
+}
+
+fn configuration_json(configuration: Option<&Configuration>, realm: &Realm) -> Value {
+    let base = realm.scheme().timebase;
+    json!({
+        "number": configuration.map_or(0, |known| known.number),
+        "from": configuration.map(|known| known.at.to_string()),
+        "namespace": realm.namespace().as_str(),
+        "layout": realm.scheme().layout.to_string(),
+        "epoch": base.map(|base| base.epoch().to_string()),
+        "tick_nanos": base.map(|base| base.tick_nanos()),
+        "nodes": configuration.and_then(|known| known.nodes.clone()).map(|nodes| nodes.into_inner()),
+        "window_seconds": configuration.map(|known| known.window.as_secs_f64()),
+    })
+}
+
+/// Lists the holders, each with its yes or no under the name `key`.
+fn voters_json(voters: &[Voter], key: &str) -> Value {
+    let mut list = Vec::new();
+    for Voter { node, ballot, .. } in voters {
+        list.push(json!({
+            "node": node.first,
+            "last": node.last(),
+            "holder": node.holder,
+            key: ballot.as_ref().map(|ballot| ballot.is_yes),
+            "reason": ballot.as_ref().map(|ballot| &ballot.reason),
+        }));
+    }
+    Value::Array(list)
 }

@@ -134,6 +134,14 @@ impl Period {
         }
         Ok(period)
     }
+
+    /// Returns the scheme's ids from this period, if it has any.
+    fn words(&self, scheme: &Scheme) -> Result<Option<RangeInclusive<u128>>, TimeRangeError> {
+        match self.from.zip(self.to) {
+            Some((from, to)) => scheme.words_between(from, to),
+            None => Ok(self.at.and_then(|at| scheme.words_at(at).ok())),
+        }
+    }
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
@@ -240,13 +248,6 @@ fn no_ids_between(scheme: &Scheme, from: UnixTime, to: UnixTime) -> Failure {
 
 /// Returns the first and the last id of each range in the requested period, across both layouts.
 fn ranges_of_both(both: &Succession, period: &Period) -> Result<Vec<[u128; 2]>, Failure> {
-    let words = |scheme: &Scheme| -> Result<Option<RangeInclusive<u128>>, TimeRangeError> {
-        match period.from.zip(period.to) {
-            Some((from, to)) => scheme.words_between(from, to),
-            None => Ok(period.at.and_then(|at| scheme.words_at(at).ok())),
-        }
-    };
-
     let begin = period.from.or(period.at);
 
     // The predecessor may have replaced a still older layout, which this file does not describe.
@@ -255,7 +256,8 @@ fn ranges_of_both(both: &Succession, period: &Period) -> Result<Vec<[u128; 2]>, 
             .tip("for that period, pass the earlier file to --config"));
     }
 
-    let ranges = layouts::ranges(both, words).map_err(|error| Failure::Usage(error.to_string()))?;
+    let ranges = layouts::ranges(both, |scheme| period.words(scheme));
+    let ranges = ranges.map_err(|error| Failure::Usage(error.to_string()))?;
     if ranges.is_empty() {
         let old = both.predecessor().scheme.name;
         let new = both.successor().name;
@@ -341,11 +343,13 @@ fn clause(
     if is_guessed && kind == ColumnType::Uuid {
         note_assumed_uuid(text, dialect);
     }
-    let condition = |ends: &[u128; 2]| {
-        let [first, last] = literals(text, *ends, kind, dialect);
-        format!("{column} >= {first} AND {column} <= {last}")
-    };
-    Ok(match &*ranges.iter().map(condition).collect::<Vec<_>>() {
+
+    let mut conditions = Vec::new();
+    for &ends in ranges {
+        let [first, last] = literals(text, ends, kind, dialect);
+        conditions.push(format!("{column} >= {first} AND {column} <= {last}"));
+    }
+    Ok(match &*conditions {
         [only] => format!("WHERE {only}\n"),
         // The outer brackets let the user append another condition with AND.
         several => format!("WHERE (({}))\n", several.join(") OR (")),

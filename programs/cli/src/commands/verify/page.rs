@@ -7,7 +7,7 @@ use idgen_input::html::{self, Page};
 use idgen_verify::{Moment, Profile};
 
 use super::charts::{bars, strips, timeline};
-use super::findings::{Row, checks};
+use super::findings::checks;
 use super::outcome::{Outcome, when};
 use crate::text::count::{counted, grouped};
 
@@ -23,15 +23,9 @@ pub(super) fn html(outcome: &Outcome) -> String {
         files => counted(files.len() as u64, "file"),
     };
 
-    let layout = |(own, number): (&Outcome, u32)| {
-        // Each layout numbers its events from 1, so its anchors need a prefix.
-        let charts = charts(own).replace("#event-", &format!("#event-{number}-"));
-        let charts = charts.replace("id=event-", &format!("id=event-{number}-"));
-        format!("<h2>{}</h2>\n{charts}", text(&own.title()))
-    };
     let charts = match &*outcome.layouts {
         [] => charts(outcome),
-        layouts => layouts.iter().filter(|own| own.report.ids > 0).zip(1..).map(layout).collect(),
+        layouts => charts_by_layout(layouts),
     };
 
     let sections = [
@@ -51,6 +45,18 @@ pub(super) fn html(outcome: &Outcome) -> String {
     Page { title: &title, style, main: &main, has_style_attributes: true }.html()
 }
 
+/// Renders the charts of each layout that has ids, under its own heading.
+fn charts_by_layout(layouts: &[Outcome]) -> String {
+    let mut html = String::new();
+    for (layout, number) in layouts.iter().filter(|layout| layout.report.ids > 0).zip(1_u32..) {
+        // Each layout numbers its events from 1, so its anchors need a prefix.
+        let charts = charts(layout).replace("#event-", &format!("#event-{number}-"));
+        let charts = charts.replace("id=event-", &format!("id=event-{number}-"));
+        html += &format!("<h2>{}</h2>\n{charts}", text(&layout.title()));
+    }
+    html
+}
+
 /// Renders the sections about the times, nodes and sequences of one layout.
 fn charts(outcome: &Outcome) -> String {
     let profile = outcome.report.profile.as_ref();
@@ -65,17 +71,22 @@ fn charts(outcome: &Outcome) -> String {
 
 fn cards(outcome: &Outcome) -> String {
     let report = &outcome.report;
-    let card = |(count, label, is_fault): (u64, &str, bool)| {
-        let class = if is_fault && count > 0 { " class=fault" } else { "" };
-        format!("<div><strong{class}>{}</strong><span>{label}</span></div>", grouped(count))
-    };
-    let mut cards = vec![
-        (report.distinct, "distinct", false),
-        (report.duplicates.ids, "repeated", true),
-        (report.bad.records, "invalid", true),
-    ];
-    cards.extend(report.order.meant.then_some((report.order.of_nodes, "out of order", false)));
-    format!("<div class=cards>{}</div>\n", cards.into_iter().map(card).collect::<String>())
+    let mut cards = card("distinct", report.distinct, "");
+    cards += &fault_card("repeated", report.duplicates.ids);
+    cards += &fault_card("invalid", report.bad.records);
+    if report.order.meant {
+        cards += &card("out of order", report.order.of_nodes, "");
+    }
+    format!("<div class=cards>{cards}</div>\n")
+}
+
+/// Renders a count that is highlighted unless it is 0.
+fn fault_card(label: &str, count: u64) -> String {
+    card(label, count, if count > 0 { " class=fault" } else { "" })
+}
+
+fn card(label: &str, count: u64, attributes: &str) -> String {
+    format!("<div><strong{attributes}>{}</strong><span>{label}</span></div>", grouped(count))
 }
 
 fn versions(outcome: &Outcome) -> Option<String> {
@@ -97,14 +108,6 @@ fn over_time(outcome: &Outcome) -> String {
 }
 
 fn events(outcome: &Outcome, profile: &Profile) -> String {
-    let moment = |label: &str, moment: &Moment| {
-        format!(
-            "<dt>{label}</dt><dd><code>{}</code> <time>{}</time></dd>",
-            text(&moment.id),
-            when(moment)
-        )
-    };
-
     let mut items = String::new();
     for (event, number) in profile.events.iter().zip(1..) {
         let (name, about) = outcome.event(event);
@@ -137,6 +140,12 @@ fn events(outcome: &Outcome, profile: &Profile) -> String {
         &format!("{found} {clocks}"),
         &format!("<ol class=events>{items}</ol>"),
     )
+}
+
+/// Renders one end of an event, as an entry of a description list.
+fn moment(label: &str, moment: &Moment) -> String {
+    let id = text(&moment.id);
+    format!("<dt>{label}</dt><dd><code>{id}</code> <time>{}</time></dd>", when(moment))
 }
 
 fn nodes(outcome: &Outcome) -> Option<String> {
@@ -182,11 +191,14 @@ fn sequences(outcome: &Outcome, profile: &Profile) -> Option<String> {
 }
 
 fn details(outcome: &Outcome) -> String {
-    let row = |(label, about): &Row| match &**label {
-        "" => format!("<dd>{}</dd>\n", text(about)),
-        label => format!("<dt>{}</dt><dd>{}</dd>\n", text(label), text(about)),
-    };
-    let rows: String = checks(outcome).iter().map(row).collect();
+    let mut rows = String::new();
+    for (label, about) in checks(outcome) {
+        if !label.is_empty() {
+            rows += &format!("<dt>{}</dt>", text(&label));
+        }
+        rows += &format!("<dd>{}</dd>\n", text(&about));
+    }
+
     let verdict = if outcome.report.is_clean() {
         "Every record is an id, and no id occurs twice."
     } else {

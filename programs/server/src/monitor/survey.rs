@@ -2,12 +2,13 @@
 //! reading is a *survey*.
 
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
 use idgen::lease::remote::{LendError, Lending};
 use idgen::lease::{NodeState, Realm, change};
-use idgen::{Name, Recipe, Scheme, UnixTime};
+use idgen::{Name, Place, Recipe, Scheme, UnixTime};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tracing::warn;
@@ -92,34 +93,9 @@ impl Surveyor {
             service.config().borrowing().map(|(caller, _)| caller.clone()).collect();
         let lending = (!borrowing.is_empty()).then(|| service.lending()).flatten();
 
-        let read = move |(name, realm): Named| {
-            let shares = match lending.as_deref() {
-                Some(lending) if realm.scheme().timebase.is_some() => {
-                    shares(lending, &borrowing, name, &realm)?
-                }
-                _ => Vec::new(),
-            };
-
-            let available = change::starting_nodes(place.records(), &realm)?;
-            let realm = change::present(place.records(), &realm)?;
-            let scheme = Scheme { name, ..*realm.scheme() };
-            let nodes = place.node_store().nodes(&realm)?;
-            let newest = nodes.iter().filter_map(|node| node.written).max();
-            Ok::<_, LendError>(Records {
-                scheme,
-                nodes,
-                available,
-                newest,
-                shares,
-                read_at: SystemClock.wall(),
-            })
-        };
-
+        let reader = Reader { place, lending, borrowing };
         let survey = move || {
-            // Ignore errors in namespaces that this replica does not serve: another program may
-            // rightly use such a namespace with a different layout.
-            let others = others.into_iter().map(&read).filter(Result::is_ok);
-            let result = served.into_iter().map(&read).chain(others).collect();
+            let result = reader.read_all(served, others);
             state.send_modify(|survey| survey.finish(result));
         };
 
@@ -128,6 +104,58 @@ impl Surveyor {
         if let Err(error) = std::thread::Builder::new().name("idgen-survey".into()).spawn(survey) {
             self.0.send_modify(|survey| survey.finish(Err(error)));
         }
+    }
+}
+
+/// What the thread of a survey needs to read the store.
+struct Reader {
+    place: Place,
+    lending: Option<Arc<Lending>>,
+    /// The callers that may borrow node ids.
+    borrowing: Vec<Caller>,
+}
+
+impl Reader {
+    fn read_all(&self, served: Vec<Named>, others: Vec<Named>) -> Result<Vec<Records>, LendError> {
+        let mut all = Vec::new();
+        for (name, realm) in served {
+            all.push(self.read(name, &realm)?);
+        }
+
+        // Ignore errors in namespaces that this replica does not serve: another program may
+        // rightly use such a namespace with a different layout.
+        for (name, realm) in others {
+            all.extend(self.read(name, &realm).ok());
+        }
+        Ok(all)
+    }
+
+    fn read(&self, name: Name, realm: &Realm) -> Result<Records, LendError> {
+        let shares = self.shares(name, realm)?;
+        let available = change::starting_nodes(self.place.records(), realm)?;
+
+        let realm = change::present(self.place.records(), realm)?;
+        let scheme = Scheme { name, ..*realm.scheme() };
+        let nodes = self.place.node_store().nodes(&realm)?;
+        let newest = nodes.iter().filter_map(|node| node.written).max();
+        Ok(Records { scheme, nodes, available, newest, shares, read_at: SystemClock.wall() })
+    }
+
+    /// Counts the node ids of each caller that may borrow in the namespace.
+    fn shares(&self, namespace: Name, realm: &Realm) -> Result<Vec<Share>, LendError> {
+        let lending = match &self.lending {
+            Some(lending) if realm.scheme().timebase.is_some() => lending,
+            _ => return Ok(Vec::new()),
+        };
+
+        let mut shares = Vec::new();
+        for caller in self.borrowing.iter().filter(|caller| caller.may_use(namespace.as_str())) {
+            let cap = caller.lease.as_ref().and_then(|right| right.cap);
+            let usage = lending.usage(realm, &caller.name, cap)?;
+            let token = caller.name.clone();
+            shares.push(Share { token, namespace, lent: usage.lent, cap: usage.cap });
+        }
+        Ok(shares)
     }
 }
 
@@ -159,21 +187,6 @@ impl Survey {
             self.succeeded = Some(Instant::now());
         }
     }
-}
-
-/// Counts the node ids of each caller that may borrow in the namespace.
-fn shares(
-    lending: &Lending,
-    callers: &[Caller],
-    namespace: Name,
-    realm: &Realm,
-) -> Result<Vec<Share>, LendError> {
-    let share = |caller: &Caller| {
-        let cap = caller.lease.as_ref().and_then(|right| right.cap);
-        let usage = lending.usage(realm, &caller.name, cap)?;
-        Ok(Share { token: caller.name.clone(), namespace, lent: usage.lent, cap: usage.cap })
-    };
-    callers.iter().filter(|caller| caller.may_use(namespace.as_str())).map(share).collect()
 }
 
 /// Returns the schemes whose records a survey reads, as `(served, others)`. Both lists contain only

@@ -36,6 +36,17 @@ struct Part {
     undressing: Undressing<u64>,
 }
 
+impl Part {
+    fn new(scheme: &Scheme, ids: RangeInclusive<u128>) -> Result<Self, LayoutError> {
+        Ok(Self { ids, undressing: Undressing::new(&scheme.layout)? })
+    }
+
+    #[inline]
+    fn has(&self, id: u64) -> bool {
+        self.ids.contains(&id.into()) && self.undressing.is_id(id)
+    }
+}
+
 impl Layouts {
     pub(crate) fn new(both: &Succession, options: &Options) -> Result<Self, LayoutError> {
         let scheme = both.any_word();
@@ -46,10 +57,8 @@ impl Layouts {
         let list_bytes = options.list_bytes / (3 * both.parts().count());
         let shared = Options { memory_bytes, list_bytes, notation: None, ..options.clone() };
 
-        let part = |(scheme, ids): (Scheme, _)| {
-            Undressing::new(&scheme.layout).map(|undressing| Part { ids, undressing })
-        };
-        let check = |(scheme, _)| Typed::new(scheme, &shared);
+        let parts = both.parts().map(|(scheme, ids)| Part::new(&scheme, ids));
+        let checks = both.parts().map(|(scheme, _)| Typed::new(scheme, &shared));
         Ok(Self {
             expected: Expected {
                 scheme,
@@ -58,8 +67,8 @@ impl Layouts {
                 except: None,
                 notation: None,
             },
-            parts: both.parts().map(part).collect::<Result<_, _>>()?,
-            checks: both.parts().map(check).collect::<Result<_, _>>()?,
+            parts: parts.collect::<Result<_, _>>()?,
+            checks: checks.collect::<Result<_, _>>()?,
             inversions: Vec::new(),
             listed: options.listed,
         })
@@ -135,11 +144,10 @@ impl Visitor<u64> for Split<'_> {
     type Stop = Error;
 
     fn ids(&mut self, mut record: u64, mut ids: &[u64]) -> Result<(), Error> {
-        let has = |part: &Part, id: u64| part.ids.contains(&id.into()) && part.undressing.is_id(id);
         while let Some(&first) = ids.first() {
             let mut len = 1;
-            if let Some(at) = self.parts.iter().position(|part| has(part, first)) {
-                len = ids.iter().take_while(|&&id| has(&self.parts[at], id)).count();
+            if let Some(at) = self.parts.iter().position(|part| part.has(first)) {
+                len = ids.iter().take_while(|&&id| self.parts[at].has(id)).count();
                 for &id in &ids[..len] {
                     self.inversions += u64::from(id < self.last);
                     self.last = id;

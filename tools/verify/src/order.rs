@@ -64,35 +64,15 @@ impl<W: Record> Order<W> {
         let has_ticks = layout.tick_bits() > 0;
         let undressing = Undressing::new(layout)?;
 
-        // Discover where each field is stored, by decoding words that have a single bit set.
-        let bits = || (0..W::BITS).map(|at| W::place(1, at));
-        let mask = |number: fn(&Undressing<W>, W) -> u64| {
-            let own = bits().filter(|&bit| number(&undressing, bit) != 0);
-            own.fold(W::default(), |mask, bit| mask | bit)
-        };
-        let weights = bits().map(|bit| undressing.sequence(bit)).filter(|&weight| weight != 0);
-
-        let plain = |number: fn(&Undressing<W>, W) -> u64| {
-            let mask = mask(number);
-            let field = PlainField { mask, shift: Into::<u128>::into(mask).trailing_zeros() % 128 };
-            bits().all(|bit| field.read(bit) == number(&undressing, bit)).then_some(field)
-        };
-        let plain_fields = || {
-            if !has_ticks {
-                return None;
-            }
-            Some(PlainFields {
-                tick: plain(Undressing::tick)?,
-                node: plain(Undressing::node)?,
-                sequence_mask: mask(Undressing::sequence),
-            })
-        };
+        let probe = Probe(&undressing);
+        let weights =
+            single_bits().map(|bit| undressing.sequence(bit)).filter(|&weight| weight != 0);
 
         Ok(Self {
             undressing,
-            node_mask: mask(Undressing::node),
-            tick_mask: mask(Undressing::tick),
-            plain_fields: plain_fields(),
+            node_mask: probe.mask(Undressing::node),
+            tick_mask: probe.mask(Undressing::tick),
+            plain_fields: if has_ticks { probe.plain_fields() } else { None },
             sequence_ascends: weights.is_sorted(),
             by_word: layout.is_time_ordered() || !has_ticks,
             should_ascend: layout.tick_bits() + layout.sequence_bits() > 0,
@@ -166,6 +146,37 @@ impl<W: Record> Order<W> {
         let start = end / 2;
         start + words[start..end.min(words.len())].partition_point(fits)
     }
+}
+
+/// Discovers where each field is stored, by decoding words that have a single bit set.
+struct Probe<'a, W>(&'a Undressing<W>);
+
+impl<W: Record> Probe<'_, W> {
+    /// Returns the bits of an id from which `decode` reads its field.
+    fn mask(&self, decode: fn(&Undressing<W>, W) -> u64) -> W {
+        let own = single_bits().filter(|&bit| decode(self.0, bit) != 0);
+        own.fold(W::default(), |mask, bit| mask | bit)
+    }
+
+    /// Returns the field that `decode` reads, if its bits are adjacent and in order.
+    fn plain_field(&self, decode: fn(&Undressing<W>, W) -> u64) -> Option<PlainField<W>> {
+        let mask = self.mask(decode);
+        let field = PlainField { mask, shift: Into::<u128>::into(mask).trailing_zeros() % 128 };
+        single_bits().all(|bit| field.read(bit) == decode(self.0, bit)).then_some(field)
+    }
+
+    fn plain_fields(&self) -> Option<PlainFields<W>> {
+        Some(PlainFields {
+            tick: self.plain_field(Undressing::tick)?,
+            node: self.plain_field(Undressing::node)?,
+            sequence_mask: self.mask(Undressing::sequence),
+        })
+    }
+}
+
+/// Returns each word that has a single bit set, from the lowest bit up.
+fn single_bits<W: Record>() -> impl Iterator<Item = W> {
+    (0..W::BITS).map(|at| W::place(1, at))
 }
 
 /// The length of the longest prefix in which `follows` is true for each pair of adjacent ids.

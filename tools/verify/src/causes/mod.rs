@@ -66,6 +66,12 @@ pub struct Diagnosis {
     pub remedy: &'static str,
 }
 
+impl Diagnosis {
+    fn new(cause: Cause, duplicates: u64, evidence: String) -> Self {
+        Self { cause, duplicates, evidence, remedy: cause.remedy() }
+    }
+}
+
 impl Cause {
     /// The cause in words, such as `two generators with one node id`.
     #[must_use]
@@ -167,23 +173,13 @@ pub(crate) fn diagnose<W: Record>(
     found: &Found<W>,
     [duplicates, distinct, rounded]: [u64; 3],
 ) -> Vec<Diagnosis> {
-    let diagnosis = |cause: Cause, duplicates, evidence| Diagnosis {
-        cause,
-        duplicates,
-        evidence,
-        remedy: cause.remedy(),
-    };
-
     // Report only rounding if it explains more than half of the duplicates. Rounding gives the same
     // id to different rows, though, so it is not the cause if most rows are equal.
     let equal =
         suspects.iter().filter(|suspect| found.of(suspect.word).has_equal_rows == Some(true));
     if 2 * rounded > duplicates && 2 * equal.count() <= suspects.len() {
-        return vec![diagnosis(
-            Cause::Rounding,
-            rounded,
-            "the last digits of the ids are typical of rounded numbers".into(),
-        )];
+        let evidence = "the last digits of the ids are typical of rounded numbers";
+        return vec![Diagnosis::new(Cause::Rounding, rounded, evidence.into())];
     }
 
     // Group the sampled duplicates by cause.
@@ -201,11 +197,11 @@ pub(crate) fn diagnose<W: Record>(
     let groups = groups.into_iter().filter(|(_, group)| 5 * group.len() >= most);
 
     // Extrapolate from each group's share of the sample to all duplicates.
-    let describe = |(cause, group): (Cause, Vec<_>)| {
+    let mut causes = Vec::new();
+    for (cause, group) in groups {
         let share = duplicates.saturating_mul(group.len() as u64) / suspects.len() as u64;
-        diagnosis(cause, share, case.evidence(&group))
-    };
-    let mut causes: Vec<_> = groups.map(describe).collect();
+        causes.push(Diagnosis::new(cause, share, case.evidence(&group)));
+    }
     causes.sort_by_key(|diagnosis| std::cmp::Reverse(diagnosis.duplicates));
     causes
 }
@@ -294,7 +290,11 @@ impl<W: Record> Case<'_, W> {
 
     /// Returns the history of the node that generated the id.
     fn history(&self, suspect: &Suspect<W>) -> &History {
-        &self.found.nodes[&self.scheme.layout.unpack(suspect.word.into()).node]
+        &self.found.nodes[&self.node_id(suspect)]
+    }
+
+    fn node_id(&self, suspect: &Suspect<W>) -> u64 {
+        self.scheme.layout.unpack(suspect.word.into()).node
     }
 
     /// Returns the report's explanation for a non-empty group of duplicates with the same cause.
@@ -379,10 +379,7 @@ impl<W: Record> Case<'_, W> {
 
     /// Lists up to five of the group's node ids, such as `nodes 3, 7`.
     fn nodes(&self, group: &[(Sign, &Suspect<W>)]) -> String {
-        let node = |(_, suspect): &(Sign, &Suspect<W>)| {
-            self.scheme.layout.unpack(suspect.word.into()).node
-        };
-        let nodes: BTreeSet<_> = group.iter().map(node).collect();
+        let nodes: BTreeSet<_> = group.iter().map(|(_, suspect)| self.node_id(suspect)).collect();
         let listed: Vec<_> = nodes.iter().take(5).map(u64::to_string).collect();
 
         let plural = if nodes.len() > 1 { "s" } else { "" };

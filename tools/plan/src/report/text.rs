@@ -14,14 +14,7 @@ const DIM: u8 = 2;
 
 pub(super) fn render(sections: &[Section], columns: usize, colored: bool) -> String {
     let pen = Pen { width: columns.clamp(60, 100) - INDENT.len(), colored };
-    let mut parts = Vec::new();
-    for section in sections {
-        let indented = |line: &String| format!("{INDENT}{}\n", line.trim_end());
-        let block = |block| pen.lines(block).iter().map(indented).collect::<String>();
-        let blocks: Vec<_> = section.blocks.iter().map(block).collect();
-        let heading = pen.styled(BOLD, &wrapped(&section.heading, pen.width).join("\n"));
-        parts.push(format!("{heading}\n{}", blocks.join("\n")));
-    }
+    let parts: Vec<_> = sections.iter().map(|section| pen.section(section)).collect();
     parts.join("\n")
 }
 
@@ -32,6 +25,16 @@ struct Pen {
 }
 
 impl Pen {
+    fn section(&self, section: &Section) -> String {
+        let heading = self.styled(BOLD, &wrapped(&section.heading, self.width).join("\n"));
+        let blocks: Vec<_> = section.blocks.iter().map(|block| self.indented(block)).collect();
+        format!("{heading}\n{}", blocks.join("\n"))
+    }
+
+    fn indented(&self, block: &Block) -> String {
+        self.lines(block).iter().map(|line| format!("{INDENT}{}\n", line.trim_end())).collect()
+    }
+
     fn lines(&self, block: &Block) -> Vec<String> {
         match block {
             Block::Paragraph(text) => wrapped(text, self.width),
@@ -67,18 +70,7 @@ impl Pen {
             *width -= 1;
         }
 
-        let lines_of = |row: &Vec<String>| {
-            let cells: Vec<_> =
-                row.iter().zip(&widths).map(|(cell, &width)| wrapped(cell, width)).collect();
-            let mut lines = vec![String::new(); cells.iter().map(Vec::len).max().unwrap_or(0)];
-            for (cell, width) in cells.iter().zip(&widths) {
-                for (i, line) in lines.iter_mut().enumerate() {
-                    *line += &format!("{:width$}{GAP}", cell.get(i).map_or("", String::as_str));
-                }
-            }
-            lines
-        };
-        rows.iter().map(lines_of).collect()
+        rows.iter().map(|row| row_lines(row, &widths)).collect()
     }
 
     /// A character for each bit, with a space between fields, and the names of the fields below.
@@ -113,6 +105,18 @@ impl Pen {
     fn styled(&self, style: u8, text: &str) -> String {
         if self.colored { format!("\x1b[{style}m{text}\x1b[0m") } else { text.into() }
     }
+}
+
+/// Wraps each cell of a table row to the width of its column, and returns the row's lines.
+fn row_lines(row: &[String], widths: &[usize]) -> Vec<String> {
+    let cells: Vec<_> = row.iter().zip(widths).map(|(cell, &width)| wrapped(cell, width)).collect();
+    let mut lines = vec![String::new(); cells.iter().map(Vec::len).max().unwrap_or(0)];
+    for (cell, width) in cells.iter().zip(widths) {
+        for (i, line) in lines.iter_mut().enumerate() {
+            *line += &format!("{:width$}{GAP}", cell.get(i).map_or("", String::as_str));
+        }
+    }
+    lines
 }
 
 fn length(text: &str) -> usize {

@@ -84,10 +84,7 @@ impl Options {
 
         for option in query.split('&').filter(|option| !option.is_empty()) {
             let (name, value) = name_and_value(option);
-            let is_joined = |ours: &&str| {
-                ['?', ';', ','].iter().any(|c| value.contains(&format!("{c}{ours}=")))
-            };
-            if let Some(ours) = OURS.into_iter().find(is_joined) {
+            if let Some(ours) = option_inside(value) {
                 return Err(format!("write & before the option {ours}"));
             }
 
@@ -209,18 +206,31 @@ impl Options {
     /// Refuses an ignored option that looks like one of ours.
     pub(crate) fn check_spelling(&self) -> Result<(), String> {
         for name in &self.ignored {
-            let letters = letters(name);
-
-            // Allow one typo, plus one for every seven characters of the option's name.
-            let is_near = |ours: &&str| strsim::osa_distance(&letters, ours) <= 1 + ours.len() / 7;
-            let by_stem =
-                || STEMS.iter().find(|(stem, _)| letters.contains(stem)).map(|(_, ours)| *ours);
-            if let Some(ours) = OURS.into_iter().find(is_near).or_else(by_stem) {
+            if let Some(ours) = similar_option(name) {
                 return Err(format!("there is no option '{name}'; write {ours}, or remove it"));
             }
         }
         Ok(())
     }
+}
+
+/// Finds one of our options within the value of another, where a wrong separator has put it.
+fn option_inside(value: &str) -> Option<&'static str> {
+    OURS.into_iter().find(|ours| {
+        ['?', ';', ','].iter().any(|separator| value.contains(&format!("{separator}{ours}=")))
+    })
+}
+
+/// Finds the option of ours that `name` probably misspells.
+fn similar_option(name: &str) -> Option<&'static str> {
+    let letters = letters(name);
+    for ours in OURS {
+        // Allow one typo, plus one for every seven characters of the option's name.
+        if strsim::osa_distance(&letters, ours) <= 1 + ours.len() / 7 {
+            return Some(ours);
+        }
+    }
+    STEMS.iter().find(|(stem, _)| letters.contains(stem)).map(|(_, ours)| *ours)
 }
 
 /// Reads the value of an option such as `outage=90s`, `outage=10m` or `outage=1h`.

@@ -4,7 +4,7 @@
 use super::{Destination, Reader, Target};
 use crate::escapes::{decoded, encoded_value, name_and_value, trimmed_as_url};
 use crate::parts::{Parts, host_and_port, port};
-use crate::settings::{Origin, Setting};
+use crate::settings::Origin;
 use crate::table::{Effect, Row};
 
 /// How to read `#` and `+` within a value.
@@ -27,23 +27,10 @@ pub(super) fn target(reader: &Reader<'_>, escapes: Escapes) -> Result<Target, St
     let (user, password) = login.unwrap_or_default();
     let (hosts, ports): (Vec<_>, Vec<_>) = hosts.split(',').map(host_and_port).unzip();
 
-    let value = |effect, in_url: String| {
-        let read = |setting: &Setting| match escapes {
-            Escapes::Libpq => setting.value.clone(),
-            Escapes::Url => setting.url_value.clone(),
-        };
-        let is_in_url = in_url.contains(|c| c != ',');
-        let setting = reader.settings.with(effect).next_back();
-        let setting = setting.filter(|setting| setting.origin == Origin::Address || !is_in_url);
-        Some(setting.map_or(in_url, read)).filter(|value| !value.is_empty())
-    };
-    let list = |effect, in_url| -> Vec<String> {
-        value(effect, in_url).iter().flat_map(|list| list.split(',')).map(Into::into).collect()
-    };
-
-    let hosts = list(Effect::Host, decoded(&hosts.join(",")));
-    let addresses = list(Effect::HostAddress, String::new());
-    let ports = list(Effect::Port, decoded(&ports.join(",")));
+    let values = Values { reader, escapes };
+    let hosts = values.list(Effect::Host, decoded(&hosts.join(",")));
+    let addresses = values.list(Effect::HostAddress, String::new());
+    let ports = values.list(Effect::Port, decoded(&ports.join(",")));
     let count = hosts.len().max(addresses.len()).max(1);
     if ![0, 1, count].contains(&ports.len())
         || [&hosts, &addresses].iter().any(|list| ![0, count].contains(&list.len()))
@@ -51,27 +38,62 @@ pub(super) fn target(reader: &Reader<'_>, escapes: Escapes) -> Result<Target, St
         return Err("the lists of hosts and ports differ in length; give each host its port".into());
     }
 
-    let server = |index: usize| {
-        let entry = |list: &[String]| list.get(index).filter(|entry| !entry.is_empty()).cloned();
-        let address = entry(&addresses).map(|address| address.parse()).transpose();
+    let mut servers = Vec::new();
+    for index in 0..count {
+        let address = entry(&addresses, index).map(|address| address.parse()).transpose();
         let address = address.or(Err("hostaddr must be an IP address"))?;
         // A single port applies to every host.
         let port = port(ports.get(index).or(ports.first()).map_or("", String::as_str))?;
-        let host = match entry(&hosts) {
+        let host = match entry(&hosts, index) {
             None if address.is_none() => default_host.clone(),
             host => host,
         };
-        Ok(Destination { host, address, port: port.unwrap_or(reader.default_port()) })
-    };
+        servers.push(Destination { host, address, port: port.unwrap_or(reader.default_port()) });
+    }
 
     Ok(Target {
-        servers: (0..count).map(server).collect::<Result<_, String>>()?,
-        socket: value(Effect::Socket, String::new()),
-        database: value(Effect::Database, decoded(path)),
-        user: value(Effect::User, user),
-        passwords: value(Effect::Password, password).into_iter().collect(),
+        servers,
+        socket: values.get(Effect::Socket, String::new()),
+        database: values.get(Effect::Database, decoded(path)),
+        user: values.get(Effect::User, user),
+        passwords: values.get(Effect::Password, password).into_iter().collect(),
         arguments: arguments(reader),
     })
+}
+
+/// Chooses each value from the settings or from the URL, by libpq's order of precedence.
+struct Values<'a> {
+    reader: &'a Reader<'a>,
+    escapes: Escapes,
+}
+
+impl Values<'_> {
+    /// Returns the value for `effect`, unless it is empty. `in_url` is what the URL says before its
+    /// options.
+    fn get(&self, effect: Effect, in_url: String) -> Option<String> {
+        let is_in_url = in_url.contains(|c| c != ',');
+        let value = match self.reader.settings.with(effect).next_back() {
+            Some(setting) if setting.origin == Origin::Address || !is_in_url => {
+                match self.escapes {
+                    Escapes::Libpq => setting.value.clone(),
+                    Escapes::Url => setting.url_value.clone(),
+                }
+            }
+            _ => in_url,
+        };
+        if value.is_empty() { None } else { Some(value) }
+    }
+
+    /// Like `get`, for a list with commas.
+    fn list(&self, effect: Effect, in_url: String) -> Vec<String> {
+        let Some(list) = self.get(effect, in_url) else { return Vec::new() };
+        list.split(',').map(Into::into).collect()
+    }
+}
+
+/// Returns an entry of a list, unless it is missing or empty.
+fn entry(list: &[String], index: usize) -> Option<String> {
+    list.get(index).filter(|entry| !entry.is_empty()).cloned()
 }
 
 /// The arguments of the address, or else those of its service.

@@ -66,11 +66,9 @@ pub struct Holding {
 
 impl Status {
     pub(crate) fn of(protocol: &Protocol, now: Now) -> Self {
-        let offset = |peer: &Peer| match peer.clock {
-            Some(sample) if peer.is_up => Some(sample.offset(now)),
-            _ => None,
-        };
-        let median = Offset::median(&protocol.peers.up().filter_map(offset).collect::<Vec<_>>());
+        let offsets: Vec<_> =
+            protocol.peers.up().filter_map(|peer| clock_offset(peer, now)).collect();
+        let median = Offset::median(&offsets);
         let own_clock = Offset::default().seconds_from(median);
         let own = protocol.ledger.announced(now);
 
@@ -82,15 +80,12 @@ impl Status {
             clock: Some(own_clock),
             holdings: holdings(own.iter()),
         }];
-        let is_listed = |peer: &&Peer| !peer.is_gone && (peer.is_up || peer.reported.is_some());
-        members.extend(protocol.peers.all.values().filter(is_listed).map(|peer| Member {
-            address: peer.identity.address,
-            is_up: peer.is_up,
-            report_age: peer.reported.map(|reported| now.monotonic.saturating_sub(reported)),
-            rate: peer.rate,
-            clock: offset(peer).map(|offset| offset.seconds_from(median)),
-            holdings: holdings(peer.claims()),
-        }));
+        for peer in protocol.peers.all.values() {
+            let is_listed = !peer.is_gone && (peer.is_up || peer.reported.is_some());
+            if is_listed {
+                members.push(Member::of(peer, now, median));
+            }
+        }
         members[1..].sort_by_key(|member| member.address);
 
         let mut totals = GossipSnapshot::default();
@@ -107,27 +102,57 @@ impl Status {
     }
 }
 
+impl Member {
+    /// Describes a peer. `median` is the median offset of the fleet's clocks.
+    fn of(peer: &Peer, now: Now, median: Offset) -> Self {
+        Self {
+            address: peer.identity.address,
+            is_up: peer.is_up,
+            report_age: peer.reported.map(|reported| now.monotonic.saturating_sub(reported)),
+            rate: peer.rate,
+            clock: clock_offset(peer, now).map(|offset| offset.seconds_from(median)),
+            holdings: holdings(peer.claims()),
+        }
+    }
+}
+
+impl Holding {
+    fn of(claim: &Claim) -> Self {
+        Self {
+            namespace: claim.namespace.clone(),
+            layout: claim.layout.clone(),
+            nodes: claim.nodes.0..=claim.nodes.1,
+            is_reserve: claim.is_reserve,
+            ticks: claim.ticks.clone(),
+            rate: claim.rate,
+        }
+    }
+}
+
+/// Returns the offset of a peer's clock, if the peer is up and has answered.
+fn clock_offset(peer: &Peer, now: Now) -> Option<Offset> {
+    match peer.clock {
+        Some(sample) if peer.is_up => Some(sample.offset(now)),
+        _ => None,
+    }
+}
+
 fn holdings<'a>(claims: impl Iterator<Item = &'a Claim>) -> Vec<Holding> {
-    let holding = |claim: &Claim| Holding {
-        namespace: claim.namespace.clone(),
-        layout: claim.layout.clone(),
-        nodes: claim.nodes.0..=claim.nodes.1,
-        is_reserve: claim.is_reserve,
-        ticks: claim.ticks.clone(),
-        rate: claim.rate,
-    };
-    claims.filter(|claim| !claim.has_ended()).map(holding).collect()
+    claims.filter(|claim| !claim.has_ended()).map(Holding::of).collect()
 }
 
 /// Our namespaces in which a member that is up has another layout, tick or epoch.
 fn mixed_namespaces(protocol: &Protocol, own: &[Claim]) -> Vec<String> {
-    let is_mixed = |ours: &&Claim| {
-        protocol.peers.open_claims().any(|(peer, theirs)| {
+    let mut mixed = BTreeSet::new();
+    for ours in own.iter().filter(|claim| !claim.has_ended()) {
+        let is_mixed = protocol.peers.open_claims().any(|(peer, theirs)| {
             peer.is_up
                 && theirs.fingerprint != ours.fingerprint
                 && theirs.namespace == ours.namespace
-        })
-    };
-    let mixed = own.iter().filter(|claim| !claim.has_ended()).filter(is_mixed);
-    mixed.map(|claim| claim.namespace.clone()).collect::<BTreeSet<_>>().into_iter().collect()
+        });
+        if is_mixed {
+            mixed.insert(ours.namespace.clone());
+        }
+    }
+    mixed.into_iter().collect()
 }

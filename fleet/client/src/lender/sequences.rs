@@ -61,15 +61,7 @@ impl Server for Lender {
             let after = all.last().map_or("", |last| &last.name);
             let path = format!("/v1/sequences?after={}", utf8_percent_encode(after, ESCAPED));
 
-            let read = |answer: &Value| {
-                let page = answer["sequences"].as_array()?.iter().map(read_description);
-                let page = page.collect::<Option<Vec<_>>>()?;
-                let has_more = answer["more"].as_bool()?;
-                let advances = page.last().is_some_and(|last| last.name.as_str() > after);
-                (advances || !has_more).then_some((page, has_more))
-            };
-
-            let answer = self.ask(&Method::GET, &path, None, read);
+            let answer = self.ask(&Method::GET, &path, None, |answer| read_page(answer, after));
             let (page, has_more) = answer.map_err(|misses| failure(&misses))?;
             all.extend(page);
             if !has_more {
@@ -100,12 +92,9 @@ impl Server for Lender {
     }
 
     fn texts(&self, name: &str, count: u64) -> Result<Vec<String>, Error> {
-        let read = |answer: &Value| {
-            let values = answer["values"].as_array().filter(|all| all.len() as u64 == count)?;
-            values.iter().map(|text| text.as_str().map(String::from)).collect()
-        };
         let path = path(name, &format!("/next?count={count}"));
-        self.ask(&Method::POST, &path, None, read).map_err(|misses| error(name, &misses))
+        let answer = self.ask(&Method::POST, &path, None, |answer| read_texts(answer, count));
+        answer.map_err(|misses| error(name, &misses))
     }
 
     fn put(&self, name: &str, change: Change<'_>) -> Result<Description, Error> {
@@ -226,6 +215,20 @@ fn failure(misses: &[Miss]) -> Error {
         }
         _ => Error::unavailable(misses.iter().map(Miss::to_string).collect::<Vec<_>>().join("; ")),
     }
+}
+
+/// Reads a page of the sequences that follow the name `after`, and whether there are more pages.
+fn read_page(answer: &Value, after: &str) -> Option<(Vec<Description>, bool)> {
+    let page = answer["sequences"].as_array()?.iter().map(read_description);
+    let page = page.collect::<Option<Vec<_>>>()?;
+    let has_more = answer["more"].as_bool()?;
+    let advances = page.last().is_some_and(|last| last.name.as_str() > after);
+    (advances || !has_more).then_some((page, has_more))
+}
+
+fn read_texts(answer: &Value, count: u64) -> Option<Vec<String>> {
+    let values = answer["values"].as_array().filter(|all| all.len() as u64 == count)?;
+    values.iter().map(|text| text.as_str().map(String::from)).collect()
 }
 
 fn read_run(answer: &Value, count: u64) -> Option<Run> {

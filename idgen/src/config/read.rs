@@ -263,15 +263,20 @@ pub(super) fn unknown_keys(document: &Table, predecessor_keys: &[Key], faults: &
     }
 }
 
+/// Returns the example of the key `wanted`, or else that of the first key.
+fn example_for(wanted: &str, keys: &[Key]) -> &'static str {
+    let key = keys.iter().find(|(key, _)| *key == wanted).or(keys.first());
+    key.map_or("", |(_, example)| example)
+}
+
 /// Lists the known words. If one of them is similar, it comes first as a suggestion.
 fn suggestion<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> String {
     let known: Vec<_> = known.collect();
-    let list = |words: &[&str]| words.join(", ");
     match nearest(word, &known) {
-        None => format!("choose one of {}", list(&known)),
+        None => format!("choose one of {}", known.join(", ")),
         Some(near) => {
             let others: Vec<_> = known.into_iter().filter(|&other| other != near).collect();
-            format!("did you mean {near}? the other choices are {}", list(&others))
+            format!("did you mean {near}? the other choices are {}", others.join(", "))
         }
     }
 }
@@ -280,14 +285,14 @@ fn suggestion<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> String {
 /// words are similar if they differ by a few letters, or if one contains the other.
 fn nearest<'a>(word: &str, known: &[&'a str]) -> Option<&'a str> {
     let word = word.to_lowercase().replace('_', "-");
-    let similarity = |known: &str| {
-        let is_part = word.len() > 2 && (known.contains(&word) || word.contains(known));
-        strsim::jaro_winkler(&word, known).max(if is_part { SIMILAR } else { 0.0 })
-    };
-
-    let words = known.iter().map(|known| (similarity(known), *known));
+    let words = known.iter().map(|known| (similarity(&word, known), *known));
     let nearest = words.max_by(|one, other| one.0.total_cmp(&other.0));
     nearest.filter(|(similarity, _)| *similarity >= SIMILAR).map(|(_, known)| known)
+}
+
+fn similarity(word: &str, known: &str) -> f64 {
+    let is_part = word.len() > 2 && (known.contains(word) || word.contains(known));
+    strsim::jaro_winkler(word, known).max(if is_part { SIMILAR } else { 0.0 })
 }
 
 /// A word counts as a misspelling of another at this similarity or above, on a scale of 0 to 1.
@@ -392,10 +397,6 @@ impl<'a> Section<'a> {
 
     /// Reports unknown keys. If a key belongs in another of the `tables`, the error says so.
     fn unknown(&self, known: &[Key], tables: &[(&str, &[Key])], faults: &mut Faults) {
-        let example = |wanted: &str, keys: &[Key]| {
-            keys.iter().find(|(key, _)| *key == wanted).or(keys.first()).map_or("", |key| key.1)
-        };
-
         for key in self.table.into_iter().flat_map(Table::keys) {
             if known.iter().any(|(known, _)| known == key) {
                 continue;
@@ -404,12 +405,12 @@ impl<'a> Section<'a> {
             let right_table =
                 tables.iter().find(|(_, keys)| keys.iter().any(|(known, _)| known == key));
             let (message, example) = if let Some((table, keys)) = right_table {
-                (format!("this key belongs in the [{table}] table"), example(key, keys))
+                (format!("this key belongs in the [{table}] table"), example_for(key, keys))
             } else {
                 let names: Vec<_> = known.iter().map(|(known, _)| *known).collect();
                 let near = nearest(key, &names).unwrap_or_default();
                 let message = suggestion(key, names.into_iter());
-                (format!("unknown key; {message}"), example(near, known))
+                (format!("unknown key; {message}"), example_for(near, known))
             };
             faults.push(Fault::new(&self.key(key), message, example));
         }

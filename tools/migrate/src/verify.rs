@@ -1,10 +1,5 @@
 //! Verifies the new ids after the backfill. It counts them, checks their order, compares the old
 //! and the new id of each reference, and computes digests of all pairs of ids.
-//!
-//! The *fence* is the first tick for new rows. All backfilled ids lie before it. A `number` is a
-//! position in `plan.carriers`, the list of the columns that hold migrated ids. The key comes
-//! first. A *declared* reference has no foreign key: the operator has named it, and it may also hold
-//! values that are not ids.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,7 +1,4 @@
 //! Lets an app instance read the migration's phase, and report that it follows this phase.
-//!
-//! The *fence* is the first tick for new rows. All backfilled ids lie before it. `Lanes` holds the
-//! layout of the new ids, and the node ids of the backfill and the triggers.
 
 use std::fmt;
 use std::sync::atomic::{AtomicI64, Ordering};

@@ -1,10 +1,6 @@
 //! The backfill gives existing rows their new ids. First it plans: it reads the rows in order and
 //! splits them into chunks. Then several workers fill the chunks in any order.
 //!
-//! A `number` is a position in `plan.carriers`, the list of the columns that hold migrated ids. The
-//! key has number 0. On MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the
-//! two in the last phase. A *pass* fills one column, or one such copy.
-//!
 //! **Invariant:** the number of rows without a new id never grows. This matters because planning
 //! sets ids aside for each chunk. If a chunk gained unfilled rows later, it could run out of ids.
 //!

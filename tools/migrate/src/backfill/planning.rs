@@ -1,9 +1,5 @@
 //! Plans the backfill: reads the rows once in order, splits them into chunks, and decides which new
 //! ids each chunk assigns.
-//!
-//! A *slot* or *position* is an id's tick and sequence as one integer. The *fence* is the first
-//! tick for new rows. All backfilled ids lie before it. A `number` is a position in
-//! `plan.carriers`, the list of the columns that hold migrated ids. The key has number 0.
 
 use super::rows::{earliest_position, old_id_scheme};
 use super::{statements, stored_pass_number};

@@ -1,7 +1,4 @@
 //! Decides which columns the backfill reads from old rows, in which order, and where chunks end.
-//!
-//! A `number` is a position in `plan.carriers`, the list of the columns that hold migrated ids. The
-//! key has number 0.
 
 use idgen_core::UnixTime;
 

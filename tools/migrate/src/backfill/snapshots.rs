@@ -1,8 +1,5 @@
 //! Waits for transactions that began before the backfill's latest writes. They read from older
 //! snapshots, so they may not see the new ids.
-//!
-//! On MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
-//! phase.
 
 use std::time::Duration;
 

@@ -1,7 +1,4 @@
 //! Builds the SQL of the backfill. Workers run these statements, and the plan displays them.
-//!
-//! A `number` is a position in `plan.carriers`, the list of the columns that hold migrated ids. The
-//! key has number 0.
 
 use super::rows::{self, OLD_ID};
 use crate::Error;

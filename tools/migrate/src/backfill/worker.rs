@@ -1,6 +1,4 @@
 //! Runs one backfill worker, which fills each chunk and marks it as done in one transaction.
-//!
-//! A *pass* fills one column of new ids. A *slot* is an id's tick and sequence as one integer.
 
 use std::sync::Arc;
 use std::time::Duration;

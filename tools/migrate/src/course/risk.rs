@@ -1,7 +1,4 @@
 //! What may go wrong in each phase.
-//!
-//! On MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
-//! phase.
 
 use std::fmt;
 

@@ -1,7 +1,4 @@
 //! Builds the SQL conditions that the triggers of all engines share.
-//!
-//! A *declared* reference has no foreign key: the operator has named it, and it may also hold
-//! values that are not ids.
 
 use super::{Dialect, Side};
 use crate::schema::{Carrier, Column, Declared, Kind, Plan, Reference};

@@ -4,9 +4,7 @@
 //! flags and SQL fragments. The steps of each phase are not here: they come from a `Method`.
 //!
 //! A *chunk* is a range of rows that the backfill fills in one transaction, and its *bounds* are
-//! the key values at its two ends. The *ledger* is the table of completed chunks. `Lanes` holds the
-//! layout of the new ids, and the node ids of the backfill and the triggers. A *declared* reference
-//! has no foreign key: the operator has named it, and it may also hold values that are not ids.
+//! the key values at its two ends. The *ledger* is the table of completed chunks.
 
 use serde::Deserialize;
 

@@ -1,7 +1,5 @@
 //! The SQL with which triggers compute ids.
 //!
-//! `Lanes` holds the layout of the new ids, and the node ids of the backfill and the triggers.
-//!
 //! **Invariant:** the SQL for a 64-bit id does not hard-code where the fields are. It moves each
 //! field into place by multiplying it by a factor that is derived from the id's layout.
 

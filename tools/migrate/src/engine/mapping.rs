@@ -1,6 +1,4 @@
 //! The table that keeps each pair of an old and a new id after the old ids are dropped.
-//!
-//! The *fence* is the first tick for new rows. All backfilled ids lie before it.
 
 use serde::Deserialize;
 

@@ -1,9 +1,5 @@
 //! The trait that supplies the checks and steps of each phase. An engine implements it once for
 //! each kind of migration that it supports: new ids, or a wider key.
-//!
-//! A *breakage* warns of a kind of statement that stops working from some phase on. A *gate* is the
-//! set of checks that must pass before a phase. The *swap* is the step that moves the keys to the
-//! new ids.
 
 use super::adopting::Adopting;
 use super::expected::Expected;

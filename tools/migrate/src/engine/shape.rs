@@ -1,7 +1,5 @@
 //! Copies an index to the new columns when its definition is more than a list of columns. The copy,
 //! called the *twin*, has the original's SQL with each old column replaced by its new column.
-//!
-//! An index's *shape* is its SQL after the table name, if that is more than a list of columns.
 
 use super::tokens::{Token, replaced, tokens_of};
 use super::{Dialect, dialect};

@@ -1,8 +1,7 @@
 //! What an engine must do to offer a schema of views.
 //!
 //! In these views, the new ids have the names of the old columns. So the app's next version can use
-//! them before the migration ends. A migration is *shown* if the views have its new ids. The
-//! *fence* is the first tick for new rows. All backfilled ids lie before it.
+//! them before the migration ends. A migration is *shown* if the views have its new ids.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,6 @@
 //! The checks for clients and other migrations that still need the old key.
 //!
-//! The *views* show the new ids under the old column names. The *fence* is the first tick for new
-//! rows. All backfilled ids lie before it.
+//! The *views* show the new ids under the old column names.
 
 use crate::check::{Check, DEPENDENTS, SEQUENCE};
 use crate::engine::{dialect, made_by_trigger};

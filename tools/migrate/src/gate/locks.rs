@@ -1,8 +1,6 @@
 //! The check `locked`. A table that could be altered online at planning time may need a blocking
 //! lock or a copy later, for example after the app adds a FULLTEXT index. The operator must accept
 //! that before the steps run.
-//!
-//! Tables are given by their position in `plan.tables`, where 0 is the migrated table.
 
 use crate::check::{Check, DEPENDENTS, LOCKED};
 use crate::options::Options;

@@ -1,12 +1,6 @@
 //! Gates: the checks that must succeed before a migration changes its phase.
 //!
-//! A check *blocks* its gate if it has failed and the operator has not accepted it. A `number` is a
-//! position in `plan.carriers`, the list of the columns that hold migrated ids, which begins with
-//! the key.
-//!
-//! On MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
-//! phase. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has
-//! changed its schema.
+//! A check *blocks* its gate if it has failed and the operator has not accepted it.
 
 mod apps;
 mod keys;

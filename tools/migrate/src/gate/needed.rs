@@ -1,8 +1,5 @@
 //! Finds the dropped or renamed tables and columns that the steps need, and that only the operator can
 //! bring back.
-//!
-//! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
-//! schema.
 
 use crate::Phase;
 use crate::engine::dialect;

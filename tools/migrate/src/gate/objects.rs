@@ -1,7 +1,6 @@
 //! The checks for objects and columns of the app that a phase would break.
 //!
 //! If the plan has a blocking finding about an object, the operator has accepted it at the start.
-//! The *swap* is the step that moves the keys to the new ids.
 
 use crate::check::{COLUMNS, Check, DEPENDENTS, LOST, MISSING, READERS, UNLINKED};
 use crate::engine::{self, OUTDATED, SAFEGUARD, Side, UNREAD, dialect};

@@ -1,8 +1,5 @@
 //! The check `schema`, which compares the current schema with the plan. Steps are built from the
 //! plan, so they could otherwise undo a change that the app has made since.
-//!
-//! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
-//! schema.
 
 use std::collections::BTreeMap;
 

@@ -2,8 +2,7 @@
 //! the writes that the trigger did not see. In the other phases, the check `schema` reports such a
 //! trigger.
 //!
-//! On MariaDB, a widening fills a wide *copy* of each table, and *exchanges* the two in the last
-//! phase. The narrow tables are then called *retired*.
+//! Once a widening on MariaDB has exchanged the tables, the narrow ones are called *retired*.
 
 use super::schema::adopt_command;
 use crate::check::{Check, DEPENDENTS, SCHEMA, TRIGGERS};

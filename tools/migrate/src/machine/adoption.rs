@@ -1,9 +1,6 @@
 //! Lets a migration continue after the app has changed its schema. Also coordinates migrations that
 //! share an index.
 //!
-//! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
-//! schema. A *gate* is the set of checks that must pass before a phase.
-//!
 //! An adoption revises the plan, and then *repairs* the database: early repairs free names, and
 //! late ones run once the new twins exist. An `Extent` holds the lengths of the plan's lists before
 //! the adoption, and the *backlog* is the added or restored objects, which must catch up with the

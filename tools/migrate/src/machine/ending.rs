@@ -1,7 +1,5 @@
 //! What an operator does around the last phase: dismiss a column, repair ids stored as text, export
 //! the mapping, rename the new columns to the old names, and forget the migration.
-//!
-//! A *gate* is the set of checks that must pass before a phase.
 
 use idgen_input::escaped;
 

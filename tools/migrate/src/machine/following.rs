@@ -1,9 +1,7 @@
 //! Rechecks the app's schema during a phase change. The app may have altered it since the plan was
 //! made, and steps that are built from an outdated plan could fail or undo the app's change.
 //!
-//! `Evidence` is the record of a phase change, with its checks and steps. An *adoption* (`idgen
-//! migrate adopt`) updates a running migration after the app has changed its schema. On MariaDB, a
-//! widening fills a wide *copy* of each table, and *exchanges* the two in the last phase.
+//! `Evidence` is the record of a phase change, with its checks and steps.
 
 use super::{Migration, refresh};
 use crate::check::SCHEMA;

@@ -1,9 +1,6 @@
 //! Restores the migration's own columns and triggers, and repairs the rows that clients have written
 //! while a trigger was missing.
 //!
-//! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
-//! schema.
-//!
 //! A carrier is *unwatched* if it has lacked a trigger. A row is *doubtful* if its old and its new
 //! id disagree, and either may be the right one.
 //!

@@ -1,7 +1,5 @@
 //! Runs views, routines and probes before and after a rehearsal, and compares their results, which
 //! are called *answers* here.
-//!
-//! A *probe* is a statement of the app that the operator has given to the rehearsal.
 
 use std::collections::HashMap;
 

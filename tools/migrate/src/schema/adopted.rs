@@ -1,8 +1,5 @@
 //! The part of a plan that was appended during the migration, and has not caught up yet.
 //!
-//! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
-//! schema.
-//!
 //! **Invariant:** a plan's lists of tables and carriers only grow, at their ends. The names of
 //! triggers and the chunks of the backfill depend on the positions in these lists.
 

@@ -1,7 +1,5 @@
 //! Checks of the schema that need no comparison of twins: before the first step, for objects that
 //! are missing, and for foreign keys that the migration cannot move.
-//!
-//! A *fact* names an object in a fingerprint, as in `column id of users`.
 
 use super::fingerprint::{column_fact, full_name, index_fact, reference_fact};
 use super::keys::OLD_IDS_DROPPED;

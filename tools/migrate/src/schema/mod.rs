@@ -6,11 +6,47 @@
 //!
 //! The whole crate uses these.
 //!
+//! ## Tables and columns
+//!
+//! - A table is given by its position in `plan.tables`, where 0 is the migrated table.
 //! - A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference
-//!   to it.
+//!   to it. Its `number` is its position in `plan.carriers`.
+//! - A *declared* reference has no foreign key: the operator has named it, and it may also hold
+//!   values that are not ids.
+//! - A *polymorphic* column refers to rows of several tables, and its *type column* says which
+//!   table each row means.
+//! - An integer is *narrow* if it has fewer than 64 bits.
+//! - A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column out.
 //! - An *original* is an index or a constraint on the old columns. Its *twin* is its copy on the new
 //!   columns.
-//! - A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide.
+//! - An index's *shape* is its SQL after the table name, if that is more than a list of columns.
+//!
+//! ## Steps
+//!
+//! - A *widening* is a migration that keeps the ids, and only makes their columns 64 bits wide. On
+//!   MariaDB, it fills a wide *copy* of each table, and *exchanges* the two in the last phase.
+//! - A *gate* is the set of checks that must pass before a phase.
+//! - A *pass* of the backfill fills one column of new ids, or one copy of a table.
+//! - The *swap* is the step that moves the keys to the new ids.
+//! - An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed
+//!   its schema.
+//! - A `Stage` is the mode of the triggers, which decides which id wins if a row's ids disagree.
+//!
+//! ## New ids
+//!
+//! - `Lanes` holds the layout of the new ids, and the node ids of the backfill and the triggers.
+//! - The *fence* is the first tick for new rows. All backfilled ids lie before it.
+//! - `slot.rs` defines an id's *position* and a row's *slot*.
+//!
+//! ## Reports
+//!
+//! - A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
+//!   migration.
+//! - A *dependent* is an object of the app that uses an old column, paired with the check that
+//!   reports it.
+//! - A *breakage* warns of a kind of statement that stops working from some phase on.
+//! - An `UnsupportedFeature` records something that a migration cannot handle. The plan reports it
+//!   only if one of its columns holds migrated ids.
 
 mod adopted;
 mod breakage;

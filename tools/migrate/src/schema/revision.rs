@@ -2,9 +2,6 @@
 //! a [`Repair`] changes the database. For example, if the app drops an index, an edit removes it
 //! from the plan, and a repair drops its twin.
 //!
-//! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
-//! schema.
-//!
 //! In all types here, a `table` is a position in `plan.tables`, and a `carrier` in `plan.carriers`.
 
 use serde::{Deserialize, Serialize};

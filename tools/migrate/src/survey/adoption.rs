@@ -2,9 +2,7 @@
 //! objects that the app has changed, and appends those that it has added.
 //!
 //! An `Extent` holds the lengths of the plan's lists, so `before` marks where the appended part
-//! begins. An *adoption* (`idgen migrate adopt`) updates a running migration after the app has
-//! changed its schema. A *finding* is a message in the plan: `Finding::care` warns, and
-//! `Finding::stop` blocks the migration.
+//! begins.
 
 use super::addition::Addition;
 use super::comparison::Difference;

@@ -1,9 +1,6 @@
 //! Finds the columns that hold migrated ids: the key, and every column that refers to it directly
 //! or indirectly. Also finds the indexes and constraints on these columns.
 //!
-//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
-//! migration.
-//!
 //! Other migrations may have twins of the same indexes. Those *variants* are left out here.
 
 use super::Wish;

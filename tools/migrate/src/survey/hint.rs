@@ -1,8 +1,7 @@
 //! Guesses from a column's name and definition whether it refers to the migrated table, although it
 //! has no foreign key. `unlinked.rs` combines this hint with a sample of the column's values.
 //!
-//! The *root* is the migrated table. A *polymorphic* column refers to rows of several tables, and
-//! its *type column* says which table each row means.
+//! The *root* is the migrated table.
 
 use super::naming::{
     fits_better, is_named_after, is_named_after_noun, is_named_after_user, names_whole_table, role,

@@ -2,9 +2,7 @@
 //! catalog cannot show that, and such columns would otherwise keep their old ids.
 //!
 //! The operator *declares* a column that refers to the migrated table, and *dismisses* one that
-//! does not. A *polymorphic* column refers to rows of several tables, and its *type column* says
-//! which table each row means. A *finding* is a message in the plan: `Finding::care` warns, and
-//! `Finding::stop` blocks the migration.
+//! does not.
 
 use super::polymorphic::{Meaning, guess_type_column, read_types, type_column};
 use super::text_references;

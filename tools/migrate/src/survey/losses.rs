@@ -1,9 +1,6 @@
 //! Reports objects that would be lost with the old ids, because the migration cannot give them a
 //! *twin* (a copy on the new columns).
 //!
-//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
-//! migration.
-//!
 //! Stored text: plans store these findings, and the `schema` check and `adopt` compare them with
 //! fresh ones (see `schema/finding.rs`).
 

@@ -1,7 +1,4 @@
 //! Makes a plan from a database's schema and rows.
-//!
-//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
-//! migration.
 
 mod addition;
 mod adoption;

@@ -1,8 +1,5 @@
 //! Finds the type column of a polymorphic reference, and the table that each type stands for.
 //!
-//! A *polymorphic* column refers to rows of several tables, and its *type column* says which table
-//! each row means.
-//!
 //! Serial ids of different tables overlap, so the ids cannot tell the types apart. Only a type's
 //! name can. If the name says nothing, the operator must decide.
 

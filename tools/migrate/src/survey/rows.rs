@@ -1,8 +1,6 @@
 //! Findings about the rows of a plan's tables.
 //!
-//! A time of creation is *outlying* if it lies before the epoch of the new ids, or in the future. A
-//! *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
-//! migration.
+//! A time of creation is *outlying* if it lies before the epoch of the new ids, or in the future.
 
 use idgen_core::UnixTime;
 use serde::Deserialize;

@@ -1,7 +1,5 @@
 //! Lets several migrations change different columns of one index, such as the key of a join table.
 //!
-//! An index's *shape* is its SQL after the table name, if that is more than a list of columns.
-//!
 //! Each version of an app needs the index on the columns that it uses. So there is a *variant* of the
 //! index for each subset of the migrations, with the new columns of those and the old columns of the
 //! others. For two migrations, these are `(a, b)`, `(a_new, b)`, `(a, b_new)` and `(a_new, b_new)`.

@@ -1,9 +1,6 @@
 //! Finds columns that hold old ids without a foreign key. The migration does not change them, so
 //! their references would be cut off in the last phase.
 //!
-//! A *polymorphic* column refers to rows of several tables, and its *type column* says which table
-//! each row means. A *gate* is the set of checks that must pass before a phase.
-//!
 //! The values decide. A UUID or a long number does not match an id by chance, so one match is
 //! enough. A small number does, so it blocks the migration only if the column's name points to the
 //! table.

@@ -1,7 +1,5 @@
 //! Builds the steps that add a reference or an index to a running migration, if the app has created
 //! it after the plan was made.
-//!
-//! The *swap* is the step that moves the keys to the new ids.
 
 use super::alter::{mark_blocking_steps, skip_on_mysql_if};
 use super::lookup::has_column;

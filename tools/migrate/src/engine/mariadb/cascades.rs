@@ -1,7 +1,4 @@
 //! Finds foreign keys whose cascades could fail during the migration.
-//!
-//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
-//! migration.
 
 use super::catalog;
 use crate::Error;

@@ -1,9 +1,5 @@
 //! Reads the schema from the information schema.
 //!
-//! An `UnsupportedFeature` records something that a migration cannot handle. The plan reports it
-//! only if one of its columns holds migrated ids. An index's *shape* is its SQL after the table
-//! name, if that is more than a list of columns.
-//!
 //! Stored text: plans store the reasons why an index is special, such as "is no B-tree", and the
 //! text of each `UnsupportedFeature`, including the parts that the queries build. The `schema` check and `adopt`
 //! compare them with a fresh catalog.

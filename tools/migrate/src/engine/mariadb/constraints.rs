@@ -1,7 +1,5 @@
 //! Adds NOT NULL and foreign keys to the new columns. The server adds a foreign key without reading
 //! the rows, so a separate step checks the rows.
-//!
-//! A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column out.
 
 use super::alter::{ONLINE, alter, brief_step, copying_step, on_mariadb, skip_on_mysql_if};
 use super::keys::{COLUMN_COMMENT, VISIBLE};

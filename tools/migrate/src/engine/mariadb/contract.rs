@@ -1,8 +1,5 @@
 //! Builds the steps of the last phase, which drops the old ids.
 //!
-//! A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column out.
-//! Tables are given by their position in `plan.tables`, where 0 is the migrated table.
-//!
 //! **Invariant:** a table loses its triggers only after its old columns. The server cannot drop both
 //! at once, so the triggers are first replaced with ones that outlive the columns.
 

@@ -1,8 +1,5 @@
 //! Finds the tables that the server must copy in order to change them, and decides whether writers
 //! must wait during the copy.
-//!
-//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
-//! migration.
 
 use serde::Deserialize;
 

@@ -1,7 +1,4 @@
 //! Finds the app's objects whose definitions name the old columns.
-//!
-//! A *dependent* is an object of the app that uses an old column, paired with the check that
-//! reports it.
 
 use serde::Deserialize;
 

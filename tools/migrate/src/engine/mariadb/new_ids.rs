@@ -1,9 +1,5 @@
 //! Implements `Method` for a migration to new ids on MariaDB and MySQL: it runs the checks for a
 //! plan, and selects the steps of each phase.
-//!
-//! A *breakage* warns of a kind of statement that stops working from some phase on. A *blank* is a
-//! placeholder default, by which a trigger sees that an INSERT left a column out. A *finding* is a
-//! message in the plan: `Finding::care` warns, and `Finding::stop` blocks the migration.
 
 use super::alter::mark_blocking_steps;
 use super::contract::{contract, last_triggers};

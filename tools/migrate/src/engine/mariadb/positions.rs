@@ -1,8 +1,5 @@
 //! Generates the SQL for the counter from which triggers make new ids. The counter counts
-//! *positions*. A position combines an id's tick and sequence in one integer.
-//!
-//! `Lanes` holds the layout of the new ids, and the node ids of the backfill and the triggers. The
-//! *fence* is the first tick for new rows. All backfilled ids lie before it.
+//! positions (see `slot.rs`).
 //!
 //! The counter is a table with several rows, called *shards*. The sequence numbers of each tick are
 //! divided among the shards. A trigger that takes a position locks one row until its transaction

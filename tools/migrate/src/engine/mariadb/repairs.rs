@@ -1,8 +1,5 @@
 //! Builds the steps that keep the old and the new columns alike when the app changes its schema
-//! during a migration.
-//!
-//! For example, if the app drops an index, a repair drops its twin. A *blank* is a placeholder
-//! default, by which a trigger sees that an INSERT left a column out.
+//! during a migration. For example, if the app drops an index, a repair drops its twin.
 
 use super::blanks;
 use super::constraints::{add_reference, drop_reference, rename_reference, set_nullable};

@@ -1,7 +1,5 @@
 //! Checks the server's settings and the operator's privileges. Also rereads the properties of columns
 //! and triggers that may change during a migration.
-//!
-//! A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column out.
 
 use serde::Deserialize;
 

@@ -1,7 +1,5 @@
 //! Builds the steps that take a migration into each phase, and the steps that undo them.
 //!
-//! A *blank* is a placeholder default, by which a trigger sees that an INSERT left a column out.
-//!
 //! The server commits after each change of the schema, so an interrupted step may be half done. Each
 //! statement must therefore be safe to run again.
 

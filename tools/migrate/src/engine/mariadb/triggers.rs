@@ -1,10 +1,6 @@
 //! Builds the triggers that keep a row's old and new ids consistent, however a client writes the
 //! row. In each table, one trigger does this for inserts, and one for updates.
 //!
-//! A `Stage` is the mode of the triggers, which decides which id wins if a row's ids disagree. The
-//! *swap* is the step that moves the keys to the new ids. A *blank* is a placeholder default, by
-//! which a trigger sees that an INSERT left a column out.
-//!
 //! A foreign key cascade changes rows without firing their triggers. The ids still stay consistent,
 //! because the foreign key on the new id has the same `ON DELETE` and `ON UPDATE` actions as the
 //! foreign key on the old id.

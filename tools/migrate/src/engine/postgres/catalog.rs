@@ -1,9 +1,5 @@
 //! Reads the schema from PostgreSQL's catalog.
 //!
-//! An `UnsupportedFeature` records something that a migration cannot handle. The plan reports it
-//! only if one of its columns holds migrated ids. An index's *shape* is its SQL after the table
-//! name, if that is more than a list of columns.
-//!
 //! The queries skip the server's own tables, whose object ids are below 16384.
 //!
 //! Stored text: plans store the reasons why an index is special, such as "is no B-tree", and the

@@ -1,8 +1,6 @@
 //! Lets a client of the view schema set a reference to NULL before the swap. That client sees only
 //! the new id column, under the old column's name.
 //!
-//! The *swap* is the step that moves the keys to the new ids.
-//!
 //! If an UPDATE sets only the new id to NULL, the migration's main triggers assume that the client
 //! read the row before the backfill and is now saving it. So they restore the new id. But a client
 //! of the views has no other way to clear the reference. So while views exist, a NULL counts as

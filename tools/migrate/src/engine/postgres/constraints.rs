@@ -1,7 +1,5 @@
 //! Adds NOT NULL to the new columns, and keeps the comments of constraints. A constraint is added
 //! without reading the rows, and validated later without blocking other clients.
-//!
-//! The *swap* is the step that moves the keys to the new ids.
 
 use super::names::{do_block, execute_for_each, literals, table_literal};
 use super::partitions::tree_of;

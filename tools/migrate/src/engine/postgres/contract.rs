@@ -1,7 +1,5 @@
 //! Builds the steps of the last phase, which drops the old ids.
 //!
-//! The *swap* is the step that moves the keys to the new ids.
-//!
 //! **Invariant:** one transaction drops the triggers and the old columns. So a write by an old id
 //! either passes the triggers, or fails because its column is gone.
 

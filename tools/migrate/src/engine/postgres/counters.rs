@@ -1,8 +1,5 @@
 //! Finds the sequences that make a column's values, and what would keep those values narrow.
 //!
-//! A value is *narrow* if it has fewer than 64 bits. A *dependent* is an object of the app that
-//! uses an old column, paired with the check that reports it.
-//!
 //! In this SQL, `a` is the column's row of `pg_attribute`.
 
 use super::names::literals;

@@ -1,8 +1,5 @@
 //! Finds the app's database objects that depend on the old columns.
 //!
-//! A *dependent* is an object of the app that uses an old column, paired with the check that
-//! reports it.
-//!
 //! Stored text: the description of each lost object, including any advice, is the subject of a
 //! `lost` finding. The last gate looks it up in the plan to see whether the loss was accepted.
 

@@ -1,7 +1,4 @@
 //! Checks id columns whose type is a domain, which might refuse the values that our triggers write.
-//!
-//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
-//! migration.
 
 use super::late::late_carriers;
 use super::{old_ids, settle};

@@ -1,6 +1,4 @@
 //! Steps that create and drop indexes concurrently, without blocking other clients.
-//!
-//! An index's *shape* is its SQL after the table name, if that is more than a list of columns.
 
 use super::locks::lock;
 use super::names::{execute_for_each, table_literal};

@@ -1,7 +1,4 @@
 //! Handles deferred foreign keys, which let a client write a row before the row that it refers to.
-//!
-//! A *declared* reference has no foreign key: the operator has named it, and it may also hold
-//! values that are not ids.
 
 use crate::check::LATE;
 use crate::schema::{Carrier, Finding, Plan, Reference};

@@ -1,8 +1,5 @@
 //! Implements `Method` for a migration to new ids on PostgreSQL: it runs the checks for a plan, and
 //! selects the steps of each phase.
-//!
-//! A *breakage* warns of a kind of statement that stops working from some phase on. A *dependent*
-//! is an object of the app that uses an old column, paired with the check that reports it.
 
 use super::{
     Dialect, Postgres, checks, contract, counters, dependents, domains, expected, generated, late,

@@ -1,8 +1,6 @@
 //! Builds the SQL with which PostgreSQL generates new ids, in triggers and in column defaults.
 //!
-//! The counter holds a *position*: an id's tick and sequence number, as one integer. `Lanes` holds
-//! the layout of the new ids, and the node ids of the backfill and the triggers. The *fence* is the
-//! first tick for new rows. All backfilled ids lie before it.
+//! The counter holds a position (see `slot.rs`).
 //!
 //! Each id increments a counter, or moves it to the current tick if it is behind the clock. An
 //! advisory lock ensures that only one session changes the counter at a time.

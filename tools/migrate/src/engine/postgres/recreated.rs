@@ -1,9 +1,7 @@
 //! Drops and recreates the app's views and triggers that use old columns. While they exist,
 //! PostgreSQL refuses to drop those columns in the last phase.
 //!
-//! A trigger is *extended* while its UPDATE OF also lists the new columns: see `app_triggers`. A
-//! *dependent* is an object of the app that uses an old column, paired with the check that reports
-//! it.
+//! A trigger is *extended* while its UPDATE OF also lists the new columns: see `app_triggers`.
 //!
 //! The objects' SQL is never rewritten. Instead, the transaction gives the new columns the old
 //! names, recreates the objects, and renames the columns back. PostgreSQL updates the objects for

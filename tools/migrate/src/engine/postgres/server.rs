@@ -1,7 +1,4 @@
 //! Checks the server's version and the operator's privileges.
-//!
-//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
-//! migration.
 
 use super::SCHEMA;
 use super::partitions::tree_of;

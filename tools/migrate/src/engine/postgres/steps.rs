@@ -1,7 +1,4 @@
 //! Builds the steps that take a PostgreSQL migration into each phase, and the steps that undo them.
-//!
-//! The *swap* is the step that moves the keys to the new ids. Tables are given by their position in
-//! `plan.tables`, where 0 is the migrated table.
 
 use super::constraints::{
     allow_null, constraint_exists, rename_not_null, restore_comments, save_comments, set_not_null,

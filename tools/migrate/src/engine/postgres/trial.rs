@@ -1,8 +1,5 @@
 //! Asks the server whether indexes, checks, views and triggers fit the type of the new columns. Each
 //! is tried on empty temporary tables, in a transaction that is rolled back.
-//!
-//! A *dependent* is an object of the app that uses an old column, paired with the check that
-//! reports it.
 
 use super::app_object::Recreated;
 use super::{Dialect, FACTS, Postgres, checks};

@@ -1,8 +1,4 @@
 //! The triggers that keep a row's old and new ids consistent, however a client writes the row.
-//!
-//! A `Stage` is the mode of the triggers, which decides which id wins if a row's ids disagree. The
-//! *swap* is the step that moves the keys to the new ids. Tables are given by their position in
-//! `plan.tables`, where 0 is the migrated table.
 
 use super::keys::SUBSCRIBED;
 use super::names::{

@@ -1,7 +1,5 @@
 //! Builds the steps that widen a key and its references to `bigint`.
 //!
-//! A *breakage* warns of a kind of statement that stops working from some phase on.
-//!
 //! Each column gets a 64-bit copy, which a trigger keeps equal. Clients never use the copies. One
 //! transaction then drops the originals, and gives the copies their names.
 //!

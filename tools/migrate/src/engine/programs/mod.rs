@@ -1,6 +1,6 @@
 //! Searches the SQL text of the app's triggers, routines and views for uses of old ids.
 //!
-//! We call these objects *programs*. An integer is *narrow* if it has fewer than 64 bits.
+//! We call these objects *programs*.
 //!
 //! Databases do not record which columns such a program uses, so we have to guess from its text. A
 //! program is reported if it mentions both a table and an old column of that table, unless the

@@ -1,8 +1,7 @@
 //! Detects schema changes that the app has made since the plan. Steps recreate tables and indexes
 //! from the plan's SQL, so they would silently undo such a change.
 //!
-//! An *item* is the text of a column, of a constraint, or of a table's options. The *swap* is the
-//! step that moves the keys to the new ids.
+//! An *item* is the text of a column, of a constraint, or of a table's options.
 
 use super::definition::{Definition, Item};
 use super::index::{self, uses_value_of};

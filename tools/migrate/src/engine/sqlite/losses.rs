@@ -1,9 +1,6 @@
 //! Findings about constraints and indexes that cannot be copied to the new ids, and about columns
 //! that would break when the old ids are dropped.
 //!
-//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
-//! migration.
-//!
 //! Stored text: plans store these findings, and the `schema` check and `adopt` compare them with
 //! fresh ones (see `schema/finding.rs`).
 

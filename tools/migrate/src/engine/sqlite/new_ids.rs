@@ -1,7 +1,4 @@
 //! Reads SQLite's schema, and gives a table new ids, in new columns.
-//!
-//! A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
-//! migration. A *gate* is the set of checks that must pass before a phase.
 
 use super::{
     Sqlite, breakages, catalog, changes, contents, fired, losses, search_indexes, steps, triggers,

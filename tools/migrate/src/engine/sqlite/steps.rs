@@ -2,9 +2,6 @@
 //! change the schema in a transaction, and has one writer at a time. To change keys and foreign
 //! keys, a step recreates all tables in one transaction.
 //!
-//! The *swap* is the step that moves the keys to the new ids. Tables are given by their position in
-//! `plan.tables`, where 0 is the migrated table.
-//!
 //! # The two swap strategies
 //! Both move the foreign keys to the new ids. They differ in the migrated table's primary key, and
 //! `Plan::keeps_rowid` chooses between them:

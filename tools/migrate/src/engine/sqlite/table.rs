@@ -1,6 +1,4 @@
 //! The SQL that defines a table before the swap, after the swap, and after the old ids are dropped.
-//!
-//! The *swap* is the step that moves the keys to the new ids.
 
 use super::definition::{Clause, Column, Definition, Item, Rule};
 use super::parser::parse;

@@ -1,7 +1,4 @@
 //! Compares the columns of ids: NOT NULL, their defaults and their settings.
-//!
-//! An *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
-//! schema.
 
 use std::collections::BTreeSet;
 

@@ -1,8 +1,7 @@
 //! Compares the foreign keys between columns of ids.
 //!
 //! The `ObjectState` of a foreign key says whether the app has kept, removed, renamed or changed
-//! it. The *swap* is the step that moves the keys to the new ids. An *adoption* (`idgen migrate
-//! adopt`) updates a running migration after the app has changed its schema.
+//! it.
 
 use super::outcome::{
     Changed, Found, ObjectState, Outcome, choose_side, final_name, renames, take_matches,

@@ -1,9 +1,6 @@
 //! Compares the indexes, unique constraints and primary keys that include a column of ids.
 //!
-//! The `ObjectState` of an index says whether the app has kept, removed, renamed or changed it. An
-//! index's *shape* is its SQL after the table name, if that is more than a list of columns. An
-//! *adoption* (`idgen migrate adopt`) updates a running migration after the app has changed its
-//! schema.
+//! The `ObjectState` of an index says whether the app has kept, removed, renamed or changed it.
 
 use std::collections::BTreeSet;
 

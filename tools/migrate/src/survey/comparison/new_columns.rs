@@ -1,8 +1,7 @@
 //! Finds the new columns that the app has dropped, even if they were created again since, and those
 //! that have lost a trigger.
 //!
-//! A `Backlog` lists a column with its planned indexes and foreign keys. An *adoption* (`idgen
-//! migrate adopt`) updates a running migration after the app has changed its schema.
+//! A `Backlog` lists a column with its planned indexes and foreign keys.
 //!
 //! When a column is dropped, the server drops its indexes and constraints too. If that were taken for
 //! the app's wish to drop these twins, an adoption would drop their originals as well.

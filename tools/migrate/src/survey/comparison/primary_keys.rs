@@ -1,7 +1,6 @@
 //! Compares the primary keys that include a column of ids, and the indexes that help to move them.
 //!
-//! A key is *damaged* if the app may have dropped one of its new columns. An *adoption* (`idgen
-//! migrate adopt`) updates a running migration after the app has changed its schema.
+//! A key is *damaged* if the app may have dropped one of its new columns.
 
 use super::outcome::Found;
 use super::{Comparison, Difference, Presence, Remedy};

@@ -2,8 +2,7 @@
 //! over.
 //!
 //! On MariaDB and MySQL, a widening builds a copy of each table, and then exchanges the two. A
-//! *twin* is the foreign key that a copy gets in place of the table's. A *finding* is a message in
-//! the plan: `Finding::care` warns, and `Finding::stop` blocks the migration.
+//! *twin* is the foreign key that a copy gets in place of the table's.
 
 use std::collections::{BTreeMap, BTreeSet};
 

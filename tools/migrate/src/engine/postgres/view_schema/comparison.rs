@@ -1,8 +1,7 @@
 //! Compares the views with their tables. The command `views`, the status and the gates all use
 //! this comparison, so they agree on what is out of date.
 //!
-//! The schema's *record* (`Contents`) lists its views and their migrations. A *gate* is the set of
-//! checks that must pass before a phase.
+//! The schema's *record* (`Contents`) lists its views and their migrations.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,5 @@
 //! Prepares a migration for writes through the views, and warns of the app's objects that would mix
 //! old and new ids.
-//!
-//! The *fence* is the first tick for new rows. All backfilled ids lie before it.
 
 use crate::check::READERS;
 use crate::engine::conditions::Stage;

@@ -1,9 +1,6 @@
 //! The trigger statements that fill in the ids of the migrated table itself. They give every row a
 //! new id, and restore that id if a client changes it. After the app has stopped writing old ids,
 //! they generate the old id too.
-//!
-//! The *swap* is the step that moves the keys to the new ids. `Lanes` holds the layout of the new
-//! ids, and the node ids of the backfill and the triggers.
 
 use super::super::{Dialect, Sqlite, changed};
 use super::counters::{Direction, advance_id_counter, direction, id_counter, old_counter};

@@ -1,9 +1,6 @@
 //! Builds the triggers that keep a row's old and new ids consistent, no matter how a client writes
 //! the row. There is one trigger for each table and event.
 //!
-//! The *swap* is the step that moves the keys to the new ids. Tables are given by their position in
-//! `plan.tables`, where 0 is the migrated table.
-//!
 //! In SQLite, a trigger cannot change a row before it is written. So our triggers run after the
 //! write, and then update the row. They also run when a foreign key action, such as
 //! `ON UPDATE CASCADE`, changes a row.

@@ -2,8 +2,6 @@
 //! columns: the old id and the new id of the row that it points to. The triggers fill in one column
 //! from the other, and refuse references to missing rows.
 //!
-//! The *swap* is the step that moves the keys to the new ids.
-//!
 //! Stored text: the error messages in these triggers are installed in the database, where they
 //! outlive an upgrade. Apps match them to handle the errors.
 

@@ -36,7 +36,6 @@ use idgen_core::generator::Builder;
 /// assert_eq!(id.time().unwrap().to_string(), "2020-01-01T00:00:00.000000001Z");
 /// # Ok::<(), idgen_core::layout::RangeError>(())
 /// ```
-#[doc(alias("Nano128::new", "Nano128::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Nano128 {} // its ids come from a generator, such as `Ids::<Nano128>::from_env()?`
 

@@ -37,7 +37,6 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 /// # Source
 /// *Sharding & IDs at Instagram*, Instagram Engineering, 2012: the function `insta5.next_id` and
 /// its `our_epoch`.
-#[doc(alias("Instagram::new", "Instagram::builder", "Instagram::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Instagram {} // its ids come from a generator, such as `Ids::<Instagram>::from_env()?`
 

@@ -32,7 +32,6 @@ use idgen_core::{Id, IdScheme, Timebase, UnixTime};
 /// assert_eq!(Sharded::shard_of_id(Id::from_word(id.word() + 42)?), 42);
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
-#[doc(alias("Sharded::new", "Sharded::builder", "Sharded::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Sharded {} // its ids come from a handle, such as `Ids::<Sharded>::from_env()?`
 

@@ -52,7 +52,6 @@ use idgen_core::random::{RandomSource, SystemRandom};
 /// S. Kulkarni, M. Demirbas, D. Madappa, B. Avva, M. Leone, *Logical Physical Clocks*, OPODIS 2014:
 /// the algorithm of figure 5, the bounds of section 3.3, and the compact 48 and 16 bits of section
 /// 4.
-#[doc(alias("Hlc::new", "Hlc::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Hlc {}
 

@@ -42,7 +42,6 @@ use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Start};
 /// # Source
 /// L. Lamport, *Time, Clocks, and the Ordering of Events in a Distributed System*, Communications
 /// of the ACM 21(7), 1978: rules IR1 and IR2, and the total order of section 3.
-#[doc(alias("Lamport::new", "Lamport::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Lamport {} // its ids come from a generator, such as `Ids::<Lamport>::from_env()?`
 

@@ -28,7 +28,6 @@ use crate::snowflake::{CLASSIC, millis_since};
 ///
 /// # Source
 /// `IdWorker.scala` in github.com/twitter-archive/snowflake, tag snowflake-2010.
-#[doc(alias("Twitter::new", "Twitter::builder", "Twitter::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Twitter {}
 
@@ -62,7 +61,6 @@ impl IdScheme for Twitter {
 ///
 /// # Source
 /// Discord's developer documentation, *API Reference*, section *Snowflakes*.
-#[doc(alias("Discord::new", "Discord::builder", "Discord::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Discord {}
 
@@ -104,7 +102,6 @@ impl IdScheme for Discord {
 ///
 /// # Source
 /// `lib/mastodon/snowflake.rb` in github.com/mastodon/mastodon.
-#[doc(alias("Mastodon::new", "Mastodon::builder", "Mastodon::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Mastodon {}
 
@@ -128,7 +125,6 @@ impl IdScheme for Mastodon {
 /// # Source
 /// `SnowflakeIDGenImpl.java` in github.com/Meituan-Dianping/Leaf. Leaf uses Twitter's epoch by
 /// default.
-#[doc(alias("Leaf::new", "Leaf::builder", "Leaf::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Leaf {}
 
@@ -193,7 +189,6 @@ impl IdScheme for Baidu {
 ///
 /// # Source
 /// ECMA-262, *Number.MAX_SAFE_INTEGER*: 2^53 - 1.
-#[doc(alias("Js53::new", "Js53::builder", "Js53::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Js53 {}
 

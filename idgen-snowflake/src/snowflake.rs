@@ -33,7 +33,6 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 ///
 /// # Source
 /// The layout of Twitter's Snowflake of 2010, with an epoch of 2020-01-01T00:00:00Z.
-#[doc(alias("Snowflake::new", "Snowflake::builder", "Snowflake::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Snowflake {} // its ids come from a generator, such as `Ids::<Snowflake>::from_env()?`
 

@@ -33,7 +33,6 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 /// # Source
 /// `sonyflake.go` and the README of github.com/sony/sonyflake, version 1. An unset `StartTime`
 /// means 2014-09-01.
-#[doc(alias("Sonyflake::new", "Sonyflake::builder", "Sonyflake::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Sonyflake {} // its ids come from a generator, such as `Ids::<Sonyflake>::from_env()?`
 
@@ -63,7 +62,6 @@ impl IdScheme for Sonyflake {
 ///
 /// # Source
 /// `v2/sonyflake.go` in github.com/sony/sonyflake.
-#[doc(alias("SonyflakeV2::new", "SonyflakeV2::builder", "SonyflakeV2::generator"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum SonyflakeV2 {}
 

@@ -5,7 +5,7 @@ use idgen_core::text::Form;
 use idgen_core::{Name, Scheme, UnixTime};
 
 use crate::decoded::Decoded;
-use crate::habits::{Habits, Usual};
+use crate::habits::{EarlyYears, Habits, InitialCounter, Usual, UsualFields};
 use crate::spelling::Spelling;
 use crate::uuid::Swap;
 
@@ -58,7 +58,10 @@ impl Format {
     #[doc(hidden)]
     #[must_use]
     pub const fn counted_ids(&self) -> Option<(u128, &'static str)> {
-        self.habits.counted_below
+        match self.habits.counter {
+            Some(InitialCounter { limit, note }) => Some((limit, note)),
+            None => None,
+        }
     }
 
     /// Returns -log2 of the probability of this spelling, or `None` if the format never uses it.
@@ -97,7 +100,7 @@ impl Format {
             is_copied: false,
             is_ours: false,
             early: None,
-            counted_below: None,
+            counter: None,
         };
         Self { name, about: "", source: "", scheme: None, decoder: None, habits, spellings: &[] }
     }
@@ -158,12 +161,12 @@ impl Format {
     }
 
     pub(crate) const fn early(mut self, limit: u128, nodes: Usual, sequences: Usual) -> Self {
-        self.habits.early = Some((limit, nodes, sequences));
+        self.habits.early = Some(EarlyYears { limit, usual: UsualFields { nodes, sequences } });
         self
     }
 
     pub(crate) const fn counted_below(mut self, limit: u128, note: &'static str) -> Self {
-        self.habits.counted_below = Some((limit, note));
+        self.habits.counter = Some(InitialCounter { limit, note });
         self
     }
 

@@ -5,6 +5,8 @@
 //! of 1/8 costs 3 bits. Costs add up, and the interpretation of an id with the lowest total cost is
 //! the most probable one.
 
+use std::ops::RangeInclusive;
+
 use idgen_core::UnixTime;
 use idgen_core::layout::Layout;
 
@@ -27,28 +29,55 @@ const CLOCKS_DISAGREE_NANOS: i128 = MINUTE_NANOS;
 /// clocks.
 const IMPLAUSIBLE_SHARE: f64 = 0.001;
 
-/// The usual values of a field, as a list of ranges. Each entry is `(first, last, share)`. For
-/// example, `(1, 3, 0.15)` means that 15 % of all ids have a value from 1 to 3.
+/// The usual values of a field, as a list of ranges.
 ///
 /// The shares add up to less than 1. The remainder is spread over all values of the field, so that
 /// no value is impossible.
-pub(crate) type Usual = &'static [(u64, u64, f64)];
+pub(crate) type Usual = &'static [UsualRange];
+
+/// A range of values that a field often has.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct UsualRange {
+    first: u64,
+    last: u64,
+    /// The fraction of all ids that have a value in this range.
+    share: f64,
+}
+
+/// Creates a range. `within(1..=3, 0.15)` means that 15 % of all ids have a value from 1 to 3.
+pub(crate) const fn within(values: RangeInclusive<u64>, share: f64) -> UsualRange {
+    UsualRange { first: *values.start(), last: *values.end(), share }
+}
 
 /// A sequence that restarts at 0 in each tick.
-pub(crate) const FROM_ZERO: Usual =
-    &[(0, 0, 0.52), (1, 1, 0.13), (2, 3, 0.09), (0, 31, 0.08), (0, 127, 0.05)];
+pub(crate) const FROM_ZERO: Usual = &[
+    within(0..=0, 0.52),
+    within(1..=1, 0.13),
+    within(2..=3, 0.09),
+    within(0..=31, 0.08),
+    within(0..=127, 0.05),
+];
 
 /// Typical node ids of a private installation. Many keep the default 0, or copy an example with
 /// node 1 or 33 (worker 1 of datacenter 1). Some are numbered by hand, and some drawn at random.
-pub(crate) const FEW_NODES: Usual =
-    &[(0, 0, 0.25), (1, 1, 0.05), (33, 33, 0.08), (0, 7, 0.16), (32, 39, 0.03), (0, 1023, 0.35)];
+pub(crate) const FEW_NODES: Usual = &[
+    within(0..=0, 0.25),
+    within(1..=1, 0.05),
+    within(33..=33, 0.08),
+    within(0..=7, 0.16),
+    within(32..=39, 0.03),
+    within(0..=1023, 0.35),
+];
 
 const YEAR_MILLIS: u64 = 31_557_600_000;
 
 /// The milliseconds since an unknown epoch. Most systems count from about the time when they were
 /// built. The last range stands for systems with shorter ids, such as 53 bits.
-pub(crate) const OWN_EPOCH: Usual =
-    &[(0, 6 * YEAR_MILLIS, 0.42), (0, 17 * YEAR_MILLIS, 0.42), (0, 1 << 31, 0.08)];
+pub(crate) const OWN_EPOCH: Usual = &[
+    within(0..=6 * YEAR_MILLIS, 0.42),
+    within(0..=17 * YEAR_MILLIS, 0.42),
+    within(0..=1 << 31, 0.08),
+];
 
 /// What is typical of a format's ids in practice.
 #[derive(Clone, Copy, Debug)]
@@ -73,13 +102,32 @@ pub(crate) struct Habits {
     /// that is typical of another system, and they mostly inspect recent ids. So a recent reading
     /// is always reported as a rival, however rare the format is elsewhere.
     pub(crate) is_ours: bool,
-    /// `(limit, nodes, sequences)` for a system that used different node ids or sequences in its
-    /// early years. For an id below `limit`, these values replace the fields `nodes` and
-    /// `sequences`.
-    pub(crate) early: Option<(u128, Usual, Usual)>,
-    /// `(limit, note)` for a system that started with a plain counter. Ids below `limit` contain no
-    /// time, and `note` tells the user so.
-    pub(crate) counted_below: Option<(u128, &'static str)>,
+    pub(crate) early: Option<EarlyYears>,
+    pub(crate) counter: Option<InitialCounter>,
+}
+
+/// The usual values of the two fields that a generator chooses.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct UsualFields {
+    pub(crate) nodes: Usual,
+    pub(crate) sequences: Usual,
+}
+
+/// The years in which a system used other node ids or sequences than today.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct EarlyYears {
+    /// The least id that is not from these years.
+    pub(crate) limit: u128,
+    pub(crate) usual: UsualFields,
+}
+
+/// A plain counter with which a system started. Its ids contain no time.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct InitialCounter {
+    /// The least id that is not from the counter.
+    pub(crate) limit: u128,
+    /// Tells the user that the id has no time.
+    pub(crate) note: &'static str,
 }
 
 /// How an id's time compares with the years in which its format has been in use.
@@ -93,11 +141,16 @@ pub(crate) enum Period {
 
 impl Habits {
     /// The usual nodes and sequences at the time of this id.
-    pub(crate) fn usual(&self, word: u128) -> (Usual, Usual) {
+    pub(crate) fn usual(&self, word: u128) -> UsualFields {
         match self.early {
-            Some((limit, nodes, sequences)) if word < limit => (nodes, sequences),
-            _ => (self.nodes, self.sequences),
+            Some(early) if word < early.limit => early.usual,
+            _ => UsualFields { nodes: self.nodes, sequences: self.sequences },
         }
+    }
+
+    /// Returns the system's initial counter, if this id is from it.
+    pub(crate) fn counter_of(&self, word: u128) -> Option<InitialCounter> {
+        self.counter.filter(|counter| word < counter.limit)
     }
 
     pub(crate) fn period(&self, time: UnixTime, now: UnixTime) -> Period {
@@ -161,7 +214,7 @@ pub(crate) fn probability(usual: Usual, value: u64, bits: u32) -> f64 {
     let mut rest = 1.0;
     let mut probability = 0.0;
     let values = values_of(bits);
-    for &(first, last, share) in usual {
+    for &UsualRange { first, last, share } in usual {
         rest -= share;
         if (first..=last).contains(&value) {
             probability += share / ((last - first + 1) as f64).min(values);

@@ -5,7 +5,7 @@ use idgen_core::layout::{Field, Kind, Layout};
 use idgen_snowflake::Twitter;
 
 use crate::format::Format;
-use crate::habits::{FEW_NODES, FROM_ZERO};
+use crate::habits::{FEW_NODES, FROM_ZERO, within};
 use crate::presets::{SIGNED, millis, tick};
 
 const TWITTER_EPOCH: i64 = 1_288_834_974_657;
@@ -39,8 +39,8 @@ pub(crate) static JAVA: &[Format] = &[
         .weight(4.0)
         .since(2016)
         .copied()
-        .nodes(&[(0, 63, 0.15)])
-        .sequences(&[(1, 2, 0.8), (3, 7, 0.12), (0, 63, 0.06)])
+        .nodes(&[within(0..=63, 0.15)])
+        .sequences(&[within(1..=2, 0.8), within(3..=7, 0.12), within(0..=63, 0.06)])
         .described(
             "MyBatis-Plus: Twitter's epoch, with a node id from the machine and the process",
             "github.com/baomidou/mybatis-plus, Sequence.java",
@@ -50,8 +50,8 @@ pub(crate) static JAVA: &[Format] = &[
         .weight(4.0)
         .copied()
         .running()
-        .nodes(&[(0, 0, 0.65), (0, 7, 0.2)])
-        .sequences(&[(0, 1, 0.85), (2, 7, 0.08), (0, 63, 0.05)])
+        .nodes(&[within(0..=0, 0.65), within(0..=7, 0.2)])
+        .sequences(&[within(0..=1, 0.85), within(2..=7, 0.08), within(0..=63, 0.05)])
         .described(
             "Apache ShardingSphere; the time is that of the server's zone, not UTC",
             "Apache ShardingSphere, SnowflakeKeyGenerateAlgorithm.java",
@@ -61,7 +61,7 @@ pub(crate) static JAVA: &[Format] = &[
         .weight(2.0)
         .since(2021)
         .copied()
-        .nodes(&[(0, 7, 0.15)])
+        .nodes(&[within(0..=7, 0.15)])
         .described(
             "Apache Seata; the time is when the process started, not when it made the id",
             "github.com/apache/incubator-seata, IdWorker.java",

@@ -16,7 +16,7 @@ use idgen_uuid::{AnyUuid, UuidV1, UuidV3, UuidV4, UuidV5, UuidV6, UuidV7, UuidV8
 
 use crate::foreign::FOREIGN;
 use crate::format::Format;
-use crate::habits::{FEW_NODES, FROM_ZERO, OWN_EPOCH, Usual};
+use crate::habits::{FEW_NODES, FROM_ZERO, OWN_EPOCH, Usual, within};
 use crate::java::JAVA;
 use crate::presets::{PRESETS, SIGNED, millis, tick};
 use crate::spelling::Spelling;
@@ -59,7 +59,7 @@ pub fn own_name(name: &str) -> Option<&'static str> {
 pub(crate) const UNKNOWN_SNOWFLAKE: &str = "snowflake-like";
 pub(crate) const UNKNOWN_SECONDS: &str = "seconds-like";
 
-const DISCORD_SEQUENCES: Usual = &[(0, 0, 0.17), (0, 31, 0.42), (0, 199, 0.4)];
+const DISCORD_SEQUENCES: Usual = &[within(0..=0, 0.17), within(0..=31, 0.42), within(0..=199, 0.4)];
 
 static SCHEMES: &[Format] = &[
     // Written in base 32, a snowflake looks like a TSID. The only difference is that a snowflake
@@ -68,14 +68,23 @@ static SCHEMES: &[Format] = &[
     // Twitter's ids come from datacenters 10 and 11, and recently also from 13. Each datacenter has
     // 32 node ids.
     scheme::<Twitter>(40.0)
-        .nodes(&[(10 * 32, 12 * 32 - 1, 0.86), (13 * 32, 14 * 32 - 1, 0.05)])
-        .sequences(&[(0, 0, 0.35), (1, 7, 0.3), (0, 31, 0.12), (0, 511, 0.225)])
+        .nodes(&[within(10 * 32..=12 * 32 - 1, 0.86), within(13 * 32..=14 * 32 - 1, 0.05)])
+        .sequences(&[
+            within(0..=0, 0.35),
+            within(1..=7, 0.3),
+            within(0..=31, 0.12),
+            within(0..=511, 0.225),
+        ])
         // Until March 2015, most ids came from eight workers in datacenter 1. Datacenter 4 appeared
         // late in that period.
         .early(
             572 * 10_u128.pow(15),
-            &[(32, 39, 0.7), (4 * 32, 5 * 32 - 1, 0.08), (10 * 32, 12 * 32 - 1, 0.17)],
-            &[(0, 0, 0.75), (1, 1, 0.15), (0, 7, 0.08), (0, 31, 0.015)],
+            &[
+                within(32..=39, 0.7),
+                within(4 * 32..=5 * 32 - 1, 0.08),
+                within(10 * 32..=12 * 32 - 1, 0.17),
+            ],
+            &[within(0..=0, 0.75), within(1..=1, 0.15), within(0..=7, 0.08), within(0..=31, 0.015)],
         )
         .counted_below(1 << 35, "ids from before November 2010 are sequential and hold no time"),
     // Discord's node id is `worker * 32 + process`. Most ids come from workers 0 to 2, and each
@@ -83,34 +92,37 @@ static SCHEMES: &[Format] = &[
     scheme::<Discord>(50.0)
         .running()
         .nodes(&[
-            (0, 1, 0.18),
-            (32, 33, 0.22),
-            (64, 65, 0.12),
-            (0, 7, 0.05),
-            (32, 39, 0.08),
-            (64, 71, 0.1),
-            (0, 127, 0.08),
+            within(0..=1, 0.18),
+            within(32..=33, 0.22),
+            within(64..=65, 0.12),
+            within(0..=7, 0.05),
+            within(32..=39, 0.08),
+            within(64..=71, 0.1),
+            within(0..=127, 0.08),
         ])
         .sequences(DISCORD_SEQUENCES)
         // Until 2021 nearly all ids came from process 0.
         .early(
             800 * 10_u128.pow(15),
             &[
-                (0, 0, 0.17),
-                (32, 32, 0.25),
-                (64, 64, 0.15),
-                (0, 7, 0.05),
-                (32, 39, 0.1),
-                (0, 127, 0.11),
+                within(0..=0, 0.17),
+                within(32..=32, 0.25),
+                within(64..=64, 0.15),
+                within(0..=7, 0.05),
+                within(32..=39, 0.1),
+                within(0..=127, 0.11),
             ],
             DISCORD_SEQUENCES,
         ),
     scheme::<Mastodon>(8.0).since(2016),
     // The sequence starts at a random number below 100.
-    scheme::<Leaf>(2.0).copied().since(2017).nodes(FEW_NODES).sequences(&[(0, 99, 0.85)]),
+    scheme::<Leaf>(2.0).copied().since(2017).nodes(FEW_NODES).sequences(&[within(0..=99, 0.85)]),
     // Baidu's generator takes a new worker id every time a process starts, so worker ids can be
     // large.
-    scheme::<Baidu>(0.2).copied().nodes(&[(0, 1023, 0.7), (0, 65_535, 0.29)]).sequences(FROM_ZERO),
+    scheme::<Baidu>(0.2)
+        .copied()
+        .nodes(&[within(0..=1023, 0.7), within(0..=65_535, 0.29)])
+        .sequences(FROM_ZERO),
     ours::<Js53>(),
     sonyflake::<Sonyflake>(1.0).since(2015),
     sonyflake::<SonyflakeV2>(0.2),
@@ -180,8 +192,8 @@ static GENERAL: &[Format] = &[
         .described("seconds since an unknown epoch, above a counter of 32 bits", "none")
         .weight(0.5)
         .copied()
-        .ticks(&[(1 << 20, 1 << 29, 0.9)])
-        .sequences(&[(0, 7, 0.4), (0, 1_023, 0.35), (0, 1 << 20, 0.24)])
+        .ticks(&[within(1 << 20..=1 << 29, 0.9)])
+        .sequences(&[within(0..=7, 0.4), within(0..=1_023, 0.35), within(0..=1 << 20, 0.24)])
         .counted_below(1 << 52, "too small for seconds and a counter"),
     timeless("number", Layout::new(64, &[tick(64).named("value")]))
         .described("a plain number, such as a row number; it holds no time", "none")
@@ -200,7 +212,8 @@ const fn ours<S: IdScheme>() -> Format {
 }
 
 const fn sonyflake<S: IdScheme>(weight: f64) -> Format {
-    scheme::<S>(weight).ours().copied().nodes(&[(0, 1023, 0.3)]).sequences(FROM_ZERO)
+    const NODES: Usual = &[within(0..=1023, 0.3)];
+    scheme::<S>(weight).ours().copied().nodes(NODES).sequences(FROM_ZERO)
 }
 
 const fn timeless(name: &str, layout: Layout) -> Format {

@@ -11,7 +11,7 @@ use idgen_snowflake::others::{
 };
 
 use crate::format::Format;
-use crate::habits::{FEW_NODES, FROM_ZERO, Usual};
+use crate::habits::{FEW_NODES, FROM_ZERO, Usual, within};
 
 /// Layouts of other generators that consist of a tick, a node id and a sequence. Each has a
 /// [`scheme`](Format::scheme), from which `idgen-core` can also build a generator.
@@ -40,7 +40,7 @@ const fn described(entry: &Entry) -> Format {
 
 const fn yitter(entry: &Entry) -> Format {
     /// The sequence numbers 0 to 4 are reserved.
-    const FROM_FIVE: Usual = &[(5, 5, 0.7), (6, 9, 0.15), (5, 63, 0.14)];
+    const FROM_FIVE: Usual = &[within(5..=5, 0.7), within(6..=9, 0.15), within(5..=63, 0.14)];
     described(entry).copied().since(2021).nodes(FEW_NODES).sequences(FROM_FIVE)
 }
 

@@ -361,17 +361,17 @@ impl<'f> Reading<'f> {
         if scheme.name == uuid::ENTITY_FRAMEWORK.name {
             decoded = decoded.unusual_if(!uuid::has_dotnet_ticks(word));
         }
-        if let Some((_, note)) = habits.counted_below.filter(|(limit, _)| word < *limit) {
-            decoded = Decoded::costing(64.0).note(note).unusual_if(time.is_none());
+        if let Some(counter) = habits.counter_of(word) {
+            decoded = Decoded::costing(64.0).note(counter.note).unusual_if(time.is_none());
         }
 
         let mut reading = Self { spelling, word: Some(word), ..Self::new(format, decoded, now) };
-        let (nodes, sequences) = habits.usual(word);
+        let usual = habits.usual(word);
         let judge = |usual, value, bits| (value, probability(usual, value, bits));
         let evidence = &mut reading.evidence;
         evidence.prior += spelling_cost + cost;
-        evidence.node = judge(nodes, parts.node, layout.node_bits());
-        evidence.sequence = judge(sequences, parts.sequence, layout.sequence_bits());
+        evidence.node = judge(usual.nodes, parts.node, layout.node_bits());
+        evidence.sequence = judge(usual.sequences, parts.sequence, layout.sequence_bits());
 
         // Penalise a logical clock whose counter is 2^48 or more. It would need nine years at a
         // million ids per second to count that far.

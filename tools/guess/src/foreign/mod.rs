@@ -15,6 +15,7 @@ use idgen_core::text::Form;
 use idgen_core::{IdScheme, Scheme, Timebase, UnixTime};
 
 use crate::format::Format;
+use crate::habits::within;
 use crate::presets::{SIGNED, millis, tick};
 use crate::spelling::Spelling;
 
@@ -77,8 +78,8 @@ pub(crate) static FOREIGN: &[Format] = &[
     Format::of(millis("linkedin", SIGNED, 0))
         .weight(10.0)
         .since(2010)
-        .nodes(&[(96, 159, 0.7)])
-        .sequences(&[(0, 0, 0.7), (1, 3, 0.25)])
+        .nodes(&[within(96..=159, 0.7)])
+        .sequences(&[within(0..=0, 0.7), within(1..=3, 0.25)])
         .described(
             "a LinkedIn post or comment: a snowflake since 1970",
             "github.com/Ollie-Boyd/Linkedin-post-timestamp-extractor, unofficial",
@@ -90,7 +91,7 @@ pub(crate) static FOREIGN: &[Format] = &[
     .weight(30.0)
     .since(2016)
     .apparent(&TIKTOK_APPARENT)
-    .nodes(&[(0, 0, 0.06), (0, 31, 0.25), (0, 127, 0.1)])
+    .nodes(&[within(0..=0, 0.06), within(0..=31, 0.25), within(0..=127, 0.1)])
     .described(
         "TikTok and Douyin: Unix seconds in the top 32 bits",
         "github.com/obsidianforensics/unfurl, parse_tiktok.py, unofficial",

@@ -25,7 +25,6 @@ use idgen_core::layout::{Layout, Parts};
 use crate::habits::{either, values_of};
 use crate::member::{Member, Single};
 use crate::reading::{Evidence, Reading};
-use crate::spelling::Spelled;
 
 /// At most this many ids of a set are used as evidence. We only have estimates of what is typical
 /// of each format. An error in an estimate is counted again for every id, so a larger sample would
@@ -75,8 +74,12 @@ fn reading_index(readings: &[Reading<'_>], origin: &Reading<'_>) -> Option<usize
 /// Updates the probabilities of an id's readings (its possible interpretations), so that they take
 /// the origins of its set into account. Returns the probability that none of these explains the id.
 pub(crate) fn weigh(readings: &mut [Reading<'_>], origins: &[Reading<'_>]) -> f64 {
-    let share = |origin: &Reading<'_>| Some((reading_index(readings, origin)?, origin.probability));
-    let fitting: Vec<_> = origins.iter().filter_map(share).collect();
+    let mut fitting = Vec::new();
+    for origin in origins {
+        if let Some(place) = reading_index(readings, origin) {
+            fitting.push((place, origin.probability));
+        }
+    }
 
     // `alone` is divided among the readings as if the id were judged alone. Keep it above 0, or the
     // readings that fit no origin would all get 0 and lose their order.
@@ -112,11 +115,8 @@ fn sample<'s>(ids: &'s [Member<'_>]) -> Vec<&'s Single> {
 /// significant bits. For snowflakes, this means that they were made within about a tenth of a
 /// second.
 fn is_burst(one: &Member<'_>, other: &Member<'_>) -> bool {
-    let is_near = |one: u128, other: u128| one.abs_diff(other) < one >> 32;
     // Most neighbours are far apart in every spelling. Then it is not worth finding the best.
-    let has_near =
-        |own: &Spelled| other.text.words.iter().any(|spelled| is_near(own.word, spelled.word));
-    if !one.text.words.iter().any(has_near) {
+    if !is_near_in_any_spelling(one, other) {
         return false;
     }
 
@@ -129,6 +129,20 @@ fn is_burst(one: &Member<'_>, other: &Member<'_>) -> bool {
     best.word
         .zip(other.and_then(|reading| reading.word))
         .is_some_and(|(one, other)| is_near(one, other))
+}
+
+fn is_near_in_any_spelling(one: &Member<'_>, other: &Member<'_>) -> bool {
+    for own in &one.text.words {
+        if other.text.words.iter().any(|spelled| is_near(own.word, spelled.word)) {
+            return true;
+        }
+    }
+    false
+}
+
+/// Whether two integers agree in roughly their 32 most significant bits.
+fn is_near(one: u128, other: u128) -> bool {
+    one.abs_diff(other) < one >> 32
 }
 
 /// Returns the possible origins of a set, each with its probability. An origin is a format and a
@@ -155,8 +169,10 @@ pub(crate) fn origins(ids: &[Member<'_>]) -> Vec<Reading<'static>> {
         return origins;
     }
 
-    let whole_cost = |origin| cost(origin, &sample) + neighbours_cost(origin, ids);
-    let mut costs: Vec<_> = origins.iter().map(whole_cost).collect();
+    let mut costs = Vec::new();
+    for origin in &origins {
+        costs.push(cost(origin, &sample) + neighbours_cost(origin, ids));
+    }
     costs.push(unrelated_cost(&origins, &sample));
     let total = either(&costs);
     for (origin, cost) in origins.iter_mut().zip(costs) {
@@ -188,43 +204,38 @@ fn unrelated_cost(origins: &[Reading<'static>], sample: &[&Single]) -> f64 {
 /// How improbable the sample is, in bits, if it has the format and spelling of `origin`.
 fn cost(origin: &Reading<'static>, sample: &[&Single]) -> f64 {
     let mut cost = origin.evidence.prior + WEIGHTS_COST;
-    let mut ticks = Vec::new();
-    let mut nodes = Vec::new();
-    let mut sequences = Vec::new();
+    let mut fields = Fields::default();
     for id in sample {
         let Some(place) = reading_index(&id.readings, origin) else {
             cost += STRAY_COST + WEIGHTS_COST + id.cost;
             continue;
         };
-        let Evidence { tick, node, sequence, rest, .. } = id.readings[place].evidence;
-        cost += rest;
-        ticks.extend(tick);
-        nodes.push(node);
-        sequences.push(sequence);
+        let evidence = &id.readings[place].evidence;
+        cost += evidence.rest;
+        fields.add(evidence);
     }
-    cost += ticks_cost(&ticks);
+    cost += fields.ticks_cost();
 
     let Some(Scheme { layout, .. }) = &origin.format.scheme else { return cost };
-    let zeros = sequences.iter().filter(|&&(sequence, _)| sequence == 0).count();
-    if origin.format.habits.is_running && 4 * zeros >= 3 * sequences.len() {
-        cost += (sequences.len() as f64 / 2.0).min(STANDSTILL_COST);
+    if origin.format.habits.is_running {
+        cost += fields.standstill_cost();
     }
 
-    let Some(apparent) = origin.format.habits.apparent else {
-        return cost + generators_cost(&nodes, &sequences, layout);
-    };
-    let bits = f64::from(apparent.node_bits() + apparent.sequence_bits()) * nodes.len() as f64;
-    let labelled = labelled_cost(&nodes, &sequences, apparent);
-    cost + either(&[generators_cost(&nodes, &sequences, apparent), RANDOM_COST + bits, labelled])
+    match origin.format.habits.apparent {
+        Some(apparent) => cost + fields.undocumented_cost(apparent),
+        None => cost + fields.generators_cost(layout),
+    }
 }
 
 /// What neighbouring ids add to the cost of `origin`, if its format has data. The result is negative if
 /// they support it. It takes the whole set, because the sample has only one id from each burst.
 fn neighbours_cost(origin: &Reading<'_>, ids: &[Member<'_>]) -> f64 {
-    let has_data = |scheme: &&Scheme| scheme.layout.data_mask() != 0;
-    let Some(Scheme { layout, .. }) = origin.format.scheme.as_ref().filter(has_data) else {
+    let Some(Scheme { layout, .. }) = &origin.format.scheme else { return 0.0 };
+    let data_mask = layout.data_mask();
+    if data_mask == 0 {
         return 0.0;
-    };
+    }
+
     let spelled = ids.iter().flat_map(|id| &id.text.words);
     let words: BTreeSet<_> = spelled
         .filter(|spelled| spelled.spelling == origin.spelling)
@@ -233,74 +244,148 @@ fn neighbours_cost(origin: &Reading<'_>, ids: &[Member<'_>]) -> f64 {
 
     // Ids that differ only in their data would need two processes with the same node id, so they
     // count against the format. Ids with consecutive sequence numbers count for it.
-    let data_mask = layout.data_mask();
     let data_only_pairs =
         words.len() - BTreeSet::from_iter(words.iter().map(|word| word & !data_mask)).len();
 
     let parts: Vec<_> = words.iter().map(|&word| layout.unpack(word)).collect();
-    let is_step = |pair: &&[Parts]| Parts { sequence: pair[0].sequence + 1, ..pair[0] } == pair[1];
-    let steps = parts.windows(2).filter(is_step).count();
+    let steps = parts.windows(2).filter(|pair| is_step(pair[0], pair[1])).count();
     NEIGHBOURS_COST * (data_only_pairs.min(SAMPLE) as f64 - steps.min(SAMPLE) as f64)
 }
 
-/// Returns the cost of a format's undocumented low bits, assuming that they end in a label with few
-/// values, such as a datacenter. Without this hypothesis, any format that has a node id in those
-/// bits would explain the set better.
-fn labelled_cost(nodes: &[(u64, f64)], sequences: &[(u64, f64)], layout: &Layout) -> f64 {
-    // A zero suggests a sequence rather than a label.
-    if sequences.iter().any(|(value, _)| value % 256 == 0) {
-        return f64::INFINITY;
+/// Whether `next` has the next sequence number after `one`, and is otherwise the same.
+fn is_step(one: Parts, next: Parts) -> bool {
+    Parts { sequence: one.sequence + 1, ..one } == next
+}
+
+/// The fields of those ids of a sample that fit one origin. Each method returns a cost in bits.
+#[derive(Default)]
+struct Fields {
+    /// Each tick, with its cost when judged alone.
+    ticks: Vec<(u64, f64)>,
+    nodes: FieldValues,
+    sequences: FieldValues,
+}
+
+impl Fields {
+    fn add(&mut self, evidence: &Evidence) {
+        self.ticks.extend(evidence.tick);
+        self.nodes.0.push(evidence.node);
+        self.sequences.0.push(evidence.sequence);
     }
 
-    let count = nodes.len() as f64;
-    let label = |bits: u32| {
-        let part = |&(value, _): &(u64, f64)| (value % (1 << bits), 1.0 / values_of(bits));
-        let labels: Vec<_> = sequences.iter().map(part).collect();
-        field_cost(&labels, |_| 0) + f64::from(layout.sequence_bits() - bits) * count
-    };
-    let above = either(&[field_cost(nodes, |_| 0), f64::from(layout.node_bits()) * count]);
-    // The label's width is unknown.
-    RANDOM_COST + above + either(&[8, 10, layout.sequence_bits()].map(label))
-}
+    /// Returns the cost of the times.
+    ///
+    /// Only the highest cost of a single tick is counted. Each of the other ticks is assumed to lie
+    /// anywhere between the earliest and the latest, with equal probability.
+    fn ticks_cost(&self) -> f64 {
+        if self.ticks.is_empty() {
+            return 0.0;
+        }
 
-/// How improbable these node ids and sequence numbers are, in bits.
-fn generators_cost(nodes: &[(u64, f64)], sequences: &[(u64, f64)], layout: &Layout) -> f64 {
-    // Two sequence numbers count as similar if they have the same highest set bit, like 4 and 7.
-    let low_bits = |value: u64| value.checked_ilog2().unwrap_or(0);
-    let full_load = FULL_LOAD_COST + f64::from(layout.sequence_bits()) * sequences.len() as f64;
-    field_cost(nodes, |_| 0) + either(&[field_cost(sequences, low_bits), full_load])
-}
-
-/// Returns the cost, in bits, of the values that one field (node id or sequence) has in a set of
-/// ids. Each entry of `values` is a pair: the value, and its probability in a typical id of the
-/// format.
-///
-/// The values can be explained in two ways, and the result allows for both:
-///
-/// - `by_habit`: each value is independent of the others, and has its typical probability.
-/// - `by_set`: a value is more probable if it resembles earlier values in the set. Two values
-///   resemble each other if they differ only in their lowest `low_bits(value)` bits.
-fn field_cost(values: &[(u64, f64)], low_bits: fn(u64) -> u32) -> f64 {
-    let mut by_habit = 1.0;
-    let mut by_set = 1.0;
-    for (earlier, &(value, usual)) in values.iter().enumerate() {
-        let bits = low_bits(value);
-        let alike = values[..earlier].iter().filter(|(other, _)| other >> bits == value >> bits);
-        let seen = alike.count() as f64 / f64::from(bits).exp2();
-        by_habit -= usual.log2();
-        by_set -= ((HABIT_IDS * usual + seen) / (HABIT_IDS + earlier as f64)).log2();
+        let mut first = u64::MAX;
+        let mut last = 0;
+        let mut worst = 0.0_f64;
+        for &(tick, cost) in &self.ticks {
+            first = first.min(tick);
+            last = last.max(tick);
+            worst = worst.max(cost);
+        }
+        worst + PERIOD_COST + (self.ticks.len() - 1) as f64 * ((last - first) as f64 + 1.0).log2()
     }
-    either(&[by_habit, by_set])
+
+    /// Returns the penalty for a format whose sequence keeps counting, if most sequence numbers are
+    /// 0 nevertheless.
+    fn standstill_cost(&self) -> f64 {
+        let sequences = &self.sequences.0;
+        let zeros = sequences.iter().filter(|&&(sequence, _)| sequence == 0).count();
+        if 4 * zeros < 3 * sequences.len() {
+            return 0.0;
+        }
+        (sequences.len() as f64 / 2.0).min(STANDSTILL_COST)
+    }
+
+    /// Returns the cost of the node ids and the sequence numbers.
+    fn generators_cost(&self, layout: &Layout) -> f64 {
+        let usual_load = self.sequences.cost(Likeness::SameMagnitude);
+        let full_load = FULL_LOAD_COST + self.sequences.random_cost(layout.sequence_bits());
+        self.nodes.cost(Likeness::Equal) + either(&[usual_load, full_load])
+    }
+
+    /// Returns the cost of a format's undocumented low bits. They may be the node id and the
+    /// sequence that `apparent` suggests, or be random, or end in a label.
+    fn undocumented_cost(&self, apparent: &Layout) -> f64 {
+        let bits = apparent.node_bits() + apparent.sequence_bits();
+        let random = RANDOM_COST + self.nodes.random_cost(bits);
+        either(&[self.generators_cost(apparent), random, self.labelled_cost(apparent)])
+    }
+
+    /// Returns the cost of undocumented low bits, assuming that they end in a label with few values,
+    /// such as a datacenter. Without this hypothesis, any format that has a node id in those bits
+    /// would explain the set better.
+    fn labelled_cost(&self, layout: &Layout) -> f64 {
+        // A zero suggests a sequence rather than a label.
+        if self.sequences.0.iter().any(|(value, _)| value % 256 == 0) {
+            return f64::INFINITY;
+        }
+
+        // The label's width is unknown.
+        let mut by_width = Vec::new();
+        for label_bits in [8, 10, layout.sequence_bits()] {
+            let label = self.sequences.lowest_bits(label_bits).cost(Likeness::Equal);
+            by_width.push(label + self.sequences.random_cost(layout.sequence_bits() - label_bits));
+        }
+
+        let above = [self.nodes.cost(Likeness::Equal), self.nodes.random_cost(layout.node_bits())];
+        RANDOM_COST + either(&above) + either(&by_width)
+    }
 }
 
-/// Returns the cost, in bits, of the times of a set of ids. Each entry of `ticks` is a pair: the
-/// tick, and its cost when judged alone.
-///
-/// Only the highest of these costs is counted. Each of the other ticks is assumed to lie anywhere
-/// between the earliest and the latest, with equal probability.
-fn ticks_cost(ticks: &[(u64, f64)]) -> f64 {
-    let values = || ticks.iter().map(|&(value, _)| value);
-    let Some((first, last)) = values().min().zip(values().max()) else { return 0.0 };
-    let worst = ticks.iter().map(|&(_, cost)| cost).fold(0.0, f64::max);
-    worst + PERIOD_COST + (ticks.len() - 1) as f64 * ((last - first) as f64 + 1.0).log2()
+/// The values that one field (node id or sequence) has in a set of ids. Each comes with its
+/// probability in a typical id of the format.
+#[derive(Default)]
+struct FieldValues(Vec<(u64, f64)>);
+
+/// When two values of a field resemble each other.
+#[derive(Clone, Copy)]
+enum Likeness {
+    Equal,
+    /// They have the same highest set bit, like 4 and 7.
+    SameMagnitude,
+}
+
+impl FieldValues {
+    /// Returns the cost of the values, in bits. They can be explained in two ways, and the result
+    /// allows for both:
+    ///
+    /// - `by_habit`: each value is independent of the others, and has its typical probability.
+    /// - `by_set`: a value is more probable if it resembles earlier values in the set.
+    fn cost(&self, likeness: Likeness) -> f64 {
+        let mut by_habit = 1.0;
+        let mut by_set = 1.0;
+        for (earlier, &(value, usual)) in self.0.iter().enumerate() {
+            // Values that resemble this one differ from it only in this many low bits.
+            let bits = match likeness {
+                Likeness::Equal => 0,
+                Likeness::SameMagnitude => value.checked_ilog2().unwrap_or(0),
+            };
+            let alike =
+                self.0[..earlier].iter().filter(|(other, _)| other >> bits == value >> bits);
+            let seen = alike.count() as f64 / values_of(bits);
+
+            by_habit -= usual.log2();
+            by_set -= ((HABIT_IDS * usual + seen) / (HABIT_IDS + earlier as f64)).log2();
+        }
+        either(&[by_habit, by_set])
+    }
+
+    /// Returns the cost of this many random bits in each id.
+    fn random_cost(&self, bits: u32) -> f64 {
+        f64::from(bits) * self.0.len() as f64
+    }
+
+    /// Returns the lowest bits of each value, as a field in which all values are equally typical.
+    fn lowest_bits(&self, bits: u32) -> Self {
+        let probability = 1.0 / values_of(bits);
+        Self(self.0.iter().map(|(value, _)| (value % (1 << bits), probability)).collect())
+    }
 }

@@ -33,35 +33,75 @@ pub(super) fn scan<'a>(text: &'a str, format: &Format) -> Option<Result<Written<
 /// fixed positions. This is only an optimisation.
 pub(super) fn in_utc(text: &str) -> Option<Written<'static>> {
     let bytes = text.as_bytes();
-    let two = |at: usize| {
-        let tens = bytes[at].wrapping_sub(b'0');
-        let ones = bytes[at + 1].wrapping_sub(b'0');
-        (tens < 10 && ones < 10).then(|| u32::from(10 * tens + ones))
-    };
-    let key = |at: usize| [bytes[at].to_ascii_lowercase(), bytes[at + 1], bytes[at + 2]];
+    let fields = FixedFields(bytes);
 
     // `clock` is the position at which the time of day starts.
     let (day, clock) = match bytes {
         [_, _, _, _, b'-', _, _, b'-', _, _, b'T', clock @ .., b'Z'] if clock.len() == 8 => {
-            (seconds_of(date([100 * two(0)? + two(2)?, two(5)?, two(8)?])?), 11)
+            (fields.iso_day()?, 11)
         }
         [_, _, _, b',', b' ', _, _, b' ', _, _, _, b' ', _, _, _, _, b' ', rest @ ..]
             if rest.len() == 12 && rest.ends_with(b" GMT") =>
         {
-            let day = seconds_of(date([100 * two(12)? + two(14)?, short_month(key(8))?, two(5)?])?);
-            (Some(day).filter(|&day| DAY_KEYS[weekday(day)] == key(0))?, 17)
+            (fields.http_day()?, 17)
         }
         _ => return None,
     };
 
-    let in_day = of_day(two(clock)?, two(clock + 3)?, two(clock + 6)?)?;
-    (bytes[clock + 2] == b':' && bytes[clock + 5] == b':').then(|| Written {
-        seconds: day + in_day,
+    Some(Written {
+        seconds: day + fields.time_of_day(clock)?,
         step_seconds: 1,
         offset: Some(0),
         is_utc: true,
         ..Written::default()
     })
+}
+
+/// A time whose fields have fixed positions. The caller has checked its length, and inlining lets
+/// the compiler use that check.
+struct FixedFields<'a>(&'a [u8]);
+
+impl FixedFields<'_> {
+    /// Reads `2024-01-02`, as seconds since 1970.
+    #[inline(always)]
+    fn iso_day(&self) -> Option<i64> {
+        Some(seconds_of(date([self.year(0)?, self.two_digits(5)?, self.two_digits(8)?])?))
+    }
+
+    /// Reads `Tue, 02 Jan 2024`, as seconds since 1970.
+    #[inline(always)]
+    fn http_day(&self) -> Option<i64> {
+        let month = short_month(self.key(8))?;
+        let day = seconds_of(date([self.year(12)?, month, self.two_digits(5)?])?);
+        (DAY_KEYS[weekday(day)] == self.key(0)).then_some(day)
+    }
+
+    /// Reads `09:30:00`, as seconds since midnight.
+    #[inline(always)]
+    fn time_of_day(&self, at: usize) -> Option<i64> {
+        if self.0[at + 2] != b':' || self.0[at + 5] != b':' {
+            return None;
+        }
+        of_day(self.two_digits(at)?, self.two_digits(at + 3)?, self.two_digits(at + 6)?)
+    }
+
+    #[inline(always)]
+    fn year(&self, at: usize) -> Option<u32> {
+        Some(100 * self.two_digits(at)? + self.two_digits(at + 2)?)
+    }
+
+    #[inline(always)]
+    fn two_digits(&self, at: usize) -> Option<u32> {
+        let tens = self.0[at].wrapping_sub(b'0');
+        let ones = self.0[at + 1].wrapping_sub(b'0');
+        (tens < 10 && ones < 10).then(|| u32::from(10 * tens + ones))
+    }
+
+    /// Returns the three letters of a name such as `Jan`, with the first in lower case.
+    #[inline(always)]
+    fn key(&self, at: usize) -> [u8; 3] {
+        [self.0[at].to_ascii_lowercase(), self.0[at + 1], self.0[at + 2]]
+    }
 }
 
 /// Returns the number of the month that begins with these three lower-case letters.
@@ -103,7 +143,6 @@ impl<'a> Scanner<'a> {
     fn scan(&mut self) -> Option<()> {
         self.usual_start();
         while let Some(byte) = self.peek(0) {
-            let is_sign = || self.peek(1).is_some_and(|next| next.is_ascii_digit());
             match byte {
                 b'0'..=b'9' => self.numeric()?,
                 b'Z' if self.peek(1).is_none() && self.found.offset.is_none() => {
@@ -112,12 +151,7 @@ impl<'a> Scanner<'a> {
                     break;
                 }
 
-                // A hyphen separates the parts of a date, unless it is the sign of an offset.
-                b'-' if !is_sign()
-                    || (self.at == self.date_end && self.at > 0 && !self.has_date()) =>
-                {
-                    self.at += 1;
-                }
+                b'-' if self.is_hyphen_of_date() => self.at += 1,
                 b'+' | b'-' => self.offset()?,
                 b' ' | b',' | b'.' | b'/' | b'_' => self.at += 1,
                 b'[' => {
@@ -127,11 +161,7 @@ impl<'a> Scanner<'a> {
                 // JavaScript adds the zone's name to its offset.
                 b'(' if self.found.offset.is_some() => _ = self.enclosed(')')?,
                 _ if byte.is_ascii_alphabetic() => self.word()?,
-                _ => {
-                    let is_skipped =
-                        |letter: &char| letter.is_whitespace() || "年月日".contains(*letter);
-                    self.at += self.text[self.at..].chars().next().filter(is_skipped)?.len_utf8();
-                }
+                _ => self.other_separator()?,
             }
         }
 
@@ -161,6 +191,22 @@ impl<'a> Scanner<'a> {
 
     fn has_date(&self) -> bool {
         self.count + usize::from(self.month.is_some()) == 3
+    }
+
+    /// Whether the next hyphen separates the parts of a date, rather than being the sign of an
+    /// offset.
+    fn is_hyphen_of_date(&self) -> bool {
+        let is_inside_date = self.at == self.date_end && self.at > 0 && !self.has_date();
+        !self.has_digit(1) || is_inside_date
+    }
+
+    /// Whether the next word may be AM or PM.
+    fn has_half_of_day(&self) -> bool {
+        self.text[self.at..].trim_start().starts_with(['a', 'A', 'p', 'P'])
+    }
+
+    fn has_digit(&self, ahead: usize) -> bool {
+        self.peek(ahead).is_some_and(|byte| byte.is_ascii_digit())
     }
 
     fn peek(&self, ahead: usize) -> Option<u8> {
@@ -205,6 +251,16 @@ impl<'a> Scanner<'a> {
         Some(inner)
     }
 
+    /// Takes any kind of space, or the character for year, month or day in Chinese and Japanese.
+    fn other_separator(&mut self) -> Option<()> {
+        let character = self.text[self.at..].chars().next()?;
+        if !character.is_whitespace() && !"年月日".contains(character) {
+            return None;
+        }
+        self.at += character.len_utf8();
+        Some(())
+    }
+
     /// Takes a number of the date, or the time of day.
     fn numeric(&mut self) -> Option<()> {
         let (value, digits) = self.number()?;
@@ -226,19 +282,13 @@ impl<'a> Scanner<'a> {
         let minute = self.field(separator);
         let second = self.field(separator);
 
-        if second.is_some()
-            && matches!(self.peek(0), Some(b'.' | b','))
-            && self.peek(1).is_some_and(|byte| byte.is_ascii_digit())
-        {
+        if second.is_some() && matches!(self.peek(0), Some(b'.' | b',')) && self.has_digit(1) {
             self.at += 1;
             let fraction = decimal_fraction(self.take(|byte| byte.is_ascii_digit()))?;
             self.found.nanos = (fraction / 1_000_000_000).try_into().ok()?;
         }
 
-        let has_half = || self.text[self.at..].trim_start().starts_with(['a', 'A', 'p', 'P']);
-        if (minute.is_none() && !has_half())
-            || self.peek(0).is_some_and(|byte| byte.is_ascii_digit())
-        {
+        if (minute.is_none() && !self.has_half_of_day()) || self.has_digit(0) {
             return None;
         }
         self.clock = Some([hour, minute.unwrap_or(0), second.unwrap_or(0)]);
@@ -270,35 +320,32 @@ impl<'a> Scanner<'a> {
     /// Takes a word: a month, a weekday, AM or PM, a time zone, or a filler such as `at`.
     fn word(&mut self) -> Option<()> {
         let start = self.at;
-        let word = self.take(|byte| byte.is_ascii_alphabetic());
+        let word = Word::new(self.take(|byte| byte.is_ascii_alphabetic()));
 
-        // The first three letters tell all words apart.
-        let letter = |at: usize| word.get(at).map_or(b' ', u8::to_ascii_lowercase);
-        let key = [letter(0), letter(1), letter(2)];
-        let is = |names: &[&[u8; 3]]| word.len() <= 3 && names.contains(&&key);
-
-        if is(&[b"t  ", b"at ", b"st ", b"nd ", b"rd ", b"th "]) {
+        if word.is_one_of(&[b"t  ", b"at ", b"st ", b"nd ", b"rd ", b"th "]) {
             // These carry no value.
-        } else if is(&[b"z  ", b"utc", b"gmt", b"ut "]) {
+        } else if word.is_one_of(&[b"z  ", b"utc", b"gmt", b"ut "]) {
             self.found.is_utc = self.found.offset.is_none();
             self.found.offset = Some(self.found.offset.unwrap_or(0)).filter(|offset| *offset == 0);
             self.found.offset?;
-        } else if let Some(index) = index_of(&MONTH_KEYS, &MONTHS, key, word) {
+        } else if let Some(index) = word.index_in(&MONTH_KEYS, &MONTHS) {
             if self.month.is_some() || self.has_date() {
                 return None;
             }
             self.month = Some(u32::try_from(index + 1).ok()?);
             self.date_end = self.at;
-        } else if let Some(index) = index_of(&DAY_KEYS, &DAYS, key, word) {
+        } else if let Some(index) = word.index_in(&DAY_KEYS, &DAYS) {
             self.weekday = Some(index);
-        } else if is(&[b"am ", b"pm "]) || (is(&[b"a  ", b"p  "]) && self.peek(0) == Some(b'.')) {
+        } else if word.is_one_of(&[b"am ", b"pm "])
+            || (word.is_one_of(&[b"a  ", b"p  "]) && self.peek(0) == Some(b'.'))
+        {
             self.take(|byte| b".mM".contains(&byte));
             let [hour, ..] = self.clock.as_mut().filter(|[hour, ..]| (1..=12).contains(hour))?;
-            *hour = *hour % 12 + if word[0].eq_ignore_ascii_case(&b'p') { 12 } else { 0 };
+            *hour = *hour % 12 + if word.key[0] == b'p' { 12 } else { 0 };
         } else if self.peek(0) == Some(b'/') {
             self.take(|byte| byte.is_ascii_graphic());
             self.found.zone = Some(self.text[start..self.at].into());
-        } else if matches!(word.len(), 3..=5) && word.iter().all(u8::is_ascii_uppercase) {
+        } else if word.may_abbreviate_zone() {
             self.found.abbreviation = Some(&self.text[start..self.at]);
         } else {
             return None;
@@ -322,27 +369,67 @@ impl<'a> Scanner<'a> {
 
     /// Returns the date that the numbers mean. Fails if there is none, or more than one.
     fn date(&self, format: &Format) -> Result<Date, Refusal> {
-        let of = |(year, digits): (u32, usize), month: u32, day: u32| match digits {
-            4 => date([year, month, day]),
-            2 => date([full_year(year), month, day]),
-            _ => None,
-        };
-
         // The numbers in the order in which they were written, each as its value and its digit
         // count.
         let [a, b, c] = self.numbers;
         let only = match (self.month, format) {
-            (Some(month), _) if a.1 == 4 => of(a, month, b.0),
-            (Some(month), _) => of(b, month, a.0),
-            _ if a.1 == 4 || (c.1 != 4 && self.text.contains('年')) => of(a, b.0, c.0),
-            (_, Format::DayFirst) => of(c, b.0, a.0),
-            (_, Format::MonthFirst) => of(c, a.0, b.0),
+            (Some(month), _) if a.1 == 4 => date_of(a, month, b.0),
+            (Some(month), _) => date_of(b, month, a.0),
+            _ if a.1 == 4 || (c.1 != 4 && self.text.contains('年')) => date_of(a, b.0, c.0),
+            (_, Format::DayFirst) => date_of(c, b.0, a.0),
+            (_, Format::MonthFirst) => date_of(c, a.0, b.0),
             _ => {
-                let year_first = if c.1 <= 2 { of(a, b.0, c.0) } else { None };
-                one_of([of(c, b.0, a.0), of(c, a.0, b.0), year_first], self.text)?
+                let year_first = if c.1 <= 2 { date_of(a, b.0, c.0) } else { None };
+                one_of([date_of(c, b.0, a.0), date_of(c, a.0, b.0), year_first], self.text)?
             }
         };
         only.ok_or_else(|| refusal("has no valid date", ""))
+    }
+}
+
+/// A run of ASCII letters in a time.
+struct Word<'a> {
+    letters: &'a [u8],
+    /// The first three letters in lower case, padded with spaces. They tell all known words apart.
+    key: [u8; 3],
+}
+
+impl<'a> Word<'a> {
+    fn new(letters: &'a [u8]) -> Self {
+        let key = [0, 1, 2].map(|at| letters.get(at).map_or(b' ', u8::to_ascii_lowercase));
+        Self { letters, key }
+    }
+
+    /// Whether the whole word is one of these keys.
+    #[inline(always)]
+    fn is_one_of(&self, keys: &[&[u8; 3]]) -> bool {
+        self.letters.len() <= 3 && keys.contains(&&self.key)
+    }
+
+    /// Returns the index of the name that begins with this word. `keys` has the key of each name.
+    #[inline(always)]
+    fn index_in(&self, keys: &[[u8; 3]], names: &[&str]) -> Option<usize> {
+        let index = keys.iter().position(|known| *known == self.key)?;
+        if self.letters.len() == 3 {
+            return Some(index);
+        }
+
+        let start = names[index].as_bytes().get(..self.letters.len())?;
+        start.eq_ignore_ascii_case(self.letters).then_some(index)
+    }
+
+    /// Whether the word looks like `CET` or `AEDT`.
+    fn may_abbreviate_zone(&self) -> bool {
+        matches!(self.letters.len(), 3..=5) && self.letters.iter().all(u8::is_ascii_uppercase)
+    }
+}
+
+/// Returns the date, if it exists and its year was written with two or four digits.
+fn date_of((year, digits): (u32, usize), month: u32, day: u32) -> Option<Date> {
+    match digits {
+        4 => date([year, month, day]),
+        2 => date([full_year(year), month, day]),
+        _ => None,
     }
 }
 
@@ -356,13 +443,4 @@ const fn keys<const N: usize>(names: [&str; N]) -> [[u8; 3]; N] {
         at += 1;
     }
     keys
-}
-
-/// Returns the index of the name that begins with `word`. `key` holds the word's first three
-/// letters.
-#[inline(always)]
-fn index_of(keys: &[[u8; 3]], names: &[&str], key: [u8; 3], word: &[u8]) -> Option<usize> {
-    let index = keys.iter().position(|known| *known == key)?;
-    (word.len() == 3 || names[index].as_bytes().get(..word.len())?.eq_ignore_ascii_case(word))
-        .then_some(index)
 }

@@ -30,17 +30,80 @@ pub(crate) struct Line {
 impl Line {
     /// Whether the line has an id, or a time if the caller reads times.
     fn has_value(&self) -> bool {
-        let is_time = |text: &String| looks_like_time(self.content.bare(text));
-        contains_id(&self.text)
-            || (self.content == Content::Times
-                && (is_time(&self.text)
-                    || self.separator(&[]).cells(&self.text).iter().any(is_time)))
+        if contains_id(&self.text) {
+            return true;
+        }
+        self.content == Content::Times
+            && (self.is_time(&self.text) || self.cells().iter().any(|cell| self.is_time(cell)))
     }
 
     /// Whether the whole line is one value, although it may have separators in it.
     fn is_single(&self) -> bool {
-        is_single(&self.text)
-            || (self.content == Content::Times && looks_like_time(self.content.bare(&self.text)))
+        is_single(&self.text) || (self.content == Content::Times && self.is_time(&self.text))
+    }
+
+    fn is_time(&self, text: &str) -> bool {
+        looks_like_time(self.content.bare(text))
+    }
+
+    /// Splits the line at the separator that it suggests by itself.
+    fn cells(&self) -> Vec<String> {
+        self.separator(&[]).cells(&self.text)
+    }
+
+    /// Returns the cells that are not empty, each with its index.
+    fn filled_cells(&self, separator: &Separator) -> Vec<(usize, String)> {
+        let cells = separator.cells(&self.text).into_iter().enumerate();
+        cells.filter(|(_, cell)| !cell.is_empty()).collect()
+    }
+
+    /// Returns the number of cells, with the separator that suits these rows.
+    fn width(&self, rows: &[Self]) -> usize {
+        self.separator(rows).cells(&self.text).len()
+    }
+
+    /// Whether no cell is empty.
+    fn is_full(&self) -> bool {
+        self.cells().iter().all(|cell| !cell.is_empty())
+    }
+
+    /// Whether the line has several values, with a usual separator between them.
+    fn is_wide(&self) -> bool {
+        !self.is_single() && self.text.contains([',', ';', '\t', '|'])
+    }
+
+    fn has_column_name(&self) -> bool {
+        self.cells().iter().any(|cell| self.is_column_name(cell))
+    }
+
+    /// Whether the line has nothing that only a row would have: no id, number or null.
+    fn may_be_header(&self) -> bool {
+        let cells = self.cells();
+        if cells.iter().any(|cell| self.is_value(cell)) {
+            return false;
+        }
+
+        // Two stray quotes can turn a whole row into one cell, so look inside such a cell too.
+        let is_joined = cells.len() == 1 && self.text.starts_with('"');
+        if is_joined && self.text.split([',', ';', '\t']).any(|part| self.is_value(part)) {
+            return false;
+        }
+
+        // A null is the value of a row, unless the line is plainly a header.
+        let is_plainly_header = self.rule.is_some() || self.has_column_name();
+        is_plainly_header || !cells.iter().any(|cell| may_be_null(bare(cell).text))
+    }
+
+    /// Whether the line may be a title above a table with this separator.
+    fn may_be_title(&self, separator: char) -> bool {
+        // Excel reads the separator from a line such as `sep=;`.
+        let is_narrow = !self.text.contains(separator) || self.text.starts_with("sep=");
+        is_narrow && self.rule.is_none() && !self.has_value()
+    }
+
+    /// Returns whether the cell is a number, or the kind of value that the caller reads.
+    fn is_value(&self, cell: &str) -> bool {
+        self.content.is_value(cell) || decimal(cell) != Ok(None)
     }
 
     /// Returns whether the cell is a typical column name, such as `order_id`.
@@ -73,12 +136,12 @@ impl Line {
     /// number of cells, so the one that does so for the most rows wins. In a tie, the one that
     /// gives more cells wins.
     fn separator(&self, rows: &[Self]) -> Separator {
-        let score = |separator: &Separator| {
+        let best = self.separators().into_iter().max_by_key(|separator| {
             let count = separator.cells(&self.text).len();
             let alike = rows.iter().filter(|row| separator.cells(&row.text).len() == count);
             (count > 1, alike.count(), count)
-        };
-        self.separators().into_iter().max_by_key(score).unwrap_or(Separator::NONE)
+        });
+        best.unwrap_or(Separator::NONE)
     }
 
     /// Returns the column at `index`, assuming that this line is the header. `lines` holds all
@@ -106,14 +169,11 @@ impl Line {
         // it.
         let cells = separator.cells(&self.text);
         let has_id_name = cells.iter().any(|cell| self.is_column_name(cell));
-        let stands_out = |at: usize| {
-            let values = self.as_header(separator.clone(), at, lines).values;
-            !cells[at].is_empty() && (values.is_empty() || !values.resemble(&cells[at]))
-        };
+        let is_unlike_column = stands_out(cells.get(index)?, &column);
         // The selected column may lack a name, as the index of pandas does.
-        let is_unlike_rows = match cells.get(index)?.is_empty() {
-            true => (0..cells.len().min(MAX_COMPARED_COLUMNS)).any(stands_out),
-            false => stands_out(index),
+        let is_unlike_rows = match cells[index].is_empty() {
+            true => self.has_cell_that_stands_out(separator, lines),
+            false => is_unlike_column,
         };
 
         // Evidence against it: there are rows above this line, or its cell occurs again below.
@@ -122,13 +182,29 @@ impl Line {
         let content = if self.content == Content::Names { Content::Ids } else { self.content };
         let is_among_rows = above.iter().any(|line| column.is_row(&line.text, content));
         let is_sure =
-            stands_out(index) && (column.values.exclude_words() || (has_id_name && !is_among_rows));
+            is_unlike_column && (column.values.exclude_words() || (has_id_name && !is_among_rows));
         let is_repeated = !cells[index].is_empty()
             && below[1..].iter().any(|row| column.cell(&row.text).as_ref() == cells.get(index));
 
         let is_likely = (is_unlike_rows || has_id_name) && !is_among_rows && !is_repeated;
         (is_sure || is_likely).then_some(Column { is_header_uncertain: !is_sure, ..column })
     }
+
+    /// Whether one of the first cells is unlike the values below it.
+    fn has_cell_that_stands_out(&self, separator: &Separator, lines: &[Self]) -> bool {
+        let cells = separator.cells(&self.text);
+        for (index, cell) in cells.iter().enumerate().take(MAX_COMPARED_COLUMNS) {
+            if stands_out(cell, &self.as_header(separator.clone(), index, lines)) {
+                return true;
+            }
+        }
+        false
+    }
+}
+
+/// Whether a cell of a possible header is unlike the values of its column.
+fn stands_out(cell: &str, column: &Column) -> bool {
+    !cell.is_empty() && (column.values.is_empty() || !column.values.resemble(cell))
 }
 
 /// Whether the text is one word or one number.
@@ -142,27 +218,25 @@ pub(crate) fn only_column(lines: &[Line]) -> Result<Option<Column>, Error> {
     let Some(Outline { header, separator, rows, .. }) = Outline::from_lines(lines) else {
         return Ok(None);
     };
-    let filled = |line: &Line| {
-        let cells = separator.cells(&line.text).into_iter().enumerate();
-        cells.filter(|(_, cell)| !cell.is_empty()).collect::<Vec<_>>()
-    };
+
     // If most rows have several values, the caller must select a column.
-    let wide = rows.iter().filter(|row| !row.is_single() && filled(row).len() > 1).count();
-    if 2 * wide > rows.len() {
+    let wide = rows.iter().filter(|row| !row.is_single() && row.filled_cells(&separator).len() > 1);
+    if 2 * wide.count() > rows.len() {
         return Err(no_column(lines, None));
     }
 
-    Ok(header.and_then(|header| match &*filled(header) {
+    let Some(header) = header else { return Ok(None) };
+    Ok(match &*header.filled_cells(&separator) {
         [(index, name)] if header.rule.is_some() || header.is_column_name(name) => {
             header.as_guessed_header(&separator, *index, lines)
         }
         // A column of times can have any name, and a string without a digit is not a time.
         [(index, name)] if header.content == Content::Times && !name.contains(char::is_numeric) => {
-            let column = header.as_guessed_header(&separator, *index, lines)?;
-            Some(Column { is_header_uncertain: true, ..column })
+            let column = header.as_guessed_header(&separator, *index, lines);
+            column.map(|column| Column { is_header_uncertain: true, ..column })
         }
         _ => None,
-    }))
+    })
 }
 
 /// Finds the column with this name. The first line that contains the name as a cell is taken as the
@@ -261,52 +335,98 @@ impl<'a> Outline<'a> {
         let titles = count_of_titles(lines);
         let start = if titles == 0 { 0 } else { lines[titles].number };
         let lines = &lines[titles..];
+
+        let at = HeaderSearch::new(lines).position();
+        let header = at.map(|at| &lines[at]);
+        let rows = &lines[at.map_or(0, |at| at + 1)..];
+        let separator = header.or_else(|| usual_row(rows))?.separator(rows);
+        Some(Self { header, separator, rows, start })
+    }
+}
+
+/// The search for a header in the lines below the titles. Rows without ids may come between the
+/// header and the first id. Each `by_` method tries one sign of a header, and returns its index.
+struct HeaderSearch<'a> {
+    lines: &'a [Line],
+    /// The index of the first line with an id.
+    first_id: Option<usize>,
+    /// The lines above that one, or all lines if there is none.
+    above: &'a [Line],
+    /// The start of `above`, up to the first line that cannot be a header.
+    wordy: &'a [Line],
+}
+
+impl<'a> HeaderSearch<'a> {
+    fn new(lines: &'a [Line]) -> Self {
         let first_id = lines.iter().position(Line::has_value);
         let above = &lines[..first_id.unwrap_or(lines.len())];
+        let wordy = &above[..above.iter().take_while(|line| line.may_be_header()).count()];
+        Self { lines, first_id, above, wordy }
+    }
 
-        let cells = |line: &Line| line.separator(&[]).cells(&line.text);
-        let has_id_name = |line: &Line| cells(line).iter().any(|cell| line.is_column_name(cell));
-        let content = lines.first()?.content;
-        let is_value = |cell: &String| content.is_value(cell) || decimal(cell) != Ok(None);
-        // A null is the value of a row, unless the line is plainly a header.
-        let has_null = |line: &Line| {
-            let is_header = line.rule.is_some() || has_id_name(line);
-            !is_header && cells(line).iter().any(|cell| may_be_null(bare(cell).text))
-        };
-        let has_no_values = |at: &usize| {
-            // Two stray quotes can turn a whole row into one cell, so look inside such a cell too.
-            let Line { text, .. } = &lines[*at];
-            let is_joined = cells(&lines[*at]).len() == 1 && text.starts_with('"');
-            let hides_value =
-                is_joined && text.split([',', ';', '\t']).any(|part| is_value(&part.to_owned()));
-            !cells(&lines[*at]).iter().any(is_value) && !hides_value && !has_null(&lines[*at])
-        };
+    /// Returns the index of the header. The strongest signs are tried first.
+    fn position(&self) -> Option<usize> {
+        self.by_underline()
+            .or_else(|| self.by_column_name())
+            .or_else(|| self.by_full_cells())
+            .or_else(|| self.by_place())
+            .or_else(|| self.by_names_like_ids())
+    }
 
-        // Some column names look like ids. The first line is still a header if it also has a
-        // typical name for an id column.
-        let names = cells(lines.first()?);
-        let is_titled = first_id == Some(0)
-            && names.iter().all(|cell| is_wordy(cell))
-            && names.iter().any(|cell| {
-                is_id_name(cell) && lines[1..].iter().all(|row| !cells(row).contains(cell))
-            });
+    fn by_underline(&self) -> Option<usize> {
+        self.confirmed(self.above.iter().position(|line| line.rule.is_some())?)
+    }
 
-        // Rows without ids may come between the header and the first id. Try the strongest signs of
-        // a header first: an underline, then a typical column name, then a line without empty
-        // cells.
-        let is_full = |line: &Line| cells(line).iter().all(|cell| !cell.is_empty());
-        let wordy = &above[..(0..above.len()).take_while(has_no_values).count()];
-        let at = (above.iter().position(|line| line.rule.is_some()).filter(has_no_values))
-            .or_else(|| wordy.iter().rposition(|line| has_id_name(line) && is_full(line)))
-            .or_else(|| above.iter().rposition(has_id_name).filter(has_no_values))
-            .or_else(|| first_id.and(above.iter().rposition(is_full)).filter(has_no_values))
-            .or_else(|| wordy.iter().rposition(is_full).filter(|_| wordy.len() < above.len()))
-            .or_else(|| first_id.unwrap_or(1).checked_sub(1).filter(has_no_values))
-            .or(is_titled.then_some(0));
+    /// Finds a line with a typical column name, and prefers one without empty cells.
+    fn by_column_name(&self) -> Option<usize> {
+        let full = self.wordy.iter().rposition(|line| line.has_column_name() && line.is_full());
+        if full.is_some() {
+            return full;
+        }
+        self.confirmed(self.above.iter().rposition(Line::has_column_name)?)
+    }
 
-        let rows = &lines[at.map_or(0, |at| at + 1)..];
-        let separator = at.map_or(usual_row(rows), |at| lines.get(at))?.separator(rows);
-        Some(Self { header: at.map(|at| &lines[at]), separator, rows, start })
+    /// Finds a line without empty cells, above the first id or else above the first other row.
+    fn by_full_cells(&self) -> Option<usize> {
+        if self.first_id.is_some()
+            && let Some(at) = self.above.iter().rposition(Line::is_full)
+            && self.lines[at].may_be_header()
+        {
+            return Some(at);
+        }
+
+        let has_other_row = self.wordy.len() < self.above.len();
+        if has_other_row { self.wordy.iter().rposition(Line::is_full) } else { None }
+    }
+
+    /// Tries the line above the first id, or the first line if there is no id.
+    fn by_place(&self) -> Option<usize> {
+        match self.first_id {
+            Some(first_id) => self.confirmed(first_id.checked_sub(1)?),
+            None => self.confirmed(0),
+        }
+    }
+
+    /// Some column names look like ids. The first line is still a header if it also has a typical
+    /// name for an id column, which no row repeats.
+    fn by_names_like_ids(&self) -> Option<usize> {
+        let (first, rows) = self.lines.split_first()?;
+        let names = first.cells();
+        if self.first_id != Some(0) || !names.iter().all(|name| is_wordy(name)) {
+            return None;
+        }
+
+        for name in &names {
+            if is_id_name(name) && !rows.iter().any(|row| row.cells().contains(name)) {
+                return Some(0);
+            }
+        }
+        None
+    }
+
+    /// Returns the index, unless that line cannot be a header.
+    fn confirmed(&self, at: usize) -> Option<usize> {
+        self.lines.get(at)?.may_be_header().then_some(at)
     }
 }
 
@@ -314,28 +434,23 @@ impl<'a> Outline<'a> {
 /// unless a row without quotes is wider, because stray quotes can hide cells.
 fn usual_row(rows: &[Line]) -> Option<&Line> {
     let first = rows.first()?;
-    let width = |row: &Line| row.separator(rows).cells(&row.text).len();
     let unquoted = rows.iter().find(|row| !row.text.contains('"'));
-    unquoted.filter(|row| width(row) > width(first)).or(Some(first))
+    unquoted.filter(|row| row.width(rows) > first.width(rows)).or(Some(first))
 }
 
 /// Returns the number of title lines above the table: leading lines that lack its separator.
 fn count_of_titles(lines: &[Line]) -> usize {
     // The last lines may be a footer.
     let (upper, lower) = lines.split_at(2 * lines.len() / 3);
-    let is_wide = |row: &&Line| !row.is_single() && row.text.contains([',', ';', '\t', '|']);
-    let Some(row) = lower.iter().chain(upper.iter().rev()).find(is_wide) else { return 0 };
+    let Some(row) = lower.iter().chain(upper.iter().rev()).find(|row| row.is_wide()) else {
+        return 0;
+    };
     let separator = match row.separator(lines) {
         Separator::Byte(byte) if row.text.as_bytes().contains(&byte) => char::from(byte),
         _ => return 0,
     };
 
-    let is_title = |line: &&Line| {
-        // Excel reads the separator from a line such as `sep=;`.
-        let is_narrow = !line.text.contains(separator) || line.text.starts_with("sep=");
-        is_narrow && line.rule.is_none() && !line.has_value()
-    };
-    let titles = lines.iter().take_while(is_title).count();
+    let titles = lines.iter().take_while(|line| line.may_be_title(separator)).count();
     let rows = lines.iter().filter(|line| line.text.contains(separator)).count();
     // Accept the titles only if the rest looks like a table: at least three quarters of its lines
     // have the separator, and the titles do not outnumber them.

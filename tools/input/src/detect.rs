@@ -68,112 +68,168 @@ pub(crate) fn structure(text: &mut Text<'_>, options: &Options) -> Result<Struct
     }
 }
 
-/// Tries the possible structures in order, and returns the first that fits: an SQL dump, a
-/// timestamped log, JSON, plain lines, and finally a table or a log of key-value pairs.
+/// Detects the structure. Some options need no look at the lines, because each is a value.
 fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> {
     let content = options.content;
-    let selection = options.selection();
-    let lines = |kind| {
-        let has_rows = options.has_rows && matches!(kind, Kind::Ids | Kind::Names);
-        let mut lines = Lines::new(kind, selection.unwrap_or(content.usual_name()), content);
-        lines.is_searching = options.is_searching;
-        lines.has_rows = has_rows;
-        Structure::Lines(lines)
-    };
-    let plain = || lines(if content == Content::Names { Kind::Names } else { Kind::Ids });
+    let has_selection = options.selection().is_some();
 
-    if options.is_by_line && selection.is_none() {
-        return Ok(plain());
+    if options.is_by_line && !has_selection {
+        return Ok(plain_lines(options));
     }
     if content != Content::Names {
         text.without_colours();
     }
     check_is_text(text.line_at(0)?.unwrap_or_default())?;
-    if content == Content::Names && selection.is_none() {
-        return Ok(plain());
+    if content == Content::Names && !has_selection {
+        return Ok(plain_lines(options));
     }
 
     let assignment = assignment_length(text.line_at(0)?.unwrap_or_default());
     text.held.drain(..assignment);
     let mut head = Head { text, lines: Vec::new(), offset: 0, number: 0, box_top: None, content };
-    let Some(first) = head.first(1)?.first() else { return Ok(plain()) };
+    let Some(first) = head.first(1)?.first() else { return Ok(plain_lines(options)) };
     let first = first.text.clone();
+    Detector { head, first, options }.structure()
+}
 
-    // An SQL dump may begin with a client's messages. If a key is selected, such lines are a log.
-    let is_client_message = options.key.is_none()
-        && sql::is_client_message(&first)
-        && (selection.is_some() || !contains_id(&first));
-    let is_preamble = options.key.is_none() && is_preamble(&first, selection);
-    if (is_client_message || is_preamble || sql::may_begin(&first)) && head.is_dump(selection)? {
-        head.erase_client_messages();
-        let column = selection.or((content == Content::Times).then(|| content.usual_name()));
-        return Ok(Structure::Dump(Box::new(Dump::new(column, content))));
+/// Chooses the structure of an input that has at least one line.
+struct Detector<'t, 'a> {
+    head: Head<'t, 'a>,
+    /// The first line that is not decoration.
+    first: String,
+    options: &'t Options,
+}
+
+impl Detector<'_, '_> {
+    /// Tries the possible structures in order, and returns the first that fits: an SQL dump, a
+    /// timestamped log, JSON, plain lines, and finally a table or a log of key-value pairs.
+    fn structure(mut self) -> Result<Structure, Error> {
+        let options = self.options;
+        let content = options.content;
+        let selection = options.selection();
+
+        if self.may_begin_dump() && self.head.is_dump(selection)? {
+            self.head.erase_client_messages();
+            let column = selection.or((content == Content::Times).then(|| content.usual_name()));
+            return Ok(Structure::Dump(Box::new(Dump::new(column, content))));
+        }
+
+        if options.key.is_none() && begins_markup(&self.first) {
+            let advice = "export the ids as CSV, or select an attribute with --key";
+            return Err(Error::NotText { kind: "XML or HTML", advice });
+        }
+
+        if self.begins_stamped_log() {
+            return Ok(lines_of(Kind::Stamped, options));
+        }
+
+        let is_time = content == Content::Times && looks_like_time(content.bare(&self.first));
+        if begins_json(&self.first) && !is_time {
+            return json(&mut self.head, &self.first, options);
+        }
+
+        if selection.is_none() && (self.begins_with_value() || self.begins_with_sentence()) {
+            return Ok(plain_lines(options));
+        }
+        self.table_or_log()
     }
 
-    if options.key.is_none() && begins_markup(&first) {
-        let advice = "export the ids as CSV, or select an attribute with --key";
-        return Err(Error::NotText { kind: "XML or HTML", advice });
+    fn may_begin_dump(&self) -> bool {
+        let selection = self.options.selection();
+
+        // An SQL dump may begin with a client's messages. If a key is selected, such lines are a log.
+        let is_client_message = sql::is_client_message(&self.first)
+            && (selection.is_some() || !contains_id(&self.first));
+        let is_above_dump = is_client_message || is_preamble(&self.first, selection);
+        (self.options.key.is_none() && is_above_dump) || sql::may_begin(&self.first)
     }
 
-    // In a log, column 1 means the whole timestamp, even if it contains a comma.
-    let wants_start = options.key.is_none() && matches!(selection, None | Some("1"));
-    if content == Content::Times && wants_start && begins_log(&first) {
-        return Ok(lines(Kind::Stamped));
+    /// Whether the caller wants the times with which the lines of a log begin.
+    fn begins_stamped_log(&self) -> bool {
+        // In a log, column 1 means the whole timestamp, even if it contains a comma.
+        let wants_start =
+            self.options.key.is_none() && matches!(self.options.selection(), None | Some("1"));
+        self.options.content == Content::Times && wants_start && begins_log(&self.first)
     }
 
-    let value = content.bare(&first);
-    let is_time = content == Content::Times && looks_like_time(value);
-    if begins_json(&first) && !is_time {
-        return json(&mut head, &first, options);
-    }
-    if selection.is_none() && (is_digits(value) || content.is_value(value)) {
-        return Ok(plain());
+    fn begins_with_value(&self) -> bool {
+        let value = self.options.content.bare(&self.first);
+        is_digits(value) || self.options.content.is_value(value)
     }
 
-    // A line is prose if it has more than two words per cell on average.
-    let is_sentence =
-        first.split_whitespace().count() > 2 * first.split([',', ';', '\t', '|']).count();
-    if selection.is_none() && options.is_searching && is_sentence && only_id(&first).is_some() {
-        return Ok(plain());
+    /// Whether the first line is prose with one id, for which the caller wants to search.
+    fn begins_with_sentence(&self) -> bool {
+        // A line is prose if it has more than two words per cell on average.
+        let words = self.first.split_whitespace().count();
+        let cells = self.first.split([',', ';', '\t', '|']).count();
+        self.options.is_searching && words > 2 * cells && only_id(&self.first).is_some()
     }
 
-    // `psql -x` and MySQL's `\G` print a line for each column.
-    let is_expanded = first.starts_with("-[ RECORD ") || first.contains("* 1. row *");
-    if content == Content::Names && selection.is_some() && is_record_title(&first) {
-        return Err(Error::NamesInListing);
-    }
-    let expanded = is_expanded.then(|| selection.unwrap_or(content.usual_name()));
-    let selection = selection.or(expanded);
+    /// Decides between a table and a log of key-value pairs.
+    fn table_or_log(mut self) -> Result<Structure, Error> {
+        let options = self.options;
+        let content = options.content;
+        let first = &*self.first;
+        if content == Content::Names && options.selection().is_some() && is_record_title(first) {
+            return Err(Error::NamesInListing);
+        }
 
-    // What remains is a table or a log of key-value pairs. Names are never read from a log.
-    let log_key = match content {
-        Content::Names => None,
-        _ => options.key.clone().or(expanded.map(Into::into)),
-    };
-    let log = log_key.map(|key| lines(Kind::Log { key, is_found: false }));
-    let has_pair =
-        |line: &str| selection.is_some_and(|key| !values_of(key, line, content).is_empty());
-    let head = head.first(if log.is_some() && has_pair(&first) { 2 } else { TABLE_LINES })?;
+        // `psql -x` and MySQL's `\G` print a line for each column.
+        let is_expanded = first.starts_with("-[ RECORD ") || first.contains("* 1. row *");
+        let expanded = is_expanded.then(|| options.selection().unwrap_or(content.usual_name()));
+        let Some(name) = options.selection().or(expanded) else {
+            let structure = unselected(self.head.first(TABLE_LINES)?, options)?;
+            return Ok(structure.unwrap_or_else(|| plain_lines(options)));
+        };
 
-    let Some(name) = selection else { return Ok(unselected(head, options)?.unwrap_or_else(plain)) };
-    let column = match name.parse() {
-        Ok(number) => numbered_column(head, number, content),
-        Err(_) => named_column(head, name),
-    };
-    let has_pairs = head.iter().any(|line| line.rule.is_none() && has_pair(&line.text));
-    if let Some(log) = log
-        && (has_pairs || column.is_err())
-    {
-        return Ok(log);
-    }
+        // Names are never read from a log.
+        let log_key = match content {
+            Content::Names => None,
+            _ => options.key.as_deref().or(expanded),
+        };
+        let begins_with_pair = log_key.is_some() && has_pair(first, name, content);
+        let head = self.head.first(if begins_with_pair { 2 } else { TABLE_LINES })?;
 
-    let column = column?;
-    if content == Content::Names
-        && matches!(column.separator, Separator::Aligned(_) | Separator::Blanks)
-    {
-        return Err(Error::AlignedNames);
+        let column = match name.parse() {
+            Ok(number) => numbered_column(head, number, content),
+            Err(_) => named_column(head, name),
+        };
+        let has_pairs =
+            head.iter().any(|line| line.rule.is_none() && has_pair(&line.text, name, content));
+        if let Some(key) = log_key
+            && (has_pairs || column.is_err())
+        {
+            return Ok(lines_of(Kind::Log { key: key.into(), is_found: false }, options));
+        }
+
+        let column = column?;
+        if content == Content::Names
+            && matches!(column.separator, Separator::Aligned(_) | Separator::Blanks)
+        {
+            return Err(Error::AlignedNames);
+        }
+        Ok(table(column, head, options))
     }
-    Ok(table(column, head, options))
+}
+
+/// Creates the parser for input with one value in each line.
+fn plain_lines(options: &Options) -> Structure {
+    lines_of(if options.content == Content::Names { Kind::Names } else { Kind::Ids }, options)
+}
+
+fn lines_of(kind: Kind, options: &Options) -> Structure {
+    let has_rows = options.has_rows && matches!(kind, Kind::Ids | Kind::Names);
+    let path = options.selection().unwrap_or(options.content.usual_name());
+
+    let mut lines = Lines::new(kind, path, options.content);
+    lines.is_searching = options.is_searching;
+    lines.has_rows = has_rows;
+    Structure::Lines(lines)
+}
+
+/// Whether the line has this key with a value, as in `order_id=42`.
+fn has_pair(line: &str, key: &str, content: Content) -> bool {
+    !values_of(key, line, content).is_empty()
 }
 
 /// Returns whether the line may be a statement above the rows of an SQL script, which is skipped.
@@ -282,17 +338,11 @@ fn json(head: &mut Head<'_, '_>, first: &str, options: &Options) -> Result<Struc
     let mut is_by_line = begins_object(first) && survey.is_complete;
     if begins_object(first) && !survey.is_complete && !first.trim_end().ends_with(['[', ':']) {
         // Check the second line too: the input may be JSON lines whose first object is damaged.
-        let is_object = |line: &Line| {
-            line.text.starts_with('{') && Survey::from_lines([&*line.text], "").is_complete
-        };
-        is_by_line = !first.contains('[') && head.first(2)?.get(1).is_some_and(is_object);
+        is_by_line = !first.contains('[') && head.first(2)?.get(1).is_some_and(is_whole_object);
     }
 
-    let has_list = |paths: &[String]| {
-        paths.iter().any(|path| path.contains('.') && USUAL_PATHS.contains(&&**path))
-    };
     let is_default = selection.is_none();
-    if !survey.paths.iter().any(|path| path == wanted) || (is_default && has_list(&survey.paths)) {
+    if !survey.has_path(wanted) || (is_default && survey.has_list()) {
         let lines = head.first(JSON_LINES)?.iter().map(|line| &*line.text);
         survey =
             Survey::from_lines(lines.skip(usize::from(is_by_line && !survey.is_complete)), wanted);
@@ -300,14 +350,14 @@ fn json(head: &mut Head<'_, '_>, first: &str, options: &Options) -> Result<Struc
 
     // A single object may be a page of results, such as `{"id": 1, "items": [{"id": 2}]}`. The
     // caller could mean the page's id or the items' ids, so return an error that lists the keys.
-    if is_default && begins_object(first) && survey.values == 1 && has_list(&survey.paths) {
+    if is_default && begins_object(first) && survey.values == 1 && survey.has_list() {
         return Err(Error::Key { wanted: wanted.into(), found: survey.paths });
     }
 
     // If the trial parse saw only part of the input, a key that it did not find may still come
     // later.
     let is_cut = first.len() > MAX_LINE_BYTES || (!is_by_line && !survey.is_complete);
-    let path = match path_among(&survey.paths, selection) {
+    let path = match survey.selected_path(selection) {
         Some(path) => path,
         None if survey.has_failed || (is_cut && options.selection().is_some()) => wanted,
         None => return Err(Error::Key { wanted: wanted.into(), found: survey.paths }),
@@ -323,25 +373,8 @@ fn json(head: &mut Head<'_, '_>, first: &str, options: &Options) -> Result<Struc
     Ok(Structure::Document(json))
 }
 
-/// Finds the JSON path that the caller's selection means.
-///
-/// Three comparisons are tried, until one matches exactly one path. The first is exact. The second
-/// ignores case, spaces, `-` and `_`. The third uses only the last segment of each path, so that
-/// `id` finds `data.id`.
-fn path_among<'a>(paths: &'a [String], selection: Option<&'a str>) -> Option<&'a str> {
-    let only = |fits: &dyn Fn(&str) -> bool| {
-        let mut found = paths.iter().map(String::as_str).filter(|path| fits(path));
-        let first = found.next()?;
-        found.next().is_none().then_some(first)
-    };
-    let like = |name: &str| only(&|path| path == name).or(only(&|path| is_same_name(path, name)));
-    match selection {
-        _ if paths.iter().all(String::is_empty) => selection.or(Some("id")),
-        None => USUAL_PATHS.into_iter().find_map(like),
-        Some(name) => like(name.replace("[]", "").trim_start_matches(['$', '.'])).or_else(|| {
-            only(&|path| path.rsplit('.').next().is_some_and(|last| is_same_name(last, name)))
-        }),
-    }
+fn is_whole_object(line: &Line) -> bool {
+    line.text.starts_with('{') && Survey::from_lines([&*line.text], "").is_complete
 }
 
 /// The result of a trial parse of the first lines as JSON. It is used to choose the path of the
@@ -372,6 +405,46 @@ impl Survey {
         let is_complete = json.is_complete();
         let has_failed = json.has_failed;
         Self { paths: json.paths.unwrap_or_default(), values, is_complete, has_failed }
+    }
+
+    fn has_path(&self, wanted: &str) -> bool {
+        self.paths.iter().any(|path| path == wanted)
+    }
+
+    /// Whether there are ids where web services usually put a list of results.
+    fn has_list(&self) -> bool {
+        self.paths.iter().any(|path| path.contains('.') && USUAL_PATHS.contains(&&**path))
+    }
+
+    /// Finds the JSON path that the caller's selection means.
+    fn selected_path<'a>(&'a self, selection: Option<&'a str>) -> Option<&'a str> {
+        if self.paths.iter().all(String::is_empty) {
+            return selection.or(Some("id"));
+        }
+        let Some(name) = selection else {
+            return USUAL_PATHS.into_iter().find_map(|usual| self.path_named(usual));
+        };
+
+        let whole = name.replace("[]", "");
+        self.path_named(whole.trim_start_matches(['$', '.'])).or_else(|| self.path_ending_in(name))
+    }
+
+    /// Finds the path with exactly this name, or else the only one that differs from it just in
+    /// case, spaces, `-` and `_`.
+    fn path_named(&self, name: &str) -> Option<&str> {
+        self.only_path(|path| path == name).or(self.only_path(|path| is_same_name(path, name)))
+    }
+
+    /// Finds the only path whose last segment has this name, so that `id` finds `data.id`.
+    fn path_ending_in(&self, name: &str) -> Option<&str> {
+        self.only_path(|path| path.rsplit('.').next().is_some_and(|last| is_same_name(last, name)))
+    }
+
+    /// Returns the path that fits, if there is exactly one.
+    fn only_path(&self, fits: impl Fn(&str) -> bool) -> Option<&str> {
+        let mut found = self.paths.iter().map(String::as_str).filter(|path| fits(path));
+        let first = found.next()?;
+        found.next().is_none().then_some(first)
     }
 }
 

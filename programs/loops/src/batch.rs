@@ -26,6 +26,9 @@ pub trait Quick {
     }
 }
 
+/// What a row holds: a value, an invalid record, or the reason why the row has no record.
+pub type RowContent = Result<Result<Value, Invalid>, Skip>;
+
 /// A record or a skipped line that the command must print itself.
 #[derive(Debug)]
 pub struct Row {
@@ -35,8 +38,8 @@ pub struct Row {
     pub number: u64,
     /// See [`Sink::row_start`].
     pub start: Option<Vec<u8>>,
-    /// Its record's value, or the reason why it has no record.
-    pub content: Result<Result<Value, Invalid>, Skip>,
+    /// What it holds.
+    pub content: RowContent,
 }
 
 /// The rows that have been read, but not yet printed.
@@ -91,7 +94,7 @@ impl<'a> Batch<'a> {
         }
     }
 
-    fn keep(&mut self, number: u64, content: Result<Result<Value, Invalid>, Skip>) {
+    fn keep(&mut self, number: u64, content: RowContent) {
         let start = self.start.take();
         self.rows.push(Row { offset: self.text.len(), number, start, content });
     }

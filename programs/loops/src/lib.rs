@@ -22,7 +22,7 @@ use idgen::AnyIds;
 use idgen::generator::ErasedGenerator;
 
 pub use backdated::Backdater;
-pub use batch::{Batch, Quick, Row};
+pub use batch::{Batch, Quick, Row, RowContent};
 pub use line::Line;
 
 /// Returns the generator as a trait object whose inline methods are compiled in this crate.

@@ -174,8 +174,8 @@ impl Rows<'_> {
             options = options.with_rows();
         }
 
-        let failed = |error| unreadable(file.unwrap_or("standard input"), &error);
-        let mut reader = Reader::new(bytes, &options).map_err(failed)?;
+        let name = file.unwrap_or("standard input");
+        let reader = Reader::new(bytes, &options).map_err(|error| unreadable(name, &error))?;
 
         let mut printer = Printer::new(self, file, Some(reader.unit()));
         printer.errors.shows_all = is_typed;
@@ -186,53 +186,14 @@ impl Rows<'_> {
 
         let mut batch = Batch::of_rows(self.quick);
         batch.number_key = (self.output == Output::Json).then_some(reader.unit());
-        let mut has_more = true;
-        while has_more {
-            let mut read = batch.read(&mut reader);
-            // If the input ends without a newline, the reader does not know yet that the last line is
-            // complete. Read once more, so that this line joins the current batch instead of forming a
-            // batch of its own.
-            if read.is_ok()
-                && reader.is_inside_line()
-                && batch.rows.last().and_then(value).is_some()
-            {
-                read = batch.read(&mut reader);
-            }
-            has_more = matches!(read, Ok(true));
-
-            if self.has_fixed_batches && !is_typed {
-                // Keep at least one full batch, so that the input's last rows are not judged alone.
-                let ready = (batch.rows.len() / BATCH).saturating_sub(1) * BATCH;
-                for part in batch.rows[..ready].chunks(BATCH) {
-                    printer.answer(part, handle)?;
-                }
-                batch.rows.drain(..ready);
-                if has_more {
-                    continue;
-                }
-            } else if let Err(error) = read {
-                return Err(failed(error));
-            }
-
-            // The fast path has already put its answers into `batch.text`. Print that text piece by
-            // piece, and insert the answers for the remaining rows at their offsets.
-            let mut written = 0;
-            for rows in batch.rows.chunk_by(|one, next| one.offset == next.offset) {
-                printer.print(&batch.text[written..rows[0].offset])?;
-                written = rows[0].offset;
-                // Make the batches about equally large, so that no id is left alone in the last
-                // batch.
-                // For example, 513 ids are split into 257 and 256.
-                for part in rows.chunks(rows.len().div_ceil(rows.len().div_ceil(BATCH))) {
-                    printer.answer(part, handle)?;
-                }
-            }
-            printer.print(&batch.text[written..])?;
-            batch.text.clear();
-            batch.rows.clear();
-            read.map_err(failed)?;
+        let mut feed = Feed { name, reader, batch };
+        if self.has_fixed_batches && !is_typed {
+            feed.answer_in_fixed_batches(&mut printer, handle)?;
+        } else {
+            feed.answer_on_arrival(&mut printer, handle)?;
         }
 
+        let Feed { reader, batch, .. } = feed;
         *first_header = printer.first_header.take();
         let done = printer.result();
         reader
@@ -242,6 +203,92 @@ impl Rows<'_> {
             .for_each(|text| note(&text));
         reader.notes_about_names().iter().for_each(|warning| note(warning));
         done
+    }
+}
+
+/// One input, with the rows that have been read but not yet printed.
+struct Feed<'a> {
+    name: &'a str,
+    reader: Reader<'a>,
+    batch: Batch<'a>,
+}
+
+impl Feed<'_> {
+    /// Answers the rows as soon as they have been read.
+    fn answer_on_arrival(
+        &mut self,
+        printer: &mut Printer<'_>,
+        handle: Handle<'_>,
+    ) -> Result<(), Failure> {
+        loop {
+            let has_more = self.read()?;
+            self.answer_all(printer, handle)?;
+            if !has_more {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Answers the rows in batches that do not depend on how the input arrives. If reading fails,
+    /// the rows before the failure are still answered.
+    fn answer_in_fixed_batches(
+        &mut self,
+        printer: &mut Printer<'_>,
+        handle: Handle<'_>,
+    ) -> Result<(), Failure> {
+        loop {
+            let has_more = self.read();
+
+            // Keep at least one full batch, so that the input's last rows are not judged alone.
+            let ready = (self.batch.rows.len() / BATCH).saturating_sub(1) * BATCH;
+            for part in self.batch.rows[..ready].chunks(BATCH) {
+                printer.answer(part, handle)?;
+            }
+            self.batch.rows.drain(..ready);
+
+            if !matches!(has_more, Ok(true)) {
+                self.answer_all(printer, handle)?;
+                return has_more.map(|_| ());
+            }
+        }
+    }
+
+    /// Adds the rows that have arrived to the batch. Returns `false` once the input has ended.
+    fn read(&mut self) -> Result<bool, Failure> {
+        let mut has_more = self.batch.read(&mut self.reader);
+
+        // If the input ends without a newline, the reader does not know yet that the last line is
+        // complete. Read once more, so that this line joins the current batch instead of forming a
+        // batch of its own.
+        let ends_with_value = self.batch.rows.last().and_then(value).is_some();
+        if has_more.is_ok() && self.reader.is_inside_line() && ends_with_value {
+            has_more = self.batch.read(&mut self.reader);
+        }
+        has_more.map_err(|error| unreadable(self.name, &error))
+    }
+
+    /// Prints the whole batch, and empties it.
+    fn answer_all(&mut self, printer: &mut Printer<'_>, handle: Handle<'_>) -> Result<(), Failure> {
+        let batch = &mut self.batch;
+
+        // The fast path has already put its answers into `batch.text`. Print that text piece by
+        // piece, and insert the answers for the remaining rows at their offsets.
+        let mut written = 0;
+        for rows in batch.rows.chunk_by(|one, next| one.offset == next.offset) {
+            printer.print(&batch.text[written..rows[0].offset])?;
+            written = rows[0].offset;
+
+            // Make the batches about equally large, so that no id is left alone in the last batch.
+            // For example, 513 ids are split into 257 and 256.
+            for part in rows.chunks(rows.len().div_ceil(rows.len().div_ceil(BATCH))) {
+                printer.answer(part, handle)?;
+            }
+        }
+        printer.print(&batch.text[written..])?;
+
+        batch.text.clear();
+        batch.rows.clear();
+        Ok(())
     }
 }
 

@@ -7,7 +7,7 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
-use memchr::memchr;
+use memchr::{memchr, memchr2_iter};
 
 use crate::bars::INNER_BAR;
 use crate::encoding::lenient;
@@ -42,6 +42,14 @@ impl Separator {
     /// contain only inside quotes. So it never splits a row.
     pub(crate) const NONE: Self = Self::Byte(b'\n');
 
+    /// Returns the byte between the cells of CSV or TSV with several columns.
+    pub(crate) fn delimiter(&self) -> Option<u8> {
+        match *self {
+            Self::Byte(byte) if *self != Self::NONE => Some(byte),
+            _ => None,
+        }
+    }
+
     /// Calls `cell` with each cell of the row.
     pub(crate) fn split(&self, row: &[u8], cell: &mut dyn FnMut(&[u8])) -> Quotes {
         match self {
@@ -69,22 +77,20 @@ impl Separator {
     /// Returns a row with `count` cells and a final separator, so that a new cell can follow. A row
     /// of CSV or TSV keeps its text, and any other row becomes CSV.
     pub(crate) fn row_start(&self, row: &[u8], count: usize) -> Vec<u8> {
-        let mut csv = Vec::new();
+        let mut csv = Vec::with_capacity(row.len() + 1);
         let mut found = 0;
         let quotes = self.split(row, &mut |cell| {
             push_cell(cell, &mut csv);
             found += 1;
         });
 
-        let (mut text, separator) = match *self {
-            Self::Byte(separator) if *self != Self::NONE => {
-                ([row, &[separator]].concat(), separator)
-            }
-            _ if quotes == Quotes::Open => {
+        let (mut text, separator) = match self.delimiter() {
+            Some(separator) => ([row, &[separator]].concat(), separator),
+            None if quotes == Quotes::Open => {
                 push_cell(row, &mut csv);
                 (csv, b',')
             }
-            _ => (csv, b','),
+            None => (csv, b','),
         };
 
         // Pad a short row with empty cells, and drop the surplus empty cells of a long one.
@@ -147,6 +153,26 @@ fn delimited(mut rest: &[u8], separator: u8, cell: &mut dyn FnMut(&[u8])) -> Quo
             [] => return quotes,
         }
     }
+}
+
+/// Returns the cell at `index`, if the row of CSV or TSV has `count` cells and no quote.
+pub(crate) fn unquoted_cell(row: &str, separator: u8, index: usize, count: usize) -> Option<&str> {
+    let mut start = 0;
+    let mut end = row.len();
+    let mut separators = 0;
+    for at in memchr2_iter(separator, b'"', row.as_bytes()) {
+        if row.as_bytes()[at] == b'"' {
+            return None;
+        }
+        if separators == index {
+            end = at;
+        }
+        separators += 1;
+        if separators == index {
+            start = at + 1;
+        }
+    }
+    if separators + 1 == count && index < count { row.get(start..end) } else { None }
 }
 
 fn after_spaces(bytes: &[u8]) -> &[u8] {

@@ -175,6 +175,10 @@ impl Lines {
 
     /// Reads a line that should contain a single id. Refuses it if it has several values.
     fn id(&mut self, number: u64, line: &[u8], text: &str) {
+        if let Some(value) = Value::of_plain(text, self.content) {
+            return self.records.push_back(Record { number, value: Ok(value) });
+        }
+
         let id = bare(text);
         let is_verbatim = self.content == Content::Texts;
         let is_other_column = !is_verbatim

@@ -162,23 +162,17 @@ impl<'a> Reader<'a> {
         let mut start = 0;
         let complete = memchr::memrchr(b'\n', &held[searched..]).map_or(0, |at| searched + at);
         // Validating UTF-8 for all lines at once is faster than line by line.
-        let text = match &self.structure {
-            Structure::Lines(lines) if !lines.has_rows => {
-                str::from_utf8(&held[..complete]).unwrap_or_default()
-            }
-            _ => "", // no fast path
+        let has_fast_path = match &self.structure {
+            Structure::Lines(lines) => !lines.has_rows,
+            Structure::Table(table) => table.column.separator.delimiter().is_some(),
+            Structure::Document(_) | Structure::Dump(_) => false,
         };
+        let text = if has_fast_path { str::from_utf8(&held[..complete]).unwrap_or("") } else { "" };
 
         for end in memchr::memchr_iter(b'\n', &held[searched..]) {
             let end = searched + end;
             self.number += 1;
-            let id = match &self.structure {
-                Structure::Lines(lines) if !self.is_skipping => {
-                    text.get(start..end).and_then(|line| lines.likely_id(line))
-                }
-                _ => None,
-            };
-            if !id.is_some_and(|(id, form)| sink.take_plain(self.number, id, form)) {
+            if !text.get(start..end).is_some_and(|line| self.plain_line(line, sink)) {
                 self.line(self.number, &held[start..end], sink);
                 self.is_skipping = false;
             }
@@ -191,6 +185,19 @@ impl<'a> Reader<'a> {
             return held.len();
         }
         start
+    }
+
+    /// Tries the fast path for the current line. Returns whether the sink has received it.
+    #[inline]
+    fn plain_line(&mut self, line: &str, sink: &mut impl Sink) -> bool {
+        match &mut self.structure {
+            _ if self.is_skipping => false,
+            Structure::Lines(lines) => lines
+                .likely_id(line)
+                .is_some_and(|(id, form)| sink.take_plain(self.number, id, form)),
+            Structure::Table(table) => table.plain_line(self.number, line, sink),
+            Structure::Document(_) | Structure::Dump(_) => false,
+        }
     }
 
     fn line(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) {

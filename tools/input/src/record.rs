@@ -11,7 +11,7 @@ use crate::number::is_scientific;
 use crate::options::Content;
 use crate::skip::Skip;
 use crate::words::is_null;
-use crate::wrapper::{Bare, bare, unwrapped, verbatim};
+use crate::wrapper::{Bare, bare, is_plain, unwrapped, verbatim};
 
 /// A line, a cell or a JSON value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -98,7 +98,18 @@ impl Value {
     /// # Errors
     /// If the id is empty, too long or in scientific notation, or has control characters.
     pub fn id(text: &str) -> Result<Self, Invalid> {
-        Self::of_bare(bare(text)).map_err(|fault| Invalid::new(text.as_bytes(), fault))
+        match Self::of_plain(text, Content::Ids) {
+            Some(value) => Ok(value),
+            None => Self::of_bare(bare(text)).map_err(|fault| Invalid::new(text.as_bytes(), fault)),
+        }
+    }
+
+    /// Returns the value without cleaning it, if the text is an id that needs no cleaning.
+    pub(crate) fn of_plain(text: &str, content: Content) -> Option<Self> {
+        if content != Content::Ids || !is_plain(text) {
+            return None;
+        }
+        Some(Self { text: text.into(), form: None, scheme: None, is_from_link: false })
     }
 
     pub(crate) fn of_bare(Bare { text, form, site, .. }: Bare<'_>) -> Result<Self, Fault> {
@@ -170,5 +181,25 @@ impl Record {
 pub(crate) fn deliver(number: u64, bytes: &[u8], content: Content, sink: &mut dyn Sink) {
     if !str::from_utf8(bytes).is_ok_and(|text| sink.take_plain(number, text, None)) {
         sink.record(Record { number, value: Value::read(bytes, content) });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(2_000))]
+
+        #[test]
+        fn prop_cleaning_would_not_change_a_plain_value(
+            text in "(0x|-|'| )?([0-9]{1,21}|[0-9a-fE_-]{1,36}|NULL|null)(n|L|E[+]?18|,| )?",
+        ) {
+            if let Some(value) = Value::of_plain(&text, Content::Ids) {
+                prop_assert_eq!(Value::of_bare(bare(&text)), Ok(value));
+            }
+        }
     }
 }

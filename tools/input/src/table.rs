@@ -6,7 +6,7 @@ use std::mem;
 use memchr::memmem;
 
 use crate::bars::{Borders, INNER_BAR, is_continued, width};
-use crate::cells::{Quotes, Separator, closing_quote};
+use crate::cells::{Quotes, Separator, closing_quote, unquoted_cell};
 use crate::column::Column;
 use crate::duckdb;
 use crate::encoding::lenient;
@@ -14,7 +14,7 @@ use crate::error::{Fault, MAX_LINE_BYTES};
 use crate::header::is_single;
 use crate::multiline::Multiline;
 use crate::options::{Content, Options};
-use crate::record::{MIN_ROW_COLUMNS, Record, Sink, deliver};
+use crate::record::{MIN_ROW_COLUMNS, Record, Sink, Value, deliver};
 use crate::skip::Skip;
 use crate::warning::{Warning, Warnings};
 use crate::words::{is_decoration, is_row_count, is_rule, kind_of_decoration};
@@ -39,6 +39,8 @@ pub(crate) struct Table {
     open: Option<OpenRow>,
     /// The selected cell of the current row.
     cell: Vec<u8>,
+    /// A buffer for [`Sink::row_start`].
+    row_start: Vec<u8>,
     /// The borders, if the table has bars and a header.
     borders: Option<Borders>,
     /// Whether the current line may be the rest of the row above, as psql and SQLite print it.
@@ -84,6 +86,7 @@ impl Table {
             has_ended: false,
             open: None,
             cell: Vec::new(),
+            row_start: Vec::new(),
             borders,
             may_continue: false,
             has_row_rules,
@@ -195,6 +198,37 @@ impl Table {
         self.may_continue = self.has_row_rules || is_continued(&text);
     }
 
+    /// The fast path of [`line`](Self::line), for a complete row of CSV or TSV that has no quotes
+    /// and needs no warning. Returns `false`, and does nothing, for any other line.
+    #[inline]
+    pub(crate) fn plain_line(&mut self, number: u64, line: &str, sink: &mut impl Sink) -> bool {
+        let Some(cell) = self.plain_cell(number, line) else { return false };
+
+        self.pass_on_complete(line.as_bytes(), sink);
+        if self.column.count >= MIN_ROW_COLUMNS {
+            sink.row(line.as_bytes());
+        }
+        if !sink.take_plain(number, cell, None) {
+            sink.record(Record { number, value: Value::read(cell.as_bytes(), self.content) });
+        }
+        true
+    }
+
+    /// Returns the selected cell, if the line can take the fast path.
+    fn plain_cell<'l>(&self, number: u64, line: &'l str) -> Option<&'l str> {
+        let delimiter = self.column.separator.delimiter()?;
+        let is_plain = self.open.is_none()
+            && self.content != Content::Names
+            && line.len() <= MAX_LINE_BYTES
+            && self.is_surely_row(number, line.as_bytes());
+        if !is_plain {
+            return None;
+        }
+
+        let cell = unquoted_cell(line, delimiter, self.column.index, self.column.count)?;
+        (!cell.is_empty() && self.guessed_line(cell.as_bytes()).is_none()).then_some(cell)
+    }
+
     /// Reads the next line. If it leaves a quoted cell open, it is buffered until the row ends.
     pub(crate) fn line(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) {
         if self.borders.is_some() {
@@ -279,15 +313,32 @@ impl Table {
         }
     }
 
-    /// Reports the line as skipped if it is not a data row. Returns whether it was skipped.
-    fn skips(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) -> bool {
-        // A fast path: the only decoration that begins with a letter or digit is a count of rows.
+    /// Like [`pass_on`](Self::pass_on), for a row that has as many cells as the table. Such a row of
+    /// CSV or TSV keeps its text, so it need not be split again.
+    fn pass_on_complete(&mut self, row: &[u8], sink: &mut dyn Sink) {
+        match self.column.separator.delimiter() {
+            Some(delimiter) if self.has_rows => {
+                row.clone_into(&mut self.row_start);
+                self.row_start.push(delimiter);
+                sink.row_start(&self.row_start);
+            }
+            _ => self.pass_on(row, sink),
+        }
+    }
+
+    /// A quick test that the line is not a title, a header or decoration. The only decoration that
+    /// begins with a letter or digit is a count of rows.
+    fn is_surely_row(&self, number: u64, line: &[u8]) -> bool {
         let Column { start, header, .. } = &self.column;
-        if number > *start
+        number > *start
             && line.first().is_some_and(u8::is_ascii_alphanumeric)
             && line.iter().find(|byte| !byte.is_ascii_digit()) != Some(&b' ')
             && header.as_ref().is_none_or(|(_, header)| header.as_bytes().first() != line.first())
-        {
+    }
+
+    /// Reports the line as skipped if it is not a data row. Returns whether it was skipped.
+    fn skips(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) -> bool {
+        if self.is_surely_row(number, line) {
             return false;
         }
 
@@ -409,7 +460,11 @@ impl Table {
             self.cell = cell;
             return if is_joined { Quotes::Stray } else { Quotes::Open };
         }
-        self.pass_on(row, sink);
+        if found == expected {
+            self.pass_on_complete(row, sink);
+        } else {
+            self.pass_on(row, sink);
+        }
 
         // Reject a row with too many cells, because the selected column may hold some other value.
         // For example, an unquoted `Smith, John` in CSV shifts all later cells by one, and so does
@@ -417,7 +472,8 @@ impl Table {
         // cells as well.
         let is_uneven = filled > expected
             || (found < expected
-                && (*separator == Separator::Blanks || self.column.is_shifted(row, &cell)));
+                && (self.column.separator == Separator::Blanks
+                    || self.column.is_shifted(row, &cell)));
 
         let mut is_broken = false;
         if self.borders.is_some() {
@@ -458,5 +514,80 @@ impl Table {
         }
         self.cell = cell;
         Quotes::Closed
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a test ends where it fails")]
+
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+    use proptest::sample::select;
+
+    use super::*;
+    use crate::header::{Line, named_column};
+
+    const HEADER: &str = "name,id,total";
+    const CELLS: [&str; 11] = [
+        "1541815603606036480",
+        "7",
+        "7",
+        "é",
+        "",
+        " 7",
+        "\"7\"",
+        "\"a",
+        "name",
+        "3 rows in set",
+        "--",
+    ];
+
+    /// Describes each call that it receives.
+    #[derive(Debug, Default, PartialEq)]
+    struct Calls(Vec<String>);
+
+    impl Sink for Calls {
+        fn record(&mut self, record: Record) {
+            self.0.push(format!("{record:?}"));
+        }
+
+        fn row(&mut self, row: &[u8]) {
+            self.0.push(format!("row {}", lenient(row)));
+        }
+
+        fn skipped(&mut self, number: u64, skip: Skip) {
+            self.0.push(format!("{number} {skip:?}"));
+        }
+
+        fn row_start(&mut self, text: &[u8]) {
+            self.0.push(format!("start {}", lenient(text)));
+        }
+    }
+
+    fn calls(rows: &[Vec<&str>], name: &str, has_fast_path: bool) -> Calls {
+        let header = Line { number: 1, text: HEADER.into(), rule: None, content: Content::Ids };
+        let column = named_column(&[header], name).unwrap();
+        let mut table = Table::new(column, &Options::ids().with_rows(), &[]);
+
+        let mut calls = Calls::default();
+        let lines = [HEADER.into()].into_iter().chain(rows.iter().map(|cells| cells.join(",")));
+        for (number, line) in (1..).zip(lines) {
+            if !(has_fast_path && table.plain_line(number, &line, &mut calls)) {
+                table.line(number, line.as_bytes(), &mut calls);
+            }
+        }
+        table.end(&mut calls);
+        calls
+    }
+
+    proptest! {
+        #[test]
+        fn prop_the_fast_path_reads_rows_as_the_general_path_does(
+            rows in vec(vec(select(&CELLS[..]), 1..5), 0..30),
+            name in select(&["name", "id", "total"][..]),
+        ) {
+            prop_assert_eq!(calls(&rows, name, true), calls(&rows, name, false));
+        }
     }
 }

@@ -121,13 +121,29 @@ pub(crate) fn verbatim(text: &str) -> Bare<'_> {
 /// fast, and may return `false` for some such words.
 #[must_use]
 pub fn is_plain(text: &str) -> bool {
-    let is_word =
-        |all: bool, byte: u8| all & (byte.is_ascii_alphanumeric() | b"-_".contains(&byte));
     match text.as_bytes() {
         [] | [b'-', ..] | [b'0', b'x' | b'X', ..] | b"NULL" | b"null" => false,
         [digits @ .., b'n' | b'L'] if (16..=20).contains(&digits.len()) => false,
-        bytes => bytes.len() <= MAX_ID_BYTES && text.bytes().fold(true, is_word),
+        bytes if bytes.len() > MAX_ID_BYTES => false,
+        // The compiler tests 16 bytes at once. The last 16 may overlap the others.
+        bytes => match bytes.last_chunk::<16>() {
+            Some(last) => {
+                is_word(last) && bytes.as_chunks::<16>().0.iter().all(|part| is_word(part))
+            }
+            None => is_word(bytes),
+        },
     }
+}
+
+/// Whether there are only letters, digits, `-` and `_`. It has no branches, so that it is vectorised.
+#[inline(always)]
+fn is_word(bytes: &[u8]) -> bool {
+    let mut all = true;
+    for &byte in bytes {
+        let is_letter = (byte | 0x20).wrapping_sub(b'a') < 26;
+        all &= is_letter | byte.is_ascii_digit() | (byte == b'-') | (byte == b'_');
+    }
+    all
 }
 
 fn trimmed(text: &str) -> &str {

@@ -109,7 +109,7 @@ pub fn fit(ids: &[Dated<'_>], now: UnixTime) -> Vec<Fit> {
 
     // Otherwise, derive a layout and an epoch from the ids.
     let number = |id: &Dated<'_>| {
-        let word = id.text.words().into_iter().find(|spelled| spelled.width == 64)?.word;
+        let word = id.text.words().iter().find(|spelled| spelled.width == 64)?.word;
         Some((word, id.time.as_nanos()))
     };
     let pairs: Vec<_> = ids.iter().filter_map(number).collect();

@@ -77,7 +77,7 @@ impl Format {
             Spelling::Form(_) => Some(12.0),
             // Consider swapped bytes only if the layout has version bits. Without them, a swapped
             // id cannot be told from an ordinary one.
-            Spelling::Swapped(swap, form) if scheme.layout.field("ver").is_some() => {
+            Spelling::Swapped(swap, form) if has_version(&scheme.layout) => {
                 let cost = if swap == Swap::Microsoft { 8.0 } else { 11.0 };
                 Some(cost + self.spelling_cost(Spelling::Form(form))?)
             }
@@ -173,4 +173,9 @@ impl Format {
     pub(crate) const fn spelled(self, spellings: &'static [(Spelling, f64)]) -> Self {
         Self { spellings, ..self }
     }
+}
+
+pub(crate) fn has_version(layout: &Layout) -> bool {
+    const VERSION: Name = Name::new("ver");
+    layout.fields().iter().any(|field| field.name() == VERSION)
 }

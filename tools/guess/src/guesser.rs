@@ -8,9 +8,11 @@ use std::{mem, ptr};
 
 use idgen_core::UnixTime;
 
+use crate::dominant::{CertainTime, Dominant};
 use crate::format::Format;
 use crate::java::JAVA;
 use crate::known::{find, formats};
+use crate::matcher::Matcher;
 use crate::member::Member;
 use crate::reading::Reading;
 use crate::set;
@@ -37,20 +39,40 @@ const MAX_REST: f64 = 0.05;
 #[derive(Clone, Debug)]
 pub struct Guesser {
     now: UnixTime,
-    formats: Vec<&'static Format>,
+    matchers: Vec<Matcher<'static>>,
+}
+
+/// The guess for one id of a set.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub enum Guess {
+    /// The set leaves no doubt about the id's time, so its formats were not ranked.
+    Certain(CertainTime),
+    /// The id's readings, with the most probable first.
+    Ranked(Vec<Reading<'static>>),
+}
+
+impl Guess {
+    /// Returns the readings, which a certain guess lacks.
+    pub fn readings_mut(&mut self) -> &mut [Reading<'static>] {
+        match self {
+            Self::Certain(_) => &mut [],
+            Self::Ranked(readings) => readings,
+        }
+    }
 }
 
 impl Guesser {
     /// Creates a guesser that considers all formats. It treats a time after `now` as implausible.
     #[must_use]
     pub fn at(now: UnixTime) -> Self {
-        Self { now, formats: formats().collect() }
+        Self { now, matchers: formats().map(Matcher::new).collect() }
     }
 
     /// Considers only some formats, for example [`Format::is_uuid`].
     #[must_use]
     pub fn only(mut self, wanted: fn(&Format) -> bool) -> Self {
-        self.formats.retain(|format| wanted(format));
+        self.matchers.retain(|matcher| wanted(matcher.format));
         self
     }
 
@@ -59,7 +81,7 @@ impl Guesser {
     /// has an unknown format.
     #[must_use]
     pub fn rank(&self, text: Text<'_>) -> Vec<Reading<'static>> {
-        ranked(Member::new(text, &self.formats, self.now).into_readings(), self.now)
+        ranked(Member::new(text, &self.matchers, self.now).into_readings(), self.now)
     }
 
     /// Like [`rank`](Self::rank) for each id, but uses the other ids as evidence too. The order of
@@ -69,8 +91,10 @@ impl Guesser {
     pub fn rank_each(&self, texts: &[Text<'_>]) -> Vec<Vec<Reading<'static>>> {
         let ids = self.members(texts);
         let origins = set::origins(&ids);
-        let rankings = ids.into_iter().map(|id| self.rank_in_set(id, &origins));
-        allow_for_product_codes(texts, rankings.collect())
+        let mut rankings: Vec<_> =
+            ids.into_iter().map(|id| rank_in_set(id, &origins, self.now)).collect();
+        allow_for_product_codes(texts, &mut rankings, Vec::as_mut_slice);
+        rankings
     }
 
     /// Like [`rank_each`](Self::rank_each), for a caller that wants only each id's time. It is
@@ -81,26 +105,29 @@ impl Guesser {
     #[must_use]
     pub fn rank_each_for_time(&self, texts: &[Text<'_>]) -> Vec<Vec<Reading<'static>>> {
         let ids = self.members(texts);
+        let ranker = TimeRanker::new(self, set::origins(&ids));
+        let mut rankings: Vec<_> = ids.into_iter().map(|id| ranker.rank(id)).collect();
+        allow_for_product_codes(texts, &mut rankings, Vec::as_mut_slice);
+        rankings
+    }
+
+    /// Like [`rank_each_for_time`](Self::rank_each_for_time), but skips the ranking of each id whose
+    /// first reading would be likely, and have a time but no rival and no note about that time.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn guess_each_time(&self, texts: &[Text<'_>]) -> Vec<Guess> {
+        let ids = self.members(texts);
         let origins = set::origins(&ids);
-        let leading: Vec<_> =
-            origins.iter().filter(|origin| origin.probability > MINOR).cloned().collect();
-        let is_leading =
-            |format: &Format| leading.iter().any(|origin| ptr::eq(origin.format, format));
+        let dominant = Dominant::among(&origins, &self.matchers, self.now);
+        let ranker = TimeRanker::new(self, origins);
 
-        // Try the leading formats on every id, and idgen's other schemes only if they would date
-        // the id to the recent past.
-        let (mut formats, mut ours): (Vec<&Format>, Vec<_>) =
-            self.formats.iter().copied().partition(|format| is_leading(format));
-        ours.retain(|format| format.habits.is_ours);
-        let for_all = formats.len();
-
-        let rank = |id: Member<'_>| {
-            formats.truncate(for_all);
-            formats.extend(ours.iter().filter(|format| id.text.may_be_recent(format, self.now)));
-            let quick = self.rank_among(&id, &formats, &leading);
-            quick.unwrap_or_else(|| self.rank_in_set(id, &origins))
-        };
-        allow_for_product_codes(texts, ids.into_iter().map(rank).collect())
+        let mut guesses = Vec::with_capacity(ids.len());
+        for id in ids {
+            let certain = dominant.as_ref().and_then(|dominant| dominant.time_of(&id.text));
+            guesses.push(certain.map_or_else(|| Guess::Ranked(ranker.rank(id)), Guess::Certain));
+        }
+        allow_for_product_codes(texts, &mut guesses, Guess::readings_mut);
+        guesses
     }
 
     /// The most probable format of a set; `None` if no format fits any of its ids.
@@ -122,28 +149,51 @@ impl Guesser {
     }
 
     fn members<'a>(&'a self, texts: &[Text<'a>]) -> Vec<Member<'a>> {
-        texts.iter().map(|text| Member::new(*text, &self.formats, self.now)).collect()
+        texts.iter().map(|text| Member::new(*text, &self.matchers, self.now)).collect()
+    }
+}
+
+/// Ranks the ids of one set in only those formats that can change their times.
+struct TimeRanker<'g> {
+    origins: Vec<Reading<'static>>,
+    /// The origins that are more probable than [`MINOR`].
+    leading: Vec<Reading<'static>>,
+    /// The formats of the leading origins, which are tried on every id.
+    for_all: Vec<&'g Matcher<'static>>,
+    /// idgen's other schemes, which are tried only if they would date an id to the recent past.
+    ours: Vec<&'g Matcher<'static>>,
+    now: UnixTime,
+}
+
+impl<'g> TimeRanker<'g> {
+    fn new(guesser: &'g Guesser, origins: Vec<Reading<'static>>) -> Self {
+        let leading: Vec<_> =
+            origins.iter().filter(|origin| origin.probability > MINOR).cloned().collect();
+
+        let mut for_all = Vec::new();
+        let mut ours = Vec::new();
+        for matcher in &guesser.matchers {
+            if leading.iter().any(|origin| ptr::eq(origin.format, matcher.format)) {
+                for_all.push(matcher);
+            } else if matcher.format.habits.is_ours {
+                ours.push(matcher);
+            }
+        }
+        Self { origins, leading, for_all, ours, now: guesser.now }
     }
 
-    /// Ranks all readings of an id, in the light of its set's origins.
-    fn rank_in_set(&self, id: Member<'_>, origins: &[Reading<'static>]) -> Vec<Reading<'static>> {
-        let mut readings = id.into_readings();
-        set::weigh(&mut readings, origins);
-        ranked(readings, self.now)
+    fn rank(&self, id: Member<'_>) -> Vec<Reading<'static>> {
+        self.rank_among_few(&id).unwrap_or_else(|| rank_in_set(id, &self.origins, self.now))
     }
 
-    /// Ranks only the readings in these formats. Returns `None` if another reading could change the
-    /// first time, or whether it is likely.
-    fn rank_among(
-        &self,
-        id: &Member<'_>,
-        formats: &[&'static Format],
-        origins: &[Reading<'static>],
-    ) -> Option<Vec<Reading<'static>>> {
-        let mut readings = id.readings_in(formats);
+    /// Ranks only the readings in the chosen formats. Returns `None` if another reading could change
+    /// the first time, or whether it is likely.
+    fn rank_among_few(&self, id: &Member<'_>) -> Option<Vec<Reading<'static>>> {
+        let recent = self.ours.iter().filter(|matcher| id.text.may_be_recent(matcher, self.now));
+        let mut readings = id.readings_in(self.for_all.iter().chain(recent).copied());
         readings.iter_mut().for_each(|reading| reading.probability = 0.0);
         // Each probability is now too low by at most this much.
-        let rest = set::weigh(&mut readings, origins);
+        let rest = set::weigh(&mut readings, &self.leading);
         let ranked = ranked(readings, self.now);
 
         let first_time = Certainty::of(&ranked).probability;
@@ -166,6 +216,17 @@ pub fn put_layout_first(ranked: &mut [Reading<'_>]) {
     {
         ranked[..=at].rotate_right(1);
     }
+}
+
+/// Ranks all readings of an id, in the light of its set's origins.
+fn rank_in_set(
+    id: Member<'_>,
+    origins: &[Reading<'static>],
+    now: UnixTime,
+) -> Vec<Reading<'static>> {
+    let mut readings = id.into_readings();
+    set::weigh(&mut readings, origins);
+    ranked(readings, now)
 }
 
 /// Ranks the interpretations (`readings`) of one id by probability. Keeps one for each format, and
@@ -195,31 +256,30 @@ fn ranked(mut readings: Vec<Reading<'static>>, now: UnixTime) -> Vec<Reading<'st
 
 /// Makes Instagram's shortcodes uncertain if all texts have only capitals and digits, as product codes
 /// such as B056FBS9Q7 do. About one real shortcode in 300 looks like that, so a single one proves nothing.
-fn allow_for_product_codes<'f>(
+fn allow_for_product_codes<T>(
     texts: &[Text<'_>],
-    mut rankings: Vec<Vec<Reading<'f>>>,
-) -> Vec<Vec<Reading<'f>>> {
+    rankings: &mut [T],
+    readings_of: fn(&mut T) -> &mut [Reading<'static>],
+) {
     let mut bytes = texts.iter().flat_map(|text| text.id.bytes());
     if !bytes.all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit()) {
-        return rankings;
+        return;
     }
 
-    let is_shortcode = |readings: &[Reading<'_>]| {
-        readings.first().is_some_and(|best| best.spelling == Spelling::Base64)
-    };
-    let mut codes = texts.iter().zip(&rankings).filter(|(_, readings)| is_shortcode(readings));
-    let first = codes.next().map(|(text, _)| text.id);
-    let has_several = codes.any(|(text, _)| Some(text.id) != first);
-    if !has_several {
-        return rankings;
-    }
-
-    for readings in &mut rankings {
-        if is_shortcode(readings) {
-            readings.iter_mut().for_each(|reading| reading.probability /= 2.0);
+    let mut codes = Vec::new();
+    for (text, ranking) in texts.iter().zip(rankings) {
+        let readings = readings_of(ranking);
+        if readings.first().is_some_and(|best| best.spelling == Spelling::Base64) {
+            codes.push((text.id, readings));
         }
     }
-    rankings
+
+    let has_several = codes.iter().any(|(id, _)| *id != codes[0].0);
+    if has_several {
+        for reading in codes.into_iter().flat_map(|(_, readings)| readings) {
+            reading.probability /= 2.0;
+        }
+    }
 }
 
 /// Keeps only the most probable reading of each format, and adds to it the probabilities of that

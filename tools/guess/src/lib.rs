@@ -30,6 +30,7 @@ pub struct Readme;
 
 mod codec;
 mod decoded;
+mod dominant;
 mod fit;
 mod foreign;
 mod format;
@@ -37,23 +38,31 @@ mod guesser;
 mod habits;
 mod java;
 mod known;
+mod matcher;
 mod member;
 mod presets;
 mod radix;
 mod reading;
 mod set;
 mod spelling;
+mod time_reader;
 mod uuid;
 mod verdict;
 
 pub use codec::{Codec, is_usual_uuid};
 pub use decoded::Value;
+#[doc(hidden)]
+pub use dominant::CertainTime;
 pub use fit::{Dated, Fit, fit};
 pub use format::Format;
+#[doc(hidden)]
+pub use guesser::Guess;
 pub use guesser::{Guesser, put_layout_first};
 pub use known::{find, formats, own_name};
 pub use presets::PRESETS;
 pub use reading::{Reading, doubt_about_form, read};
 pub use spelling::{Spelling, Text};
+#[doc(hidden)]
+pub use time_reader::TimeReader;
 pub use uuid::{Swap, uuid_kind};
 pub use verdict::{Certainty, Verdict};

@@ -2,12 +2,11 @@
 //! as evidence.
 
 use std::cell::OnceCell;
-use std::slice;
 
 use idgen_core::UnixTime;
 
-use crate::format::Format;
 use crate::habits::either;
+use crate::matcher::Matcher;
 use crate::radix::entropy;
 use crate::reading::{Candidate, Reading};
 use crate::spelling::Text;
@@ -19,7 +18,7 @@ const UNKNOWN_COST: f64 = 4.0;
 /// An id of a set. Reading it in every format is slow, so that is done only on demand.
 pub(crate) struct Member<'a> {
     pub(crate) text: Candidate<'a>,
-    formats: &'a [&'static Format],
+    pub(crate) matchers: &'a [Matcher<'static>],
     now: UnixTime,
     single: OnceCell<Single>,
 }
@@ -32,12 +31,17 @@ pub(crate) struct Single {
 }
 
 impl<'a> Member<'a> {
-    pub(crate) fn new(text: Text<'a>, formats: &'a [&'static Format], now: UnixTime) -> Self {
-        Self { text: Candidate::new(text), formats, now, single: OnceCell::new() }
+    pub(crate) fn new(text: Text<'a>, matchers: &'a [Matcher<'static>], now: UnixTime) -> Self {
+        Self { text: Candidate::new(text), matchers, now, single: OnceCell::new() }
     }
 
     pub(crate) fn single(&self) -> &Single {
         self.single.get_or_init(|| self.judge())
+    }
+
+    /// Whether [`single`](Self::single) has already been computed.
+    pub(crate) fn is_judged(&self) -> bool {
+        self.single.get().is_some()
     }
 
     pub(crate) fn into_readings(mut self) -> Vec<Reading<'static>> {
@@ -46,19 +50,25 @@ impl<'a> Member<'a> {
 
     /// Whether any format fits the id.
     pub(crate) fn has_readings(&self) -> bool {
-        self.formats.iter().any(|format| !self.readings_in(slice::from_ref(format)).is_empty())
+        self.text.has_readings(self.matchers)
     }
 
     /// The readings in some formats, not yet with their probabilities.
-    pub(crate) fn readings_in(&self, formats: &[&'static Format]) -> Vec<Reading<'static>> {
-        let mut readings = self.text.readings(formats, self.now);
-        readings.retain(|reading| !reading.evidence.is_unusual);
+    pub(crate) fn readings_in<'m>(
+        &self,
+        matchers: impl Iterator<Item = &'m Matcher<'static>>,
+    ) -> Vec<Reading<'static>> {
+        let mut readings = Vec::new();
+        for matcher in matchers {
+            self.text.add_readings(matcher, self.now, &mut readings);
+        }
         readings
     }
 
     fn judge(&self) -> Single {
-        let mut readings = self.readings_in(self.formats);
-        let mut costs: Vec<_> = readings.iter().map(|reading| reading.evidence.cost()).collect();
+        let mut readings = self.readings_in(self.matchers.iter());
+        let mut costs = Vec::with_capacity(readings.len() + 1);
+        costs.extend(readings.iter().map(|reading| reading.evidence.cost()));
         costs.push(unknown_cost(self.text.id));
         let cost = either(&costs);
         for (reading, own) in readings.iter_mut().zip(costs) {

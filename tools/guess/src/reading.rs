@@ -1,16 +1,17 @@
 //! Decodes a string as an id of one format, and rates how plausible the result is.
 
+use std::cell::OnceCell;
 use std::fmt::{self, Write};
 
 use idgen_core::text::Form;
-use idgen_core::{IdScheme, Scheme, UnixTime};
-use idgen_uuid::{AnyUuid, UuidV6, UuidV7};
+use idgen_core::{Scheme, UnixTime};
 
 use crate::codec::media_and_user;
 use crate::decoded::{Decoded, Tick, Value};
-use crate::format::Format;
+use crate::format::{Format, has_version};
 use crate::habits::{Period, is_far_ahead, probability, values_of};
-use crate::spelling::{Spelled, Spelling, Text};
+use crate::matcher::Matcher;
+use crate::spelling::{Spelled, Spelling, Text, Words};
 use crate::uuid;
 
 /// No format has longer ids.
@@ -58,7 +59,6 @@ pub(crate) struct Evidence {
     pub(crate) period: Option<Period>,
     /// Whether the user may have generated the id recently: see `Habits::is_ours`.
     pub(crate) is_recent: bool,
-    pub(crate) is_unusual: bool,
 }
 
 /// Reads a text as an id of a known format; `None` if it is not such an id, or has more than 256
@@ -78,7 +78,7 @@ pub(crate) struct Evidence {
 /// ```
 #[must_use]
 pub fn read<'f>(format: &'f Format, text: Text<'_>, now: UnixTime) -> Option<Reading<'f>> {
-    let mut found = Candidate::new(text).readings(&[format], now);
+    let mut found = Candidate::new(text).all_readings(&Matcher::new(format), now);
     found.retain(|reading| !matches!(reading.spelling, Spelling::Swapped(..)));
 
     // Leading zeros suggest a fixed-width form such as hex, so decimal is the last choice for such
@@ -136,57 +136,106 @@ pub fn doubt_about_form(scheme: &Scheme, text: &str, form: Form) -> Option<Strin
 /// A text that may be an id, with the integers that it may encode.
 pub(crate) struct Candidate<'t> {
     pub(crate) id: &'t str,
-    pub(crate) words: Vec<Spelled>,
-    /// Whether the formats without a layout may decode it.
-    is_decodable: bool,
+    pub(crate) words: Words,
+    form: Option<Form>,
+    /// Whether the formats without a layout may decode it. Most ids of a large set never meet one.
+    is_decodable: OnceCell<bool>,
 }
 
 impl<'t> Candidate<'t> {
     pub(crate) fn new(text: Text<'t>) -> Self {
-        let id = text.id;
+        let Text { id, form } = text;
         if !(1..=MAX_ID_BYTES).contains(&id.len()) {
-            return Self { id, words: Vec::new(), is_decodable: false };
+            return Self { id, words: Words::Any(Vec::new()), form, is_decodable: false.into() };
         }
-        let words = text.words();
-        let is_decodable = id.bytes().all(|byte| match text.form {
-            None => byte.is_ascii_graphic(),
-            Some(Form::Hex) => byte.is_ascii_hexdigit() && words.is_empty(),
-            Some(Form::Decimal) => byte.is_ascii_digit(),
-            Some(_) => false,
-        });
-        Self { id, words, is_decodable }
+        Self { id, words: text.words(), form, is_decodable: OnceCell::new() }
     }
 
-    /// Returns every way to read the text as an id: one for each format and spelling that fits.
-    pub(crate) fn readings<'f>(&self, formats: &[&'f Format], now: UnixTime) -> Vec<Reading<'f>> {
-        let mut found = Vec::with_capacity(formats.len().min(32));
-        for format in formats {
-            if let Some(scheme) = &format.scheme {
-                let words = self.words.iter();
-                found.extend(
-                    words.filter_map(|spelled| Reading::of_word(format, scheme, spelled, now)),
-                );
-            } else if self.is_decodable
-                && let Some(decode) = format.decoder
-            {
-                found.extend(decode(self.id).map(|decoded| Reading::new(format, decoded, now)));
+    /// Returns every way to read the text as an id of one format, even the unusual ones.
+    fn all_readings<'f>(&self, matcher: &Matcher<'f>, now: UnixTime) -> Vec<Reading<'f>> {
+        let format = matcher.format;
+        let mut found = Vec::with_capacity(1);
+        for spelled in self.words.iter() {
+            if matcher.fits(spelled.word, spelled.width) {
+                found.extend(self.reading_of(matcher, spelled, now));
             }
         }
-
-        for reading in found.iter_mut().filter(|reading| reading.spelling == Spelling::WithUser) {
-            let user = media_and_user(self.id).map(|(_, user)| ("user", Value::Number(user)));
-            reading.fields.extend(user);
-        }
+        found.extend(self.decoded(format).map(|decoded| Reading::new(format, decoded, now)));
         found
     }
 
+    /// Appends the readings in one format that count in a guess: one for each spelling that fits.
+    #[inline]
+    pub(crate) fn add_readings<'f>(
+        &self,
+        matcher: &Matcher<'f>,
+        now: UnixTime,
+        found: &mut Vec<Reading<'f>>,
+    ) {
+        for spelled in self.words.iter() {
+            if matcher.accepts(spelled) {
+                found.extend(self.reading_of(matcher, spelled, now));
+            }
+        }
+        if let Some(decoded) = self.decoded(matcher.format).filter(|decoded| !decoded.is_unusual) {
+            found.push(Reading::new(matcher.format, decoded, now));
+        }
+    }
+
+    /// Whether [`add_readings`](Self::add_readings) finds a reading in any of these formats.
+    pub(crate) fn has_readings(&self, matchers: &[Matcher<'_>]) -> bool {
+        for spelled in self.words.iter() {
+            if matchers.iter().any(|matcher| matcher.accepts(spelled)) {
+                return true;
+            }
+        }
+        let mut decoded = matchers.iter().filter_map(|matcher| self.decoded(matcher.format));
+        decoded.any(|decoded| !decoded.is_unusual)
+    }
+
+    /// Returns the integer that the text encodes in this spelling, if the format accepts it.
+    pub(crate) fn word_in(&self, matcher: &Matcher<'_>, spelling: Spelling) -> Option<u128> {
+        let mut words = self.words.iter().filter(|spelled| spelled.spelling == spelling);
+        words.find(|spelled| matcher.accepts(spelled)).map(|spelled| spelled.word)
+    }
+
     /// Whether the text may be a recent id of this format. It is much quicker than a reading.
-    pub(crate) fn may_be_recent(&self, format: &Format, now: UnixTime) -> bool {
-        let Some(scheme) = &format.scheme else { return false };
-        let words = self.words.iter().filter(|spelled| spelled.width == scheme.layout.width());
-        words
-            .filter_map(|spelled| scheme.time(spelled.word))
-            .any(|time| format.habits.is_recent(time, now))
+    pub(crate) fn may_be_recent(&self, matcher: &Matcher<'_>, now: UnixTime) -> bool {
+        let words = self.words.iter().filter(|spelled| matcher.fits(spelled.word, spelled.width));
+        let mut times = words.filter_map(|spelled| matcher.time(spelled.word));
+        times.any(|time| matcher.format.habits.is_recent(time, now))
+    }
+
+    fn reading_of<'f>(
+        &self,
+        matcher: &Matcher<'f>,
+        spelled: &Spelled,
+        now: UnixTime,
+    ) -> Option<Reading<'f>> {
+        let mut reading = Reading::of_word(matcher, spelled, now)?;
+        if spelled.spelling == Spelling::WithUser {
+            let user = media_and_user(self.id).map(|(_, user)| ("user", Value::Number(user)));
+            reading.fields.extend(user);
+        }
+        Some(reading)
+    }
+
+    /// Decodes the text in a format without a layout.
+    #[inline]
+    fn decoded(&self, format: &Format) -> Option<Decoded> {
+        let decode = format.decoder?;
+        if format.scheme.is_none() && self.is_decodable() { decode(self.id) } else { None }
+    }
+
+    fn is_decodable(&self) -> bool {
+        *self.is_decodable.get_or_init(|| {
+            self.id.bytes().all(|byte| match self.form {
+                None => byte.is_ascii_graphic(),
+                Some(Form::Hex) => byte.is_ascii_hexdigit() && self.words.is_empty(),
+                Some(Form::Decimal) => byte.is_ascii_digit(),
+                Some(_) => false,
+            })
+        })
     }
 }
 
@@ -234,7 +283,7 @@ impl<'f> Reading<'f> {
                     };
                     why.extend([name, &Form::Decimal.encode(value), verdict]);
                 }
-                if layout.width() == 128 && layout.field("ver").is_some() {
+                if layout.width() == 128 && has_version(layout) {
                     *why += "; version and variant bits match";
                 }
                 match self.spelling {
@@ -291,7 +340,7 @@ impl<'f> Reading<'f> {
     }
 
     fn new(format: &'f Format, decoded: Decoded, now: UnixTime) -> Self {
-        let Decoded { tick, fields, note, cost, setting_cost, is_unusual } = decoded;
+        let Decoded { tick, fields, note, cost, setting_cost, .. } = decoded;
         let habits = &format.habits;
         let time = tick.and_then(|tick| tick.time).map(|(time, _)| time);
         let evidence = Evidence {
@@ -302,24 +351,17 @@ impl<'f> Reading<'f> {
             rest: cost,
             period: time.map(|time| habits.period(time, now)),
             is_recent: time.is_some_and(|time| habits.is_recent(time, now)),
-            is_unusual,
         };
         let spelling = Spelling::Native;
         Self { format, spelling, word: None, time, fields, note, probability: 1.0, evidence }
     }
 
-    fn of_word(
-        format: &'f Format,
-        scheme: &Scheme,
-        spelled: &Spelled,
-        now: UnixTime,
-    ) -> Option<Self> {
-        let &Spelled { word, width, spelling, is_form_known, cost, looks_rounded } = spelled;
-        let layout = &scheme.layout;
+    /// Reads an integer that fits the format. Returns `None` if the format never has its spelling.
+    fn of_word(matcher: &Matcher<'f>, spelled: &Spelled, now: UnixTime) -> Option<Self> {
+        let &Spelled { word, spelling, is_form_known, cost, looks_rounded, .. } = spelled;
+        let format = matcher.format;
+        let scheme = format.scheme.as_ref()?;
         let habits = &format.habits;
-        if width != layout.width() || layout.check(word).is_err() {
-            return None;
-        }
 
         let spelling_cost = match spelling {
             // If the caller named the text form, that form is usually no hint at the format, so it
@@ -330,9 +372,9 @@ impl<'f> Reading<'f> {
             _ => format.spelling_cost(spelling)?,
         };
 
-        let layout = habits.apparent.unwrap_or(layout);
+        let layout = habits.apparent.unwrap_or(&scheme.layout);
         let parts = layout.unpack(word);
-        let mut decoded = match width == 128 && *layout == AnyUuid::LAYOUT {
+        let mut decoded = match matcher.is_any_uuid {
             true => uuid::any(word, matches!(spelling.form(), Some(Form::Hex | Form::Uuid))),
             false => Decoded::costing(layout.payload_bits().into()),
         };
@@ -345,24 +387,11 @@ impl<'f> Reading<'f> {
         if let Spelling::Swapped(swap, _) = spelling {
             decoded = decoded.note(swap.explanation());
         }
-        if scheme.name.as_str() == UuidV6::NAME && uuid::is_google_v6(word) {
-            decoded = decoded.note(
-                "Go's google/uuid 1.6.0 has another layout; for its time, use --scheme google-uuid-v6",
-            );
-        }
-        if scheme.name.as_str() == UuidV7::NAME && uuid::is_draft_v7(word) {
-            decoded = decoded.note(
-                "the PyPI package uuid7 has another layout; for its time, use --scheme draft-uuid-v7",
-            );
-        }
-        if scheme.name == uuid::DRAFT_V7.name {
-            decoded = decoded.unusual_if(!uuid::is_draft_v7(word));
-        }
-        if scheme.name == uuid::ENTITY_FRAMEWORK.name {
-            decoded = decoded.unusual_if(!uuid::has_dotnet_ticks(word));
+        if let Some(note) = matcher.other_layout_note(word) {
+            decoded = decoded.note(note);
         }
         if let Some(counter) = habits.counter_of(word) {
-            decoded = Decoded::costing(64.0).note(counter.note).unusual_if(time.is_none());
+            decoded = Decoded::costing(64.0).note(counter.note);
         }
 
         let mut reading = Self { spelling, word: Some(word), ..Self::new(format, decoded, now) };

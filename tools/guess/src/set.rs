@@ -18,6 +18,7 @@
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::ptr;
 
 use idgen_core::Scheme;
 use idgen_core::layout::{Layout, Parts};
@@ -98,26 +99,39 @@ fn sample<'s>(ids: &'s [Member<'_>]) -> Vec<&'s Single> {
     sample.sort_by_key(|id| (id.text.id.len(), id.text.id));
     sample.dedup_by(|next, kept| next.text.id == kept.text.id || is_burst(kept, next));
 
-    if sample.len() > SAMPLE {
-        // Move the greatest id to the front, beside the least, so that both survive the truncation.
-        sample.rotate_right(1);
-        sample[2..].sort_by_cached_key(|id| {
-            let mut hasher = DefaultHasher::new();
-            id.text.id.hash(&mut hasher);
-            hasher.finish()
-        });
-        sample.truncate(SAMPLE);
+    if sample.len() > SAMPLE
+        && let [least, inner @ .., greatest] = &*sample
+    {
+        let others = with_least_hashes(inner, SAMPLE - 2);
+        sample = [*greatest, *least].into_iter().chain(others).collect();
     }
     sample.into_iter().map(Member::single).collect()
+}
+
+/// Returns the `count` ids with the least hashes, in the order of those. There must be more ids.
+fn with_least_hashes<'s, 'm>(ids: &[&'s Member<'m>], count: usize) -> Vec<&'s Member<'m>> {
+    let mut hashes = Vec::with_capacity(ids.len());
+    for (at, id) in ids.iter().enumerate() {
+        let mut hasher = DefaultHasher::new();
+        id.text.id.hash(&mut hasher);
+        hashes.push((hasher.finish(), at));
+    }
+
+    let (least, ..) = hashes.select_nth_unstable(count);
+    least.sort_unstable();
+    least.iter().map(|&(_, at)| ids[at]).collect()
 }
 
 /// Whether two ids come from the same burst. We assume so if they agree in roughly their 32 most
 /// significant bits. For snowflakes, this means that they were made within about a tenth of a
 /// second.
 fn is_burst(one: &Member<'_>, other: &Member<'_>) -> bool {
-    // Most neighbours are far apart in every spelling. Then it is not worth finding the best.
-    if !is_near_in_any_spelling(one, other) {
+    // Finding the best format is slow, and needless if all formats agree.
+    if !is_near_in_any_format(one, other) {
         return false;
+    }
+    if !one.is_judged() && is_near_in_every_format(one, other) {
+        return true;
     }
 
     // Read both ids in the same spelling: the most probable spelling of the first id.
@@ -125,19 +139,37 @@ fn is_burst(one: &Member<'_>, other: &Member<'_>) -> bool {
     let Some(best) = words.max_by(|a, b| a.probability.total_cmp(&b.probability)) else {
         return false;
     };
-    let other = other.readings_in(&[best.format]).into_iter().find(|reading| reading.is_like(best));
-    best.word
-        .zip(other.and_then(|reading| reading.word))
-        .is_some_and(|(one, other)| is_near(one, other))
+    let matcher = one.matchers.iter().find(|matcher| ptr::eq(matcher.format, best.format));
+    let other = matcher.and_then(|matcher| other.text.word_in(matcher, best.spelling));
+    best.word.zip(other).is_some_and(|(one, other)| is_near(one, other))
 }
 
-fn is_near_in_any_spelling(one: &Member<'_>, other: &Member<'_>) -> bool {
-    for own in &one.text.words {
-        if other.text.words.iter().any(|spelled| is_near(own.word, spelled.word)) {
-            return true;
+/// Whether some format accepts both ids in the same spelling, and reads them as near integers.
+fn is_near_in_any_format(one: &Member<'_>, other: &Member<'_>) -> bool {
+    for own in one.text.words.iter() {
+        for next in other.text.words.iter() {
+            if own.spelling == next.spelling
+                && is_near(own.word, next.word)
+                && one.matchers.iter().any(|matcher| matcher.accepts(own) && matcher.accepts(next))
+            {
+                return true;
+            }
         }
     }
     false
+}
+
+/// Whether each format and spelling that fits the first id reads the other as a near integer.
+fn is_near_in_every_format(one: &Member<'_>, other: &Member<'_>) -> bool {
+    for own in one.text.words.iter() {
+        for matcher in one.matchers.iter().filter(|matcher| matcher.accepts(own)) {
+            let next = other.text.word_in(matcher, own.spelling);
+            if !next.is_some_and(|next| is_near(own.word, next)) {
+                return false;
+            }
+        }
+    }
+    true
 }
 
 /// Whether two integers agree in roughly their 32 most significant bits.
@@ -236,7 +268,7 @@ fn neighbours_cost(origin: &Reading<'_>, ids: &[Member<'_>]) -> f64 {
         return 0.0;
     }
 
-    let spelled = ids.iter().flat_map(|id| &id.text.words);
+    let spelled = ids.iter().flat_map(|id| id.text.words.iter());
     let words: BTreeSet<_> = spelled
         .filter(|spelled| spelled.spelling == origin.spelling)
         .map(|spelled| spelled.word)
@@ -387,5 +419,50 @@ impl FieldValues {
     fn lowest_bits(&self, bits: u32) -> Self {
         let probability = 1.0 / values_of(bits);
         Self(self.0.iter().map(|(value, _)| (value % (1 << bits), probability)).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use idgen_core::UnixTime;
+    use idgen_core::text::Form;
+    use proptest::prelude::*;
+    use proptest::sample::select;
+
+    use super::*;
+    use crate::known::formats;
+    use crate::matcher::Matcher;
+
+    /// [`is_burst`] without its shortcuts.
+    fn is_burst_by_readings(one: &Member<'_>, other: &Member<'_>) -> Option<bool> {
+        let words = one.single().readings.iter().filter(|reading| reading.word.is_some());
+        let best = words.max_by(|a, b| a.probability.total_cmp(&b.probability))?;
+        let next = other.single().readings.iter().find(|reading| reading.is_like(best))?;
+        Some(is_near(best.word?, next.word?))
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(2_000))]
+
+        #[test]
+        fn prop_the_shortcuts_find_the_same_bursts(
+            bits: u128,
+            noise: u128,
+            same_bits in 16..56_u32,
+            form in select(&Form::ALL[..]),
+            is_wide: bool,
+        ) {
+            let [one, other] = [bits, bits ^ (noise >> same_bits)].map(|word| match is_wide {
+                true => form.encode(word),
+                false => form.encode((word >> 64) as u64),
+            });
+
+            let matchers: Vec<_> = formats().map(Matcher::new).collect();
+            let now = UnixTime::from_seconds(1_790_000_000);
+            let one = Member::new(one.as_str().into(), &matchers, now);
+            let other = Member::new(other.as_str().into(), &matchers, now);
+            let found = is_burst(&one, &other);
+            prop_assert_eq!(found, is_burst_by_readings(&one, &other).unwrap_or(false));
+        }
     }
 }

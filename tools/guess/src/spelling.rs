@@ -1,5 +1,7 @@
 //! Finds every integer that a string may encode: in decimal, in hex, with swapped bytes, and so on.
 
+use std::ops::Deref;
+
 use idgen_core::text::Form;
 use idgen_core::{Word, typed};
 use idgen_input::prefixed;
@@ -7,6 +9,8 @@ use idgen_input::prefixed;
 use crate::codec::{SHORTCODE, media_and_user};
 use crate::habits::count_cost;
 use crate::uuid::Swap;
+
+const SWAPS: [Swap; 2] = [Swap::Microsoft, Swap::Mysql];
 
 /// The text of an id, without quotes or other wrappers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,6 +67,7 @@ impl Spelling {
 }
 
 /// An integer that a text may encode, and how it was written.
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Spelled {
     pub(crate) word: u128,
     pub(crate) width: u8,
@@ -75,6 +80,24 @@ pub(crate) struct Spelled {
     pub(crate) cost: f64,
     /// Whether a spreadsheet or JavaScript may have changed the last digits.
     pub(crate) looks_rounded: bool,
+}
+
+/// All integers that a text may encode.
+pub(crate) enum Words {
+    /// A UUID as written, and with each [`Swap`] undone. This common case needs no allocation.
+    OfUuid([Spelled; 3]),
+    Any(Vec<Spelled>),
+}
+
+impl Deref for Words {
+    type Target = [Spelled];
+
+    fn deref(&self) -> &[Spelled] {
+        match self {
+            Self::OfUuid(words) => words,
+            Self::Any(words) => words,
+        }
+    }
 }
 
 impl<'t> Text<'t> {
@@ -92,7 +115,37 @@ impl<'t> Text<'t> {
     }
 
     /// All integers that the text may encode.
-    pub(crate) fn words(self) -> Vec<Spelled> {
+    pub(crate) fn words(self) -> Words {
+        match self.words_of_uuid() {
+            Some(words) => Words::OfUuid(words),
+            None => Words::Any(self.words_in_every_form()),
+        }
+    }
+
+    /// The fast path of [`words`](Self::words) for an ordinary UUID, which fits no other form.
+    fn words_of_uuid(self) -> Option<[Spelled; 3]> {
+        if self.form.is_some_and(|form| form != Form::Uuid) {
+            return None;
+        }
+        let word = decoded::<u128>(Form::Uuid, self.id).filter(|word| word >> 64 != 0)?;
+
+        let written = Spelled {
+            word,
+            width: 128,
+            spelling: Spelling::Form(Form::Uuid),
+            is_form_known: self.form.is_some(),
+            cost: 0.0,
+            looks_rounded: false,
+        };
+        let [microsoft, mysql] = SWAPS.map(|swap| Spelled {
+            word: swap.undo(word),
+            spelling: Spelling::Swapped(swap, Form::Uuid),
+            ..written
+        });
+        Some([written, microsoft, mysql])
+    }
+
+    fn words_in_every_form(self) -> Vec<Spelled> {
         let (id, known_form) = match self.typed_prefix() {
             Some(prefix) => (&self.id[prefix.len() + 1..], Some(Form::Base32)),
             None => (prefixed(self.id).map_or(self.id, |(_, id, _)| id), self.form),
@@ -116,6 +169,7 @@ impl<'t> Text<'t> {
         for form in Form::ALL.into_iter().filter(is_possible) {
             let canonical = match form {
                 Form::Decimal if is_digits && !id.starts_with('0') => None,
+                Form::Decimal if id.bytes().any(|byte| byte.is_ascii_alphabetic()) => continue,
                 Form::Decimal => idgen_input::decimal(id).ok().flatten(),
                 // Programs print 0x1f without leading zeros.
                 Form::Hex if known_form.is_some() && !id.is_empty() => Some(format!("{id:0>16}")),
@@ -130,7 +184,7 @@ impl<'t> Text<'t> {
             let Some(word) = decoded::<u128>(form, digits) else { continue };
             add(word, 128, Spelling::Form(form), cost);
             if matches!(form, Form::Hex | Form::Uuid) {
-                for swap in [Swap::Microsoft, Swap::Mysql] {
+                for swap in SWAPS {
                     add(swap.undo(word), 128, Spelling::Swapped(swap, form), cost);
                 }
             }
@@ -152,7 +206,8 @@ impl<'t> Text<'t> {
 }
 
 /// Decodes digits. It checks their number first, because the decoder is slow to explain a failure.
-fn decoded<W: Word>(form: Form, digits: &str) -> Option<W> {
+#[inline(always)]
+pub(crate) fn decoded<W: Word>(form: Form, digits: &str) -> Option<W> {
     form.width::<W>().is_none_or(|width| width == digits.len()).then(|| form.decode(digits).ok())?
 }
 
@@ -170,4 +225,22 @@ fn looks_rounded(number: u128) -> bool {
         && number.is_multiple_of(100)
         && significant_bits >= Some(f64::MANTISSA_DIGITS)
         && (number as f64).to_string() == number.to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn prop_the_fast_path_for_uuids_finds_the_same_words(
+            id in "(0{8}-0{4}-0{4}|[0-9]{8}-0{4}-[0-9]{4}|[0-9a-fA-F]{8}(-[0-9a-f]{4}){2})-[0-9]{4}-[0-9]{12}",
+            form in proptest::option::of(proptest::sample::select(&Form::ALL[..])),
+        ) {
+            let text = Text { id: &id, form };
+            prop_assert_eq!(text.words().to_vec(), text.words_in_every_form());
+        }
+    }
 }

@@ -174,16 +174,18 @@ fn variant(word: u128) -> u64 {
     bits(word, 61, 3)
 }
 
+/// Whether the UUID's version has a scheme of its own, such as `uuid-v7`. A guess prefers that scheme
+/// to the general one.
+pub(crate) fn has_own_scheme(word: u128) -> bool {
+    matches!(version(word), Some(1 | 3..=8))
+}
+
 /// Decodes a UUID of any version or variant.
-///
-/// Most versions also have a scheme of their own, such as `uuid-v7`. For these versions the result
-/// is marked as unusual, so that the guess prefers the more specific scheme.
 pub(crate) fn any(word: u128, is_hex: bool) -> Decoded {
     // A UUID that was made up by hand mostly repeats one hex digit, as in
     // `11111111-1111-1111-1111-111111111112`. The more often its commonest digit occurs, the
     // likelier that explanation is.
-    let count = |digit| (0..32).filter(|at| bits(word, 4 * at, 4) == digit).count();
-    let alike = is_hex.then(|| (0..16).map(count).max().unwrap_or(0) as f64);
+    let alike = is_hex.then(|| f64::from(commonest_digit_count(word)));
     let by_hand = alike.map_or(f64::INFINITY, |alike| 4.0 + 0.3 * alike + 6.3 * (32.0 - alike));
 
     let decoded = Decoded::costing(either(&[by_hand, 128.0])).text("kind", uuid_kind(word));
@@ -191,10 +193,20 @@ pub(crate) fn any(word: u128, is_hex: bool) -> Decoded {
         (0, ..) => decoded.note("the nil UUID: all bits are 0; it represents a missing value"),
         (u128::MAX, ..) => decoded.note("the max UUID: all bits are 1; it is used as a sentinel"),
         (_, Some(2), _) => dce_security(word, decoded),
-        (_, Some(1..=8), _) => decoded.unusual_if(true),
+        _ if has_own_scheme(word) => decoded,
         (_, None, 0b110) => decoded.note("a GUID of Microsoft's variant, as in early COM"),
         _ => decoded.note("not an RFC 9562 version; it may also be a hash or 128 random bits"),
     }
+}
+
+/// Returns how often the commonest of a UUID's 32 hex digits occurs.
+fn commonest_digit_count(word: u128) -> u8 {
+    let mut counts = [0; 16];
+    for byte in word.to_be_bytes() {
+        counts[usize::from(byte >> 4)] += 1;
+        counts[usize::from(byte & 0xf)] += 1;
+    }
+    counts.into_iter().fold(0, u8::max)
 }
 
 /// Decodes a UUID of version 2. It is like version 1, with a user or group id in place of the low

@@ -9,6 +9,7 @@ mod formats;
 mod ours;
 mod ranking;
 mod samples;
+mod shortcuts;
 
 use idgen_core::UnixTime;
 use idgen_guess::{Guesser, Reading, Text, Verdict};

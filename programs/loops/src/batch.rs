@@ -4,7 +4,7 @@
 //! the input is being read. Values that need cleaning, a warning or an error are kept for the
 //! subcommand's slow path, with the offset in the output at which their answers belong.
 
-use std::fmt;
+use std::{fmt, mem};
 
 use idgen::text::Form;
 use idgen_input::{Error, Invalid, Reader, Record, Sink, Skip, Value};
@@ -42,11 +42,27 @@ pub struct Row {
     pub content: RowContent,
 }
 
+impl Row {
+    /// Appends the row's text with a further cell, which gets quotes if it needs them.
+    #[inline(never)]
+    pub fn append_with_cell(&self, cell: &str, text: &mut Vec<u8>) {
+        text.extend_from_slice(self.start.as_deref().unwrap_or_default());
+        if cell.bytes().any(|byte| matches!(byte, b',' | b';' | b'\t' | b'|' | b'"' | b'\n')) {
+            text.extend_from_slice(format!("\"{}\"", cell.replace('"', "\"\"")).as_bytes());
+        } else {
+            text.extend_from_slice(cell.as_bytes());
+        }
+        text.push(b'\n');
+    }
+}
+
 /// The rows that have been read, but not yet printed.
 pub struct Batch<'a> {
     quick: Option<&'a dyn Quick>,
     /// With `--add-column`, the text of the next input row, to which its answer is appended.
-    start: Option<Vec<u8>>,
+    start: Vec<u8>,
+    /// Whether `start` belongs to the next row. The buffer outlives its row, to save an allocation.
+    has_start: bool,
     /// If the answers are JSON objects, the key under which each gets its record's number.
     pub number_key: Option<&'static str>,
     /// The number of records that were read so far.
@@ -75,7 +91,8 @@ impl<'a> Batch<'a> {
     pub fn of_rows(quick: Option<&'a dyn Quick>) -> Self {
         Self {
             quick,
-            start: None,
+            start: Vec::new(),
+            has_start: false,
             number_key: None,
             seen: 0,
             text: Vec::new(),
@@ -95,7 +112,7 @@ impl<'a> Batch<'a> {
     }
 
     fn keep(&mut self, number: u64, content: RowContent) {
-        let start = self.start.take();
+        let start = mem::take(&mut self.has_start).then(|| self.start.clone());
         self.rows.push(Row { offset: self.text.len(), number, start, content });
     }
 
@@ -132,8 +149,8 @@ impl Sink for Batch<'_> {
         let Some(quick) = quick else { return false };
 
         let length = self.text.len();
-        if let Some(start) = &self.start {
-            self.text.extend_from_slice(start);
+        if self.has_start {
+            self.text.extend_from_slice(&self.start);
         }
         if !quick.answer(text, form, &mut self.text) {
             self.text.truncate(length);
@@ -143,7 +160,7 @@ impl Sink for Batch<'_> {
         if let Some(key) = self.number_key {
             Self::add_number(key, number, &mut self.text);
         }
-        self.start = None;
+        self.has_start = false;
         self.seen += 1;
         true
     }
@@ -155,7 +172,8 @@ impl Sink for Batch<'_> {
     }
 
     fn row_start(&mut self, text: &[u8]) {
-        self.start = self.keeps_rows.then(|| text.into());
+        text.clone_into(&mut self.start);
+        self.has_start = self.keeps_rows;
     }
 }
 

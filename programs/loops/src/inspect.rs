@@ -6,6 +6,7 @@ use idgen_guess::{Certainty, Format, Reading, Text, Value};
 use idgen_input::is_plain;
 
 use crate::batch::Quick;
+use crate::timestamp;
 
 /// What the command found out about one id.
 #[derive(Debug)]
@@ -152,12 +153,9 @@ impl Json<'_> {
     }
 
     /// Appends the last `N` digits of a number.
-    fn digits<const N: usize>(&mut self, mut number: u64) -> &mut Self {
-        let mut digits = [b'0'; N];
-        for digit in digits.iter_mut().rev() {
-            *digit += (number % 10) as u8;
-            number /= 10;
-        }
+    fn digits<const N: usize>(&mut self, number: u64) -> &mut Self {
+        let mut digits = [0; N];
+        timestamp::write_digits(number, &mut digits);
         self.0.extend_from_slice(&digits);
         self
     }
@@ -175,31 +173,9 @@ impl Json<'_> {
     /// Appends a time as its `Display` does, or null.
     fn time(&mut self, time: Option<UnixTime>) -> &mut Self {
         let Some(time) = time else { return self.raw("null") };
-        // A `u64` of nanoseconds covers the years 1970 to 2554. Other times take the slow path.
-        let Ok(nanos) = u64::try_from(time.as_nanos()) else { return self.text(&time.to_string()) };
-        let seconds = nanos / 1_000_000_000;
-        let nanos = nanos % 1_000_000_000;
-
-        // Count quarters of days from 0000-03-01, so that a leap day ends its year and its century.
-        let quarters = 4 * (seconds / 86_400 + 719_468) + 3;
-        let century = quarters / 146_097;
-        let quarters = (quarters % 146_097) | 3;
-        let year = 100 * century + quarters / 1_461;
-
-        // From March on, every five months have 153 days. `month` is 2 for March.
-        let fifths = 5 * (quarters % 1_461 / 4) + 2;
-        let month = fifths / 153 + 2;
-        let day = fifths % 153 / 5 + 1;
-        self.raw("\"").digits::<4>(year + month / 12).raw("-").digits::<2>(month % 12 + 1);
-        self.raw("-").digits::<2>(day).raw("T").digits::<2>(seconds / 3_600 % 24);
-        self.raw(":").digits::<2>(seconds / 60 % 60).raw(":").digits::<2>(seconds % 60);
-        match nanos {
-            0 => self,
-            _ if nanos.is_multiple_of(1_000_000) => self.raw(".").digits::<3>(nanos / 1_000_000),
-            _ if nanos.is_multiple_of(1_000) => self.raw(".").digits::<6>(nanos / 1_000),
-            _ => self.raw(".").digits::<9>(nanos),
-        }
-        .raw("Z\"")
+        self.raw("\"");
+        timestamp::append(time, self.0);
+        self.raw("\"")
     }
 
     /// Appends the fields of an id by name, starting with the most significant.

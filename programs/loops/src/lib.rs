@@ -9,19 +9,23 @@
 //! as part of the unoptimised command.
 
 mod backdated;
+mod backlog;
 mod batch;
+pub mod column;
 pub mod convert;
 pub mod inspect;
 mod line;
 pub mod name;
 pub mod public;
 pub mod time;
+mod timestamp;
 pub mod timing;
 
 use idgen::AnyIds;
 use idgen::generator::ErasedGenerator;
 
 pub use backdated::Backdater;
+pub use backlog::{Backlog, QuickTimes};
 pub use batch::{Batch, Quick, Row, RowContent};
 pub use line::Line;
 

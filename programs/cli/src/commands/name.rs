@@ -84,7 +84,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
     if arguments.names.is_empty() {
         let mut all =
-            |names: &[Value]| names.iter().map(|name| Ok(answers.for_text(&name.text))).collect();
+            |names: &[&Value]| names.iter().map(|name| Ok(answers.for_text(&name.text))).collect();
         let quick = (!arguments.json).then_some(&namer as _);
         let rows =
             Rows { output, quick, trims_end: !arguments.source.selects(), ..Rows::default() };

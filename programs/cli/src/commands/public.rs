@@ -101,7 +101,7 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
     let mut rounding = Watch::default();
     let done = rows.each_id(&given.ids, &given.source, |ids| {
         rounding.see(ids);
-        ids.iter().map(convert).collect()
+        ids.iter().copied().map(convert).collect()
     });
     rounding.note(&scheme);
     done

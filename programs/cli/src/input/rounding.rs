@@ -18,10 +18,15 @@ const SAMPLE: usize = 100;
 pub(crate) struct Watch(Vec<u128>);
 
 impl Watch {
-    pub(crate) fn see(&mut self, ids: &[Id]) {
+    pub(crate) fn see(&mut self, ids: &[&Id]) {
         let decimal = ids.iter().filter(|id| id.form.is_none_or(|form| form == Form::Decimal));
         let words = decimal.filter_map(|id| id.text.parse::<u64>().ok()).map(u128::from);
         self.0.extend(words.take(SAMPLE - self.0.len()));
+    }
+
+    /// Returns whether further ids of this scheme could change the note.
+    pub(crate) fn needs_more(&self, scheme: &Scheme) -> bool {
+        scheme.text == Form::Decimal && self.0.len() < SAMPLE
     }
 
     /// Prints a note if the ids were certainly rounded.

@@ -10,7 +10,7 @@ use std::path::Path;
 use clap::Args;
 use idgen::input::{Fault, Options, Reader, Skip, Skipped, Value, escaped, excerpt};
 use idgen_loops::time::Refusal;
-use idgen_loops::{Batch, Quick, Row};
+use idgen_loops::{Backlog, Batch, Quick, QuickTimes, Row};
 
 use crate::exit::{Failure, note};
 use crate::input::errors::RowErrors;
@@ -26,7 +26,7 @@ const BATCH: usize = 512;
 pub(crate) type Answer = Result<String, Refusal>;
 
 /// A function that returns one answer for each of several values.
-type Handle<'a> = &'a mut dyn FnMut(&[Value]) -> Vec<Answer>;
+type Handle<'a> = &'a mut dyn FnMut(&[&Value]) -> Vec<Answer>;
 
 /// The flag that writes the input back.
 #[derive(Args, Clone, Debug, Default)]
@@ -83,9 +83,10 @@ pub(crate) struct Rows<'a> {
     pub(crate) empty: Option<&'a dyn Fn() -> Answer>,
     /// Whether to ignore empty lines after the last value.
     pub(crate) trims_end: bool,
-    /// Whether to wait for full batches, so that they do not depend on how the input arrives. This is
-    /// for answers that depend on the other values of a batch, and cannot be combined with `quick`.
-    pub(crate) has_fixed_batches: bool,
+    /// If this is set, a table is answered in full batches, which do not depend on how the input
+    /// arrives. This is for answers that depend on the other ids of a batch. The function is the fast
+    /// path for such batches, in place of `quick`.
+    pub(crate) fixed_batches: Option<QuickTimes<'a>>,
     /// The advice to print if many values are rejected without advice of their own.
     pub(crate) advice: &'static str,
 }
@@ -99,10 +100,10 @@ impl Rows<'_> {
         &self,
         given: &[String],
         source: &Source,
-        mut handle: impl FnMut(&[Value]) -> Vec<Result<String, String>>,
+        mut handle: impl FnMut(&[&Value]) -> Vec<Result<String, String>>,
     ) -> Result<(), Failure> {
         let mut handle =
-            |ids: &[Value]| handle(ids).into_iter().map(|answer| Ok(answer?)).collect();
+            |ids: &[&Value]| handle(ids).into_iter().map(|answer| Ok(answer?)).collect();
 
         if given.is_empty() {
             return self.each_row(source, Options::ids().searching(), &mut handle);
@@ -121,9 +122,9 @@ impl Rows<'_> {
         if rows.len() == 1 && self.output == Output::Lines {
             printer.output = Output::Report; // a single error needs no empty line
         }
-        let mut handle_arguments = |ids: &[Value]| {
+        let mut handle_arguments = |ids: &[&Value]| {
             let answers: Vec<Answer> = handle(ids);
-            let explain = |(id, answer): (&Value, Answer)| {
+            let explain = |(id, answer): (&&Value, Answer)| {
                 answer.map_err(|why| path_error(&id.text).unwrap_or(why))
             };
             ids.iter().zip(answers).map(explain).collect()
@@ -187,10 +188,11 @@ impl Rows<'_> {
         let mut batch = Batch::of_rows(self.quick);
         batch.number_key = (self.output == Output::Json).then_some(reader.unit());
         let mut feed = Feed { name, reader, batch };
-        if self.has_fixed_batches && !is_typed {
-            feed.answer_in_fixed_batches(&mut printer, handle)?;
-        } else {
-            feed.answer_on_arrival(&mut printer, handle)?;
+        match self.fixed_batches {
+            Some(quick) if !is_typed => {
+                feed.answer_in_fixed_batches(&mut printer, quick, handle)?
+            }
+            _ => feed.answer_on_arrival(&mut printer, handle)?,
         }
 
         let Feed { reader, batch, .. } = feed;
@@ -234,23 +236,27 @@ impl Feed<'_> {
     fn answer_in_fixed_batches(
         &mut self,
         printer: &mut Printer<'_>,
+        quick: QuickTimes<'_>,
         handle: Handle<'_>,
     ) -> Result<(), Failure> {
-        loop {
-            let has_more = self.read();
+        let mut backlog = Backlog::default();
+        let mut has_more = Ok(true);
+        while matches!(has_more, Ok(true)) {
+            has_more = backlog.read(&mut self.reader);
 
             // Keep at least one full batch, so that the input's last rows are not judged alone.
-            let ready = (self.batch.rows.len() / BATCH).saturating_sub(1) * BATCH;
-            for part in self.batch.rows[..ready].chunks(BATCH) {
-                printer.answer(part, handle)?;
-            }
-            self.batch.rows.drain(..ready);
-
-            if !matches!(has_more, Ok(true)) {
+            while backlog.count() >= 2 * BATCH {
+                backlog.move_to(&mut self.batch, BATCH, quick);
                 self.answer_all(printer, handle)?;
-                return has_more.map(|_| ());
             }
         }
+
+        let size = even_size(backlog.count());
+        while backlog.count() > 0 {
+            backlog.move_to(&mut self.batch, size.min(backlog.count()), quick);
+            self.answer_all(printer, handle)?;
+        }
+        has_more.map(|_| ()).map_err(|error| unreadable(self.name, &error))
     }
 
     /// Adds the rows that have arrived to the batch. Returns `false` once the input has ended.
@@ -278,9 +284,7 @@ impl Feed<'_> {
             printer.print(&batch.text[written..rows[0].offset])?;
             written = rows[0].offset;
 
-            // Make the batches about equally large, so that no id is left alone in the last batch.
-            // For example, 513 ids are split into 257 and 256.
-            for part in rows.chunks(rows.len().div_ceil(rows.len().div_ceil(BATCH))) {
+            for part in rows.chunks(even_size(rows.len())) {
                 printer.answer(part, handle)?;
             }
         }
@@ -328,7 +332,7 @@ impl<'a> Printer<'a> {
     }
 
     fn answer(&mut self, rows: &[Row], handle: Handle<'_>) -> Result<(), Failure> {
-        let values: Vec<_> = rows.iter().filter_map(value).cloned().collect();
+        let values: Vec<_> = rows.iter().filter_map(value).collect();
         let mut answers = if values.is_empty() { Vec::new() } else { handle(&values) }.into_iter();
         let mut text = Vec::new();
 
@@ -413,12 +417,7 @@ impl<'a> Printer<'a> {
                     ));
                 }
 
-                text.extend(row.start.iter().flatten());
-                match cell.contains([',', ';', '\t', '|', '"', '\n']) {
-                    true => text.extend(format!("\"{}\"", cell.replace('"', "\"\"")).bytes()),
-                    false => text.extend(cell.bytes()),
-                }
-                text.push(b'\n');
+                row.append_with_cell(cell, text);
             }
             (_, Some(answer)) => {
                 text.extend_from_slice(answer.as_bytes());
@@ -477,6 +476,12 @@ impl<'a> Printer<'a> {
         self.errors.summarise(self.rules.advice);
         if self.errors.count() == 0 { Ok(()) } else { Err(Failure::Reported) }
     }
+}
+
+/// Returns a size that divides the rows into about equally large batches, so that no id is left alone
+/// in the last batch. For example, 513 rows are split into 257 and 256.
+fn even_size(rows: usize) -> usize {
+    rows.div_ceil(rows.div_ceil(BATCH).max(1))
 }
 
 /// Returns the error for an argument that is not a valid id, if it was probably meant as a path.

@@ -8,6 +8,7 @@ mod doubts;
 #[cfg(all(feature = "migrate", feature = "stores", feature = "serve"))]
 mod every_tool;
 mod exports;
+mod fast_columns;
 mod first_start;
 // These tests use signals, pseudo-terminals and Unix servers.
 #[cfg(all(unix, feature = "stores", feature = "serve"))]

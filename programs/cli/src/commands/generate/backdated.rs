@@ -116,7 +116,7 @@ impl Backdated {
         let output = self.new_column.output(json, false)?;
         let rows = Rows { output, quick: Some(ids), ..Rows::default() };
         rows.each_row(&self.source, Options::times(), &mut |cells| {
-            cells.iter().map(explain).collect()
+            cells.iter().copied().map(explain).collect()
         })
     }
 }

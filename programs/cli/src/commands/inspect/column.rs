@@ -5,20 +5,14 @@
 
 use std::cell::{Cell, RefCell};
 
+use idgen::UnixTime;
 use idgen::input::excerpt;
-use idgen::text::Form;
-use idgen_guess::{Reading, Spelling};
+use idgen_guess::Reading;
+use idgen_loops::column::{may_be_serial, time_line};
 use idgen_loops::inspect::Answer;
 
 use crate::exit::note;
 use crate::text::count::counted;
-
-/// In a column with snowflakes, a number below this one probably comes from the counter that they
-/// replaced.
-const SERIALS_END: u64 = 100_000_000_000;
-
-/// A snowflake has at least 16 digits, unless it is from the first days after its epoch.
-const LEAST_SNOWFLAKE: u128 = 1_000_000_000_000_000;
 
 #[derive(Default)]
 pub(super) struct Column {
@@ -50,26 +44,30 @@ impl Warning {
 
 impl Column {
     /// Records whether the next ids include snowflakes. Call this before filling their cells.
-    pub(super) fn see(&self, ranked: &[Vec<Reading<'_>>]) {
-        let is_snowflake = |best: &Reading<'_>| {
-            best.spelling == Spelling::Form(Form::Decimal)
-                && best.time.is_some()
-                && best.word >= Some(LEAST_SNOWFLAKE)
-        };
-        if ranked.iter().filter_map(|readings| readings.first()).any(is_snowflake) {
+    pub(super) fn see(&self, has_snowflakes: bool) {
+        if has_snowflakes {
             self.has_snowflakes.set(true);
         }
+    }
+
+    /// Returns the cell for an id whose time was guessed without a doubt, including its line end.
+    pub(super) fn certain_cell(&self, id: &str, time: UnixTime) -> String {
+        if may_be_serial(id) {
+            if self.has_snowflakes.get() {
+                return self.serial_cell(id);
+            }
+            self.dated_early.borrow_mut().add(|| id.into());
+        }
+        time_line(time)
     }
 
     /// Returns the cell for an id, including its line end.
     pub(super) fn cell(&self, answer: &Answer<'_>) -> Result<String, String> {
         let best = &answer.readings[0];
         let shown = || excerpt(answer.given.id);
-        let is_small =
-            answer.guess.is_some() && answer.given.id.parse().is_ok_and(|id: u64| id < SERIALS_END);
+        let is_small = answer.guess.is_some() && may_be_serial(answer.given.id);
         if is_small && self.has_snowflakes.get() {
-            self.serial.borrow_mut().add(|| answer.given.id.into());
-            return Ok("\n".into());
+            return Ok(self.serial_cell(answer.given.id));
         }
 
         if answer.guess.as_ref().is_some_and(|guess| !guess.is_likely()) {
@@ -98,7 +96,13 @@ impl Column {
         {
             self.noted.borrow_mut().add(|| format!("{}: {note}", shown()));
         }
-        Ok(format!("{time}\n"))
+        Ok(time_line(time))
+    }
+
+    /// Counts a serial number among snowflakes, and returns its empty cell.
+    fn serial_cell(&self, id: &str) -> String {
+        self.serial.borrow_mut().add(|| id.into());
+        "\n".into()
     }
 
     /// Prints the warnings that the cells had no room for.

@@ -2,10 +2,10 @@
 
 mod column;
 mod fit;
+mod stream;
 mod text;
 
-use std::cell::OnceCell;
-use std::io::{self, IsTerminal};
+use std::cell::{Cell, OnceCell, RefCell};
 
 use clap::Args;
 use idgen::clock::{Clock, SystemClock};
@@ -13,23 +13,22 @@ use idgen::input::excerpt;
 use idgen::succession::Succession;
 use idgen::text::Form;
 use idgen::{Scheme, UnixTime, typed};
-use idgen_guess::{Certainty, Format, Guesser, Reading, Text};
+use idgen_guess::{Certainty, Format, Guess, Guesser, Reading, Text, TimeReader};
+use idgen_loops::column::{KnownTime, has_snowflakes};
 use idgen_loops::inspect::{Answer, KnownJson};
+use idgen_loops::{Quick, QuickTimes};
 
 use self::column::Column;
+use self::stream::Stream;
 use self::text::View;
 use crate::exit::Failure;
 use crate::input::plausible::{damage, swap_advice};
-use crate::input::rounding::Watch;
 use crate::input::rows::{NewColumn, Output, Rows};
 use crate::input::times::{self, ONLY_UTC, TimeFlags};
 use crate::input::{Id, Source};
 use crate::scheme::arguments::{Custom, form, form_names, format_names};
 use crate::scheme::choice::with_succession;
 use crate::text::width::columns;
-
-/// When ids are piped in, this many previous ids are kept to improve the guess for the next ones.
-const REMEMBERED: usize = 32;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -114,44 +113,43 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Output::Lines => Output::Report,
         output => output,
     };
-    let mut inspector = Inspector::new(arguments, output)?;
+    let inspector = Inspector::new(arguments, output)?;
 
-    // The fast path handles only JSON output for a known format.
+    // The fast paths for a known format handle JSON and a new column.
     let Inspector { format, form, view: View { now, .. }, .. } = inspector;
-    let is_known = arguments.json && inspector.guesser.is_none() && inspector.succession.is_none();
-    let quick = match &format {
-        Some(format) if is_known => Some(KnownJson { format, form, now }),
-        _ => None,
+    let known = format.filter(|_| inspector.guesser.is_none() && inspector.succession.is_none());
+    let json = known.as_ref().map(|format| KnownJson { format, form, now });
+    let times = known.as_ref().map(|format| KnownTime {
+        reader: TimeReader::new(format, now),
+        form,
+        is_enabled: Cell::new(false),
+    });
+    let quick = match output {
+        Output::Json => json.as_ref().map(|json| json as &dyn Quick),
+        Output::Column(_) => times.as_ref().map(|times| times as &dyn Quick),
+        Output::Lines | Output::Report => None,
     };
-    // Earlier ids help to guess the scheme of piped ids. Ids that are typed at a terminal are
-    // unrelated to each other, so do not remember those.
-    let remembered = if io::stdin().is_terminal() { 0 } else { REMEMBERED };
-    let mut set = Vec::new();
 
-    let advice = "check the scheme, the text form, and the column or key that you selected";
-    let has_fixed_batches = matches!(output, Output::Column(_)) && inspector.guesser.is_some();
+    let guesses_column = matches!(output, Output::Column(_)) && inspector.guesser.is_some();
+    let stream = RefCell::new(Stream::new(arguments, inspector));
+    let quick_times: QuickTimes<'_> = &|ids| stream.borrow_mut().certain_times(ids);
     let rows = Rows {
         output,
-        quick: quick.as_ref().map(|quick| quick as _),
-        has_fixed_batches,
-        advice,
+        quick,
+        fixed_batches: guesses_column.then_some(quick_times),
+        advice: "check the scheme, the text form, and the column or key that you selected",
         ..Rows::default()
     };
 
-    let mut rounding = Watch::default();
     let done = rows.each_id(&arguments.ids, &arguments.source, |ids| {
-        rounding.see(ids);
-        set.drain(..set.len().saturating_sub(remembered));
-        set.extend_from_slice(ids);
-        // Ids from a pipe may have been generated after this process started.
-        inspector.set_now(arguments);
-        inspector.inspect(&set, set.len() - ids.len())
+        let mut stream = stream.borrow_mut();
+        let answers = stream.answer(ids);
+        if let Some(times) = &times {
+            times.is_enabled.set(stream.may_skip_ids());
+        }
+        answers
     });
-
-    inspector.column.note();
-    if let Some(scheme) = inspector.first_scheme.get().copied().flatten() {
-        rounding.note(&scheme);
-    }
+    stream.into_inner().note();
     done
 }
 
@@ -169,6 +167,8 @@ struct Inspector<'a> {
     column: Column,
     /// The scheme of the first id that was answered, if it has one.
     first_scheme: OnceCell<Option<Scheme>>,
+    /// Whether the last batch needed no ranking of formats.
+    was_certain: Cell<bool>,
 }
 
 impl<'a> Inspector<'a> {
@@ -189,6 +189,7 @@ impl<'a> Inspector<'a> {
             view: View { now: UnixTime::EPOCH, all: arguments.all, width: columns() },
             column: Column::default(),
             first_scheme: OnceCell::new(),
+            was_certain: Cell::new(false),
         };
         inspector.set_now(arguments);
         Ok(inspector)
@@ -206,44 +207,57 @@ impl<'a> Inspector<'a> {
 
     /// Returns the output or the error for each id in `set`, except for the first `answered` ids.
     /// Those have already been printed, and only help with the guess.
-    fn inspect(&self, set: &[Id], answered: usize) -> Vec<Result<String, String>> {
+    fn inspect(&self, set: &[&Id], answered: usize) -> Vec<Result<String, String>> {
         let texts: Vec<_> =
             set.iter().map(|id| Text { id: &id.text, form: id.form.or(self.form) }).collect();
-        let mut ranked = match (&self.guesser, self.output) {
+        let mut guesses = match (&self.guesser, self.output) {
             (None, _) => Vec::new(),
-            (Some(guesser), Output::Column(_)) => guesser.rank_each_for_time(&texts),
-            (Some(guesser), _) => guesser.rank_each(&texts),
-        };
-        ranked.iter_mut().for_each(|readings| idgen_guess::put_layout_first(readings));
-        self.column.see(&ranked);
-
-        let answer = |i: usize| {
-            if let Some(both) = &self.succession {
-                return self.of_either(both, texts[i]);
-            }
-            let guessed = ranked.get(i).filter(|found| !found.is_empty());
-
-            // The arms are in order of precedence. A scheme that the record itself names wins over
-            // a guess, but not over `--scheme`. There is no guess if the user named a format,
-            // except that `--scheme uuid` still guesses the version.
-            match (&self.format, &set[i].scheme, guessed) {
-                (None, Some(name), _) => self.recorded(name, texts[i], set[i].is_from_link),
-                (None, _, Some(found))
-                    if self.output == Output::Report && is_implausible(found) =>
-                {
-                    let id = excerpt(texts[i].id);
-                    let name = found[0].format.name();
-                    Ok(format!(
-                        "unknown {id}\n\n  No known format is likely. To decode it anyway, add \
-                         --scheme {name}\n"
-                    ))
-                }
-                (.., Some(found)) => self.show(texts[i], found, Some(Certainty::of(found))),
-                (Some(format), ..) => self.show(texts[i], &[self.read(format, texts[i])?], None),
-                (None, None, None) => Err(refusal(texts[i], None)),
+            (Some(guesser), Output::Column(_)) => guesser.guess_each_time(&texts),
+            (Some(guesser), _) => {
+                guesser.rank_each(&texts).into_iter().map(Guess::Ranked).collect()
             }
         };
-        (answered..set.len()).map(answer).collect()
+        for guess in &mut guesses {
+            idgen_guess::put_layout_first(guess.readings_mut());
+        }
+        self.column.see(has_snowflakes(&guesses));
+        self.was_certain.set(guesses.iter().all(|guess| matches!(guess, Guess::Certain(_))));
+
+        (answered..set.len()).map(|i| self.answer(set[i], texts[i], guesses.get(i))).collect()
+    }
+
+    /// Returns the output or the error for one id. There is no guess if the user named a format,
+    /// except that `--scheme uuid` still guesses the version.
+    fn answer(&self, id: &Id, text: Text<'_>, guess: Option<&Guess>) -> Result<String, String> {
+        if let Some(both) = &self.succession {
+            return self.of_either(both, text);
+        }
+
+        // The arms are in order of precedence. A scheme that the record itself names wins over a
+        // guess, but not over `--scheme`.
+        match (&self.format, &id.scheme, guess) {
+            (None, Some(name), _) => self.recorded(name, text, id.is_from_link),
+            (.., Some(Guess::Certain(certain))) => {
+                self.first_scheme.get_or_init(|| certain.format.scheme);
+                Ok(self.column.certain_cell(text.id, certain.time))
+            }
+            (.., Some(Guess::Ranked(found))) if !found.is_empty() => self.guessed(text, found),
+            (Some(format), ..) => self.show(text, &[self.read(format, text)?], None),
+            (None, None, _) => Err(refusal(text, None)),
+        }
+    }
+
+    /// Returns the output for an id whose formats were ranked.
+    fn guessed(&self, text: Text<'_>, found: &[Reading<'_>]) -> Result<String, String> {
+        if self.format.is_none() && self.output == Output::Report && is_implausible(found) {
+            let id = excerpt(text.id);
+            let name = found[0].format.name();
+            return Ok(format!(
+                "unknown {id}\n\n  No known format is likely. To decode it anyway, add \
+                 --scheme {name}\n"
+            ));
+        }
+        self.show(text, found, Some(Certainty::of(found)))
     }
 
     /// Returns the output for an id of an old layout or of its successor.

@@ -1,7 +1,10 @@
 //! Measures the CPU time per line of `convert`, `name` and `inspect`, and compares it with `verify`
-//! and with the bare hash. It needs Linux.
+//! and with the bare hash. Then compares `--add-column` with DuckDB. It needs Linux, and a `python3`
+//! with the `duckdb` package.
 //!
 //!     cargo run --release -p idgen-loops --example commands -- target/light/idgen [ROUNDS]
+
+mod columns;
 
 use std::error::Error;
 use std::fs::{self, File};
@@ -45,15 +48,21 @@ fn main() -> Outcome<()> {
 
     let folder = std::env::temp_dir().join(format!("idgen-commands-{}", std::process::id()));
     fs::create_dir(&folder)?;
+    let rounds = rounds.max(1);
+    let done = print_table(&program, &folder, rounds)
+        .and_then(|()| columns::print_table(&program, &folder, rounds));
+    fs::remove_dir_all(&folder)?;
+    done
+}
+
+fn print_table(program: &str, folder: &Path, rounds: usize) -> Outcome<()> {
     for (name, lines) in FILES {
         fs::write(folder.join(name), (0..lines).map(|i| line(name, i) + "\n").collect::<String>())?;
     }
 
     let round =
-        |_| JOBS.iter().map(|&(job, file, _)| measure(&program, job, &folder, file)).collect();
-    let times: Outcome<Vec<Vec<f64>>> = (0..rounds.max(1)).map(round).collect();
-    fs::remove_dir_all(&folder)?;
-    let times = times?;
+        |_| JOBS.iter().map(|&(job, file, _)| measure(program, job, folder, file)).collect();
+    let times: Vec<Vec<f64>> = (0..rounds).map(round).collect::<Outcome<_>>()?;
 
     println!("| job | ns a line | ratio to the row above |\n|---|--:|--:|");
     for (at, (job, _, baseline)) in JOBS.into_iter().enumerate() {
@@ -66,14 +75,18 @@ fn main() -> Outcome<()> {
 }
 
 fn line(file: &str, i: u64) -> String {
-    let random = u128::from(i + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835);
     match file {
         "uuids" => {
-            Form::Uuid.encode(idgen::Scheme::of::<UuidV4>().layout.stamp(random)).to_string()
+            Form::Uuid.encode(idgen::Scheme::of::<UuidV4>().layout.stamp(scattered(i))).to_string()
         }
         "names" => format!("host-{i}.example.com"),
         _ => (((420_000_000_000 + 7 * i) << 22) | ((320 + i % 64) << 12) | (i % 3)).to_string(),
     }
+}
+
+/// Returns bits that look random, and are the same in every run.
+fn scattered(i: u64) -> u128 {
+    u128::from(i + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835)
 }
 
 /// Runs a job, and returns its CPU time in nanoseconds per line.

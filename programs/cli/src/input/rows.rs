@@ -118,7 +118,7 @@ impl Rows<'_> {
             rows.extend(ids_in(argument, source)?.into_iter().map(row));
         }
 
-        let mut printer = Printer::new(self, None, None);
+        let mut printer = Printer::new(self, source, None, None);
         if rows.len() == 1 && self.output == Output::Lines {
             printer.output = Output::Report; // a single error needs no empty line
         }
@@ -148,7 +148,14 @@ impl Rows<'_> {
         for input in source.open() {
             let (file, bytes) = input?;
             let options = options.clone();
-            match self.each_row_of(file.as_deref(), bytes, options, &mut first_header, handle) {
+            match self.each_row_of(
+                source,
+                file.as_deref(),
+                bytes,
+                options,
+                &mut first_header,
+                handle,
+            ) {
                 Err(Failure::Reported) => done = Err(Failure::Reported),
                 Err(Failure::BrokenPipe) if done.is_err() => break,
                 other => other?,
@@ -160,6 +167,7 @@ impl Rows<'_> {
     /// Prints the answers for one file, or for standard input if `file` is `None`.
     fn each_row_of(
         &self,
+        source: &Source,
         file: Option<&str>,
         bytes: Box<dyn Read>,
         mut options: Options,
@@ -178,7 +186,7 @@ impl Rows<'_> {
         let name = file.unwrap_or("standard input");
         let reader = Reader::new(bytes, &options).map_err(|error| unreadable(name, &error))?;
 
-        let mut printer = Printer::new(self, file, Some(reader.unit()));
+        let mut printer = Printer::new(self, source, file, Some(reader.unit()));
         printer.errors.shows_all = is_typed;
         printer.first_header = first_header.take();
         if is_table && reader.has_mark() && printer.first_header.is_none() {
@@ -299,6 +307,7 @@ impl Feed<'_> {
 /// Prints answers and errors in the order of the rows, and counts the rows without an answer.
 struct Printer<'a> {
     rules: &'a Rows<'a>,
+    source: &'a Source,
     output: Output<'a>,
     /// The input's name, unless it is standard input.
     file: Option<&'a str>,
@@ -316,9 +325,15 @@ struct Printer<'a> {
 }
 
 impl<'a> Printer<'a> {
-    fn new(rules: &'a Rows<'a>, file: Option<&'a str>, unit: Option<&'static str>) -> Self {
+    fn new(
+        rules: &'a Rows<'a>,
+        source: &'a Source,
+        file: Option<&'a str>,
+        unit: Option<&'static str>,
+    ) -> Self {
         Self {
             rules,
+            source,
             output: rules.output,
             file,
             unit,
@@ -340,7 +355,7 @@ impl<'a> Printer<'a> {
             let answer = match (&row.content, self.rules.empty) {
                 (Ok(Ok(_)), _) => answers.next(),
                 (Ok(Err(invalid)), Some(empty)) if invalid.fault == Fault::Empty => Some(empty()),
-                (Ok(Err(invalid)), _) => Some(Err(refusal(invalid, false))),
+                (Ok(Err(invalid)), _) => Some(Err(refusal(invalid, self.source.selects()))),
                 (Err(Skip::Empty), _) if self.rules.trims_end && self.output == Output::Lines => {
                     self.print(&mem::take(&mut text))?;
                     self.held_back += 1;

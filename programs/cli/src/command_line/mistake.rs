@@ -60,7 +60,10 @@ impl<'a> Mistake<'a> {
     }
 
     fn misplaced_value(&self) -> Option<String> {
-        self.unquoted_time().or_else(|| self.value_without_flag()).or_else(|| self.bare_host())
+        self.unquoted_time()
+            .or_else(|| self.value_without_flag())
+            .or_else(|| self.bare_host())
+            .or_else(|| self.database_without_flag())
     }
 
     fn other_tip(&self) -> Option<String> {
@@ -147,8 +150,9 @@ impl<'a> Mistake<'a> {
 
         let is_zone_known =
             has_zone(&time) || self.words.iter().any(|word| word.starts_with("--zone"));
-        let zone = if is_zone_known { "" } else { " --zone UTC" };
-        Some(format!("put the whole time in quotes, as in {flag} '{time}'{zone}"))
+        // `--zone` does not apply to every flag, but a zone inside the time does.
+        let zone = if is_zone_known { "" } else { " UTC" };
+        Some(format!("put the whole time in quotes, as in {flag} '{time}{zone}'"))
     }
 
     /// `idgen sql postgres`, which lacks `--dialect`.
@@ -178,6 +182,20 @@ impl<'a> Mistake<'a> {
         (takes_store && is_host && !word.contains("://") && port.parse::<u16>().is_ok()).then(|| {
             "begin a store's address with its kind, as in postgres://USER@HOST:PORT/DATABASE or \
              redis://HOST:PORT"
+                .into()
+        })
+    }
+
+    /// `idgen migrate plan shop.db orders`. The tip omits the address, which may have a password.
+    fn database_without_flag(&self) -> Option<String> {
+        self.stray_position()?;
+        let takes_database = self.command.get_arguments().any(|arg| arg.get_id() == "database");
+        let has_flag = self.words.iter().any(|word| word.starts_with("--database"));
+        let has_database = self.words.iter().any(|word| is_like_database(word));
+
+        (takes_database && has_database && !has_flag).then(|| {
+            "put --database before the database's address, as in --database sqlite:PATH or \
+             --database postgres://USER@HOST/DATABASE"
                 .into()
         })
     }
@@ -262,6 +280,11 @@ impl<'a> Mistake<'a> {
 fn accepts(flag: &Arg, word: &str) -> bool {
     flag.get_action().takes_values()
         && flag.get_possible_values().iter().any(|value| value.matches(word, false))
+}
+
+/// Returns whether a word is an address, or the path of a file.
+fn is_like_database(word: &str) -> bool {
+    word.contains("://") || word.starts_with("sqlite:") || Path::new(word).is_file()
 }
 
 /// Returns whether a word ends in an extension such as `.csv`.

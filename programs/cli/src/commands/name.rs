@@ -122,8 +122,13 @@ impl Answers<'_> {
 fn hash(arguments: &Arguments) -> Result<Hash, Failure> {
     match (&*arguments.scheme, arguments.namespace) {
         ("uuid-v3", None) => Ok(Hash::Java),
-        (scheme, None) => Err(Failure::usage(format!("{scheme} needs --namespace"))
-            .tip("pass --namespace with dns, url, oid, x500 or a UUID")),
+        (scheme, None) => {
+            let tip = match arguments.names.iter().find(|name| is_namespace(name)) {
+                Some(name) => format!("put the flag before this value, as in --namespace {name}"),
+                None => "pass --namespace with dns, url, oid, x500 or a UUID".into(),
+            };
+            Err(Failure::usage(format!("{scheme} needs --namespace")).tip(tip))
+        }
         ("uuid-v3", Some(namespace)) => Ok(Hash::V3(namespace)),
         ("uuid-v5", Some(namespace)) => Ok(Hash::V5(namespace)),
         (_, Some(namespace)) => Ok(Hash::V8(namespace)),
@@ -142,12 +147,17 @@ fn note_likely_mistakes(arguments: &Arguments) {
 
     if arguments.namespace.is_none()
         && let [first, _, ..] = &*arguments.names
-        && matches!(&*first.to_lowercase(), "dns" | "url" | "oid" | "x500")
+        && is_namespace(first)
     {
         note(&format!(
             "'{first}' is hashed as a name; to use it as the namespace, put --namespace before it"
         ));
     }
+}
+
+/// Returns whether a word is one of the predefined namespaces.
+fn is_namespace(word: &str) -> bool {
+    matches!(&*word.to_lowercase(), "dns" | "url" | "oid" | "x500")
 }
 
 fn namespace(text: &str) -> Result<Namespace, UnknownNamespace> {

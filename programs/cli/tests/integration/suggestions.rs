@@ -104,8 +104,10 @@ fn other_words_of_other_tools_get_the_command_that_does_the_job() {
 #[cfg(feature = "serve")]
 #[test]
 fn a_port_gets_the_flag_for_an_address() {
-    let advice = run(&tempdir().unwrap(), "serve --port 8080", 2).stderr;
-    assert!(advice.contains("`idgen serve --listen 127.0.0.1:8080`"), "{advice}");
+    for port in ["8080", "127.0.0.1:8080"] {
+        let advice = run(&tempdir().unwrap(), &format!("serve --port {port}"), 2).stderr;
+        assert!(advice.contains("`idgen serve --listen 127.0.0.1:8080`"), "{advice}");
+    }
 }
 
 #[test]
@@ -412,11 +414,14 @@ fn an_argument_in_the_wrong_place_is_explained() {
         ("name uuid-v5 --namespace dns oders.csv --column a", 2, "there is no file 'oders.csv'"),
         ("node list localhost:5432", 2, "postgres://USER@HOST:PORT"),
         ("sql postgres", 2, "--dialect postgres"),
+        ("name uuid-v5 a.org dns", 2, "before this value, as in --namespace dns"),
         ("generate --node 1,000", 2, "without separators, as in 1000"),
         ("generate --epoch 2099-01-01", 1, "the epoch is in the future"),
         (&format!("inspect --scheme leaf -{ID}"), 1, "the number is negative"),
         #[cfg(feature = "migrate")]
         ("migrate users", 2, " plan, rehearse, start, "),
+        #[cfg(feature = "migrate")]
+        ("migrate plan sqlite:shop.db orders", 2, "put --database before"),
         #[cfg(feature = "stores")]
         ("sequence orders", 2, " create, "),
         #[cfg(feature = "stores")]
@@ -432,9 +437,13 @@ fn an_argument_in_the_wrong_place_is_explained() {
 
     for scheme in ["", "snowflake"] {
         let error = run(&folder, &format!("range {scheme} --at 2026-03-01 10:00"), 2).stderr;
-        assert!(error.contains("as in --at '2026-03-01 10:00' --zone UTC\n"), "{error}");
+        assert!(error.contains("as in --at '2026-03-01 10:00 UTC'\n"), "{error}");
     }
-    run_with(&folder, "range --at {} --zone UTC", "2026-03-01 10:00", 0);
+    run_with(&folder, "range snowflake --at {}", "2026-03-01 10:00 UTC", 0);
+
+    let error = run(&folder, "range snowflake --at now --epoch 2026-03-01 10:00", 2).stderr;
+    assert!(error.contains("as in --epoch '2026-03-01 10:00 UTC'\n"), "{error}");
+    run_with(&folder, "range snowflake --at now --epoch {}", "2026-03-01 10:00 UTC", 0);
 }
 
 #[test]

@@ -61,9 +61,10 @@ pub(super) const FLAGS: &[Row] = &[
     ("--lowercase, --lower", Nothing("UUIDs are in lower case; pipe ULIDs through tr A-Z a-z")),
     ("--monotonic", Near("", "time-based ids from one run are already in ascending order")),
     (
-        "--port, -p",
+        "--port N, -p N",
         Near("--listen 127.0.0.1:{}", "to accept remote connections, listen on 0.0.0.0"),
     ),
+    ("--port, -p", Near("--listen {}", "--listen takes the address and the port")),
     // Sequences, as SQL names their options.
     (
         "--start, --start-with, --min, --minvalue",

@@ -27,7 +27,7 @@ impl Plan {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::schema::property::StoredProperty;
+    use crate::schema::plan_properties::StoredProperty;
     use crate::schema::{Declared, example};
 
     #[test]

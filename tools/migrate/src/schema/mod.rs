@@ -65,6 +65,7 @@ pub(crate) mod keys;
 mod name;
 mod numbering;
 mod plan;
+pub(crate) mod plan_properties;
 pub(crate) mod property;
 mod revision;
 mod rowid;

@@ -23,7 +23,7 @@ use crate::schema::keys::{
     NEARLY_FULL, NEEDS_LOCK, NOT_VALID, OLD_IDS_DROPPED, ROWID_MOVED, SHAPE, SUBJECT,
     UNPLANNED_ROWS, VIEW_SCHEMA, VIEWS_MAKE_IDS,
 };
-use crate::schema::property::StoredProperty;
+use crate::schema::plan_properties::StoredProperty;
 use crate::schema::{ADOPTING, Plan, REPAIRS};
 
 const EXTENT_JSON: &str = r#"{"tables":1,"carriers":1,"indexes":1,"references":0}"#;

@@ -302,7 +302,7 @@ mod tests {
     use super::*;
     use crate::engine::mariadb::widening::originals::ORIGINALS;
     use crate::schema::example;
-    use crate::schema::property::StoredProperty;
+    use crate::schema::plan_properties::StoredProperty;
 
     #[test]
     fn damaged_definitions_give_an_error_instead_of_sql_without_columns() {

@@ -433,6 +433,7 @@ fn an_argument_in_the_wrong_place_is_explained() {
 
     let error = run(&folder, "sql postgres --node 7", 2).stderr;
     assert!(!error.contains("possible values"), "{error}");
+    let error = run(&folder, "sql snowflake postgres --node 7", 2).stderr;
     assert!(follow(&folder, &error).contains("CREATE"));
 
     for scheme in ["", "snowflake"] {

@@ -110,7 +110,7 @@ fn a_text_with_two_meanings_names_both() {
         ("13.01.24", "may be 2024-01-13 or 2013-01-24"),
         ("2024-10-27 02:30", "02:30:00+02:00 or 2024-10-27T02:30:00+01:00; choose with --repeated"),
         ("2024-03-31 02:30", "skipped"),
-        ("2024-01-02 09:30 CST", "may be -06:00 or +08:00"),
+        ("2024-01-02 09:30 CST", "has the zone CST, but Europe/Berlin has CET"),
         ("2024-01-02T09:30+02:00[Europe/Berlin]", "its zone has +01:00"),
         ("45293.5", "days it is 2024-01-02T12:00:00Z"),
         ("Mon, 02 Jan 2024", "a day of the week that does not match"),
@@ -120,6 +120,12 @@ fn a_text_with_two_meanings_names_both() {
     ] {
         assert!(shown(&times, text).contains(part), "{}", shown(&times, text));
     }
+}
+
+#[test]
+fn an_abbreviation_without_a_zone_names_its_offsets() {
+    let error = shown(&times("", Rules::default()), "2024-01-02 09:30 CST");
+    assert!(error.contains("may be -06:00 or +08:00"), "{error}");
 }
 
 #[test]

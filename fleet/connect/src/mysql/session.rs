@@ -98,7 +98,9 @@ const OF_APP_TABLES: &[Variable] = &[
     // another name of the first.
     required("alter_algorithm", Rule::OneOf(&["DEFAULT"])),
     required("old_alter_table", Rule::OneOf(&["0", "OFF", "DEFAULT"])),
-    required("group_concat_max_len", Rule::AtLeast(1_048_576)),
+    // Only the column list of a very wide index needs the greater length.
+    required("group_concat_max_len", Rule::AtLeast(1_024)),
+    optional("group_concat_max_len", Rule::AtLeast(1_048_576)),
     // The backfill sorts rows by their keys, which may be strings.
     required("max_sort_length", Rule::AtLeast(1_024)),
     // With it, the copy of an uncompressed table would be compressed.

@@ -90,7 +90,32 @@ impl Database {
         };
         self.text(sql, &[name]).await
     }
+
+    /// Lets this transaction read a table with row security, if its policies hide no row from us.
+    pub(super) async fn admit_open_policies(&mut self, table: &str) -> Result<(), Fault> {
+        let is_active = "SELECT '' WHERE row_security_active(to_regclass($1))";
+        if matches!(self, Self::MySql(_)) || self.text(is_active, &[table]).await?.is_none() {
+            return Ok(());
+        }
+
+        if self.text(POLICIES_ARE_OPEN, &[table]).await?.is_none() {
+            return Err(format!(
+                "a row-level security policy may hide rows of {table}; connect as a role with \
+                 BYPASSRLS, or as the owner after `ALTER TABLE {table} NO FORCE ROW LEVEL SECURITY`"
+            )
+            .into());
+        }
+        Ok(self.run("SET LOCAL row_security = on").await?)
+    }
 }
+
+/// Returns a row if one of our permissive policies for reading is `USING (true)`, and all of our
+/// restrictive ones are too. The role 0 is PUBLIC.
+const POLICIES_ARE_OPEN: &str = "SELECT '' FROM pg_policy, \
+    LATERAL (SELECT pg_get_expr(polqual, polrelid) IS NOT DISTINCT FROM 'true' AS is_open) AS qual \
+    WHERE polrelid = to_regclass($1) AND polcmd IN ('*', 'r') \
+    AND EXISTS (SELECT FROM unnest(polroles) AS role WHERE role = 0 OR pg_has_role(role, 'USAGE')) \
+    HAVING bool_or(polpermissive AND is_open) AND bool_and(polpermissive OR is_open)";
 
 async fn postgres_role(connection: &mut PgConnection) -> sqlx::Result<Role> {
     if has_rows::<Postgres>(connection, "SELECT '' WHERE pg_is_in_recovery()").await? {

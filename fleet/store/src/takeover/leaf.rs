@@ -36,6 +36,8 @@ pub(super) async fn inspect_or_stop(
         }
     };
 
+    database.admit_open_policies(&found).await?;
+
     // Read the table before renaming it. The read fails if the table is not one of Leaf's, so an
     // unrelated table is never renamed.
     let mut counters = read(&mut database, &found).await?;

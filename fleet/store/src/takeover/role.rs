@@ -20,7 +20,8 @@ pub(super) enum Role {
 }
 
 const REPLICA: &str = "the server is a replica, so its primary would keep issuing the counter's \
-    numbers; use the address of the primary";
+    numbers; use the address of the primary, or if this is the active one of two primaries, pause its \
+    replication first";
 
 impl Role {
     pub(super) const fn of_database(is_read_only: bool, is_replicating: bool) -> Self {

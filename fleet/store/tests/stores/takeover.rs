@@ -151,6 +151,21 @@ fn a_select_limit_hides_no_leaf_tag() {
 }
 
 #[test]
+#[cfg(unix)]
+#[ignore = "needs MariaDB: scripts/test stores"]
+fn a_limit_on_group_concat_stops_no_takeover() {
+    let server = MySql::mariadb(&[
+        "--group-concat-max-len=65536",
+        "--maximum-group-concat-max-len=65536",
+        "--sql-mode=TRADITIONAL",
+    ]);
+    let address = server.empty_database("leaf");
+    server.execute(&format!("USE leaf; {COUNTERS}"));
+
+    assert_eq!(Source::leaf_table(&address, "tags").stop().unwrap().counters.len(), 2);
+}
+
+#[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn a_counter_of_redis_fails_instead_of_repeating() {
     let (url, key) = (env::var("IDGEN_TEST_REDIS").unwrap(), &format!("old:{}", process::id()));
@@ -252,6 +267,20 @@ fn postgres_stops_no_counter_on_a_standby_and_hides_no_tag() {
     assert!(error.to_string().contains("row-level security"), "{error}");
     let report = Source::leaf_table(&address, "tags").inspect().unwrap();
     assert!(!report.was_stopped && report.warnings.is_empty(), "{report:?}");
+
+    // Only policies that provably hide nothing are accepted.
+    let owner = Source::leaf_table(&address.replace("idgen@", "leaf@"), "tags");
+    for (change, is_open) in [
+        ("CREATE POLICY others ON tags TO idgen USING (true)", false),
+        ("CREATE POLICY updates ON tags FOR UPDATE USING (true)", false),
+        ("CREATE POLICY everything ON tags USING (true)", true),
+        ("CREATE POLICY narrow ON tags AS RESTRICTIVE TO leaf USING (biz_tag = 'a')", false),
+        ("DROP POLICY narrow ON tags", true),
+    ] {
+        session(&address)(change).unwrap();
+        assert_eq!(owner.inspect().is_ok(), is_open, "{change}");
+    }
+    assert_eq!(owner.stop().unwrap().counters.len(), report.counters.len());
 }
 
 #[test]

@@ -69,6 +69,7 @@ const OF_STORE: &[Variable] = &[
     optional("innodb_snapshot_isolation", OFF),
 ];
 
+/// `check_constraint_checks` stays as it is. Where it is off, the app's rows may violate their checks.
 const OF_APP_TABLES: &[Variable] = &[
     required("completion_type", Rule::OneOf(&["NO_CHAIN"])),
     // The other modes stay, because they also apply to the app's own statements in a rehearsal.
@@ -93,7 +94,6 @@ const OF_APP_TABLES: &[Variable] = &[
     required("sql_quote_show_create", ON),
     required("foreign_key_checks", ON),
     required("unique_checks", ON),
-    required("check_constraint_checks", ON),
     // Either makes an ALTER TABLE copy the table under a lock. On MariaDB before 11.2, the second is
     // another name of the first.
     required("alter_algorithm", Rule::OneOf(&["DEFAULT"])),

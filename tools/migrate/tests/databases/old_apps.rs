@@ -211,6 +211,23 @@ async fn postgres_a_local_time_is_said_to_be_read_as_utc() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
+async fn postgres_hidden_role_settings_stop_no_plan() {
+    let schema = "CREATE TABLE p (id INT PRIMARY KEY, created_at timestamp(3) DEFAULT now())";
+    let mut trial = Trial::new(Engine::Postgres, schema).await;
+    let name = trial.database.address.rsplit_once('/').unwrap().1.to_owned();
+    trial
+        .run(&format!(
+            "CREATE ROLE {name} LOGIN; ALTER DATABASE {name} OWNER TO {name}; \
+             ALTER TABLE p OWNER TO {name}; REVOKE SELECT ON pg_db_role_setting FROM PUBLIC"
+        ))
+        .await;
+
+    trial.database.address += &format!("?user={name}");
+    assert_eq!(trial.plan().await.order_columns()[0].name, "created_at");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_local_time_is_said_to_be_read_as_utc() {
     let schema =

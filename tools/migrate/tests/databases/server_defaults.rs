@@ -63,6 +63,26 @@ async fn mariadb_its_defaults_change_no_migration() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+async fn mariadb_without_checks_migrates_rows_that_violate_them() {
+    let server = MySql::mariadb(&[]);
+    server.execute(
+        "SET GLOBAL log_bin_trust_function_creators = 1, GLOBAL check_constraint_checks = 0",
+    );
+
+    for (name, target) in [("new_ids", flakes()), ("widening", Target::bigint())] {
+        let address = server.empty_database(name);
+        server.execute(&format!("USE {name}; {PAYMENTS}; ALTER TABLE p ADD CHECK (n > 1)"));
+
+        let mut session = Session::connect(&address).await.unwrap();
+        let plan = survey(&mut session, &Wish::new("p", target), &SystemClock).await.unwrap();
+        let mut migration = Migration::begin(&address, &plan, accepting(&[])).await.unwrap();
+        advance_to(&mut migration, Phase::Contracted).await;
+        assert_eq!(session.number("SELECT count(*) FROM p WHERE n = 1", &[]).await.unwrap(), 1);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a MySQL: scripts/test mysql"]
 async fn only_mysql_its_defaults_change_no_migration() {
     let settings = format!("{OF_BOTH_SERVERS}, GLOBAL old_alter_table = 1");

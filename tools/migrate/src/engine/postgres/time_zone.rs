@@ -37,7 +37,8 @@ pub(super) async fn local_zone(
         return Ok(None);
     }
 
-    let overrides: Vec<Override> = session.rows_as(OVERRIDES, &[]).await?;
+    // An administrator may have hidden this catalog. A warning is no reason to fail.
+    let overrides: Vec<Override> = session.rows_as(OVERRIDES, &[]).await.unwrap_or_default();
     let uses_server_zone = !overrides.iter().any(|setting| setting.is_general);
     let mut zones: Vec<_> = overrides.into_iter().map(|setting| setting.zone).collect();
     if uses_server_zone {

@@ -80,9 +80,11 @@ fn cells(line: &str, table_width: usize) -> Vec<Cell> {
 
     let mut cells = Vec::new();
     for (index, part) in parts.iter().enumerate() {
-        // psql does not pad the last column, unless a mark follows.
-        let is_padded =
-            index + 1 < parts.len() || part.ends_with(" +") || width(line) == table_width;
+        // psql does not pad the last column, unless a mark follows. With only one column, no empty
+        // cell can confirm the mark, so it must be exactly at the edge.
+        let is_padded = index + 1 < parts.len()
+            || (index > 0 && part.ends_with(" +"))
+            || width(line) == table_width;
         let may_be_marked = is_padded && part.starts_with(' ');
         let unmarked = if may_be_marked { part.strip_suffix(['+', '↵']) } else { None };
 

@@ -144,6 +144,38 @@ fn the_types_of_duckdb_are_no_row() {
 }
 
 #[test]
+fn a_first_row_that_resembles_types_is_read() {
+    for kind in ["internal", "date"] {
+        let table =
+            format!("┌────┬──────┐\n│ id │ kind │\n│ 7 │ {kind} │\n│ 7 │ b │\n└────┴──────┘\n");
+        expect("verify --column id", table, 1, "1 duplicate id");
+    }
+}
+
+#[test]
+fn a_plus_sign_joins_no_names() {
+    let table = "  login   \n----------\n Disney +\n Netflix\n(2 rows)\n";
+    assert!(!run(&format!("{LOGIN} --add-column n"), table).stdout.contains("Disney\n"));
+}
+
+#[test]
+fn a_binary_string_has_escapes_after_any_table_name() {
+    let script = r#"INSERT INTO "db"."users" (id) VALUES (_binary '\0bcdefghijklmnop');"#;
+    assert_eq!(
+        run("convert uuid hex --column id", script).ok(),
+        "0062636465666768696a6b6c6d6e6f70\n"
+    );
+}
+
+#[test]
+fn one_odd_id_among_others_casts_no_doubt_on_their_form() {
+    let ids = "1xwu8uowcqwtxcze858arm\n".to_owned()
+        + &run("generate uuid-v4 --form base62 -n 9", "").ok();
+    let said = expect("verify --scheme uuid-v4", ids, 0, "10 read, 0 invalid");
+    assert!(!said.contains("truncated"), "{said}");
+}
+
+#[test]
 fn a_long_quoted_cell_is_reported_with_the_limit() {
     let line = "x".repeat(1_000) + "\n";
     for cell in [line.repeat(1_100), format!("a\n{}", "x".repeat(1_100_000))] {

@@ -249,6 +249,11 @@ impl Lexer {
 
     /// Ends the token. `is_used` is false if the current byte is not part of it.
     fn end(&mut self, token: Token, is_used: bool) -> (Option<Token>, bool) {
+        // Only MySQL has `_binary`, so it outweighs the quotes of a name.
+        if token == Token::Word && self.text == b"_binary" {
+            self.has_foreign_names = false;
+        }
+
         self.state = State::Between;
         (Some(token), is_used)
     }

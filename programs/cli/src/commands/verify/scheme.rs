@@ -346,19 +346,26 @@ pub(super) fn has_serial_part(sample: &Sample) -> bool {
     digits.iter().any(|&digits| digits <= 9) && digits.iter().any(|&digits| digits >= 16)
 }
 
-/// Returns a warning if the first records of a file fit the scheme only in an unlikely text form.
+/// Returns a warning if most of the first records of a file fit the scheme only in an unlikely text form.
 pub(super) fn doubt_about_form(
     scheme: &Scheme,
     format: idgen_verify::Format,
     input: &Input,
 ) -> Option<String> {
     let idgen_verify::Format::Text(form) = format else { return None };
-    let mut valid =
-        input.first.iter().flatten().filter(|id| scheme.parse_as(&id.text, form).is_ok());
-    valid.find_map(|id| {
-        let doubt = idgen_guess::doubt_about_form(scheme, &id.text, form)?;
-        Some(format!("'{}' was {doubt}", excerpt(&id.text)))
-    })
+    let first = input.first.iter().flatten();
+    let valid: Vec<_> = first.filter(|id| scheme.parse_as(&id.text, form).is_ok()).collect();
+
+    let mut doubts = Vec::new();
+    for id in &valid {
+        if let Some(doubt) = idgen_guess::doubt_about_form(scheme, &id.text, form) {
+            doubts.push(format!("'{}' was {doubt}", excerpt(&id.text)));
+        }
+    }
+
+    // Among many ids, a few look odd by chance.
+    let is_common = 2 * doubts.len() >= valid.len();
+    doubts.into_iter().next().filter(|_| is_common)
 }
 
 /// Returns the smallest and the largest id, if the ids are plain numbers and the sample has all of

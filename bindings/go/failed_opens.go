@@ -33,7 +33,7 @@ type openFailure struct {
 // recordOpen records the outcome of an Open, unless the caller has caused its failure.
 func recordOpen(label string, err error) {
 	now := clock.Now()
-	isLendersFault := errors.Is(err, ErrUnavailable) || errors.Is(err, ErrRefused)
+	isLendersFault := errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrRefused)
 	switch {
 	case now.IsInBubble:
 	case err == nil:

@@ -97,6 +97,10 @@ func TestAFailedOpenIsAnUnhealthyLease(t *testing.T) {
 	wraps(t, err, context.Canceled)
 	equal(t, scrape(series), "")
 
+	// A namespace that the lender lacks is no outage.
+	recordOpen("unopened", ErrRefused)
+	equal(t, scrape(series), "")
+
 	brief, cancel := context.WithTimeout(background, 100*time.Millisecond)
 	defer cancel()
 	_, err = Open(brief, "unopened", WithStore(store), quiet)

@@ -194,6 +194,13 @@ impl From<OpenError> for Error {
     }
 }
 
+/// Returns whether the store is to blame for a failed open, rather than the caller's choice of a
+/// namespace, a token or a node id.
+pub(crate) fn is_failure_of_store(error: &OpenError) -> bool {
+    let OpenError::Lease(LeaseError::Store(cause)) = error else { return false };
+    cause.kind() != ErrorKind::Invalid && !matches!(**cause, StoreError::Held { .. })
+}
+
 const fn is_io(error: &StoreError) -> bool {
     matches!(error, StoreError::Io { .. })
 }

@@ -10,9 +10,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use idgen::generator::ErasedGenerator;
 use idgen::metrics::{Handle as _, Meter, OpenedGenerator};
 use idgen::succession::Succession;
-use idgen::{AnyIds, GenerateError, OpenError, Place, Recipe, lease};
+use idgen::{AnyIds, GenerateError, Place, Recipe, lease};
 
 use crate::ending::Ending;
+use crate::error::is_failure_of_store;
 use crate::exit::{Close, Listed};
 use crate::options::widened;
 use crate::origin::{self, Home};
@@ -91,7 +92,7 @@ impl Ids {
             };
             let is_lender = matches!(&home, Some(Ok(home)) if home.is_lender());
             let opened = AnyIds::open_adjusted(recipe, place, adjusted).await;
-            if let Err(OpenError::Lease(lease::LeaseError::Store(_))) = &opened {
+            if opened.as_ref().is_err_and(is_failure_of_store) {
                 metrics::of_process().open_failed(recipe.scheme.name.as_str());
             }
             let ids = opened.map_err(|error| Error::of_opening(error, is_lender))?;

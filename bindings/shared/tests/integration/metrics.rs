@@ -84,6 +84,12 @@ fn a_failed_open_is_an_unhealthy_lease_unless_a_handle_has_its_label() {
     let ids = Ids::open(working).block().unwrap();
     ids.close().unwrap();
     assert_eq!(value("lease_healthy", "unopened"), None, "the outage is over");
+
+    let fixed = Options { node: Some(3), ..narrow("unopened", &folder) };
+    let ids = Ids::open(fixed.clone()).block().unwrap();
+    Ids::open(fixed).block().unwrap_err();
+    ids.close().unwrap();
+    assert_eq!(value("lease_healthy", "unopened"), None, "a held node id is not an outage");
 }
 
 #[test]

@@ -46,6 +46,23 @@ class OwnBeansTest {
     }
 
     @Test
+    void theApplicationMayMeasureItsOwnBeansUnderOurNames() {
+        Consumer<GenericApplicationContext> beans = context -> {
+            List.of("one", "other")
+                .forEach(name -> context.registerBean(name, Ids.class, () -> builder("js53").measured(true).open()));
+            context.registerBean(CommandLineRunner.class,
+                () -> arguments -> registry.counter("idgen.ids", "generator", "js53").increment());
+        };
+
+        try (var context = start(beans)) {
+            assertThat(context.isActive()).isTrue();
+            assertThat(registry.get("idgen.ids").counter().count()).isOne();
+            assertThat(labels("idgen.ids")).containsExactly("js53");
+            assertThat(labels("idgen.lease.healthy")).contains("js53", "js53#2");
+        }
+    }
+
+    @Test
     void anUnmeasuredBeanExportsItsLeaseAsTheDefault() {
         try (var context = start(beans -> beans.registerBean(Ids.class, () -> builder("js53").open()))) {
             assertThat(context.getBean(Ids.class).metrics()).isEmpty();

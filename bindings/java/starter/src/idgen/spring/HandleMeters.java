@@ -8,6 +8,7 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tags;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
@@ -34,10 +35,15 @@ final class HandleMeters {
         this.source = source;
     }
 
-    /** Adds a meter for each metric that the handle has now, with the help texts from {@code described}. */
-    synchronized void register(Samples described) {
+    /**
+     * Adds a meter for each metric that the handle has now, with the help texts from {@code described}. Leaves out
+     * the names that are {@code taken}.
+     */
+    synchronized void register(Samples described, Set<String> taken) {
         for (String metric : new Samples(currentText()).handleMetrics) {
-            meters.computeIfAbsent(metric, missing -> newMeter(metric, described.help(metric)));
+            if (!taken.contains(metric) && !taken.contains(withoutSuffix(metric))) {
+                meters.computeIfAbsent(metric, missing -> newMeter(metric, described.help(metric)));
+            }
         }
     }
 
@@ -46,8 +52,12 @@ final class HandleMeters {
         meters.clear();
     }
 
+    private static String withoutSuffix(String metric) {
+        return metric.replaceAll("_(total|seconds_sum)$", "");
+    }
+
     private Meter newMeter(String metric, String help) {
-        String name = metric.replaceAll("_(total|seconds_sum)$", "").replace('_', '.');
+        String name = withoutSuffix(metric).replace('_', '.');
         ToDoubleFunction<HandleMeters> total = handle -> Samples.read(handle.latestText(), metric);
         if (metric.endsWith("_total")) {
             return FunctionCounter.builder(name, this, total).description(help).tags(tags).register(registry);

@@ -5,6 +5,7 @@ import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.Timer;
 import java.util.TimerTask;
 import java.util.function.Supplier;
@@ -48,7 +49,7 @@ final class Meters implements MeterBinder, AutoCloseable {
             return;
         }
         var meters = new HandleMeters(registry, tags, text);
-        meters.register(new Samples(text.get()));
+        meters.register(new Samples(text.get()), Set.of());
         removals.add(meters::remove);
     }
 

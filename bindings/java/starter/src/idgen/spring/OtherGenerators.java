@@ -22,6 +22,8 @@ final class OtherGenerators {
     private final Set<String> names;
     /** The library's labels of the handles that already have meters. */
     private final Set<String> measured = new HashSet<>();
+    /** The names of the application's own meters, as in Prometheus. */
+    private final Set<String> taken;
     /** Spring's name for each of its unmeasured handles, by the library's label. */
     private final Map<String, String> unmeasured = new HashMap<>();
     /** The meters, by the library's label. */
@@ -35,6 +37,7 @@ final class OtherGenerators {
         this.registry = registry;
         names = named.keySet();
         named.forEach(this::addNamed);
+        taken = MeterNames.of(registry, id -> !isOfMeasuredHandle(id.getTag("generator")));
     }
 
     /** Adds the meters of new handles and series, and removes those of closed handles. */
@@ -48,7 +51,7 @@ final class OtherGenerators {
                 meters.remove(label).remove();
             }
         }
-        texts.keySet().forEach(label -> meters.computeIfAbsent(label, this::newMeters).register(process));
+        texts.keySet().forEach(label -> meters.computeIfAbsent(label, this::newMeters).register(process, taken));
     }
 
     void remove() {
@@ -66,6 +69,10 @@ final class OtherGenerators {
         } catch (IllegalStateException closed) {
             // A closed handle has no series.
         }
+    }
+
+    private boolean isOfMeasuredHandle(String name) {
+        return name != null && names.contains(name) && !unmeasured.containsValue(name);
     }
 
     private HandleMeters newMeters(String label) {

@@ -5,7 +5,6 @@ import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.Meter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
-import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,7 +29,9 @@ final class ProcessMeters {
 
     ProcessMeters(MeterRegistry registry) {
         this.registry = registry;
-        if (!hasAny(registry, Set.of("idgen_clock_skew", SKEW))) {
+        Set<String> taken = MeterNames.of(registry, id -> true);
+
+        if (!taken.contains("idgen_clock_skew") && !taken.contains(SKEW)) {
             Duration[] bounds = previous.buckets(SKEW + "_bucket").keySet().stream().filter(Double::isFinite)
                 .map(seconds -> Duration.ofNanos(nanos(seconds))).toArray(Duration[]::new);
             skew = Timer.builder("idgen.clock.skew").description(previous.help(SKEW))
@@ -38,7 +39,7 @@ final class ProcessMeters {
             meters.add(skew);
         }
 
-        if (!hasAny(registry, Set.of(OPEN_SEQUENCES))) {
+        if (!taken.contains(OPEN_SEQUENCES)) {
             meters.add(Gauge.builder("idgen.sequences.open", this, ProcessMeters::readOpenSequences)
                 .description(previous.help(OPEN_SEQUENCES)).strongReference(true).register(registry));
         }
@@ -61,16 +62,6 @@ final class ProcessMeters {
     private double readOpenSequences() {
         // There are no samples if a test has mocked the static methods of Ids, so missing values count as 0.
         return read().ofProcess.getOrDefault(OPEN_SEQUENCES, 0.0);
-    }
-
-    /** Returns whether the registry, or one that it forwards to, has a meter that Prometheus would name so. */
-    private static boolean hasAny(MeterRegistry registry, Set<String> names) {
-        if (registry instanceof CompositeMeterRegistry composite
-            && composite.getRegistries().stream().anyMatch(part -> hasAny(part, names))) {
-            return true;
-        }
-        return registry.getMeters().stream()
-            .anyMatch(meter -> names.contains(meter.getId().getName().replace('.', '_')));
     }
 
     /** Gives each new sample the value in its bucket that is closest to their mean. */

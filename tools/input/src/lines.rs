@@ -89,7 +89,7 @@ impl Lines {
     }
 
     /// The part of the line that is probably its id.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn likely_id<'a>(&self, line: &'a str) -> Option<(&'a str, Option<Form>)> {
         match &self.frame {
             None if matches!(self.kind, Kind::Names) => {

@@ -164,7 +164,7 @@ impl<'a> Reader<'a> {
         // Validating UTF-8 for all lines at once is faster than line by line.
         let has_fast_path = match &self.structure {
             Structure::Lines(lines) => !lines.has_rows,
-            Structure::Table(table) => table.column.separator.delimiter().is_some(),
+            Structure::Table(table) => table.has_fast_path(),
             Structure::Document(_) | Structure::Dump(_) => false,
         };
         let text = if has_fast_path { str::from_utf8(&held[..complete]).unwrap_or("") } else { "" };

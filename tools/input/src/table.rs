@@ -198,6 +198,11 @@ impl Table {
         self.may_continue = self.has_row_rules || is_continued(&text);
     }
 
+    /// Whether any line may take [`plain_line`](Self::plain_line). A name may need a warning.
+    pub(crate) fn has_fast_path(&self) -> bool {
+        self.column.separator.delimiter().is_some() && self.content != Content::Names
+    }
+
     /// The fast path of [`line`](Self::line), for a complete row of CSV or TSV that has no quotes
     /// and needs no warning. Returns `false`, and does nothing, for any other line.
     #[inline]

@@ -171,7 +171,7 @@ fn a_binary_string_has_escapes_after_any_table_name() {
 fn one_odd_id_among_others_casts_no_doubt_on_their_form() {
     let ids = "1xwu8uowcqwtxcze858arm\n".to_owned()
         + &run("generate uuid-v4 --form base62 -n 9", "").ok();
-    let said = expect("verify --scheme uuid-v4", ids, 0, "10 read, 0 invalid");
+    let said = expect("verify --scheme uuid-v4", ids, 0, "10 uuid-v4 ids");
     assert!(!said.contains("truncated"), "{said}");
 }
 

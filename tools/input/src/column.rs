@@ -77,36 +77,26 @@ impl Column {
     pub(crate) fn has_several_rows(&self, row: &[u8], found: usize, content: Content) -> bool {
         let Separator::Byte(separator) = self.separator else { return false };
         let row = lenient(row);
-        let is_tabbed = separator == b'\t';
 
-        // A comma in a sentence has a space after it.
-        let is_spaced = |line: &str| {
-            line.split(char::from(separator)).skip(1).all(|cell| cell.starts_with(' '))
-        };
         // If the first line has a separator without a space after it, the table itself is not
         // written with spaces. A line that has them is then probably prose inside a cell.
-        let may_be_prose = !is_tabbed && !row.lines().next().is_some_and(is_spaced);
+        let may_be_prose = separator != b'\t'
+            && !row.lines().next().is_some_and(|first| is_spaced(first, separator));
 
-        let is_row = |line: &&str| {
-            let ragged = || cell_of(line, &self.separator, self.index, found);
-            let Some(cell) = self.cell(line).or_else(ragged) else { return false };
-            match content {
-                _ if content.is_value(content.bare(&cell)) => true,
-                // Any string is a valid name, but a cell rarely has exactly as many tabs as a row.
-                Content::Names => is_tabbed && self.count > 1 && row.matches('"').count() == 2,
-                // A line such as `Dear Ann,` also has an empty last cell.
-                _ if cell.is_empty() => is_tabbed || self.index + 1 < self.count,
-                _ => self.values.resemble(&cell) && !(may_be_prose && is_spaced(line)),
-            }
-        };
-        row.lines().filter(is_row).count() > 1
+        let joined =
+            JoinedLines { column: self, text: &row, separator, found, content, may_be_prose };
+        row.lines().filter(|line| joined.is_row(line)).count() > 1
     }
 
     /// Whether two stray quotes have joined cells of a short row, so that `cell` is from another
     /// column.
     pub(crate) fn is_shifted(&self, row: &[u8], cell: &[u8]) -> bool {
-        let is_other = |own: String| own != lenient(cell).trim() && self.values.resemble(&own);
-        row.contains(&b'"') && self.cell(&lenient(row)).is_some_and(is_other)
+        if !row.contains(&b'"') {
+            return false;
+        }
+
+        let Some(own) = self.cell(&lenient(row)) else { return false };
+        own != lenient(cell).trim() && self.values.resemble(&own)
     }
 
     /// Returns a note for the user if the header or the separator was an uncertain guess.
@@ -124,6 +114,49 @@ impl Column {
         let (number, line) = self.header.as_ref()?;
         Some(format!("line {number} was treated as a header: '{}'", excerpt(line)))
     }
+}
+
+/// Lines that quotes have joined into one row of a table.
+struct JoinedLines<'a> {
+    column: &'a Column,
+    text: &'a str,
+    separator: u8,
+    /// The number of cells that the lines have together.
+    found: usize,
+    content: Content,
+    may_be_prose: bool,
+}
+
+impl JoinedLines<'_> {
+    /// Whether one of the lines looks like a row of its own.
+    fn is_row(&self, line: &str) -> bool {
+        let Some(cell) = self.cell(line) else { return false };
+        let Column { index, count, values, .. } = self.column;
+
+        match self.content {
+            content if content.is_value(content.bare(&cell)) => true,
+            // Any string is a valid name, but a cell rarely has exactly as many tabs as a row.
+            Content::Names => self.is_tabbed() && *count > 1 && self.text.matches('"').count() == 2,
+            // A line such as `Dear Ann,` also has an empty last cell.
+            _ if cell.is_empty() => self.is_tabbed() || index + 1 < *count,
+            _ => values.resemble(&cell) && !(self.may_be_prose && is_spaced(line, self.separator)),
+        }
+    }
+
+    /// The selected cell, if the line is as wide as the table or as the joined row.
+    fn cell(&self, line: &str) -> Option<String> {
+        let Column { separator, index, .. } = self.column;
+        self.column.cell(line).or_else(|| cell_of(line, separator, *index, self.found))
+    }
+
+    fn is_tabbed(&self) -> bool {
+        self.separator == b'\t'
+    }
+}
+
+/// Whether each separator has a space after it, as a comma in a sentence does.
+fn is_spaced(line: &str, separator: u8) -> bool {
+    line.split(char::from(separator)).skip(1).all(|cell| cell.starts_with(' '))
 }
 
 /// The cell at `index`, if the line has `count` cells with its quotes or without them.

@@ -10,6 +10,8 @@ use crate::record::{Record, Sink, deliver};
 use crate::time::leading_time;
 use crate::words::is_word_char;
 
+const QUOTES: [char; 3] = ['"', '\'', '\\'];
+
 /// Passes the key's value to the sink, and returns whether the line has such a value.
 ///
 /// If the line ends with a JSON object, that part is parsed as JSON. A plain text search for the
@@ -30,7 +32,6 @@ pub(crate) fn read(
         json.feed(&line.as_bytes()[at..], &mut records);
         let is_object = json.is_complete();
         json.end(&mut records);
-        let lacks_key = |record: &Record| matches!(&record.value, Err(invalid) if matches!(invalid.fault, Fault::NoKey(_)));
         records.retain(|record| is_object && !lacks_key(record));
         pairs = if is_object { &line[..at] } else { line };
     }
@@ -48,45 +49,60 @@ pub(crate) fn read(
     true
 }
 
+fn lacks_key(record: &Record) -> bool {
+    matches!(&record.value, Err(invalid) if matches!(invalid.fault, Fault::NoKey(_)))
+}
+
 /// The values of a key in a line: `key=value`, `key: value`, `"key": "value"` or `key | value`.
 pub(crate) fn values_of<'a>(key: &str, line: &'a str, content: Content) -> Vec<&'a str> {
-    const QUOTES: [char; 3] = ['"', '\'', '\\'];
-    let value = |(at, _)| {
-        if line[..at].ends_with(|last| is_word_char(last) || last == '.') {
-            return None;
-        }
-
-        let rest = line[at + key.len()..].trim_start_matches(QUOTES).trim_start();
-        let rest = match rest.strip_prefix('=') {
-            // In `id= next=1`, the id is empty.
-            Some(value) if !line[at + key.len()..].starts_with(' ') => value,
-            _ => rest.strip_prefix([':', '=', '|'])?.trim_start(),
-        };
-        let is_quoted = rest.starts_with(QUOTES);
-        let rest = rest.trim_start_matches(QUOTES).trim_start_matches('{');
-
-        // A time has blanks in it. If it were cut at one, the date alone would be read as midnight.
-        if content == Content::Times && is_quoted {
-            return rest.split(QUOTES).next();
-        }
-        if content == Content::Times
-            && let Some(time) = unquoted_time(rest)
+    let mut values = Vec::new();
+    for (at, _) in line.to_ascii_lowercase().match_indices(&key.to_ascii_lowercase()) {
+        let is_end_of_other_key = line[..at].ends_with(|last| is_word_char(last) || last == '.');
+        if !is_end_of_other_key
+            && let Some(rest) = after_separator(&line[at + key.len()..])
+            && let Some(value) = leading_value(rest, content)
         {
-            return Some(time);
+            values.push(value);
         }
+    }
+    values
+}
 
-        // In a number such as 1,234,567 the commas do not end the value.
-        let grouped = rest.split(|next: char| !is_word_char(next) && next != ',').next()?;
-        if grouped.trim_end_matches(',').contains(',')
-            && decimal(grouped.trim_end_matches(',')) != Ok(None)
-        {
-            return Some(grouped);
-        }
+/// Skips the `=`, `:` or `|` that follows a key. Returns `None` if there is none.
+fn after_separator(after_key: &str) -> Option<&str> {
+    let rest = after_key.trim_start_matches(QUOTES).trim_start();
+    match rest.strip_prefix('=') {
+        // In `id= next=1`, the id is empty.
+        Some(value) if !after_key.starts_with(' ') => Some(value),
+        _ => rest.strip_prefix([':', '=', '|']).map(str::trim_start),
+    }
+}
 
-        let ends = |next: char| next.is_whitespace() || ",;&=)]}\"'\\".contains(next);
-        rest.split(ends).next().map(|value| value.trim_end_matches(['.', ':']))
-    };
-    line.to_ascii_lowercase().match_indices(&key.to_ascii_lowercase()).filter_map(value).collect()
+/// The value with which the rest of a line begins.
+fn leading_value(rest: &str, content: Content) -> Option<&str> {
+    let is_quoted = rest.starts_with(QUOTES);
+    let rest = rest.trim_start_matches(QUOTES).trim_start_matches('{');
+
+    // A time has blanks in it. If it were cut at one, the date alone would be read as midnight.
+    if content == Content::Times && is_quoted {
+        return rest.split(QUOTES).next();
+    }
+    if content == Content::Times
+        && let Some(time) = unquoted_time(rest)
+    {
+        return Some(time);
+    }
+
+    // In a number such as 1,234,567 the commas do not end the value.
+    let grouped = rest.split(|next: char| !is_word_char(next) && next != ',').next()?;
+    if grouped.trim_end_matches(',').contains(',')
+        && decimal(grouped.trim_end_matches(',')) != Ok(None)
+    {
+        return Some(grouped);
+    }
+
+    let ends = |next: char| next.is_whitespace() || ",;&=)]}\"'\\".contains(next);
+    rest.split(ends).next().map(|value| value.trim_end_matches(['.', ':']))
 }
 
 /// Whether a pair such as `level=info` follows the first word of the text.

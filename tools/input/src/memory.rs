@@ -25,22 +25,27 @@ const GROUP_FILES: [[&str; 3]; 2] = [
 impl Room {
     /// Reads `proc` and `sys` below this folder.
     pub fn below(root: &Path) -> Self {
-        let read = |file: &str| fs::read_to_string(root.join(file)).unwrap_or_default();
-        let limits = read("proc/self/limits");
-        let status = read("proc/self/status");
-        let left = |(limit, used)| {
-            let used = number(&status, used).unwrap_or(0).saturating_mul(1_024);
-            Some(number(&limits, limit)?.saturating_sub(used))
-        };
-
-        let kinds = [("Max address space", "VmSize:"), ("Max data size", "VmData:")];
-        let free = number(&read("proc/meminfo"), "MemAvailable:");
+        let free = number(&read(root, "proc/meminfo"), "MemAvailable:");
+        let groups = read(root, "proc/self/cgroup");
         Self {
             machine: free.map(|kilobytes| kilobytes.saturating_mul(1_024)),
-            group: read("proc/self/cgroup").lines().filter_map(|line| in_groups(root, line)).min(),
-            addresses: kinds.into_iter().filter_map(left).min(),
+            group: groups.lines().filter_map(|line| in_groups(root, line)).min(),
+            addresses: in_address_space(root),
         }
     }
+}
+
+/// Returns the memory left under the tighter of `ulimit -v` and `ulimit -d`.
+fn in_address_space(root: &Path) -> Option<usize> {
+    let limits = read(root, "proc/self/limits");
+    let status = read(root, "proc/self/status");
+
+    let kinds = [("Max address space", "VmSize:"), ("Max data size", "VmData:")];
+    let left = kinds.into_iter().filter_map(|(limit, used)| {
+        let used = number(&status, used).unwrap_or(0).saturating_mul(1_024);
+        Some(number(&limits, limit)?.saturating_sub(used))
+    });
+    left.min()
 }
 
 /// Returns the memory left in the groups on one line of `/proc/self/cgroup`, such as `0::/a/b`.
@@ -49,21 +54,28 @@ impl Room {
 /// and missing folders are skipped.
 fn in_groups(root: &Path, line: &str) -> Option<usize> {
     let (controllers, path) = line.split_once(':')?.1.split_once(':')?;
-    let (mount, [limit, used, cache]) = match controllers {
+    let (mount, files) = match controllers {
         "" => ("sys/fs/cgroup", GROUP_FILES[0]),
         "memory" => ("sys/fs/cgroup/memory", GROUP_FILES[1]),
         _ => return None,
     };
 
-    let room = |group: &Path| {
-        let read = |file| fs::read_to_string(root.join(mount).join(group).join(file)).ok();
-        let value = |file, name| number(&read(file)?, name);
-        // The kernel drops cached files before it kills a process.
-        let cache = value("memory.stat", cache).unwrap_or(0);
-        let used = value(used, "").unwrap_or(0).saturating_sub(cache);
-        Some(value(limit, "")?.saturating_sub(used))
-    };
-    Path::new(path.trim_start_matches('/')).ancestors().filter_map(room).min()
+    let mount = root.join(mount);
+    let groups = Path::new(path.trim_start_matches('/')).ancestors();
+    groups.filter_map(|group| in_group(&mount.join(group), files)).min()
+}
+
+/// Returns the memory left in the group that has this folder.
+fn in_group(folder: &Path, [limit, used, cache]: [&str; 3]) -> Option<usize> {
+    // The kernel drops cached files before it kills a process.
+    let cache = number(&read(folder, "memory.stat"), cache).unwrap_or(0);
+    let used = number(&read(folder, used), "").unwrap_or(0).saturating_sub(cache);
+    Some(number(&read(folder, limit), "")?.saturating_sub(used))
+}
+
+/// Returns the text of a file, or an empty string if it cannot be read.
+fn read(folder: &Path, file: &str) -> String {
+    fs::read_to_string(folder.join(file)).unwrap_or_default()
 }
 
 /// The number after `name` at the start of a line; `None` for `max` and `unlimited`.

@@ -68,19 +68,7 @@ fn is_part(word: &str) -> bool {
         return false;
     }
 
-    let is_listed = |list: &str, word: &str| list.split(' ').any(|entry| entry == word);
-    let is_zone = |name: &str| {
-        is_listed(ZONES, name)
-            || name.split_once('/').is_some_and(|(area, _)| is_listed(AREAS, area))
-    };
     let (word, zone) = word.split_once('[').unwrap_or((word, "UTC]"));
-    let is_name = |name: &str| {
-        let lower = name.to_lowercase();
-        name.is_empty()
-            || is_zone(name)
-            || is_listed(SHORT_WORDS, &lower)
-            || (name.len() >= 3 && WORDS.split(' ').any(|known| known.starts_with(&lower)))
-    };
 
     // A comma within a word separates cells, unless it begins the fraction of a second.
     let has_cells = word.split_once(',').is_some_and(|(clock, rest)| {
@@ -88,7 +76,24 @@ fn is_part(word: &str) -> bool {
     });
     let is_sign = |part: char| part.is_ascii_digit() || "-/.:+,@".contains(part);
     zone.strip_suffix(']').is_some_and(|zone| is_zone(zone) || zone.starts_with(['+', '-']))
-        && (is_zone(word) || (!has_cells && word.split(is_sign).all(is_name)))
+        && (is_zone(word) || (!has_cells && word.split(is_sign).all(is_word_of_time)))
+}
+
+/// Whether the text between the digits and signs of a time can belong to that time.
+fn is_word_of_time(name: &str) -> bool {
+    let lower = name.to_lowercase();
+    name.is_empty()
+        || is_zone(name)
+        || is_listed(SHORT_WORDS, &lower)
+        || (name.len() >= 3 && WORDS.split(' ').any(|known| known.starts_with(&lower)))
+}
+
+fn is_zone(name: &str) -> bool {
+    is_listed(ZONES, name) || name.split_once('/').is_some_and(|(area, _)| is_listed(AREAS, area))
+}
+
+fn is_listed(list: &str, word: &str) -> bool {
+    list.split(' ').any(|entry| entry == word)
 }
 
 /// Whether the name is a usual name for a column of times: `created_at`, `OrderDate`, `ts`.

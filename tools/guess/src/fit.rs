@@ -108,15 +108,17 @@ pub fn fit(ids: &[Dated<'_>], now: UnixTime) -> Vec<Fit> {
     }
 
     // Otherwise, derive a layout and an epoch from the ids.
-    let number = |id: &Dated<'_>| {
-        let word = id.text.words().iter().find(|spelled| spelled.width == 64)?.word;
-        Some((word, id.time.as_nanos()))
-    };
-    let pairs: Vec<_> = ids.iter().filter_map(number).collect();
+    let pairs: Vec<_> = ids.iter().filter_map(word_and_time).collect();
     // Some systems put the node id above the time, so try skipping up to 17 top bits. Do that only
     // with at least three ids, because fewer would fit too many such layouts.
     let tops = 0..if pairs.len() > 2 { 18 } else { 1 };
     tops.map(|top| times.unknown(&pairs, top)).find(|fits| !fits.is_empty()).unwrap_or_default()
+}
+
+/// Returns a 64-bit id as an integer, and its recorded time in nanoseconds.
+fn word_and_time(id: &Dated<'_>) -> Option<(u128, i128)> {
+    let word = id.text.words().iter().find(|spelled| spelled.width == 64)?.word;
+    Some((word, id.time.as_nanos()))
 }
 
 /// What all recorded times have in common.
@@ -154,11 +156,13 @@ impl Times {
         ids: &[Dated<'_>],
         now: UnixTime,
     ) -> Option<(Fit, i128)> {
-        let difference = |id: &Dated<'_>| {
-            let time = read(format, id.text, now)?.time?;
-            Some(id.time.as_nanos() + self.precision / 2 - time.as_nanos())
-        };
-        let differences: Vec<_> = ids.iter().filter_map(difference).collect();
+        let mut differences = Vec::new();
+        for id in ids {
+            if let Some(time) = read(format, id.text, now).and_then(|reading| reading.time) {
+                differences.push(id.time.as_nanos() + self.precision / 2 - time.as_nanos());
+            }
+        }
+
         let decodes_most_ids = 5 * differences.len() >= 4 * ids.len();
         if !decodes_most_ids {
             return None;
@@ -194,8 +198,8 @@ impl Times {
     fn unknown(&self, pairs: &[(u128, i128)], top: u32) -> Vec<Fit> {
         let mut lines = self.lines(pairs, top);
         let best = lines.iter().map(|line| line.spread).min().unwrap_or(0);
-        let times = || pairs.iter().map(|&(_, time)| time);
-        let span = times().max().unwrap_or(0) - times().min().unwrap_or(0);
+        let times = pairs.iter().map(|&(_, time)| time);
+        let span = times.clone().max().unwrap_or(0) - times.min().unwrap_or(0);
         // Times may lag more than usual, but the ids must still follow them closely.
         let slack = (2 * best).min(span / 500);
         lines.retain(|line| line.spread <= self.tolerance(line.tick).max(slack));
@@ -243,37 +247,37 @@ impl Times {
     /// Returns each tick and shift that imply a plausible epoch.
     fn lines(&self, pairs: &[(u128, i128)], top: u32) -> Vec<Line> {
         let mut lines = Vec::new();
-        let combinations =
-            TICKS.into_iter().flat_map(|tick| (0..40).map(move |shift| (tick, shift)));
-        for ((tick, share), shift) in combinations {
-            let length = i128::from(tick);
-            let ticks = |word: u128| ((word & u128::from(u64::MAX >> top)) >> shift).cast_signed();
-            let epoch = |&(word, time): &(u128, i128)| {
-                time + (self.precision - length) / 2 - ticks(word) * length
-            };
-            let epochs: Vec<_> = pairs.iter().map(epoch).collect();
-            let Some((epoch, spread)) = median_and_spread(epochs.clone()) else {
-                continue;
-            };
+        for (tick, share) in TICKS {
+            for shift in 0..40 {
+                let epochs = self.implied_epochs(pairs, top, tick, shift);
+                let Some((epoch, spread)) = median_and_spread(epochs.clone()) else {
+                    continue;
+                };
 
-            // A system counts from 1970 or later, and its ids are rarely from its first day.
-            let age = pairs.iter().map(|&(_, time)| time - epoch).max().unwrap_or(0);
-            if epoch < -DAY - self.precision || age < HOUR {
-                continue;
+                // A system counts from 1970 or later, and its ids are rarely from its first day.
+                let age = pairs.iter().map(|&(_, time)| time - epoch).max().unwrap_or(0);
+                if epoch < -DAY - self.precision || age < HOUR {
+                    continue;
+                }
+
+                let weight = share * shift_weight(tick, shift) * age_weight(age, epoch);
+                lines.push(Line { tick, shift, weight, epoch, spread, epochs });
             }
-
-            let shift_weight = match (tick, shift) {
-                (1_000_000, 22) | (10_000_000, 24) => 0.5,
-                (1_000_000, 12 | 16 | 20 | 21 | 23) | (1_000_000_000, 32) => 0.06,
-                _ => 0.01,
-            };
-            // An age of a year to 16 years is usual. A shift that is too large by one halves it.
-            let years = age as f64 / (365 * DAY) as f64;
-            let age_weight = if years > 16.0 && epoch > DAY { 0.1 } else { years.min(1.0) };
-            let weight = share * shift_weight * age_weight;
-            lines.push(Line { tick, shift, weight, epoch, spread, epochs });
         }
         lines
+    }
+
+    /// Returns the epoch that each id implies with this tick and shift.
+    fn implied_epochs(&self, pairs: &[(u128, i128)], top: u32, tick: u64, shift: u32) -> Vec<i128> {
+        let length = i128::from(tick);
+        let mask = u128::from(u64::MAX >> top);
+
+        let mut epochs = Vec::with_capacity(pairs.len());
+        for &(word, time) in pairs {
+            let ticks = ((word & mask) >> shift).cast_signed();
+            epochs.push(time + (self.precision - length) / 2 - ticks * length);
+        }
+        epochs
     }
 
     /// Looks for a round instant within `window` of an epoch. Returns the epoch to use, how much its
@@ -313,6 +317,22 @@ impl Times {
         let why = format!("the epoch is not round, and may be off by {:?}", duration(window));
         (nearest(epoch, self.precision.max(1_000_000)), OTHER, why)
     }
+}
+
+/// How common this shift is among the systems with this tick.
+fn shift_weight(tick: u64, shift: u32) -> f64 {
+    match (tick, shift) {
+        (1_000_000, 22) | (10_000_000, 24) => 0.5,
+        (1_000_000, 12 | 16 | 20 | 21 | 23) | (1_000_000_000, 32) => 0.06,
+        _ => 0.01,
+    }
+}
+
+/// How plausible it is that a system with this epoch has this age.
+fn age_weight(age: i128, epoch: i128) -> f64 {
+    // An age of a year to 16 years is usual. A shift that is too large by one halves it.
+    let years = age as f64 / (365 * DAY) as f64;
+    if years > 16.0 && epoch > DAY { 0.1 } else { years.min(1.0) }
 }
 
 /// A layout with the line's shift. The bits below the time are split as in similar layouts.

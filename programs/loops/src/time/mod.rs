@@ -87,6 +87,12 @@ pub struct Reading {
     pub step_seconds: u32,
 }
 
+impl Reading {
+    const fn exact(time: UnixTime) -> Self {
+        Self { time, is_local: false, step_seconds: 1 }
+    }
+}
+
 /// A parser for timestamps.
 #[derive(Debug)]
 pub struct Times {
@@ -160,7 +166,6 @@ impl Times {
     }
 
     fn reading(&self, text: &str) -> Result<Reading, Refusal> {
-        let exact = |time| Reading { time, is_local: false, step_seconds: 1 };
         if let Some(written) = self.pattern.as_ref().and_then(|pattern| pattern.read(text)) {
             return self.placed(&written);
         }
@@ -184,7 +189,7 @@ impl Times {
                 {
                     _ = self.warning.set(warning);
                 }
-                return Ok(exact(time));
+                return Ok(Reading::exact(time));
             }
             return self.placed(&Written::compact(text).ok_or_else(|| number.refusal())?);
         }
@@ -194,7 +199,7 @@ impl Times {
         }
         match Written::iso(text) {
             Some(written) => self.placed(&written),
-            None => self.relative(text).map(exact),
+            None => self.relative(text).map(Reading::exact),
         }
     }
 
@@ -207,7 +212,7 @@ impl Times {
             let is_date = unit == Unit::Excel && number.is_whole();
             return self.placed(&Written::local(time.as_nanos(), if is_date { 86_400 } else { 1 }));
         }
-        Ok(Reading { time, is_local: false, step_seconds: 1 })
+        Ok(Reading::exact(time))
     }
 
     /// Converts a date and time to UTC.
@@ -251,14 +256,6 @@ impl Times {
             }
         };
 
-        let both = |what: &str, before, after| {
-            let local = civil(written.seconds);
-            let [before, after] = [before, after].map(shown_offset);
-            format!(
-                "is {what} when the clocks change, so it may be {local}{before} or {local}{after}"
-            )
-        };
-
         match (offsets, self.rules.repeated_hour) {
             (Offsets::One(offset), _) => Ok(Some(offset)),
             // A date alone means the start of that day. Even if the clocks change at midnight, it
@@ -273,12 +270,12 @@ impl Times {
                 Ok(Some(if matches!(pass, RepeatedHour::Earlier) { before } else { after }))
             }
             (Offsets::Repeated(before, after), None) => Err(refusal(
-                &both("repeated", before, after),
+                &ambiguity(written, "repeated", before, after),
                 "choose with --repeated-hour earlier or --repeated-hour later",
             )),
             (Offsets::Skipped(before, after), _) => {
                 let advice = "check the zone, or pass one of these offsets to --zone";
-                Err(refusal(&both("skipped", before, after), advice))
+                Err(refusal(&ambiguity(written, "skipped", before, after), advice))
             }
         }
     }
@@ -358,6 +355,13 @@ fn unknown_zone(name: &str) -> Refusal {
 #[cold]
 fn quoting(text: &str, why: Refusal) -> Refusal {
     Refusal { message: format!("'{}' {}", excerpt(text), why.message), ..why }
+}
+
+/// Names both meanings of a local time that is `what` (repeated or skipped) when the clocks change.
+fn ambiguity(written: &Written<'_>, what: &str, before: i32, after: i32) -> String {
+    let local = civil(written.seconds);
+    let [before, after] = [before, after].map(shown_offset);
+    format!("is {what} when the clocks change, so it may be {local}{before} or {local}{after}")
 }
 
 fn shown_offset(seconds: i32) -> String {

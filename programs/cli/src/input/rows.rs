@@ -111,25 +111,28 @@ impl Rows<'_> {
         if source.has_files() {
             return Err(Failure::Usage("pass either ids or --input, not both".into()));
         }
+        self.each_argument(given, source, &mut handle)
+    }
 
+    /// Prints the answer for each id in the arguments.
+    fn each_argument(
+        &self,
+        given: &[String],
+        source: &Source,
+        handle: Handle<'_>,
+    ) -> Result<(), Failure> {
         let mut rows = Vec::new();
         for argument in given {
-            let row = |id| Row { offset: 0, number: 0, start: None, content: Ok(id) };
-            rows.extend(ids_in(argument, source)?.into_iter().map(row));
+            for id in ids_in(argument, source)? {
+                rows.push(Row { offset: 0, number: 0, start: None, content: Ok(id) });
+            }
         }
 
         let mut printer = Printer::new(self, source, None, None);
         if rows.len() == 1 && self.output == Output::Lines {
             printer.output = Output::Report; // a single error needs no empty line
         }
-        let mut handle_arguments = |ids: &[&Value]| {
-            let answers: Vec<Answer> = handle(ids);
-            let explain = |(id, answer): (&&Value, Answer)| {
-                answer.map_err(|why| path_error(&id.text).unwrap_or(why))
-            };
-            ids.iter().zip(answers).map(explain).collect()
-        };
-        printer.answer(&rows, &mut handle_arguments)?;
+        printer.answer(&rows, &mut |ids| with_path_errors(ids, handle(ids)))?;
         printer.result()
     }
 
@@ -497,6 +500,18 @@ impl<'a> Printer<'a> {
 /// in the last batch. For example, 513 rows are split into 257 and 256.
 fn even_size(rows: usize) -> usize {
     rows.div_ceil(rows.div_ceil(BATCH).max(1))
+}
+
+/// Replaces the error of each argument that was probably meant as a path.
+fn with_path_errors(arguments: &[&Value], mut answers: Vec<Answer>) -> Vec<Answer> {
+    for (argument, answer) in arguments.iter().zip(&mut answers) {
+        if let Err(why) = answer
+            && let Some(error) = path_error(&argument.text)
+        {
+            *why = error;
+        }
+    }
+    answers
 }
 
 /// Returns the error for an argument that is not a valid id, if it was probably meant as a path.

@@ -81,10 +81,11 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     fits.retain(|fit| fit.probability >= least);
     fits.truncate(if arguments.all { usize::MAX } else { SHOWN });
 
-    let show =
-        |fit: &Fit| if arguments.json { record(fit, pairs.len()) } else { text(fit, pairs.len()) };
-    let shown =
-        fits.iter().map(show).collect::<Vec<_>>().join(if arguments.json { "" } else { "\n" });
+    let shown = if arguments.json {
+        fits.iter().map(|fit| record(fit, pairs.len())).collect()
+    } else {
+        fits.iter().map(|fit| text(fit, pairs.len())).collect::<Vec<_>>().join("\n")
+    };
     stdout::print_styled(&shown)
 }
 
@@ -118,23 +119,9 @@ fn of_table(source: &Source, name: &str, parser: &Times) -> Result<Vec<(Id, Reco
         return Err(Failure::Usage("--time-column can read only one file".into()));
     };
     let (file, input) = input?;
-    let failed = |error: Error| unreadable(file.as_deref().unwrap_or("standard input"), &error);
+    let (ids, times) = read_columns(input, source, name)
+        .map_err(|error| unreadable(file.as_deref().unwrap_or("standard input"), &error))?;
 
-    let mut bytes = Vec::new();
-    input.take(MAX_BYTES).read_to_end(&mut bytes).map_err(|error| failed(error.into()))?;
-    let column = |source: &Source, options| read_column(&bytes, &source.applied_to(options));
-
-    let id_source = if source.selects() { source.clone() } else { source.with("id") };
-    let ids = column(&id_source, Options::ids()).map_err(failed)?;
-
-    // In a dump with several tables, prefer the time column of the ids' own table.
-    let own_table = source
-        .table()
-        .and_then(|table| column(&source.with(&format!("{table}.{name}")), Options::times()).ok());
-    let times = match own_table {
-        Some(times) => times,
-        None => column(&source.with(name), Options::times()).map_err(failed)?,
-    };
     let invalid = ids.iter().find_map(|record| {
         let invalid =
             record.value.as_ref().err().filter(|invalid| invalid.fault != Fault::Empty)?;
@@ -163,10 +150,32 @@ fn of_table(source: &Source, name: &str, parser: &Times) -> Result<Vec<(Id, Reco
     }
 }
 
+/// Returns the records of the id column, and those of the time column `name`.
+fn read_columns(
+    input: impl Read,
+    source: &Source,
+    name: &str,
+) -> Result<(VecDeque<Record>, VecDeque<Record>), Error> {
+    let mut bytes = Vec::new();
+    input.take(MAX_BYTES).read_to_end(&mut bytes)?;
+
+    let id_source = if source.selects() { source.clone() } else { source.with("id") };
+    let ids = read_column(&bytes, &id_source, Options::ids())?;
+
+    // In a dump with several tables, prefer the time column of the ids' own table.
+    if let Some(table) = source.table()
+        && let Ok(times) =
+            read_column(&bytes, &source.with(&format!("{table}.{name}")), Options::times())
+    {
+        return Ok((ids, times));
+    }
+    Ok((ids, read_column(&bytes, &source.with(name), Options::times())?))
+}
+
 /// Reads the selected column from the first bytes of a table.
-fn read_column(bytes: &[u8], options: &Options) -> Result<VecDeque<Record>, Error> {
+fn read_column(bytes: &[u8], source: &Source, options: Options) -> Result<VecDeque<Record>, Error> {
     let is_truncated = bytes.len() as u64 == MAX_BYTES;
-    let mut reader = Reader::new(bytes, options)?;
+    let mut reader = Reader::new(bytes, &source.applied_to(options))?;
 
     let mut records = VecDeque::new();
     while records.len() < MAX_READ_ROWS {
@@ -190,13 +199,23 @@ fn paired(ids: VecDeque<Record>, times: VecDeque<Record>) -> Vec<(u64, Id, Strin
     // Tables and JSON yield one record per row in both columns. In a log, a line may lack one of
     // the two, so match the records by line number.
     let is_in_step = ids.len() == times.len();
-    let key = |(at, record): (u64, Record)| (if is_in_step { at } else { record.number }, record);
+    let key = |at: u64, record: &Record| if is_in_step { at } else { record.number };
 
-    let mut times: HashMap<_, _> = (0..).zip(times).map(key).collect();
-    let pair = |(key, id): (u64, Record)| {
-        Some((id.number, id.value.ok()?, times.remove(&key)?.value.ok()?.text))
-    };
-    (0..).zip(ids).map(key).filter_map(pair).collect()
+    let mut time_of = HashMap::with_capacity(times.len());
+    for (at, record) in (0..).zip(times) {
+        time_of.insert(key(at, &record), record.value);
+    }
+
+    let mut rows = Vec::new();
+    for (at, record) in (0..).zip(ids) {
+        let key = key(at, &record);
+        if let Ok(id) = record.value
+            && let Some(Ok(time)) = time_of.remove(&key)
+        {
+            rows.push((record.number, id, time.text));
+        }
+    }
+    rows
 }
 
 /// Returns the flags that decode the ids.
@@ -236,9 +255,11 @@ fn text(fit: &Fit, ids: usize) -> String {
         ("shift", format!("{bits} bits; their split into node id and sequence is a guess"))
     }));
 
-    let row =
-        |(label, text): &(&str, String)| hanging(&format!("  {label:<6} "), 9, text, columns());
-    format!("{BOLD}{}{BOLD:#}\n\n{}", flags(fit), rows.iter().map(row).collect::<String>())
+    let mut shown = format!("{BOLD}{}{BOLD:#}\n\n", flags(fit));
+    for (label, text) in rows {
+        shown += &hanging(&format!("  {label:<6} "), 9, &text, columns());
+    }
+    shown
 }
 
 fn record(fit: &Fit, ids: usize) -> String {

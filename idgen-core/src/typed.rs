@@ -256,9 +256,11 @@ impl<E: Entity, S: IdScheme> FromStr for TypedId<E, S> {
     type Err = TypedIdError;
 
     fn from_str(text: &str) -> Result<Self, TypedIdError> {
-        let (prefix, word) = decode::<S::Word>(text).map_err(|error| {
-            let lacks_prefix = !E::PREFIX.is_empty() && !text.contains('_');
-            if lacks_prefix { TypedIdError::NoPrefix { expected: E::PREFIX } } else { error }
+        let (prefix, word) = decode::<S::Word>(text).map_err(|mut error| {
+            if let TypedIdError::Suffix(cause) = &mut error {
+                cause.lacks_prefix = !E::PREFIX.is_empty() && !text.contains('_');
+            }
+            error
         })?;
         if prefix.as_str() != E::PREFIX {
             return Err(TypedIdError::OtherPrefix { expected: E::PREFIX });

@@ -19,7 +19,7 @@ pub(super) fn diagnose<W: Word>(form: Form, text: &str) -> ParseError {
 
     let (at, fault) = first_error.unwrap_or((text.len(), Fault::Overflow));
     let found = text.get(at..).and_then(|rest| rest.chars().next());
-    ParseError { form, wide: is_wide::<W>(), at, found, fault, lower: false }
+    ParseError { form, wide: is_wide::<W>(), at, found, fault, lower: false, lacks_prefix: false }
 }
 
 impl ParseError {

@@ -30,6 +30,8 @@ pub struct ParseError {
     pub(super) fault: Fault,
     /// Whether the text must be in lower case, like that of a typed id.
     pub(super) lower: bool,
+    /// Whether the text was read as a typed id, and has no prefix although it needs one.
+    pub(crate) lacks_prefix: bool,
 }
 
 /// The kinds of errors.

@@ -247,11 +247,6 @@ pub enum TypedIdError {
     Suffix(ParseError),
     /// The integer is not a valid id of the scheme.
     Word(WordError),
-    /// The string has no prefix, and is no typed id without one either. It may be a plain id.
-    NoPrefix {
-        /// The prefix of the expected entity.
-        expected: &'static str,
-    },
 }
 
 impl fmt::Display for TypedIdError {
@@ -261,12 +256,6 @@ impl fmt::Display for TypedIdError {
             Self::OtherPrefix { expected } => {
                 write!(f, "the id belongs to another entity; expected the prefix '{expected}'")
             }
-            Self::NoPrefix { expected } => {
-                write!(
-                    f,
-                    "the id has no prefix; expected a typed id that starts with '{expected}_'"
-                )
-            }
             Self::LoneSeparator => {
                 f.write_str("the id starts with '_'; add a prefix or remove the underscore")
             }
@@ -275,6 +264,9 @@ impl fmt::Display for TypedIdError {
                 "character '{found}' at {at} is not allowed in a typed id; expected 0-9 or a-z, \
                  except i, l, o and u"
             ),
+            Self::Suffix(error) if error.lacks_prefix => {
+                f.write_str("the id has no prefix; a typed id starts with its prefix and '_'")
+            }
             Self::Suffix(error) => write!(f, "after the prefix: {error}"),
             Self::Word(error) => error.fmt(f),
         }

@@ -19,7 +19,7 @@ impl<S: IdScheme> Ids<S> {
     ///
     /// The result dereferences to a handle that is measured too, so you can pass it as `&Ids`, or
     /// [install](Metered::install) it. A handle that was cloned or installed before this call stays
-    /// unmeasured.
+    /// unmeasured. A clone of the dereferenced handle is measured, and keeps the series alive.
     ///
     /// # Example
     /// ```

@@ -159,9 +159,12 @@ fn a_wrapped_uuid_that_is_cut_off_is_blamed_on_its_length() {
 
 #[test]
 fn a_plain_id_parsed_as_a_typed_id_lacks_its_prefix() {
-    let expected = "the id has no prefix; expected a typed id that starts with 'user_'";
+    let expected = "the id has no prefix; a typed id starts with its prefix and '_'";
     assert_eq!("12345".parse::<UserNumber>().unwrap_err().to_string(), expected);
     assert_eq!(RFC.to_string().parse::<UserId>().unwrap_err().to_string(), expected);
+
+    // Programs match this variant to fall back to plain ids.
+    assert!(matches!("12345".parse::<UserNumber>(), Err(idgen::typed::TypedIdError::Suffix(_))));
 }
 
 #[test]

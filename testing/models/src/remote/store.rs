@@ -11,9 +11,11 @@ use super::{Part, Remote};
 impl Remote {
     /// The present incarnation, as a client reads it.
     pub(super) fn read(&self, state: &State) -> Incarnation {
-        let incarnation = state.incarnation.clone();
-        let waits = state.is_old || !self.lacks(Part::EveryWindow);
-        Incarnation { first_seen: incarnation.first_seen.filter(|_| waits), ..incarnation }
+        let mut incarnation = state.incarnation.clone();
+        if self.lacks(Part::EveryWindow) && !state.is_old {
+            incarnation.first_seen = None;
+        }
+        incarnation
     }
 
     /// Simulates what follows when the store has lost writes, as after a failover. A client detects
@@ -37,7 +39,7 @@ impl Remote {
         };
         let earlier =
             |seen: UnixTime| UnixTime::from_nanos(seen.as_nanos() - time(less).as_nanos());
-        let first_seen = found.first_seen.filter(|_| !self.lacks(Part::Wait)).map(earlier);
+        let first_seen = if self.lacks(Part::Wait) { None } else { found.first_seen.map(earlier) };
         state.incarnation = Incarnation { first_seen, ..found };
         state.is_old = self.lacks(Part::EveryWindow);
     }

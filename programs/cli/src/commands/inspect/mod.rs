@@ -117,7 +117,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
     // The fast paths for a known format handle JSON and a new column.
     let Inspector { format, form, view: View { now, .. }, .. } = inspector;
-    let known = format.filter(|_| inspector.guesser.is_none() && inspector.succession.is_none());
+    let has_one_format = inspector.guesser.is_none() && inspector.succession.is_none();
+    let known = if has_one_format { format } else { None };
     let json = known.as_ref().map(|format| KnownJson { format, form, now });
     let times = known.as_ref().map(|format| KnownTime {
         reader: TimeReader::new(format, now),

@@ -364,8 +364,10 @@ pub(super) fn doubt_about_form(
     }
 
     // Among many ids, a few look odd by chance.
-    let is_common = 2 * doubts.len() >= valid.len();
-    doubts.into_iter().next().filter(|_| is_common)
+    if 2 * doubts.len() < valid.len() {
+        return None;
+    }
+    doubts.into_iter().next()
 }
 
 /// Returns the smallest and the largest id, if the ids are plain numbers and the sample has all of

@@ -89,7 +89,9 @@ fn read_module(file: &Path, folder: &Path, module: &[String], modules: &mut Modu
     // Attributes can give a module another file for each processor.
     let mut files = Vec::new();
     for line in code.lines() {
-        if let Some((_, path)) = line.split_once("path = \"").filter(|_| line.starts_with("#[")) {
+        if line.starts_with("#[")
+            && let Some((_, path)) = line.split_once("path = \"")
+        {
             files.push(file.with_file_name(path.split('"').next().unwrap()));
         }
         let Some(name) = declared_module(line).and_then(|rest| rest.strip_suffix(';')) else {

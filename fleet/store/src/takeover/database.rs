@@ -90,32 +90,7 @@ impl Database {
         };
         self.text(sql, &[name]).await
     }
-
-    /// Lets this transaction read a table with row security, if its policies hide no row from us.
-    pub(super) async fn admit_open_policies(&mut self, table: &str) -> Result<(), Fault> {
-        let is_active = "SELECT '' WHERE row_security_active(to_regclass($1))";
-        if matches!(self, Self::MySql(_)) || self.text(is_active, &[table]).await?.is_none() {
-            return Ok(());
-        }
-
-        if self.text(POLICIES_ARE_OPEN, &[table]).await?.is_none() {
-            return Err(format!(
-                "a row-level security policy may hide rows of {table}; connect as a role with \
-                 BYPASSRLS, or as the owner after `ALTER TABLE {table} NO FORCE ROW LEVEL SECURITY`"
-            )
-            .into());
-        }
-        Ok(self.run("SET LOCAL row_security = on").await?)
-    }
 }
-
-/// Returns a row if one of our permissive policies for reading is `USING (true)`, and all of our
-/// restrictive ones are too. The role 0 is PUBLIC.
-const POLICIES_ARE_OPEN: &str = "SELECT '' FROM pg_policy, \
-    LATERAL (SELECT pg_get_expr(polqual, polrelid) IS NOT DISTINCT FROM 'true' AS is_open) AS qual \
-    WHERE polrelid = to_regclass($1) AND polcmd IN ('*', 'r') \
-    AND EXISTS (SELECT FROM unnest(polroles) AS role WHERE role = 0 OR pg_has_role(role, 'USAGE')) \
-    HAVING bool_or(polpermissive AND is_open) AND bool_and(polpermissive OR is_open)";
 
 async fn postgres_role(connection: &mut PgConnection) -> sqlx::Result<Role> {
     if has_rows::<Postgres>(connection, "SELECT '' WHERE pg_is_in_recovery()").await? {
@@ -135,13 +110,44 @@ async fn mysql_role(connection: &mut MySqlConnection) -> sqlx::Result<Role> {
     let is_replicating = match unless_refused(running)?.first() {
         Some(row) => row.text(1) != Some("0"),
         None => {
-            let channels = unless_refused(connection.fetch_all("SHOW REPLICA STATUS").await)?;
-            let mut states =
-                channels.iter().map(|row| row.try_get_unchecked("Replica_SQL_Running"));
-            states.any(|state: sqlx::Result<&str>| matches!(state, Ok("Yes")))
+            let states =
+                status_column(connection, "SHOW REPLICA STATUS", "Replica_SQL_Running").await?;
+            states.iter().any(|state| state == "Yes")
         }
     };
-    Ok(Role::of_database(is_read_only::<MySql>(connection).await?, is_replicating))
+
+    let role = Role::of_database(is_read_only::<MySql>(connection).await?, is_replicating);
+    if matches!(role, Role::Replica) && is_half_of_pair(connection).await? {
+        return Ok(Role::ReadOnlyHalf);
+    }
+    Ok(role)
+}
+
+/// Returns whether the servers that this one replicates from also replicate from it.
+async fn is_half_of_pair(connection: &mut MySqlConnection) -> sqlx::Result<bool> {
+    // MariaDB and MySQL each refuse the other's statement.
+    let spellings = [
+        ("SHOW ALL SLAVES STATUS", "Master_Server_Id", "SHOW SLAVE HOSTS", "Server_id"),
+        ("SHOW REPLICA STATUS", "Source_Server_Id", "SHOW REPLICAS", "Server_Id"),
+    ];
+    for (show_sources, source_id, show_replicas, replica_id) in spellings {
+        let sources = status_column(connection, show_sources, source_id).await?;
+        if !sources.is_empty() {
+            let replicas = status_column(connection, show_replicas, replica_id).await?;
+            return Ok(sources.iter().all(|source| replicas.contains(source)));
+        }
+    }
+    Ok(false)
+}
+
+/// Returns one column of a SHOW statement. It is empty if the server lacks or refuses either.
+async fn status_column(
+    connection: &mut MySqlConnection,
+    show: &str,
+    column: &str,
+) -> sqlx::Result<Vec<String>> {
+    let rows = unless_refused(connection.fetch_all(show).await)?;
+    Ok(rows.iter().filter_map(|row| row.try_get_unchecked(column).ok()).collect())
 }
 
 async fn is_read_only<DB: Engine>(connection: &mut DB::Connection) -> sqlx::Result<bool> {

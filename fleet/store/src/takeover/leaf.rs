@@ -7,6 +7,7 @@ use idgen_connect::Address;
 
 use super::database::Database;
 use super::report::{Counter, Mode, Report};
+use super::row_security;
 use crate::client::Fault;
 
 const SUFFIX: &str = "_moved_to_idgen";
@@ -36,21 +37,28 @@ pub(super) async fn inspect_or_stop(
         }
     };
 
-    database.admit_open_policies(&found).await?;
+    let may_hide_tags = row_security::admit_policies(&mut database, &found).await?;
 
     // Read the table before renaming it. The read fails if the table is not one of Leaf's, so an
     // unrelated table is never renamed.
     let mut counters = read(&mut database, &found).await?;
     role.check(mode, was_stopped)?;
+
+    let mut warnings = role.warnings();
     if mode == Mode::Stop && !was_stopped {
         database.run(&format!("ALTER TABLE {found} RENAME TO {moved}")).await?;
         // Leaf may have reserved more numbers since the first read.
         counters = read(&mut database, &moved).await?;
+        if may_hide_tags {
+            row_security::check_none_hidden(&mut database, &moved, counters.len()).await?;
+        }
         database.run("COMMIT").await?;
+    } else if may_hide_tags {
+        warnings.push(row_security::warning(&found));
     }
 
     let effect = format!("the table {table} is renamed to {moved}, so Leaf gets no new ranges");
-    Ok(Report { counters, was_stopped, effect, warnings: role.warnings() })
+    Ok(Report { counters, was_stopped, effect, warnings })
 }
 
 /// Reads the counter of each tag. Each counter continues at `max_id + 1`. Leaf itself issues only

@@ -22,6 +22,7 @@ mod leaf;
 mod redis;
 mod report;
 mod role;
+mod row_security;
 mod sequence;
 
 use core::fmt;
@@ -99,9 +100,9 @@ impl Source {
     /// begin.
     ///
     /// # Errors
-    /// In the same cases as [`inspect`](Self::inspect). Also if the server is a replica, if the
-    /// user has no permission to change the source, or if another transaction keeps it locked for
-    /// 5 s. It is safe to repeat the call.
+    /// In the same cases as [`inspect`](Self::inspect). Also if the server is a replica, if row
+    /// security hides a counter, if the user has no permission to change the source, or if another
+    /// transaction keeps it locked for 5 s. It is safe to repeat the call.
     pub fn stop(&self) -> Result<Report, StoreError> {
         self.inspect_or_stop(Mode::Stop, "stop the old counter")
     }

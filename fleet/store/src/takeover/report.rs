@@ -16,7 +16,8 @@ pub struct Report {
     pub was_stopped: bool,
     /// The state of the stopped source, as a sentence for the operator.
     pub effect: String,
-    /// What the operator should know before the source is stopped: that its server may be a replica.
+    /// What the operator should know before the source is stopped: that its server may be a
+    /// replica, or that row security may hide counters.
     pub warnings: Vec<String>,
 }
 

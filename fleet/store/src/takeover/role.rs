@@ -17,6 +17,9 @@ pub(super) enum Role {
     ReadOnly,
     /// A writable replica, or one of two primaries that replicate each other.
     Replicating,
+    /// A read-only one of two primaries: the passive one, or the active one that an operator has
+    /// frozen. The two look the same, and a change on either reaches the other.
+    ReadOnlyHalf,
 }
 
 const REPLICA: &str = "the server is a replica, so its primary would keep issuing the counter's \
@@ -48,6 +51,7 @@ impl Role {
             Self::Replica => "is a replica",
             Self::ReadOnly => "is read-only",
             Self::Replicating => "replicates from another one",
+            Self::ReadOnlyHalf => "is a read-only one of two primaries",
         };
         vec![format!(
             "the old counter's server {fact}; if clients take its numbers from another server, \

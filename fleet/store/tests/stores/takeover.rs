@@ -225,6 +225,23 @@ fn stops_no_counter_on_a_replica(primary: &MySql, replica: &MySql, replicate: &s
     assert!(on_replica.stop().unwrap().was_stopped);
 }
 
+/// Makes a pair of the frozen `primary` and its `replica`, and stops a counter on the former.
+#[cfg(unix)]
+fn stops_a_counter_on_a_frozen_half(primary: &MySql, replica: &MySql, replicate: &str) {
+    primary.execute(&format!("{replicate} = {}; START REPLICA", replica.port));
+    primary.execute(&format!("CREATE DATABASE pair; USE pair; {COUNTERS}"));
+    let [on_primary, on_replica] =
+        [primary, replica].map(|server| Source::leaf_table(&server.address("pair"), "tags"));
+    wait_until("the primary replicates", || {
+        on_primary.inspect().unwrap().warnings[0].contains("one of two primaries")
+    });
+
+    assert!(!on_primary.stop().unwrap().was_stopped);
+    wait_until("the other half has the change", || {
+        on_replica.inspect().is_ok_and(|report| report.was_stopped)
+    });
+}
+
 #[test]
 #[cfg(unix)]
 #[ignore = "needs MariaDB: scripts/test stores"]
@@ -236,6 +253,7 @@ fn mariadb_stops_no_counter_on_a_replica() {
 
     replica.execute("CREATE SEQUENCE leaf.orders");
     assert_refused_as_replica(&Source::database_sequence(&replica.address("leaf"), "orders", 0));
+    stops_a_counter_on_a_frozen_half(&primary, &replica, replicate);
 }
 
 #[test]
@@ -247,6 +265,7 @@ fn oracles_mysql_stops_no_counter_on_a_replica() {
     let replicate =
         "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_USER = 'root', SOURCE_PORT";
     stops_no_counter_on_a_replica(&primary, &replica, replicate);
+    stops_a_counter_on_a_frozen_half(&primary, &replica, replicate);
 }
 
 #[test]
@@ -264,11 +283,11 @@ fn postgres_stops_no_counter_on_a_standby_and_hides_no_tag() {
     assert_refused_as_replica(&Source::leaf_table(&standby.address(), "tags"));
 
     let error = Source::leaf_table(&address.replace("idgen@", "leaf@"), "tags").stop().unwrap_err();
-    assert!(error.to_string().contains("row-level security"), "{error}");
+    assert!(error.to_string().contains("shows this role only 1 of the 2 tags"), "{error}");
     let report = Source::leaf_table(&address, "tags").inspect().unwrap();
     assert!(!report.was_stopped && report.warnings.is_empty(), "{report:?}");
 
-    // Only policies that provably hide nothing are accepted.
+    // A preview cannot count the rows, so it warns unless the policies are plainly open.
     let owner = Source::leaf_table(&address.replace("idgen@", "leaf@"), "tags");
     for (change, is_open) in [
         ("CREATE POLICY others ON tags TO idgen USING (true)", false),
@@ -278,9 +297,15 @@ fn postgres_stops_no_counter_on_a_standby_and_hides_no_tag() {
         ("DROP POLICY narrow ON tags", true),
     ] {
         session(&address)(change).unwrap();
-        assert_eq!(owner.inspect().is_ok(), is_open, "{change}");
+        assert_eq!(owner.inspect().unwrap().warnings.is_empty(), is_open, "{change}");
     }
-    assert_eq!(owner.stop().unwrap().counters.len(), report.counters.len());
+
+    // A policy with a condition is no obstacle if all rows meet it.
+    session(&address)("ALTER POLICY everything ON tags USING (current_user = 'leaf')").unwrap();
+    let stopped = owner.stop().unwrap();
+    assert_eq!((stopped.counters, stopped.warnings), (report.counters, Vec::new()));
+    let forced = "SELECT count(*) FROM pg_class WHERE relforcerowsecurity";
+    assert_eq!(session(&address)(forced).unwrap(), Some(1));
 }
 
 #[test]

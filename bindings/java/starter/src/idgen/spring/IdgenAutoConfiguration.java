@@ -124,8 +124,13 @@ public class IdgenAutoConfiguration {
         }
 
         @Bean
-        MeterBinder idgenMeters(Generators generators, IdgenProperties properties, Startup startup) {
-            return new Meters(generators, properties.metrics(), startup);
+        static NameWatch idgenNameWatch() {
+            return new NameWatch();
+        }
+
+        @Bean
+        MeterBinder idgenMeters(Generators generators, IdgenProperties properties, Startup startup, NameWatch watch) {
+            return new Meters(generators, properties.metrics(), startup, watch);
         }
     }
 }

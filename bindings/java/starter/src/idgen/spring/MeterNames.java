@@ -17,7 +17,7 @@ final class MeterNames {
         Set<String> names = new HashSet<>();
         for (Meter meter : registry.getMeters()) {
             if (isSelected.test(meter.getId())) {
-                names.add(meter.getId().getName().replace('.', '_'));
+                names.add(inPrometheus(meter.getId()));
             }
         }
 
@@ -25,5 +25,10 @@ final class MeterNames {
             composite.getRegistries().forEach(part -> names.addAll(of(part, isSelected)));
         }
         return names;
+    }
+
+    /** Returns the name in Prometheus, without the suffix for the meter's type. */
+    static String inPrometheus(Meter.Id id) {
+        return id.getName().replace('.', '_');
     }
 }

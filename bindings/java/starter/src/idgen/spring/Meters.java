@@ -18,14 +18,16 @@ final class Meters implements MeterBinder, AutoCloseable {
     private final Generators generators;
     private final boolean includesProcess;
     private final Startup startup;
+    private final NameWatch watch;
     /** What {@link #close} must undo. It also keeps the meters' objects alive, which Micrometer holds weakly. */
     private final List<Runnable> removals = new ArrayList<>();
     private boolean isClosed;
 
-    Meters(Generators generators, boolean includesProcess, Startup startup) {
+    Meters(Generators generators, boolean includesProcess, Startup startup, NameWatch watch) {
         this.generators = generators;
         this.includesProcess = includesProcess;
         this.startup = startup;
+        this.watch = watch;
     }
 
     @Override
@@ -58,7 +60,7 @@ final class Meters implements MeterBinder, AutoCloseable {
             return;
         }
         var process = new ProcessMeters(registry);
-        var others = new OtherGenerators(registry, generators.all());
+        var others = new OtherGenerators(registry, generators.all(), watch);
         var timer = new Timer("idgen-meters", true);
         removals.addAll(List.of(timer::cancel, process::remove, others::remove));
 

@@ -7,11 +7,13 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
  * The meters of the generators that have no measured handle in {@link Generators}: the application's own beans, and
- * all other handles of the JVM. They read {@link Ids#allMetrics}.
+ * all other handles of the JVM. They read {@link Ids#allMetrics}. If the application has a meter of its own with one of
+ * their names, ours are left out.
  */
 final class OtherGenerators {
     /** How long one reading serves. A scrape reads many meters, and each would otherwise encode all metrics. */
@@ -23,21 +25,25 @@ final class OtherGenerators {
     /** The library's labels of the handles that already have meters. */
     private final Set<String> measured = new HashSet<>();
     /** The names of the application's own meters, as in Prometheus. */
-    private final Set<String> taken;
+    private final Set<String> taken = ConcurrentHashMap.newKeySet();
+    /** Tells our meters from the application's. */
+    private final Tags mark;
     /** Spring's name for each of its unmeasured handles, by the library's label. */
     private final Map<String, String> unmeasured = new HashMap<>();
     /** The meters, by the library's label. */
-    private final Map<String, HandleMeters> meters = new HashMap<>();
+    private final Map<String, HandleMeters> meters = new ConcurrentHashMap<>();
     private volatile Reading reading = new Reading(Map.of(), System.nanoTime());
 
     private record Reading(Map<String, String> texts, long nanoTime) {
     }
 
-    OtherGenerators(MeterRegistry registry, Map<String, Ids> named) {
+    OtherGenerators(MeterRegistry registry, Map<String, Ids> named, NameWatch watch) {
         this.registry = registry;
         names = named.keySet();
         named.forEach(this::addNamed);
-        taken = MeterNames.of(registry, id -> !isOfMeasuredHandle(id.getTag("generator")));
+
+        mark = watch.listen(registry, this::giveUp);
+        taken.addAll(MeterNames.of(registry, id -> !isOfMeasuredHandle(id.getTag("generator"))));
     }
 
     /** Adds the meters of new handles and series, and removes those of closed handles. */
@@ -56,6 +62,12 @@ final class OtherGenerators {
 
     void remove() {
         meters.values().forEach(HandleMeters::remove);
+    }
+
+    /** The caller may hold the registry's lock, so this must not wait for {@link #update}. */
+    private void giveUp(String name) {
+        taken.add(name);
+        meters.values().forEach(handle -> handle.removeTaken(taken));
     }
 
     private void addNamed(String name, Ids ids) {
@@ -78,7 +90,7 @@ final class OtherGenerators {
     private HandleMeters newMeters(String label) {
         // The library never uses the suffix #1.
         String free = names.contains(label) ? label + "#1" : label;
-        Tags tags = Tags.of("generator", unmeasured.getOrDefault(label, free));
+        Tags tags = mark.and("generator", unmeasured.getOrDefault(label, free));
         return new HandleMeters(registry, tags, () -> read(label));
     }
 

@@ -1,0 +1,68 @@
+package idgen.spring;
+
+import io.micrometer.core.instrument.Meter;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Tag;
+import io.micrometer.core.instrument.Tags;
+import io.micrometer.core.instrument.config.MeterFilter;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import org.springframework.beans.factory.config.BeanPostProcessor;
+
+/**
+ * Reports that the application is about to register a meter under one of our names, so that ours can make room.
+ *
+ * <p>Only a filter runs before a registration, and a registry must get its filters before its first meter. So this adds
+ * one to each registry bean. Spring Boot would not add a filter bean to its own composite registry.
+ */
+final class NameWatch implements BeanPostProcessor {
+    /**
+     * Marks our meters until the filter removes it. A registry skips its filters for an id that it has seen before, so
+     * ours must differ from the application's.
+     */
+    private static final Tag MARK = Tag.of("idgen.own", "true");
+
+    private final Map<MeterRegistry, Filter> filters = new ConcurrentHashMap<>();
+
+    @Override
+    public Object postProcessBeforeInitialization(Object bean, String name) {
+        // A test's mock of a registry has no configuration.
+        if (bean instanceof MeterRegistry registry && registry.config() != null && registry.getMeters().isEmpty()) {
+            var filter = new Filter();
+            filters.put(registry, filter);
+            registry.config().meterFilter(filter);
+        }
+        return bean;
+    }
+
+    /**
+     * Passes the Prometheus name of each such meter to the listener, on the thread that registers it. Returns the tags
+     * that the caller must add to its own meters.
+     */
+    Tags listen(MeterRegistry registry, Consumer<String> listener) {
+        Filter filter = filters.get(registry);
+        if (filter == null) {
+            return Tags.empty();
+        }
+        filter.listener = listener;
+        return Tags.of(MARK);
+    }
+
+    private static final class Filter implements MeterFilter {
+        private volatile Consumer<String> listener = name -> { };
+
+        @Override
+        public Meter.Id map(Meter.Id id) {
+            if (!id.getName().startsWith("idgen")) {
+                return id;
+            }
+            if (id.getTags().contains(MARK)) {
+                return id.replaceTags(id.getTags().stream().filter(tag -> !tag.equals(MARK)).toList());
+            }
+
+            listener.accept(MeterNames.inPrometheus(id));
+            return id;
+        }
+    }
+}

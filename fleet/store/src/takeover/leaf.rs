@@ -42,6 +42,11 @@ pub(super) async fn inspect_or_stop(
     // Read the table before renaming it. The read fails if the table is not one of Leaf's, so an
     // unrelated table is never renamed.
     let mut counters = read(&mut database, &found).await?;
+    if counters.is_empty() && may_hide_tags {
+        return Err(row_security::doubt(&found).into());
+    } else if counters.is_empty() {
+        return Err(format!("the table {found} has no tags").into());
+    }
     role.check(mode, was_stopped)?;
 
     let mut warnings = role.warnings();
@@ -50,11 +55,13 @@ pub(super) async fn inspect_or_stop(
         // Leaf may have reserved more numbers since the first read.
         counters = read(&mut database, &moved).await?;
         if may_hide_tags {
-            row_security::check_none_hidden(&mut database, &moved, counters.len()).await?;
+            row_security::check_none_hidden(&mut database, &found, &moved, counters.len()).await?;
         }
         database.run("COMMIT").await?;
+    } else if may_hide_tags && was_stopped {
+        warnings.push(row_security::doubt(&found));
     } else if may_hide_tags {
-        warnings.push(row_security::warning(&found));
+        warnings.push(row_security::PENDING_CHECK.into());
     }
 
     let effect = format!("the table {table} is renamed to {moved}, so Leaf gets no new ranges");
@@ -66,10 +73,6 @@ pub(super) async fn inspect_or_stop(
 async fn read(database: &mut Database, table: &str) -> Result<Vec<Counter>, Fault> {
     let sql = format!("SELECT biz_tag, CONCAT(max_id, '') FROM {table} ORDER BY biz_tag");
     let rows = database.rows(&sql, &[]).await?;
-    if rows.is_empty() {
-        return Err(format!("the table {table} has no tags").into());
-    }
-
     let counters = rows.iter().map(|row| {
         let [Some(tag), Some(max_id)] = row.texts() else {
             return Err("a row lacks biz_tag or max_id".into());

@@ -18,13 +18,13 @@ pub(super) enum Role {
     /// A writable replica, or one of two primaries that replicate each other.
     Replicating,
     /// A read-only one of two primaries: the passive one, or the active one that an operator has
-    /// frozen. The two look the same, and a change on either reaches the other.
+    /// frozen. The two look the same. A change reaches the other one if that keeps replicating.
     ReadOnlyHalf,
 }
 
 const REPLICA: &str = "the server is a replica, so its primary would keep issuing the counter's \
-    numbers; use the address of the primary, or if this is the active one of two primaries, pause its \
-    replication first";
+    numbers; use the address of the primary, or if this is the active one of several primaries, pause \
+    its replication first";
 
 impl Role {
     pub(super) const fn of_database(is_read_only: bool, is_replicating: bool) -> Self {

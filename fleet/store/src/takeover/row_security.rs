@@ -12,6 +12,10 @@ const POLICIES_ARE_OPEN: &str = "SELECT '' FROM pg_policy, \
     AND EXISTS (SELECT FROM unnest(polroles) AS role WHERE role = 0 OR pg_has_role(role, 'USAGE')) \
     HAVING bool_or(polpermissive AND is_open) AND bool_and(polpermissive OR is_open)";
 
+/// The warning of a preview, which cannot count the hidden rows.
+pub(super) const PENDING_CHECK: &str =
+    "row-level security applies to this role, so idgen renames the table only if no tag is hidden";
+
 /// Lets this transaction read the table through its policies. Returns whether they may hide rows.
 pub(super) async fn admit_policies(database: &mut Database, table: &str) -> sqlx::Result<bool> {
     let is_active = "SELECT '' WHERE row_security_active(to_regclass($1))";
@@ -26,31 +30,33 @@ pub(super) async fn admit_policies(database: &mut Database, table: &str) -> sqlx
 
 /// Fails if the table has more rows than are `visible`.
 ///
-/// This transaction must have renamed the table. That shows that we are its owner, to whom policies
+/// This transaction must have renamed the table to `moved`. That shows that we are its owner, to whom policies
 /// apply only through FORCE, and it keeps other sessions out while FORCE is lifted.
 pub(super) async fn check_none_hidden(
     database: &mut Database,
     table: &str,
+    moved: &str,
     visible: usize,
 ) -> Result<(), Fault> {
-    database.run(&format!("ALTER TABLE {table} NO FORCE ROW LEVEL SECURITY")).await?;
-    let all = database.rows(&format!("SELECT '' FROM {table}"), &[]).await?.len();
-    database.run(&format!("ALTER TABLE {table} FORCE ROW LEVEL SECURITY")).await?;
+    database.run(&format!("ALTER TABLE {moved} NO FORCE ROW LEVEL SECURITY")).await?;
+    let all = database.rows(&format!("SELECT '' FROM {moved}"), &[]).await?.len();
+    database.run(&format!("ALTER TABLE {moved} FORCE ROW LEVEL SECURITY")).await?;
 
     if all > visible {
         return Err(format!(
-            "a row-level security policy shows this role only {visible} of the {all} tags; \
-             connect as a role with BYPASSRLS, or give this role a policy for all rows"
+            "row-level security shows this role only {visible} of the {all} tags; {}",
+            remedy(table)
         )
         .into());
     }
     Ok(())
 }
 
-/// The warning for a report whose tags [`check_none_hidden`] has not checked.
-pub(super) fn warning(table: &str) -> String {
-    format!(
-        "a row-level security policy may hide tags of {table} from this role; idgen can check \
-         that only when it renames the table"
-    )
+/// Describes the doubt about tags that [`check_none_hidden`] has not checked.
+pub(super) fn doubt(table: &str) -> String {
+    format!("row-level security may hide tags from this role; {}", remedy(table))
+}
+
+fn remedy(table: &str) -> String {
+    format!("the table's owner sees all after `ALTER TABLE {table} NO FORCE ROW LEVEL SECURITY`")
 }

@@ -306,6 +306,14 @@ fn postgres_stops_no_counter_on_a_standby_and_hides_no_tag() {
     assert_eq!((stopped.counters, stopped.warnings), (report.counters, Vec::new()));
     let forced = "SELECT count(*) FROM pg_class WHERE relforcerowsecurity";
     assert_eq!(session(&address)(forced).unwrap(), Some(1));
+
+    // After the rename, nothing can be checked any more.
+    assert!(owner.stop().unwrap().warnings[0].contains("may hide tags"));
+    session(&address)("CREATE POLICY none ON tags_moved_to_idgen AS RESTRICTIVE USING (false)")
+        .unwrap();
+    let error = owner.inspect().unwrap_err().to_string();
+    session(&address)(error.split('`').nth(1).expect(&error)).unwrap();
+    assert_eq!(owner.inspect().unwrap().counters.len(), 2);
 }
 
 #[test]

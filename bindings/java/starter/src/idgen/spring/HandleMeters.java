@@ -6,9 +6,9 @@ import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.Meter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tags;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
@@ -24,7 +24,7 @@ final class HandleMeters {
     private final Tags tags;
     private final Supplier<String> source;
     /** The meters, by the metric that they read. */
-    private final Map<String, Meter> meters = new ConcurrentHashMap<>();
+    private final Map<String, Meter> meters = new HashMap<>();
     /** A counter must not fall when its handle is closed, so it then reads this text. */
     private volatile String lastText;
 
@@ -39,32 +39,17 @@ final class HandleMeters {
      * Adds a meter for each metric that the handle has now, with the help texts from {@code described}. Leaves out
      * the names that are {@code taken}.
      */
-    void register(Samples described, Set<String> taken) {
+    synchronized void register(Samples described, Set<String> taken) {
         for (String metric : new Samples(currentText()).handleMetrics) {
-            if (!isTaken(metric, taken)) {
+            if (!taken.contains(metric) && !taken.contains(withoutSuffix(metric))) {
                 meters.computeIfAbsent(metric, missing -> newMeter(metric, described.help(metric)));
             }
         }
     }
 
-    void remove() {
-        meters.keySet().forEach(this::removeMeter);
-    }
-
-    void removeTaken(Set<String> taken) {
-        meters.keySet().stream().filter(metric -> isTaken(metric, taken)).forEach(this::removeMeter);
-    }
-
-    /** Removes the meter only once, because the application's meter may then get the same id. */
-    private void removeMeter(String metric) {
-        meters.computeIfPresent(metric, (present, meter) -> {
-            registry.remove(meter);
-            return null;
-        });
-    }
-
-    private static boolean isTaken(String metric, Set<String> taken) {
-        return taken.contains(metric) || taken.contains(withoutSuffix(metric));
+    synchronized void remove() {
+        meters.values().forEach(registry::remove);
+        meters.clear();
     }
 
     private static String withoutSuffix(String metric) {

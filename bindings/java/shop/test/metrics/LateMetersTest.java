@@ -8,7 +8,6 @@ import idgen.spring.IdgenAutoConfiguration;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
-import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.nio.file.Path;
@@ -17,7 +16,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.mockito.Mockito;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -31,21 +30,28 @@ class LateMetersTest {
         .withBean("one", Ids.class, LateMetersTest::open)
         .withBean("other", Ids.class, LateMetersTest::open);
 
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void theyReplaceOurs(boolean isComposite) {
-        var prometheus = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT).throwExceptionOnRegistrationFailure();
-        MeterRegistry registry = isComposite
-            ? new CompositeMeterRegistry().add(prometheus).add(new SimpleMeterRegistry())
-            : prometheus;
+    /** Where the application registers its meters. */
+    enum Route { ONLY_REGISTRY, COMPOSITE, PART_OF_COMPOSITE, COMPOSITE_WITHOUT_PART_BEANS }
 
-        application.withBean(MeterRegistry.class, () -> registry).run(context -> {
-            context.getBean(MeterBinder.class).bindTo(registry);
+    @ParameterizedTest
+    @EnumSource
+    void theyReplaceOurs(Route route) {
+        var prometheus = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT).throwExceptionOnRegistrationFailure();
+        MeterRegistry bound = route == Route.ONLY_REGISTRY ? prometheus : new CompositeMeterRegistry().add(prometheus);
+        MeterRegistry registry = route == Route.PART_OF_COMPOSITE ? prometheus : bound;
+        var runner = application.withBean("bound", MeterRegistry.class, () -> bound);
+        if (route == Route.COMPOSITE || route == Route.PART_OF_COMPOSITE) {
+            runner = runner.withBean("part", MeterRegistry.class, () -> prometheus);
+        }
+
+        runner.run(context -> {
+            context.getBean(MeterBinder.class).bindTo(bound);
             String label = context.getBean("one", Ids.class).metricsLabel();
             assertThat(samples(prometheus, "idgen_ids_total")).contains(sample("idgen_ids_total", label, 0));
 
-            // One has the id of our meter but another type, and the other has different tags.
+            // The counters have the ids of our meters but another type, and the timer has different tags.
             registry.counter("idgen.ids", "generator", label).increment(7);
+            registry.counter("idgen.generation.slow.calls", "generator", label).increment();
             registry.timer("idgen.generation.latency", "bean", "one").record(Duration.ofSeconds(1));
 
             // Neither a handle that opens later nor the removal of our meters disturbs them.

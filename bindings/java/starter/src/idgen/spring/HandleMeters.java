@@ -37,11 +37,11 @@ final class HandleMeters {
 
     /**
      * Adds a meter for each metric that the handle has now, with the help texts from {@code described}. Leaves out
-     * the names that are {@code taken}.
+     * the names whose stems are {@code taken}.
      */
     synchronized void register(Samples described, Set<String> taken) {
         for (String metric : new Samples(currentText()).handleMetrics) {
-            if (!taken.contains(metric) && !taken.contains(withoutSuffix(metric))) {
+            if (!taken.contains(MeterNames.stem(meterName(metric)))) {
                 meters.computeIfAbsent(metric, missing -> newMeter(metric, described.help(metric)));
             }
         }
@@ -52,12 +52,25 @@ final class HandleMeters {
         meters.clear();
     }
 
-    private static String withoutSuffix(String metric) {
-        return metric.replaceAll("_(total|seconds_sum)$", "");
+    /** Removes the meters whose name has this stem. */
+    synchronized void remove(String stem) {
+        for (String metric : Set.copyOf(meters.keySet())) {
+            if (MeterNames.stem(meterName(metric)).equals(stem)) {
+                registry.remove(meters.remove(metric));
+            }
+        }
+    }
+
+    private static String meterName(String metric) {
+        if (metric.equals(LATENCY + "_count")) {
+            // A function timer has no buckets, so the rule reads idgen_generation_slow_calls_total instead.
+            return "idgen.generation.slow.calls";
+        }
+        return metric.replaceAll("_(total|seconds_sum)$", "").replace('_', '.');
     }
 
     private Meter newMeter(String metric, String help) {
-        String name = withoutSuffix(metric).replace('_', '.');
+        String name = meterName(metric);
         ToDoubleFunction<HandleMeters> total = handle -> Samples.read(handle.latestText(), metric);
         if (metric.endsWith("_total")) {
             return FunctionCounter.builder(name, this, total).description(help).tags(tags).register(registry);
@@ -68,8 +81,7 @@ final class HandleMeters {
                 .description(help).tags(tags).register(registry);
         }
         if (metric.equals(LATENCY + "_count")) {
-            // A function timer has no buckets, so the rule reads idgen_generation_slow_calls_total instead.
-            return FunctionCounter.builder("idgen.generation.slow.calls", this, HandleMeters::slowCalls)
+            return FunctionCounter.builder(name, this, HandleMeters::slowCalls)
                 .description("Calls that took more than 10 microseconds per id.").tags(tags).register(registry);
         }
         return Gauge.builder(name, this, handle -> Samples.read(handle.currentText(), metric))

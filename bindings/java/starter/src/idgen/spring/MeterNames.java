@@ -12,12 +12,12 @@ final class MeterNames {
     private MeterNames() {
     }
 
-    /** Returns the Prometheus names of the selected meters, in the registry and in those that it forwards to. */
+    /** Returns the stems of the selected meters, in the registry and in those that it forwards to. */
     static Set<String> of(MeterRegistry registry, Predicate<Meter.Id> isSelected) {
         Set<String> names = new HashSet<>();
         for (Meter meter : registry.getMeters()) {
             if (isSelected.test(meter.getId())) {
-                names.add(inPrometheus(meter.getId()));
+                names.add(stem(meter.getId().getName()));
             }
         }
 
@@ -27,8 +27,8 @@ final class MeterNames {
         return names;
     }
 
-    /** Returns the name in Prometheus, without the suffix for the meter's type. */
-    static String inPrometheus(Meter.Id id) {
-        return id.getName().replace('.', '_');
+    /** Returns what the spellings of a name have in common, such as {@code idgen.ids} and {@code idgen_ids_total}. */
+    static String stem(String name) {
+        return name.replace('.', '_').replaceAll("_(total|seconds)$", "");
     }
 }

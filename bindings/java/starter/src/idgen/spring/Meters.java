@@ -60,9 +60,10 @@ final class Meters implements MeterBinder, AutoCloseable {
             return;
         }
         var process = new ProcessMeters(registry);
-        var others = new OtherGenerators(registry, generators.all(), watch);
+        List<OtherGenerators> others = watch.targets(registry).stream()
+            .map(target -> new OtherGenerators(target, generators.all(), watch)).toList();
         var timer = new Timer("idgen-meters", true);
-        removals.addAll(List.of(timer::cancel, process::remove, others::remove));
+        removals.addAll(List.of(timer::cancel, process::remove, () -> others.forEach(OtherGenerators::remove)));
 
         update(process, others);
         timer.schedule(new TimerTask() {
@@ -73,9 +74,10 @@ final class Meters implements MeterBinder, AutoCloseable {
         }, UPDATE_MILLIS, UPDATE_MILLIS);
     }
 
-    private synchronized void update(ProcessMeters process, OtherGenerators others) {
+    private synchronized void update(ProcessMeters process, List<OtherGenerators> others) {
         if (!isClosed) {
-            others.update(process.read());
+            Samples samples = process.read();
+            others.forEach(target -> target.update(samples));
         }
     }
 }

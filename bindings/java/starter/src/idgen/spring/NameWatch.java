@@ -4,8 +4,10 @@ import io.micrometer.core.instrument.Meter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tag;
 import io.micrometer.core.instrument.Tags;
+import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.micrometer.core.instrument.config.MeterFilter;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.springframework.beans.factory.config.BeanPostProcessor;
@@ -14,7 +16,7 @@ import org.springframework.beans.factory.config.BeanPostProcessor;
  * Reports that the application is about to register a meter under one of our names, so that ours can make room.
  *
  * <p>Only a filter runs before a registration, and a registry must get its filters before its first meter. So this adds
- * one to each registry bean. Spring Boot would not add a filter bean to its own composite registry.
+ * one to each registry bean.
  */
 final class NameWatch implements BeanPostProcessor {
     /**
@@ -37,7 +39,21 @@ final class NameWatch implements BeanPostProcessor {
     }
 
     /**
-     * Passes the Prometheus name of each such meter to the listener, on the thread that registers it. Returns the tags
+     * Returns the registries that should get our meters. An application can bypass a composite, for example through the
+     * global registry. So these are its parts, if we watch them all.
+     */
+    Set<MeterRegistry> targets(MeterRegistry registry) {
+        if (registry instanceof CompositeMeterRegistry composite) {
+            Set<MeterRegistry> parts = composite.getRegistries();
+            if (!parts.isEmpty() && filters.keySet().containsAll(parts)) {
+                return parts;
+            }
+        }
+        return Set.of(registry);
+    }
+
+    /**
+     * Passes the stem of each such meter's name to the listener, on the thread that registers it. Returns the tags
      * that the caller must add to its own meters.
      */
     Tags listen(MeterRegistry registry, Consumer<String> listener) {
@@ -45,23 +61,24 @@ final class NameWatch implements BeanPostProcessor {
         if (filter == null) {
             return Tags.empty();
         }
-        filter.listener = listener;
+        filter.listener = filter.listener.andThen(listener);
         return Tags.of(MARK);
     }
 
     private static final class Filter implements MeterFilter {
-        private volatile Consumer<String> listener = name -> { };
+        private volatile Consumer<String> listener = stem -> { };
 
         @Override
         public Meter.Id map(Meter.Id id) {
-            if (!id.getName().startsWith("idgen")) {
+            // A timer registers its synthetic gauges under the registry's lock, where the listener could deadlock.
+            if (!id.getName().startsWith("idgen") || id.syntheticAssociation() != null) {
                 return id;
             }
             if (id.getTags().contains(MARK)) {
                 return id.replaceTags(id.getTags().stream().filter(tag -> !tag.equals(MARK)).toList());
             }
 
-            listener.accept(MeterNames.inPrometheus(id));
+            listener.accept(MeterNames.stem(id.getName()));
             return id;
         }
     }

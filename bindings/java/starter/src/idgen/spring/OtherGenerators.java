@@ -7,7 +7,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -24,14 +23,14 @@ final class OtherGenerators {
     private final Set<String> names;
     /** The library's labels of the handles that already have meters. */
     private final Set<String> measured = new HashSet<>();
-    /** The names of the application's own meters, as in Prometheus. */
-    private final Set<String> taken = ConcurrentHashMap.newKeySet();
+    /** The stems of the names of the application's own meters. */
+    private final Set<String> taken = new HashSet<>();
     /** Tells our meters from the application's. */
     private final Tags mark;
     /** Spring's name for each of its unmeasured handles, by the library's label. */
     private final Map<String, String> unmeasured = new HashMap<>();
     /** The meters, by the library's label. */
-    private final Map<String, HandleMeters> meters = new ConcurrentHashMap<>();
+    private final Map<String, HandleMeters> meters = new HashMap<>();
     private volatile Reading reading = new Reading(Map.of(), System.nanoTime());
 
     private record Reading(Map<String, String> texts, long nanoTime) {
@@ -43,11 +42,11 @@ final class OtherGenerators {
         named.forEach(this::addNamed);
 
         mark = watch.listen(registry, this::giveUp);
-        taken.addAll(MeterNames.of(registry, id -> !isOfMeasuredHandle(id.getTag("generator"))));
+        MeterNames.of(registry, id -> !isOfMeasuredHandle(id.getTag("generator"))).forEach(this::giveUp);
     }
 
     /** Adds the meters of new handles and series, and removes those of closed handles. */
-    void update(Samples process) {
+    synchronized void update(Samples process) {
         Map<String, String> texts = process.byGenerator();
         texts.keySet().removeAll(measured);
         reading = new Reading(texts, System.nanoTime());
@@ -60,14 +59,13 @@ final class OtherGenerators {
         texts.keySet().forEach(label -> meters.computeIfAbsent(label, this::newMeters).register(process, taken));
     }
 
-    void remove() {
+    synchronized void remove() {
         meters.values().forEach(HandleMeters::remove);
     }
 
-    /** The caller may hold the registry's lock, so this must not wait for {@link #update}. */
-    private void giveUp(String name) {
-        taken.add(name);
-        meters.values().forEach(handle -> handle.removeTaken(taken));
+    private synchronized void giveUp(String stem) {
+        taken.add(stem);
+        meters.values().forEach(handle -> handle.remove(stem));
     }
 
     private void addNamed(String name, Ids ids) {

@@ -31,7 +31,7 @@ final class ProcessMeters {
         this.registry = registry;
         Set<String> taken = MeterNames.of(registry, id -> true);
 
-        if (!taken.contains("idgen_clock_skew") && !taken.contains(SKEW)) {
+        if (!taken.contains(MeterNames.stem(SKEW))) {
             Duration[] bounds = previous.buckets(SKEW + "_bucket").keySet().stream().filter(Double::isFinite)
                 .map(seconds -> Duration.ofNanos(nanos(seconds))).toArray(Duration[]::new);
             skew = Timer.builder("idgen.clock.skew").description(previous.help(SKEW))

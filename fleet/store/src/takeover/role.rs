@@ -17,8 +17,8 @@ pub(super) enum Role {
     ReadOnly,
     /// A writable replica, or one of two primaries that replicate each other.
     Replicating,
-    /// A read-only one of two primaries: the passive one, or the active one that an operator has
-    /// frozen. The two look the same. A change reaches the other one if that keeps replicating.
+    /// A read-only server in a pair of primaries. It is either the passive one, or the active one
+    /// that an operator has frozen; idgen cannot tell which.
     ReadOnlyHalf,
 }
 

@@ -30,8 +30,9 @@ pub(super) async fn admit_policies(database: &mut Database, table: &str) -> sqlx
 
 /// Fails if the table has more rows than are `visible`.
 ///
-/// This transaction must have renamed the table to `moved`. That shows that we are its owner, to whom policies
-/// apply only through FORCE, and it keeps other sessions out while FORCE is lifted.
+/// This transaction must have renamed the table to `moved`. Only an owner can do that, and
+/// policies apply to an owner only through FORCE, so lifting FORCE shows all rows. The rename's
+/// lock keeps other sessions out until FORCE is restored.
 pub(super) async fn check_none_hidden(
     database: &mut Database,
     table: &str,

@@ -12,7 +12,7 @@ final class MeterNames {
     private MeterNames() {
     }
 
-    /** Returns the stems of the selected meters, in the registry and in those that it forwards to. */
+    /** Returns the {@link #stem} of each selected meter's name, in the registry and in those that it forwards to. */
     static Set<String> of(MeterRegistry registry, Predicate<Meter.Id> isSelected) {
         Set<String> names = new HashSet<>();
         for (Meter meter : registry.getMeters()) {

@@ -53,8 +53,8 @@ final class NameWatch implements BeanPostProcessor {
     }
 
     /**
-     * Passes the stem of each such meter's name to the listener, on the thread that registers it. Returns the tags
-     * that the caller must add to its own meters.
+     * Calls the listener with the stem of each idgen name that the application registers from now
+     * on, before the meter is created. Returns the tags that the caller must add to its own meters.
      */
     Tags listen(MeterRegistry registry, Consumer<String> listener) {
         Filter filter = filters.get(registry);

@@ -63,6 +63,7 @@ final class OtherGenerators {
         meters.values().forEach(HandleMeters::remove);
     }
 
+    /** Leaves this name to the application: removes our meters of that name, and adds none later. */
     private synchronized void giveUp(String stem) {
         taken.add(stem);
         meters.values().forEach(handle -> handle.remove(stem));

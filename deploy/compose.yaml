@@ -10,7 +10,7 @@ services:
     build:
       context: ..
       dockerfile: deploy/Containerfile
-    image: idgen:0.1.7
+    image: idgen:0.1.8
     environment:
       IDGEN_TOKEN_FILE: /run/secrets/token
     secrets: [token]

@@ -1,6 +1,6 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.1.7</version>
+  <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.1.8</version>
   <packaging>pom</packaging>
   <licenses>
     <license><name>MIT</name></license>
@@ -170,6 +170,26 @@
                 <configuration>
                   <file>${project.build.directory}/${project.build.finalName}.jar</file>
                   <pomFile>released/0.1.6.xml</pomFile>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <id>released-0.1.7</id>
+      <activation><file><exists>${basedir}/released/0.1.7.xml</exists></file></activation>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-install-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>released-0.1.7</id><phase>install</phase><goals><goal>install-file</goal></goals>
+                <configuration>
+                  <file>${project.build.directory}/${project.build.finalName}.jar</file>
+                  <pomFile>released/0.1.7.xml</pomFile>
                 </configuration>
               </execution>
             </executions>

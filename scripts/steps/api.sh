@@ -2,7 +2,7 @@
 
 # The releases whose commands run beside this one, the oldest first. The API is compared with the
 # last, and with the paths of all releases in released-paths.txt. All but the first have packages.
-releases=(c8a9c35 ec6ade7 5182362f 1cded443 4708cc9d d2df35aa e5e33c1a dbfbc0b4 db01e95a edd34119)
+releases=(c8a9c35 ec6ade7 5182362f 1cded443 4708cc9d d2df35aa e5e33c1a dbfbc0b4 db01e95a edd34119 112c07c9)
 
 # Changes that the check reports, but that break no program. A reported line is ignored if it begins
 # with one of these entries. Give the reason for each entry in a comment.

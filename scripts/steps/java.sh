@@ -118,8 +118,8 @@ java_install_lines() {
         (cd bindings/java && [[ -s $file ]]) || fail "Maven has not made $file"
     done
     install=$(grep -oP 'mvn \K\S+install-file' docs/start/install.md)
-    build_jar 0.1.0 0.1.1 0.1.2 0.1.3 0.1.4 0.1.5 0.1.6
-    for file in "$jar" "$scratch"/idgen-rs-0.1.{0,1,2,3,4,5,6}.jar; do
+    build_jar 0.1.0 0.1.1 0.1.2 0.1.3 0.1.4 0.1.5 0.1.6 0.1.7
+    for file in "$jar" "$scratch"/idgen-rs-0.1.{0,1,2,3,4,5,6,7}.jar; do
         version=$(basename "${file##*-}" .jar)
         rm -rf "$installed"
         (cd "$scratch" && maven "$install" -Dfile="$file")

@@ -1,7 +1,7 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <parent>
-    <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.1.7</version>
+    <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.1.8</version>
   </parent>
   <artifactId>idgen-rs</artifactId>
   <description>Snowflakes, UUIDs, ULIDs and sequences that never repeat</description>
@@ -79,6 +79,16 @@
               <arguments>
                 <argument>${project.build.directory}/${project.build.finalName}.jar</argument>
                 <argument>${project.build.directory}/${project.artifactId}-0.1.6.jar</argument>
+              </arguments>
+            </configuration>
+          </execution>
+          <execution>
+            <id>released-0.1.7</id><phase>package</phase><goals><goal>exec</goal></goals>
+            <configuration>
+              <executable>cp</executable>
+              <arguments>
+                <argument>${project.build.directory}/${project.build.finalName}.jar</argument>
+                <argument>${project.build.directory}/${project.artifactId}-0.1.7.jar</argument>
               </arguments>
             </configuration>
           </execution>

@@ -1,0 +1,13 @@
+<!-- The coordinates of an earlier release, under which today's jar is installed too. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>idgen</groupId><artifactId>idgen-hibernate</artifactId><version>0.1.7</version>
+  <dependencies>
+    <dependency>
+      <groupId>idgen</groupId><artifactId>idgen-rs</artifactId><version>0.1.7</version>
+    </dependency>
+    <dependency>
+      <groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-annotations</artifactId><version>2.21</version>
+    </dependency>
+  </dependencies>
+</project>

@@ -11,13 +11,14 @@ import (
 )
 
 // A process that starts during an outage has no lease, and so no series. The outage's alert would
-// resolve although every request fails. So a failed Open is exported as an unhealthy lease.
+// resolve although every request fails. So a failed Open is exported as an unhealthy lease, and a
+// failed OpenSequence as a sequence that is not ready.
 const (
-	afterFirstFailure   = 20 * time.Second // too short for IdgenLeaseFailing to fire
+	afterFirstFailure   = 20 * time.Second // too short for an alert to fire
 	afterFurtherFailure = 5 * time.Minute  // also how long any failure is remembered
 )
 
-var failedOpens openFailures
+var failedOpens, failedSequences openFailures
 
 // openFailures has the latest failure for each label.
 type openFailures struct {
@@ -30,16 +31,18 @@ type openFailure struct {
 	exportedFor time.Duration
 }
 
-// recordOpen records the outcome of an Open, unless the caller has caused its failure.
-func recordOpen(label string, err error) {
+func recordOpen(label string, err error) { failedOpens.recordOutcome(label, err) }
+
+// recordOutcome records the outcome of an open, unless the caller has caused its failure.
+func (f *openFailures) recordOutcome(label string, err error) {
 	now := clock.Now()
 	isLendersFault := errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrRefused)
 	switch {
 	case now.IsInBubble:
 	case err == nil:
-		failedOpens.forget(label)
+		f.forget(label)
 	case isLendersFault && !errors.Is(err, context.Canceled):
-		failedOpens.record(label, now.Monotonic)
+		f.record(label, now.Monotonic)
 	}
 }
 

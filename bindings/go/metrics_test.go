@@ -111,6 +111,18 @@ func TestAFailedOpenIsAnUnhealthyLease(t *testing.T) {
 	equal(t, scrape(series), "")
 }
 
+func TestASequenceThatFailsToOpenIsNotReady(t *testing.T) {
+	t.Setenv("IDGEN_TOKEN", "a-token")
+	store := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
+	defer failedSequences.forget("unopened")
+
+	brief, cancel := context.WithTimeout(background, 100*time.Millisecond)
+	defer cancel()
+	_, err := OpenSequence(brief, "unopened", WithStore(store))
+	wraps(t, err, ErrUnavailable)
+	equal(t, scrape(`idgen_sequence_ready{sequence="unopened"}`), "0")
+}
+
 func TestAFirstFailedOpenLasts20SecondsAndAFurtherOneFiveMinutes(t *testing.T) {
 	var failures openFailures
 	isExported := func(second time.Duration) bool { return len(failures.labels(second*time.Second)) == 1 }

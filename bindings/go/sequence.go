@@ -47,6 +47,7 @@ func OpenSequence(ctx context.Context, name string, options ...Option) (*Sequenc
 	err = s.persist(ctx, openWait, func(ctx context.Context) failures {
 		return servers.round(ctx, http.MethodGet, s.path(), nil, func(body []byte) error { return json.Unmarshal(body, &state) })
 	})
+	failedSequences.recordOutcome(name, err)
 	if err != nil {
 		_ = s.Close()
 		return nil, err

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"idgen.invalid/idgen/internal/clock"
 )
 
 // mostSequences limits how many sequences have series of their own.
@@ -116,7 +118,20 @@ func exportSequences(out *exposition) {
 	for _, sample := range samples[:min(len(samples), mostSequences)] {
 		labels := labelPair("sequence", sample.label)
 		out.counter("idgen_sequence_numbers_total", labels, sample.issued, "Numbers issued.")
-		out.gauge("idgen_sequence_ready", labels, sample.ready, "0 if the last request for numbers failed, otherwise 1.")
+		exportReadiness(out, sample.label, sample.ready)
 		out.gauge("idgen_sequence_buffered_numbers", labels, float64(sample.buffered), "Numbers that this process can issue without the server.")
 	}
+
+	// An open handle reports its own state.
+	failed := failedSequences.labels(clock.Now().Monotonic)
+	for _, name := range failed[:min(len(failed), mostSequences)] {
+		if !slices.ContainsFunc(samples, func(open sequenceSample) bool { return open.label == name }) {
+			exportReadiness(out, name, 0)
+		}
+	}
+}
+
+func exportReadiness(out *exposition, label string, ready float64) {
+	help := "0 if the last request for numbers failed, otherwise 1."
+	out.gauge("idgen_sequence_ready", labelPair("sequence", label), ready, help)
 }

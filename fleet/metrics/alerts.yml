@@ -58,8 +58,11 @@ groups:
 
       # This rule reads the lease's health, and not idgen_lease_remaining_seconds. The remaining
       # time is no sign of failure, because it is also 0 for a healthy lease that is idle.
+      # An outage can make scrapes fail too, so the last value counts while the target is down.
       - alert: IdgenLeaseFailing
-        expr: idgen_lease_healthy == 0
+        expr: >-
+          idgen_lease_healthy == 0
+          or last_over_time(idgen_lease_healthy[1m]) == 0 and on (job, instance) up == 0
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -88,7 +91,9 @@ groups:
             Check the time service with chronyc tracking or timedatectl, on this machine first.
 
       - alert: IdgenSequenceFailing
-        expr: idgen_sequence_ready == 0
+        expr: >-
+          idgen_sequence_ready == 0
+          or last_over_time(idgen_sequence_ready[1m]) == 0 and on (job, instance) up == 0
         for: 30s
         labels: { severity: critical }
         annotations:

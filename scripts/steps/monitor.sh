@@ -1,5 +1,5 @@
-# The step `monitor` tests the alert rules, a scrape and the dashboard. The step `monitored` tests services that embed
-# idgen. Sourced by scripts/test.
+# The step `monitor` tests the alert rules, a scrape and the dashboard. The steps `monitored` and `hosts` test services
+# that embed idgen. Sourced by scripts/test.
 
 step_monitor() {
     need_debian python3 python3
@@ -122,4 +122,28 @@ run_services() {
         "spring=$java -jar spring/target/service-1.jar" \
         "c=$scratch/service" \
         "go=$scratch/go-service"
+}
+
+step_hosts() {
+    local shops=$scratch/shops
+    ((EUID == 0)) || fail "the step hosts needs root, because its servers change their user"
+    need_debian prometheus prometheus
+    need_debian uwsgi-plugin-python3 uwsgi_python3
+    need_debian util-linux setpriv
+    enter_redis
+    build_with_tests
+    enter_python
+    run ruff format --no-cache --line-length 120 --diff testing/apps/hosts
+    run ruff check --no-cache --line-length 120 testing/apps/hosts
+    mkdir "$shops"
+    install_for_node "$shops"
+    run npm exec --yes -- @biomejs/biome@2.6.11 lint --error-on-warnings --colors off testing/apps/hosts/*.mjs
+
+    local pip=(pip install --quiet --disable-pip-version-check --no-compile)
+    run "${pip[@]}" -c bindings/python/requirements.txt -r testing/apps/hosts/requirements.txt
+    # Current versions of gunicorn have no eventlet worker.
+    export GUNICORN_WITH_EVENTLET=$scratch/gunicorn
+    run "${pip[@]}" --no-deps --target "$GUNICORN_WITH_EVENTLET" gunicorn==23.0.0
+    PATH=$target_dir/debug:$PATH run timeout --foreground 2400 python -B testing/fleet/hosts.py "$shops" \
+        "${IDGEN_TEST_HOSTS:-}"
 }

@@ -44,7 +44,7 @@ DEFINED = set(re.findall(r"\b(?:fn|mod|as|macro_rules!) (\w+)", "\n".join(CODE.v
 OTHER_NAMES = {"auto_increment_increment", "auto_increment_offset", "last_insert_rowid", "pg_stat_statements"}
 OTHER_NAMES |= {"synchronous_standby_names", "idgen_migrate_instance", "SSL_CERT_DIR", "model_validate_json"}
 OTHER_NAMES |= {"PROPTEST_RNG_SEED", "max_wal_size", "max_slot_wal_keep_size", "binlog_expire_logs_seconds"}
-OTHER_NAMES |= {"exit_on_error"}
+OTHER_NAMES |= {"exit_on_error", "NODE_APP_INSTANCE"}
 
 # A block of code between fences: its language and its text.
 BLOCK = re.compile(r"^ *```(\w*).*?\n(.*?)^ *```$", re.DOTALL | re.MULTILINE)

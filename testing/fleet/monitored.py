@@ -13,16 +13,12 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterable, Mapping
-from contextlib import closing, suppress
-from http.client import HTTPConnection
 from pathlib import Path
-from urllib.parse import urlencode
 
-from lenders import HEADERS, KEY, TOKEN, output_of, wrong_clock
+from lenders import KEY, TOKEN, output_of, wrong_clock
 from processes import Process, Redis, free_port, kill, report, running_in, wait_until
+from scraping import ROOT, RULES, Prometheus, jobs_with, request
 
-ROOT = Path(__file__).absolute().parents[2]
-RULES = ROOT / "fleet/metrics/alerts.yml"
 COMMANDS = dict(argument.split("=", 1) for argument in sys.argv[2:])
 PROMETHEUS = free_port()
 
@@ -54,25 +50,10 @@ class Service(Process):
         wait_until(f"{self.name} logs '{text}'", lambda: text in self.log.read_text())
 
 
-def request(port: int, path: str, method: str = "GET") -> tuple[int, str]:
-    with suppress(ConnectionRefusedError), closing(HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
-        connection.request(method, path, headers=HEADERS)
-        answer = connection.getresponse()
-        return answer.status, answer.read().decode()
-    return 0, ""
-
-
-def jobs_with(query: str) -> set[str]:
-    wait_until("Prometheus is ready", lambda: request(PROMETHEUS, "/-/ready")[0] == 200)
-    status, text = request(PROMETHEUS, "/api/v1/query?" + urlencode({"query": query}))
-    assert status == 200, f"{query}: {text}"
-    return {series["metric"]["job"] for series in json.loads(text)["data"]["result"]}
-
-
 def expect(query: str, jobs: Iterable[str]) -> None:
     wanted = set(jobs)
     deadline = time.monotonic() + 300
-    while missing := wanted - jobs_with(query):
+    while missing := wanted - jobs_with(PROMETHEUS, query):
         if time.monotonic() > deadline:
             logs = "".join(Path(f"{job}.log").read_text()[-3000:] for job in missing)
             sys.exit(f"{logs}\nerror: {query} has no result for {missing}")
@@ -106,14 +87,7 @@ def start_expiring_server(variables: Mapping[str, str]) -> Service:
 
 def start_prometheus(services: list[Service], server: Service) -> None:
     with_tls = server.job() | {"scheme": "https", "tls_config": {"ca_file": "cert.pem"}}
-    settings = {
-        "global": {"scrape_interval": "15s", "evaluation_interval": "5s"},
-        "rule_files": [str(RULES)],
-        "scrape_configs": [with_tls, *(service.job() for service in services)],
-    }
-    Path("prometheus.yml").write_text(json.dumps(settings))
-    flags = ["--config.file=prometheus.yml", "--storage.tsdb.path=data", f"--web.listen-address=127.0.0.1:{PROMETHEUS}"]
-    Process("prometheus", ["prometheus", *flags])
+    Prometheus(PROMETHEUS, [with_tls, *(service.job() for service in services)], "5s")
 
 
 def check_series() -> None:
@@ -189,7 +163,7 @@ def check_outage(redis: Redis, direct: list[Service]) -> None:
     redis.signal(signal.SIGSTOP)
     expect(firing("IdgenLeaseFailing"), COMMANDS)
     expect(firing("IdgenReserveInUse"), names)
-    assert not names & jobs_with('ALERTS{alertname="IdgenSequenceFailing"}')
+    assert not names & jobs_with(PROMETHEUS, 'ALERTS{alertname="IdgenSequenceFailing"}')
     check_no_call_failed(direct)
 
     redis.signal(signal.SIGCONT)
@@ -233,7 +207,7 @@ def main() -> None:
     check_workers_come_and_go(direct["gunicorn"])
     check_early_warnings([*skewed, server], server)
     kill([*skewed, server])
-    alerted = COMMANDS.keys() & jobs_with('count_over_time(ALERTS{alertstate="firing"}[1h])')
+    alerted = COMMANDS.keys() & jobs_with(PROMETHEUS, 'count_over_time(ALERTS{alertstate="firing"}[1h])')
     assert not alerted, f"healthy services have raised alerts: {alerted}"
 
     check_outage(redis, list(direct.values()))

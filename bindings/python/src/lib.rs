@@ -9,6 +9,7 @@ mod call;
 mod derived;
 mod fast;
 mod ids;
+mod json;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod parking;
 mod process;
@@ -62,6 +63,8 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(process::prometheus_metrics, module)?)?;
     module.add_function(wrap_pyfunction!(process::flush_log, module)?)?;
     module.add_function(wrap_pyfunction!(process::end_log, module)?)?;
+    module.add_function(wrap_pyfunction!(process::call_in_main_thread, module)?)?;
+    module.add_function(wrap_pyfunction!(json::integers_above, module)?)?;
     module.add_function(wrap_pyfunction!(uuid_of_name, module)?)?;
     module.add_function(wrap_pyfunction!(process::after_restore, module)?)?;
     module.add_function(wrap_pyfunction!(read_typeid, module)?)?;

@@ -1,15 +1,16 @@
 //! Process-wide concerns: logging and exit.
 
+use std::ffi::{c_int, c_void};
+
 use idgen_binding::Environment;
 use idgen_binding::log::{self, Level};
+use pyo3::ffi;
 use pyo3::prelude::*;
-
-use crate::call::helper;
 
 /// Connects the log, and sets the hooks for forks and the exit. Call it before a handle is opened.
 /// Returns `os.environ`, which lacks what `os.putenv` has set.
 pub(crate) fn prepare(py: Python<'_>) -> PyResult<Environment> {
-    let process = helper(py, "process_hooks")?.call0()?;
+    let process = py.import("idgen._loading")?.call_method0("process_hooks")?;
     if process.call_method0("prepare")?.is_truthy()? {
         log::connect(Level::Debug, to_logging);
     }
@@ -25,14 +26,46 @@ fn to_logging(level: Level, message: &str) {
     };
 
     Python::try_attach(|py| {
-        let log = || {
-            let logger = py.import("logging")?.call_method1("getLogger", ("idgen",))?;
-            logger.call_method1("log", (level, "%s", message))
-        };
-        if let Err(error) = log() {
+        if let Err(error) = pass_on(py, level, message) {
             error.write_unraisable(py, None);
         }
     });
+}
+
+fn pass_on<'py>(py: Python<'py>, level: u8, message: &str) -> PyResult<Bound<'py, PyAny>> {
+    match py.import("sys")?.getattr("modules")?.get_item("idgen._log") {
+        Ok(log) => log.call_method1("receive", (level, message)),
+        // This thread belongs to the main interpreter, and mod_wsgi imports idgen in another one.
+        Err(_) => {
+            let logger = py.import("logging")?.call_method1("getLogger", ("idgen",))?;
+            logger.call_method1("log", (level, "%s", message))
+        }
+    }
+}
+
+/// Makes the main thread call `function` between two bytecodes, as it calls a signal handler. Does
+/// nothing if too many such calls are waiting.
+#[pyfunction]
+pub(crate) fn call_in_main_thread(function: Bound<'_, PyAny>) {
+    extern "C" fn call(function: *mut c_void) -> c_int {
+        // SAFETY: the interpreter holds its lock during this call, which owns the reference.
+        unsafe {
+            let result = ffi::PyObject_CallNoArgs(function.cast());
+            ffi::Py_DecRef(function.cast());
+            ffi::Py_DecRef(result);
+            // An exception, such as a KeyboardInterrupt, goes to the interrupted code.
+            if result.is_null() { -1 } else { 0 }
+        }
+    }
+
+    // SAFETY: this thread holds the interpreter lock. Either the call takes over the reference, or
+    // it is released here.
+    unsafe {
+        let function = function.into_ptr();
+        if ffi::Py_AddPendingCall(Some(call), function.cast()) != 0 {
+            ffi::Py_DecRef(function);
+        }
+    }
 }
 
 /// Closes a handle that Python has collected, without the interpreter lock.

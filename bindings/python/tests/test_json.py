@@ -104,6 +104,35 @@ PROJECT = {
         with TestCase().assertLogs("idgen", "WARNING"):
             assert post_user(4611686018427388000)[0].code == "does_not_exist"
     """,
+    "unrelated.py": """
+        import sys
+        from django.contrib.auth.models import Permission
+        from rest_framework import parsers, request, serializers, test
+
+        def our_lines(task):
+            lines = []
+            def trace(frame, event, _):
+                if frame.f_globals["__name__"] == "idgen.rest_framework":
+                    lines.append(event)
+                    return trace
+            sys.settrace(trace)
+            task()
+            sys.settrace(None)
+            return len(lines)
+
+        def parse(size):
+            post = test.APIRequestFactory().post("/", [{"count": 1}] * size, format="json")
+            assert len(request.Request(post, parsers=[parsers.JSONParser()]).data) == size
+
+        assert our_lines(lambda: parse(1000)) == our_lines(lambda: parse(1)) > 0
+
+        class Permissions(serializers.ModelSerializer):
+            class Meta:
+                model, fields = Permission, "__all__"
+
+        first = our_lines(lambda: Permissions().fields)
+        assert our_lines(lambda: Permissions().fields) < first / 2
+    """,
     "schema.py": """
         from django.test import override_settings
         from django.urls import path
@@ -282,6 +311,11 @@ def test_the_rest_framework_writes_ids_and_references_as_strings(tmp_path):
 def test_a_to_field_key_reads_an_exact_number(tmp_path):
     write(tmp_path, PROJECT)
     manage(tmp_path, "shell", "--command", "import to_field")
+
+
+def test_endpoints_without_ids_run_next_to_none_of_our_python(tmp_path):
+    write(tmp_path, PROJECT)
+    manage(tmp_path, "shell", "--command", "import unrelated")
 
 
 def test_the_openapi_schema_has_the_types_that_are_written(tmp_path):

@@ -69,6 +69,27 @@ TASKS = """
         return idgen.shared("snowflake").generate()
 """
 
+BOOKINGS = """
+    import queue, subprocess, threading, idgen.prometheus
+    idgen.prometheus.register()
+    orders = queue.Queue()
+
+    def book():
+        while order := orders.get():
+            with open("booked", "a") as booked:
+                print(order, file=booked)
+            orders.task_done()
+
+    threading.Thread(target=book, daemon=True).start()
+
+    def wsgi(environ, start_response):
+        orders.put(environ["PATH_INFO"])
+        subprocess.run(["true"])
+        orders.join()
+        start_response("200 -", [])
+        return []
+"""
+
 GUNICORN = "gunicorn web:wsgi --bind=127.0.0.1:{port} --no-control-socket --timeout=90"
 
 
@@ -106,7 +127,7 @@ class Server:
 @contextmanager
 def serving(command, folder, **variables):
     port = free_port()
-    write(folder, {"web.py": WEB, "tasks.py": TASKS})
+    write(folder, {"web.py": WEB, "tasks.py": TASKS, "bookings.py": BOOKINGS})
     variables |= {"IDGEN_METRICS": "1", "PROMETHEUS_MULTIPROC_DIR": str(folder), "PORT": str(port)}
     arguments = [sys.executable, "-m", *command.format(port=port).split()]
     with subprocess.Popen(arguments, cwd=folder, env=os.environ | variables, start_new_session=True) as process:
@@ -139,6 +160,13 @@ def test_the_counters_of_web_workers_add_up(command, tmp_path):
 
         until(lambda: server.count_ids() >= made)
         assert server.counted == made > 150
+
+
+def test_a_subprocess_under_gevent_runs_none_of_the_app(tmp_path):
+    with serving(f"{GUNICORN.replace('web', 'bookings')} --worker-class=gevent", tmp_path) as server:
+        orders = [f"/{number}" for number in range(30)]
+        assert all(server.get(order)[0] == 200 for order in orders)
+    assert (tmp_path / "booked").read_text().split() == orders
 
 
 def test_the_parent_of_celery_exports_its_workers(redis, python, tmp_path, monkeypatch):
@@ -229,6 +257,108 @@ def test_deleted_and_damaged_files_are_replaced(python, tmp_path):
     """
     write(tmp_path, {"metrics/idgen-0.json": '{"version": 1, "sam', "metrics/idgen-other.json": "[]"})
     python(program(text), tmp_path / "metrics")
+
+
+def test_the_directory_may_be_named_in_lower_case(python, tmp_path):
+    text = """
+        os.environ["prometheus_multiproc_dir"] = sys.argv[1]
+        idgen.prometheus.register()
+        idgen.uuid7()
+        assert scrape("ids_total") == {"0": 1}
+    """
+    python(program(text), tmp_path)
+
+
+def test_a_descriptor_that_a_daemon_has_reused_stays_open_in_its_child(python, tmp_path):
+    text = """
+        idgen.prometheus.register(directory=sys.argv[1])
+        os.closerange(3, 100)
+        own = [os.open(os.devnull, os.O_WRONLY) for _ in range(20)]
+
+        def check():
+            idgen.uuid7()
+            assert sum(scrape("ids_total").values()) == 1
+            assert all(os.path.samestat(os.fstat(number), os.stat(os.devnull)) for number in own)
+
+        in_child(check)
+    """
+    python(program(text), tmp_path)
+
+
+def test_a_child_that_missed_the_fork_hooks_publishes_at_exit_without_a_thread(python, tmp_path):
+    text = """
+        import ctypes
+        idgen.prometheus.register(directory=sys.argv[1])
+        if pid := ctypes.PyDLL(None).fork():
+            assert os.waitpid(pid, 0)[1] == 0
+            assert scrape("ids_total")["1"] == 1
+        else:
+            # Python 3.12 refuses new threads at exit.
+            import threading
+            threading.Thread.start = sys.modules["idgen._publisher"].start_new_thread = None
+            idgen.uuid7()
+    """
+    python(program(text), tmp_path)
+
+
+# Root can open any file, so it becomes another user, for whom files without permissions belong to somebody else.
+AS_A_USER = """
+import logging, tempfile, idgen._publisher
+from pathlib import Path
+if os.geteuid() == 0:
+    os.setuid(65534)
+temporary = tempfile.TemporaryDirectory(dir="/tmp")
+directory = Path(temporary.name)
+"""
+
+
+def test_slots_of_another_user_are_skipped(python):
+    text = """
+        for name in "idgen-0.lock", "idgen-1.json", "idgen-2.tmp":
+            (directory / name).touch(0)
+        idgen.prometheus.register(directory=directory)
+        idgen.uuid7()
+        assert scrape("ids_total") == {"3": 1}
+
+        # As after a change of user.
+        (directory / "idgen-3.tmp").touch(0)
+        assert scrape("ids_total")["4"] == 1
+    """
+    python(program(AS_A_USER + textwrap.dedent(text)))
+
+
+def test_an_unusable_directory_raises_at_first_and_later_only_warns_once(python):
+    text = """
+        directory.chmod(0o500)
+        try:
+            idgen.prometheus.register(directory=directory / "new")
+        except PermissionError as error:
+            print(f"{directory} belongs to {directory.owner()}" in str(error))
+
+        directory.chmod(0o700)
+        idgen.prometheus.register(directory=directory)
+        directory.chmod(0o500)
+        logging.basicConfig(stream=sys.stdout, format="%(levelname)s")
+        for _ in range(3):
+            scrape("ids_total")
+    """
+    assert python(program(AS_A_USER + textwrap.dedent(text))).split() == ["True", "WARNING"]
+
+
+def test_a_sequence_that_cannot_open_stays_failing_after_its_process(python, tmp_path):
+    text = """
+        idgen.prometheus.register(directory=sys.argv[1])
+
+        def fail():
+            try:
+                idgen.Sequence("orders", sys.argv[2])
+            except idgen.UnavailableError:
+                pass
+
+        in_child(fail)
+        assert scrape("sequence_ready") == {"1": 0}
+    """
+    python(program(text), tmp_path, f"redis://127.0.0.1:{free_port()}")
 
 
 HEALTH = 'idgen_lease_healthy{generator="a"}'

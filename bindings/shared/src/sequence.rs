@@ -9,13 +9,13 @@ use idgen::clock::{Clock, SystemClock};
 use idgen::lease::PerProcess;
 use idgen::metrics::WatchedSequence;
 use idgen::sequence::{self, Options, Sequences};
-use idgen::{OpenError, Place};
+use idgen::{ErrorKind, OpenError, Place};
 
 use crate::advice::Advice;
 use crate::exit::{Close, Listed};
 use crate::origin::{self, Home};
 use crate::sharers::Sharers;
-use crate::{Error, Pending, Run, guard, metrics};
+use crate::{Error, Kind, Pending, Run, guard, metrics};
 
 /// The most recent failure to close a sequence: the store, the monotonic time and the error. A
 /// runtime that shuts down closes its handles one after another, and each would otherwise wait for
@@ -57,7 +57,13 @@ impl Sequence {
 
     /// Opens a sequence in the fleet of another process's handle, given its [origin](Self::origin).
     pub fn open_copy(name: String, origin: String) -> Pending<Self> {
-        Pending::blocking(move || Self::opened(&name, origin::store_of(&origin)?.as_deref(), None))
+        Pending::blocking(move || {
+            let found = origin::store_of(&origin);
+            if matches!(&found, Err(error) if error.kind == Kind::Unavailable) {
+                metrics::of_process().sequence_open_failed(&name);
+            }
+            Self::opened(&name, found?.as_deref(), None)
+        })
     }
 
     fn opened(name: &str, store: Option<&str>, create_at: Option<u64>) -> Result<Self, Error> {
@@ -80,6 +86,9 @@ impl Sequence {
             }
             (opened, _) => opened,
         };
+        if sequence.as_ref().is_err_and(|error| error.kind() != ErrorKind::Invalid) {
+            metrics::of_process().sequence_open_failed(name);
+        }
         let sequence = sequence.map_err(|error| {
             let is_disk =
                 place.folder().is_some() && matches!(error, sequence::Error::Unavailable(_));

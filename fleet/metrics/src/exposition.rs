@@ -153,11 +153,6 @@ const SEQUENCE: &[Metric<Status>] = &[
         value: Value::Counter(|sequence| sequence.issued),
     },
     Metric {
-        name: "idgen_sequence_ready",
-        help: "0 if the sequence is stopped or exhausted or its store fails, otherwise 1.",
-        value: Value::Gauge(|sequence| Some((sequence.state == State::Ready).into())),
-    },
-    Metric {
         name: "idgen_sequence_buffered_numbers",
         help: "Numbers that this process can issue without the store.",
         value: Value::Gauge(|sequence| Some(sequence.buffered as f64)),
@@ -180,6 +175,13 @@ const SEQUENCE: &[Metric<Status>] = &[
         }),
     },
 ];
+
+/// Its subjects are names with their readiness, because a sequence that failed to open has no status.
+const SEQUENCE_READINESS: &[Metric<(String, bool)>] = &[Metric {
+    name: "idgen_sequence_ready",
+    help: "0 if the sequence is stopped or exhausted or its store fails, otherwise 1.",
+    value: Value::Gauge(|&(_, is_ready)| Some(is_ready.into())),
+}];
 
 const PROTOCOL: &[Metric<RequestsSnapshot>] = &[Metric {
     name: "idgen_request_duration_seconds",
@@ -321,6 +323,7 @@ pub(crate) fn encode(snapshot: &Snapshot, out: &mut DescriptorEncoder<'_>) -> fm
     out.encode_descriptor("idgen_sequences_open", help, None, MetricType::Gauge)?
         .encode_gauge(sequences_open)?;
     encode_table(SEQUENCE, sequences, |sequence| ("sequence", &sequence.name), out)?;
+    encode_sequence_readiness(snapshot, out)?;
     encode_table(PROTOCOL, requests, |requests| ("protocol", requests.protocol), out)?;
     encode_outcomes(requests, out)?;
     gossip.as_ref().map_or(Ok(()), |gossip| encode_gossip(gossip, out))
@@ -350,6 +353,15 @@ fn encode_lease_health(snapshot: &Snapshot, out: &mut DescriptorEncoder<'_>) -> 
 
     let leases: Vec<_> = open.chain(failed).collect();
     encode_table(LEASE_HEALTH, &leases, |(label, _)| ("generator", label), out)
+}
+
+fn encode_sequence_readiness(snapshot: &Snapshot, out: &mut DescriptorEncoder<'_>) -> fmt::Result {
+    let open =
+        snapshot.sequences.iter().map(|open| (open.name.clone(), open.state == State::Ready));
+    let failed = snapshot.failed_sequences.iter().map(|name| (name.clone(), false));
+
+    let sequences: Vec<_> = open.chain(failed).collect();
+    encode_table(SEQUENCE_READINESS, &sequences, |(name, _)| ("sequence", name), out)
 }
 
 fn encode_clock(clock: &ClockSnapshot, out: &mut DescriptorEncoder<'_>) -> fmt::Result {

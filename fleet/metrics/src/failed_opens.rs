@@ -1,7 +1,8 @@
 //! Remembers the handles that the packages could not open because their store failed.
 //!
 //! A worker that starts during an outage has no lease, and so no series. The outage's alert would
-//! resolve although every request fails. So a failed open is exported as an unhealthy lease.
+//! resolve although every request fails. So a failed open is exported as an unhealthy lease, or as a
+//! sequence that is not ready.
 
 use core::time::Duration;
 use std::collections::BTreeMap;
@@ -11,7 +12,7 @@ use idgen_lease::PerProcess;
 
 use crate::lock::lock;
 
-/// How long a first failure is exported. It is too short for `IdgenLeaseFailing` to fire.
+/// How long a first failure is exported. It is too short for an alert to fire.
 const AFTER_FIRST: Duration = Duration::from_secs(20);
 
 /// How long a further failure is exported, and how long any failure is remembered.

@@ -37,6 +37,7 @@ pub struct Metrics {
     clock: Arc<SampledClock>,
     meters: Arc<Meters>,
     failed_opens: Arc<FailedOpens>,
+    failed_sequences: Arc<FailedOpens>,
     sequence_handles: Arc<SequenceHandles>,
     sources: Arc<Inherited<Sources>>,
 }
@@ -79,6 +80,7 @@ impl Metrics {
             clock,
             meters: Arc::default(),
             failed_opens: Arc::default(),
+            failed_sequences: Arc::default(),
             sequence_handles: Arc::default(),
             sources: Arc::default(),
         }
@@ -117,6 +119,13 @@ impl Metrics {
         self.failed_opens.record(name, self.clock.monotonic());
     }
 
+    /// Records that a sequence could not be opened because its store failed. For a while, it is
+    /// exported as not ready.
+    #[doc(hidden)]
+    pub fn sequence_open_failed(&self, name: &str) {
+        self.failed_sequences.record(name, self.clock.monotonic());
+    }
+
     /// Frees the labels of generators whose lease was closed without [`Meter::close`].
     #[doc(hidden)]
     pub fn remove_closed(&self) {
@@ -147,6 +156,7 @@ impl Metrics {
     #[doc(hidden)]
     #[must_use]
     pub fn watch_sequence(&self, store: &str, name: &str, handle: &Sequences) -> WatchedSequence {
+        self.failed_sequences.forget(name);
         self.sequence_handles.add(store, name, handle)
     }
 
@@ -186,12 +196,15 @@ impl Metrics {
         let mut in_use = sources.sequences.as_ref().map(Sequences::statuses).unwrap_or_default();
         in_use.extend(self.sequence_handles.statuses());
 
-        // An open handle reports the state of its own lease.
+        // An open handle reports the state of its own lease or sequence.
         let generators: Vec<_> = self.meters.all().iter().map(Meter::snapshot).collect();
         let mut failed_opens = self.failed_opens.labels(self.clock.monotonic());
         failed_opens.retain(|label| {
             !generators.iter().any(|open| open.namespace == *label && open.lease.is_some())
         });
+        let mut failed_sequences = self.failed_sequences.labels(self.clock.monotonic());
+        failed_sequences.retain(|name| !in_use.iter().any(|open| open.name == *name));
+        failed_sequences.truncate(MAX_SEQUENCES);
 
         Snapshot {
             clock: self.clock.snapshot(),
@@ -203,6 +216,7 @@ impl Metrics {
             sequences: most_urgent(in_use, MAX_SEQUENCES),
             gossip: sources.gossip.and_then(|source| source.0()),
             failed_opens,
+            failed_sequences,
         }
     }
 

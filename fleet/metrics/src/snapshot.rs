@@ -36,6 +36,8 @@ pub struct Snapshot {
     pub gossip: Option<GossipSnapshot>,
     /// The labels of the handles that the packages have recently failed to open.
     pub(crate) failed_opens: Vec<String>,
+    /// The names of the sequences that the packages have recently failed to open.
+    pub(crate) failed_sequences: Vec<String>,
 }
 
 impl Snapshot {

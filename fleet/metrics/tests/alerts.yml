@@ -55,6 +55,26 @@ tests:
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="IdgenLeaseFailing",job="bad"}', value: 1 }]
 
+  - name: a failed scrape in an outage resolves no alert
+    interval: 15s
+    input_series:
+      - series: idgen_lease_healthy{job="restarted"}
+        values: 0x79 stale
+      - series: idgen_sequence_ready{job="restarted"}
+        values: 0x79 stale
+      - series: up{job="restarted"}
+        values: 1x79 0
+      - series: idgen_lease_healthy{job="closed"}
+        values: 0x79 stale
+      - series: up{job="closed"}
+        values: 1x80
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="IdgenLeaseFailing",job="restarted"}', value: 1 }
+          - { labels: '{alertname="IdgenSequenceFailing",job="restarted"}', value: 1 }
+
   - name: IdgenConfigurationUnsettled
     interval: 15s
     input_series:

@@ -25,7 +25,7 @@
 //! state in the meantime. Every step is idempotent, so after a crash the next call continues where
 //! the last one stopped.
 //!
-//! To add an engine or a check, see CONTRIBUTING.md. The source uses a few terms of its own, which
+//! To add an engine or a check, see contributing/recipes.md. The source has its own terms, which
 //! `schema/mod.rs` defines.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]

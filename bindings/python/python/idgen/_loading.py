@@ -2,6 +2,7 @@
 
 import uuid
 import warnings
+from types import ModuleType
 
 if type(globals().get("__loader__")).__name__ == "zipimporter":
     raise ImportError(
@@ -19,3 +20,10 @@ if Scheme("uuid-v4").id_type is not uuid.UUID:
         RuntimeWarning,
         stacklevel=1,
     )
+
+
+def process_hooks() -> ModuleType:
+    """Imports the hooks. Tools that freeze a program would not see an import by the native module."""
+    from idgen import _process
+
+    return _process

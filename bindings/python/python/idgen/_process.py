@@ -1,7 +1,6 @@
 """The hooks for forks and for the exit. The native module imports this when it opens the first handle."""
 
 import atexit
-import logging  # noqa: F401 - its hooks must be older than ours, so that ours run first
 import os
 import signal
 import sys
@@ -10,8 +9,9 @@ from functools import wraps
 from types import ModuleType
 from typing import Any
 
-from idgen import _native
-from idgen._shared import close_all
+# `_log` imports `logging`, whose hooks must be older than ours, so that ours run first.
+from idgen import _greenlets, _log, _native
+from idgen._shared import after_closing, close_all
 
 FATAL = [getattr(signal, name) for name in ("SIGHUP", "SIGINT", "SIGTERM") if hasattr(signal, name)]
 
@@ -20,6 +20,7 @@ has_ended = False
 
 def prepare() -> bool:
     """Returns whether the native module may still call `logging`."""
+    _greenlets.prepare()
     return not has_ended
 
 
@@ -27,6 +28,7 @@ def end_log() -> None:
     global has_ended
     has_ended = True
     _native.end_log()
+    _log.flush()
 
 
 def variables() -> list[tuple[str, str]]:
@@ -81,6 +83,7 @@ os_namespace = vars(os) if isinstance(os, ModuleType) else os.execl.__globals__
 close_before(os_namespace, "_exit", lambda status: True)
 close_before(vars(signal), "raise_signal", is_fatal)
 close_before(os_namespace, "kill", lambda pid, number: pid == os.getpid() and is_fatal(number))
+after_closing.append(_log.flush)
 # On Unix, the C library closes the handles later, so other exit handlers can still make ids.
 atexit.register(end_log)
 if sys.platform == "win32":

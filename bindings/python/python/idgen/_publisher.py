@@ -6,12 +6,20 @@ import os
 import threading
 from pathlib import Path
 
-from idgen import _process  # noqa: F401 - its hooks call `close_all` when a process ends without exit handlers
+from idgen import (
+    _greenlets,
+    _log,
+    _process,  # noqa: F401 - its hooks call `close_all` when a process ends without exit handlers
+)
 from idgen._shared import before_closing
 from idgen._slots import Slot
 
 # The seconds between two publications. A process that is killed loses the counts of this long.
 INTERVAL = 2
+
+# A greenlet would also continue in each forked child, and `Thread.start` waits for the new thread.
+start_new_thread = _greenlets.unpatched("start_new_thread")
+allocate_lock = _greenlets.unpatched("allocate_lock")
 
 
 class Publisher:
@@ -24,26 +32,35 @@ class Publisher:
         # The first publication raises its error, so that a wrong directory is noticed at startup.
         self.write()
         self.start_thread()
+        _greenlets.prepare()
         before_closing.append(self.publish)
         atexit.register(self.publish)
         os.register_at_fork(after_in_child=self.follow_fork)
 
+    def follow_fork(self) -> None:
+        """Starts over in a forked child. Some servers fork without running Python's hooks, so scrapes call this too.
+
+        The child may be about to exec, with all of its parent's greenlets ready to run. So this never yields or waits.
+        """
+        if self.threaded_pid != os.getpid():
+            self.reset_if_forked()
+            self.start_thread()
+
     def publish(self) -> None:
-        self.follow_fork()
+        """Starts no thread, because Python refuses that at exit."""
+        self.reset_if_forked()
         try:
             self.write()
         except OSError as error:
             if not self.is_failing:
-                logging.getLogger("idgen").warning("cannot publish the metrics in %s: %s", self.directory, error)
+                _log.receive(logging.WARNING, f"cannot publish the metrics in {self.directory}: {error}")
             self.is_failing = True
         else:
             self.is_failing = False
 
-    def follow_fork(self) -> None:
-        """Starts over in a forked child. Some servers fork without running Python's hooks."""
+    def reset_if_forked(self) -> None:
         if self.pid != os.getpid():
             self.reset()
-            self.start_thread()
 
     def reset(self) -> None:
         self.pid = os.getpid()
@@ -58,17 +75,24 @@ class Publisher:
 
     def write(self) -> None:
         with self.lock:
-            if self.slot and not self.slot.is_held():
-                self.leave_slot()
-            self.slot = self.slot or Slot(self.directory)
+            if self.slot and self.slot.is_held():
+                try:
+                    return self.slot.publish()
+                except PermissionError:
+                    # The process has changed its user since it took the slot.
+                    pass
+
+            self.leave_slot()
+            self.slot = Slot.lowest_free(self.directory)
             self.slot.publish()
 
     def start_thread(self) -> None:
-        threading.Thread(target=self.keep_publishing, args=[self.pid], name="idgen-metrics", daemon=True).start()
+        self.threaded_pid = os.getpid()
+        start_new_thread(self.keep_publishing, ())
 
-    def keep_publishing(self, pid: int) -> None:
-        never_set = threading.Event()
-        # Under gevent, this is a greenlet, and so would also continue in a forked child.
-        while pid == os.getpid():
-            self.publish()
-            never_set.wait(INTERVAL)
+    def keep_publishing(self) -> None:
+        never_released = allocate_lock()
+        never_released.acquire()
+        # It waits first, so that a child can exec, daemonise or change its user before any file is opened.
+        while not never_released.acquire(timeout=INTERVAL):
+            _greenlets.run(self.publish)

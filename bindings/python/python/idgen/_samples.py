@@ -5,9 +5,10 @@ from dataclasses import dataclass, field
 
 VERSION = 1
 COLLISIONS = "idgen_collisions_detected_total{"
-LEASE_HEALTH = "idgen_lease_healthy{"
+# The gauges that are 0 in an outage.
+HEALTH = ("idgen_lease_healthy{", "idgen_sequence_ready{")
 
-# How long the collisions and the failing leases of an ended process are exported, in seconds.
+# How long the collisions and the failing leases and sequences of an ended process are exported, in seconds.
 COLLISIONS_LAST = 3600
 FAILURES_LAST = 300
 # A process may close its handles this many seconds before it ends, and their failures still count.
@@ -25,9 +26,9 @@ class Samples:
     # Counters, and the parts of histograms.
     totals: dict[str, float] = field(default_factory=dict)
     gauges: dict[str, float] = field(default_factory=dict)
-    # When this process last saw each lease fail.
+    # When this process last saw each lease or sequence fail.
     failed_at: dict[str, float] = field(default_factory=dict)
-    # What earlier processes have left: until when each lease counts as failing, and each series of collisions
+    # What earlier processes have left: until when each of those counts as failing, and each series of collisions
     # with its count and its end.
     failing_until: dict[str, float] = field(default_factory=dict)
     old_collisions: list[tuple[str, float, float]] = field(default_factory=list)
@@ -62,10 +63,10 @@ class Samples:
                     values[series] = earlier + float(value)
 
     def advance_to(self, now: float) -> None:
-        """Notes the state of the leases in the gauges, and forgets what has expired."""
+        """Notes the state of the leases and sequences in the gauges, and forgets what has expired."""
         self.time = now
         for series, value in self.gauges.items():
-            if series.startswith(LEASE_HEALTH):
+            if series.startswith(HEALTH):
                 self.failing_until.pop(series, None)
                 self.failed_at.pop(series, None)
                 if value == 0:

@@ -21,8 +21,9 @@ handles: dict[str, Ids[Any]] = {}
 # The first handle that was opened for each pickle. It is closed, and only leads to the lease.
 loaded: dict[tuple[object, ...], Any] = {}
 lock = threading.Lock()
-# `close_all` calls these first, because the process may end without its exit handlers.
+# `close_all` calls these, because the process may end without its exit handlers.
 before_closing: list[Callable[[], None]] = []
+after_closing: list[Callable[[], None]] = []
 
 
 @contextmanager
@@ -75,6 +76,8 @@ def close_all() -> None:
             hook()
     finally:
         _native.close_all()
+        for hook in after_closing:
+            hook()
 
 
 # Stored pickles name these two functions, so their module, names and arguments must stay.

@@ -5,7 +5,7 @@ import sys
 import time as clock
 from collections.abc import Callable
 from datetime import datetime, timedelta, timezone
-from types import BuiltinFunctionType, ModuleType
+from types import BuiltinFunctionType
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeVar
 
 if TYPE_CHECKING:
@@ -78,13 +78,6 @@ ERRORS: dict[str, type[Error]] = {
 
 def error_class(kind: str, former: str | None) -> type[Error]:
     return ERRORS.get(" ".join(sorted({kind, former or kind})), Error)
-
-
-def process_hooks() -> ModuleType:
-    """Imports the hooks. Tools that freeze a program would not see an import by the native module."""
-    from idgen import _process
-
-    return _process
 
 
 def allows_json_numbers() -> bool:

@@ -32,10 +32,11 @@ def register(registry: CollectorRegistry = REGISTRY, directory: str | os.PathLik
     a `worker` label. The default is `PROMETHEUS_MULTIPROC_DIR`. Without a directory, and on Windows, the registry
     exports only this process.
 
-    Raises `OSError` if the directory is not writable.
+    Raises `OSError` if the directory is not writable. Files of other users in it do no harm.
     """
     global _publisher
-    directory = directory or os.environ.get("PROMETHEUS_MULTIPROC_DIR")
+    # prometheus_client accepts both spellings.
+    directory = directory or os.environ.get("PROMETHEUS_MULTIPROC_DIR", os.environ.get("prometheus_multiproc_dir"))
     if _publisher:
         _publisher.follow_fork()
     elif directory and find_spec("fcntl"):
@@ -54,6 +55,7 @@ class _Collector:
         if _publisher:
             from idgen._slots import read_all
 
+            _publisher.follow_fork()
             _publisher.publish()
             for number, samples in read_all(_publisher.directory):
                 _add(families, samples, {"worker": number})

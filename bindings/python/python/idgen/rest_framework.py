@@ -2,9 +2,9 @@
 
 import logging
 import sys
-from collections.abc import Iterator
 from contextvars import ContextVar
 from decimal import Decimal
+from functools import lru_cache
 from importlib.util import find_spec
 from typing import Any
 
@@ -13,6 +13,7 @@ from django.db.models import ForeignKey
 from rest_framework import serializers
 from rest_framework.request import Request
 
+from idgen import _native
 from idgen._types import ROUNDED, SAFE_INTEGER, allows_json_numbers
 
 __all__ = ["IdField"]
@@ -105,6 +106,7 @@ def describe(field: Any, like: Any) -> None:
         extend_schema_field(like)(field)
 
 
+@lru_cache(maxsize=10_000)
 def holds_ids(model: Any, source: str) -> bool:
     """Whether this path from a model leads to an `IdField`, also through foreign keys."""
     for name in source.split("."):
@@ -124,12 +126,14 @@ def holds_ids(model: Any, source: str) -> bool:
 def get_fields(self: Any) -> Any:
     """Changes only the fields that the framework has built, and whose values it converts itself."""
     fields = usual_fields(self)
-    if allows_json_numbers():
+    built = {name: field for name, field in fields.items() if name not in self._declared_fields}
+    with_ids = {name: field for name, field in built.items() if holds_ids(self.Meta.model, field.source or name)}
+    if not with_ids or allows_json_numbers():
         return fields
+
     extra = self.get_extra_kwargs()
-    for name, field in fields.items():
-        is_declared = name in self._declared_fields or "coerce_to_string" in extra.get(name, ())
-        if is_declared or not holds_ids(self.Meta.model, field.source or name):
+    for name, field in with_ids.items():
+        if "coerce_to_string" in extra.get(name, ()):
             continue
         single: Any = getattr(field, "child_relation", field)
         if is_plain_relation(single):
@@ -165,20 +169,10 @@ def as_text(field: Any) -> IdField:
     return text
 
 
-def large_numbers(body: object) -> Iterator[int]:
-    values = [body]
-    while values:
-        value = values.pop()
-        if isinstance(value, dict | list):
-            values += value.values() if isinstance(value, dict) else value
-        elif isinstance(value, int) and value > SAFE_INTEGER:
-            yield value
-
-
 def parse(request: Request) -> Any:
     body, files = usual_parse(request)
     if "json" in (request.content_type or ""):
-        sent.set({id(number): number for number in large_numbers(body)})
+        sent.set({id(number): number for number in _native.integers_above(SAFE_INTEGER, body)})
     return body, files
 
 

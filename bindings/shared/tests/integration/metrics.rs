@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use idgen_binding::{Error, Ids, Options, Pending, metrics, prometheus_metrics};
+use idgen_binding::{Error, Ids, Options, Pending, Sequence, metrics, prometheus_metrics};
 use tempfile::TempDir;
 
 /// Returns the options for a scheme with a shard and four ids in a tick, so that batches must wait.
@@ -101,6 +101,29 @@ fn an_open_handle_hides_a_failed_open() {
 
     assert_eq!(metrics().matches("idgen_lease_healthy{generator=\"hidden\"}").count(), 1);
     assert_eq!(value("lease_healthy", "hidden"), Some(1.0));
+}
+
+#[test]
+fn a_sequence_that_its_store_keeps_from_opening_is_not_ready() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = narrow("unused", &folder).scheme;
+    let working = folder.path().to_str().unwrap();
+    let open = |store: &str, first| Sequence::open("unopened".into(), Some(store.into()), first);
+    let readiness = || -> Vec<String> {
+        let series = "idgen_sequence_ready{sequence=\"unopened\"} ";
+        metrics().lines().filter_map(|line| Some(line.strip_prefix(series)?.into())).collect()
+    };
+
+    open(working, None).block().unwrap_err();
+    assert!(readiness().is_empty(), "a wrong name is not an outage");
+
+    open(&file, Some(1)).block().unwrap_err();
+    assert_eq!(readiness(), ["0.0"]);
+
+    let sequence = open(working, Some(1)).block().unwrap();
+    open(&file, Some(1)).block().unwrap_err();
+    assert_eq!(readiness(), ["1.0"], "an open handle reports its own state");
+    sequence.close().unwrap();
 }
 
 #[test]

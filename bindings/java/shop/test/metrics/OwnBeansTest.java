@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import idgen.Ids;
+import idgen.Sequence;
 import idgen.spring.Generators;
 import idgen.spring.IdgenAutoConfiguration;
 import io.micrometer.core.instrument.Meter;
@@ -98,6 +99,21 @@ class OwnBeansTest {
     }
 
     @Test
+    void aSequenceBeanIsExportedBesideThoseThatSpringOpensLater() {
+        Consumer<GenericApplicationContext> beans = context -> List.of("own", "both").forEach(name ->
+            context.registerBean(name, Sequence.class, () -> Sequence.builder(name).store(folder.toString()).createAt(1).open()));
+
+        try (var context = start(beans)) {
+            context.getBean(Generators.class).sequence("both").nextLong();
+            context.getBean("own", Sequence.class).nextLong();
+
+            await().until(() -> numbers("own") == 1);
+            assertThat(numbers("both")).isOne();
+            assertThat(registry.get("idgen.sequence.ready").tag("sequence", "own").gauge().value()).isOne();
+        }
+    }
+
+    @Test
     void theDisabledPropertyExportsOnlySequences() {
         Consumer<GenericApplicationContext> beans = all -> all.registerBean(Ids.class, () -> builder("js53").open());
         try (var context = start(beans, "idgen.metrics=false", "idgen.sequences.tickets.create-at=1")) {
@@ -137,6 +153,10 @@ class OwnBeansTest {
 
     private List<String> labels(String name) {
         return registry.find(name).meters().stream().map(meter -> meter.getId().getTag("generator")).toList();
+    }
+
+    private double numbers(String sequence) {
+        return registry.get("idgen.sequence.numbers").tag("sequence", sequence).functionCounter().count();
     }
 
     private static Ids.Builder builder(String scheme) {

@@ -4,6 +4,7 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.Timer;
@@ -21,6 +22,9 @@ final class Meters implements MeterBinder, AutoCloseable {
     private final NameWatch watch;
     /** What {@link #close} must undo. It also keeps the meters' objects alive, which Micrometer holds weakly. */
     private final List<Runnable> removals = new ArrayList<>();
+    /** The names of the sequences that {@link Generators} has opened. */
+    private final Set<String> sequences = new HashSet<>();
+    private final List<OtherHandles> allOthers = new ArrayList<>();
     private boolean isClosed;
 
     Meters(Generators generators, boolean includesProcess, Startup startup, NameWatch watch) {
@@ -33,7 +37,7 @@ final class Meters implements MeterBinder, AutoCloseable {
     @Override
     public void bindTo(MeterRegistry registry) {
         generators.all().forEach((name, ids) -> bindHandle(registry, Tags.of("generator", name), ids::metrics));
-        generators.watchSequences((name, handle) -> bindHandle(registry, Tags.of("sequence", name), handle::metrics));
+        generators.watchSequences((name, handle) -> bindSequence(registry, name, handle::metrics));
         if (includesProcess) {
             startup.whenDone(() -> bindProcess(registry));
         }
@@ -44,6 +48,12 @@ final class Meters implements MeterBinder, AutoCloseable {
         isClosed = true;
         removals.forEach(Runnable::run);
         removals.clear();
+    }
+
+    private synchronized void bindSequence(MeterRegistry registry, String name, Supplier<String> text) {
+        sequences.add(name);
+        allOthers.forEach(others -> others.leaveSequence(name));
+        bindHandle(registry, Tags.of("sequence", name), text);
     }
 
     private synchronized void bindHandle(MeterRegistry registry, Tags tags, Supplier<String> text) {
@@ -60,10 +70,11 @@ final class Meters implements MeterBinder, AutoCloseable {
             return;
         }
         var process = new ProcessMeters(registry);
-        List<OtherGenerators> others = watch.targets(registry).stream()
-            .map(target -> new OtherGenerators(target, generators.all(), watch)).toList();
+        List<OtherHandles> others = watch.targets(registry).stream()
+            .map(target -> new OtherHandles(target, generators.all(), sequences, watch)).toList();
+        allOthers.addAll(others);
         var timer = new Timer("idgen-meters", true);
-        removals.addAll(List.of(timer::cancel, process::remove, () -> others.forEach(OtherGenerators::remove)));
+        removals.addAll(List.of(timer::cancel, process::remove, () -> others.forEach(OtherHandles::remove)));
 
         update(process, others);
         timer.schedule(new TimerTask() {
@@ -74,7 +85,7 @@ final class Meters implements MeterBinder, AutoCloseable {
         }, UPDATE_MILLIS, UPDATE_MILLIS);
     }
 
-    private synchronized void update(ProcessMeters process, List<OtherGenerators> others) {
+    private synchronized void update(ProcessMeters process, List<OtherHandles> others) {
         if (!isClosed) {
             Samples samples = process.read();
             others.forEach(target -> target.update(samples));

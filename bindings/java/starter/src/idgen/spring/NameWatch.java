@@ -53,10 +53,10 @@ final class NameWatch implements BeanPostProcessor {
     }
 
     /**
-     * Calls the listener with the stem of each idgen name that the application registers from now
+     * Calls the listener with the id of each meter that the application registers under an idgen name from now
      * on, before the meter is created. Returns the tags that the caller must add to its own meters.
      */
-    Tags listen(MeterRegistry registry, Consumer<String> listener) {
+    Tags listen(MeterRegistry registry, Consumer<Meter.Id> listener) {
         Filter filter = filters.get(registry);
         if (filter == null) {
             return Tags.empty();
@@ -66,7 +66,7 @@ final class NameWatch implements BeanPostProcessor {
     }
 
     private static final class Filter implements MeterFilter {
-        private volatile Consumer<String> listener = stem -> { };
+        private volatile Consumer<Meter.Id> listener = id -> { };
 
         @Override
         public Meter.Id map(Meter.Id id) {
@@ -78,7 +78,7 @@ final class NameWatch implements BeanPostProcessor {
                 return id.replaceTags(id.getTags().stream().filter(tag -> !tag.equals(MARK)).toList());
             }
 
-            listener.accept(MeterNames.stem(id.getName()));
+            listener.accept(id);
             return id;
         }
     }

@@ -1,5 +1,6 @@
 package idgen.spring;
 
+import io.micrometer.core.instrument.Tag;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -14,7 +15,7 @@ final class Samples {
     private static final Pattern SAMPLE = Pattern.compile("(?m)^(\\w+)(\\{.*})? (\\S+)$");
     private static final Pattern HELP = Pattern.compile("(?m)^# HELP (\\w+) (.*)$");
     private static final Pattern BOUND = Pattern.compile("[{,]le=\"([^\"]+)\"");
-    private static final Pattern OF_GENERATOR = Pattern.compile("(?m)^\\w+\\{.*\\bgenerator=\"([^\"]+)\".*$");
+    private static final Pattern OF_HANDLE = Pattern.compile("(?m)^\\w+\\{.*\\b(generator|sequence)=\"([^\"]+)\".*$");
 
     /** The names of the metrics that belong to a generator or a sequence. */
     final Set<String> handleMetrics = new LinkedHashSet<>();
@@ -52,11 +53,11 @@ final class Samples {
             .map(help -> help.group(2)).findFirst().orElse(null);
     }
 
-    /** Returns the lines of each generator, by its label, as a text for {@link #read}. */
-    Map<String, String> byGenerator() {
-        Map<String, String> texts = new HashMap<>();
-        OF_GENERATOR.matcher(text).results()
-            .forEach(line -> texts.merge(line.group(1), "\n" + line.group(), String::concat));
+    /** Returns the lines of each generator and sequence, by its label, as a text for {@link #read}. */
+    Map<Tag, String> byHandle() {
+        Map<Tag, String> texts = new HashMap<>();
+        OF_HANDLE.matcher(text).results()
+            .forEach(line -> texts.merge(Tag.of(line.group(1), line.group(2)), "\n" + line.group(), String::concat));
         return texts;
     }
 

@@ -1,20 +1,23 @@
 package idgen.spring;
 
 import idgen.Ids;
+import io.micrometer.core.instrument.Meter;
 import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Tag;
 import io.micrometer.core.instrument.Tags;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The meters of the generators that have no measured handle in {@link Generators}: the application's own beans, and
- * all other handles of the JVM. They read {@link Ids#allMetrics}. If the application has a meter of its own with one of
- * their names, ours are left out.
+ * The meters of the generators and sequences that have no measured handle in {@link Generators}: the application's own
+ * beans, and all other handles of the JVM. They read {@link Ids#allMetrics}. If the application has a meter of its own
+ * with one of their names, ours are left out.
  */
-final class OtherGenerators {
+final class OtherHandles {
     /** How long one reading serves. A scrape reads many meters, and each would otherwise encode all metrics. */
     private static final long READING_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -22,7 +25,7 @@ final class OtherGenerators {
     /** The names that Spring uses as labels. */
     private final Set<String> names;
     /** The library's labels of the handles that already have meters. */
-    private final Set<String> measured = new HashSet<>();
+    private final Set<Tag> measured = ConcurrentHashMap.newKeySet();
     /** The stems of the names of the application's own meters. */
     private final Set<String> taken = new HashSet<>();
     /** Tells our meters from the application's. */
@@ -30,28 +33,29 @@ final class OtherGenerators {
     /** Spring's name for each of its unmeasured handles, by the library's label. */
     private final Map<String, String> unmeasured = new HashMap<>();
     /** The meters, by the library's label. */
-    private final Map<String, HandleMeters> meters = new HashMap<>();
+    private final Map<Tag, HandleMeters> meters = new HashMap<>();
     private volatile Reading reading = new Reading(Map.of(), System.nanoTime());
 
-    private record Reading(Map<String, String> texts, long nanoTime) {
+    private record Reading(Map<Tag, String> texts, long nanoTime) {
     }
 
-    OtherGenerators(MeterRegistry registry, Map<String, Ids> named, NameWatch watch) {
+    OtherHandles(MeterRegistry registry, Map<String, Ids> named, Set<String> sequences, NameWatch watch) {
         this.registry = registry;
         names = named.keySet();
         named.forEach(this::addNamed);
+        sequences.forEach(this::leaveSequence);
 
-        mark = watch.listen(registry, this::giveUp);
-        MeterNames.of(registry, id -> !isOfMeasuredHandle(id.getTag("generator"))).forEach(this::giveUp);
+        mark = watch.listen(registry, this::beforeRegistration);
+        MeterNames.of(registry, id -> !isOfMeasuredHandle(id)).forEach(this::giveUp);
     }
 
     /** Adds the meters of new handles and series, and removes those of closed handles. */
     synchronized void update(Samples process) {
-        Map<String, String> texts = process.byGenerator();
+        Map<Tag, String> texts = process.byHandle();
         texts.keySet().removeAll(measured);
         reading = new Reading(texts, System.nanoTime());
 
-        for (String label : Set.copyOf(meters.keySet())) {
+        for (Tag label : Set.copyOf(meters.keySet())) {
             if (!texts.containsKey(label)) {
                 meters.remove(label).remove();
             }
@@ -61,6 +65,21 @@ final class OtherGenerators {
 
     synchronized void remove() {
         meters.values().forEach(HandleMeters::remove);
+    }
+
+    /** Leaves this sequence to {@link Generators}, which has opened it too. */
+    synchronized void leaveSequence(String name) {
+        Tag label = Tag.of("sequence", name);
+        measured.add(label);
+        if (meters.containsKey(label)) {
+            meters.remove(label).remove();
+        }
+    }
+
+    private void beforeRegistration(Meter.Id id) {
+        if (!isOfMeasuredSequence(id)) {
+            giveUp(MeterNames.stem(id.getName()));
+        }
     }
 
     /** Leaves this name to the application: removes our meters of that name, and adds none later. */
@@ -75,28 +94,39 @@ final class OtherGenerators {
             if (text == null || text.isEmpty()) {
                 unmeasured.put(ids.metricsLabel(), name);
             } else {
-                measured.add(ids.metricsLabel());
+                // A mocked handle has no label.
+                measured.add(Tag.of("generator", String.valueOf(ids.metricsLabel())));
             }
         } catch (IllegalStateException closed) {
             // A closed handle has no series.
         }
     }
 
-    private boolean isOfMeasuredHandle(String name) {
-        return name != null && names.contains(name) && !unmeasured.containsValue(name);
+    private boolean isOfMeasuredHandle(Meter.Id id) {
+        String name = id.getTag("generator");
+        return name == null ? isOfMeasuredSequence(id) : names.contains(name) && !unmeasured.containsValue(name);
     }
 
-    private HandleMeters newMeters(String label) {
+    private boolean isOfMeasuredSequence(Meter.Id id) {
+        String name = id.getTag("sequence");
+        return name != null && measured.contains(Tag.of("sequence", name));
+    }
+
+    private HandleMeters newMeters(Tag label) {
+        String name = label.getKey().equals("generator") ? generatorName(label.getValue()) : label.getValue();
+        return new HandleMeters(registry, mark.and(label.getKey(), name), () -> read(label));
+    }
+
+    private String generatorName(String label) {
         // The library never uses the suffix #1.
         String free = names.contains(label) ? label + "#1" : label;
-        Tags tags = mark.and("generator", unmeasured.getOrDefault(label, free));
-        return new HandleMeters(registry, tags, () -> read(label));
+        return unmeasured.getOrDefault(label, free);
     }
 
-    private String read(String label) {
+    private String read(Tag label) {
         Reading last = reading;
         if (System.nanoTime() - last.nanoTime() > READING_NANOS) {
-            last = new Reading(new Samples(Ids.allMetrics()).byGenerator(), System.nanoTime());
+            last = new Reading(new Samples(Ids.allMetrics()).byHandle(), System.nanoTime());
             reading = last;
         }
         return last.texts().get(label);

@@ -10,6 +10,9 @@ import { promisify } from "node:util";
 const note = (file, line) => appendFileSync(file, `${line}\n`);
 
 function runPrimary() {
+  // With round robin, the primary can lose a connection while its last worker closes.
+  cluster.schedulingPolicy = cluster.SCHED_NONE;
+
   let isEnding = false;
   const fork = (number) =>
     cluster.fork({ NODE_APP_INSTANCE: number }).on("exit", () => isEnding || fork(number));

@@ -84,7 +84,7 @@ impl fmt::Display for ClockSkewError {
             "{scheme}: clock regressed or is behind by {} (now {now}, last {last}) and did not \
              catch up in {waited:?}; check that the time service slews the clock instead of \
              stepping it (chronyc tracking, timedatectl timesync-status), or allow a longer wait \
-             or drift",
+             or drift; if a test has set its own clock back, advance that clock again",
             TickCount(last - now)
         )
     }

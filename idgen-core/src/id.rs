@@ -441,7 +441,7 @@ impl<S: ReadyScheme> Id<S> {
     }
 }
 
-/// A human-readable view of an id, showing its text, its timestamp and a diagram of its fields.
+/// The decoded parts of an id. `Display` shows its text, its timestamp and a diagram of its fields.
 ///
 /// # Example
 /// ```
@@ -449,7 +449,11 @@ impl<S: ReadyScheme> Id<S> {
 ///
 /// let name = Name::new("mine");
 /// let scheme = Scheme { name, layout: "41:10:12".parse()?, timebase: None, text: Form::Decimal };
-/// let shown = Inspection { scheme, word: 29_372_417 }.to_string();
+/// let id = Inspection { scheme, word: 29_372_417 };
+/// assert_eq!((id.time(), id.node(), id.sequence()), (None, 3, 1));
+/// assert_eq!(id.field("tick"), Some(7));
+///
+/// let shown = id.to_string();
 /// assert!(shown.starts_with("mine 29372417\n"));
 /// assert!(shown.contains("│   0    │   7    │   3    │    1     │"));
 /// # Ok::<(), Box<dyn core::error::Error>>(())
@@ -462,10 +466,36 @@ pub struct Inspection {
     pub word: u128,
 }
 
+impl Inspection {
+    /// Returns the start of the id's tick, or `None` if the scheme has no timestamp.
+    #[must_use]
+    pub fn time(&self) -> Option<UnixTime> {
+        self.scheme.time(self.word)
+    }
+
+    /// Returns the node id, or 0 if the scheme has none, like [`Id::node`].
+    #[must_use]
+    pub const fn node(&self) -> u64 {
+        self.scheme.layout.unpack(self.word).node
+    }
+
+    /// Returns the sequence number, or 0 if the scheme has none, like [`Id::sequence`].
+    #[must_use]
+    pub const fn sequence(&self) -> u64 {
+        self.scheme.layout.unpack(self.word).sequence
+    }
+
+    /// Returns the value of the named field, or `None` if the layout has no such field.
+    #[must_use]
+    pub fn field(&self, name: &str) -> Option<u64> {
+        self.scheme.layout.field(name).map(|field| field.of(self.word))
+    }
+}
+
 impl fmt::Display for Inspection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{} {}", self.scheme.name, self.scheme.format(self.word))?;
-        if let Some(time) = self.scheme.time(self.word) {
+        if let Some(time) = self.time() {
             writeln!(f, "{time}")?;
         }
         write!(f, "{}", self.scheme.layout.picture(Some(self.word)))

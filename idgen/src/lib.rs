@@ -61,6 +61,7 @@
 //! let batch = ids.generate_batch(1_000)?;
 //! assert!(id < batch[0]);
 //! println!("{}", ids.inspect(id)); // its timestamp, and a diagram of its fields
+//! assert_eq!(Some(ids.inspect(id).node()), ids.node()); // also `time`, `sequence` and `field`
 //!
 //! // A test handle needs no store, and generates the same ids in every run.
 //! let repeatable = Ids::<Snowflake>::for_test(7);
@@ -112,6 +113,12 @@
 //! Add the `idgen-bench` crate from the same repository, and run with `--release`. It interleaves
 //! the generators, so that other load on the machine affects them equally.
 //!
+//! ```toml
+//! [dependencies]
+//! idgen = { git = "REPOSITORY" }
+//! idgen-bench = { git = "REPOSITORY" }
+//! ```
+//!
 //! ```no_run
 //! # #[cfg(all(feature = "snowflake", feature = "uuid", feature = "lease"))] {
 //! use idgen::prelude::*;
@@ -122,8 +129,7 @@
 //!
 //! let mut contenders = [Contender::generating(&snowflakes), Contender::generating(&uuids)];
 //! for result in compare(&mut contenders, &Plan::FULL, || ()) {
-//!     let name = result.name();
-//!     println!("{name}: {:.1} ns per call, {:.0} ids/s", result.nanos(), result.a_second());
+//!     println!("{result}"); // or use `result.name()`, `result.nanos()` and `result.a_second()`
 //! }
 //! # }
 //! # Ok::<(), Box<dyn std::error::Error>>(())
@@ -171,6 +177,11 @@
 //!
 //! Add the `idgen-testkit` crate from the same repository to your dev-dependencies, and call it
 //! from a `#[test]` function. If an id is repeated, it panics and shows both calls.
+//!
+//! ```toml
+//! [dev-dependencies]
+//! idgen-testkit = { git = "REPOSITORY" }
+//! ```
 //!
 //! ```no_run
 //! # #[cfg(all(feature = "snowflake", feature = "lease"))] {

@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen::generator::ErasedGenerator;
 use idgen::metrics::{Handle as _, Meter, OpenedGenerator};
-use idgen::succession::Succession;
 use idgen::{AnyIds, GenerateError, Place, Recipe, lease};
 
 use crate::ending::Ending;
@@ -34,8 +33,6 @@ struct Shared {
     is_closed: AtomicBool,
     listed: Listed,
     bits: u8,
-    /// The predecessor in the configuration file.
-    succession: Option<Succession>,
     /// `None` if the scheme needs no store.
     home: Option<Arc<Home>>,
     sharers: Arc<Sharers>,
@@ -108,7 +105,7 @@ impl Ids {
 
             let home = home.transpose()?;
             let ending = Ending { ids, place: home.as_ref().map(Home::place), meter: Some(meter) };
-            Ok(Self::new(ending, recipe.succession, home))
+            Ok(Self::new(ending, home))
         })
     }
 
@@ -119,17 +116,16 @@ impl Ids {
     /// Returns an error if the scheme is unknown.
     pub fn for_test(scheme: &str, seed: u64) -> Result<Self, Error> {
         let ending = Ending { ids: AnyIds::for_test(scheme, seed)?, place: None, meter: None };
-        Ok(Self::new(ending, None, None))
+        Ok(Self::new(ending, None))
     }
 
-    fn new(ending: Ending, succession: Option<Succession>, home: Option<Home>) -> Self {
+    fn new(ending: Ending, home: Option<Home>) -> Self {
         let ids = ending.ids.clone();
         Self::listed(Shared {
             bits: ids.scheme().layout.width(),
             ids,
             is_closed: false.into(),
             listed: Listed::default(),
-            succession,
             home: home.map(Arc::new),
             sharers: Arc::new(Sharers::one()),
             owner: None,
@@ -255,7 +251,7 @@ impl Ids {
     #[inline(always)]
     pub fn text(&self, id: u128) -> TextBuf {
         // `Scheme::format` is not inlined, and its result would be copied.
-        let form = self.0.ids.scheme_of(id).text;
+        let form = self.0.ids.scheme_of_own(id).text;
         match u64::try_from(id) {
             Ok(id) if self.bits() == 64 => form.encode(id),
             _ => form.encode(id),
@@ -266,8 +262,7 @@ impl Ids {
     /// so do not keep it. This works on a closed handle too.
     #[must_use]
     pub fn scheme(&self) -> Scheme {
-        let succession = self.0.ids.succession().copied().or(self.0.succession);
-        Scheme::new(*self.0.ids.scheme(), succession)
+        Scheme::new(*self.0.ids.scheme(), self.0.ids.latest_succession().copied())
     }
 
     /// The state of the lease. The call does not wait, except

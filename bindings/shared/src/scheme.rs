@@ -94,17 +94,12 @@ impl Scheme {
     /// # Errors
     /// If the text is not an id of the scheme.
     pub fn parse(&self, text: &str, form: Option<Form>) -> Result<u128, Error> {
-        let read = |scheme: &idgen::Scheme| scheme.parse_as(text, form.unwrap_or(scheme.text));
-
         // After a layout change, each scheme owns a range of ids.
-        let mut parts = self.succession.iter().flat_map(Succession::parts);
-        let found =
-            parts.find_map(|(scheme, ids)| read(&scheme).ok().filter(|id| ids.contains(id)));
-        if let Some(id) = found {
+        if let Some(id) = self.succession.and_then(|both| both.parse_in_range(text, form)) {
             return Ok(id);
         }
 
-        read(&self.scheme).map_err(|error| {
+        self.scheme.parse_as(text, form.unwrap_or(self.scheme.text)).map_err(|error| {
             // Java keeps every 128-bit id in a `UUID`, so its libraries may format a ULID as one.
             if self.bits() == 128 && self.scheme.parse_as(text, Form::Uuid).is_ok() {
                 Error::invalid(format_args!("{error}, but the string looks like a UUID"))

@@ -18,7 +18,7 @@ use crate::meter::Meter;
 ///
 /// A `Metered` that wraps `Ids` or `AnyIds` has the same methods as that handle. If it comes from
 /// the handle's `measured` method, it also dereferences to a handle that is measured. So you can
-/// pass it to a function that takes `&Ids`.
+/// pass it to a function that takes `&Ids`. To get an owned handle that is measured, call `into`.
 #[derive(Clone, Debug)]
 pub struct Metered<G> {
     generator: G,

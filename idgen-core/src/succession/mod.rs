@@ -14,6 +14,7 @@ pub use predecessor::{AfterEnd, Predecessor};
 use core::ops::RangeInclusive;
 
 use crate::layout::{Field, Kind, Layout, MAX_FIELDS};
+use crate::text::Form;
 use crate::{Scheme, Timebase, UnixTime};
 
 /// An old scheme, its successor, and the changeover time. Both schemes have 64-bit ids.
@@ -193,6 +194,17 @@ impl Succession {
             scheme.layout.check(word).is_ok() && scheme.time(word) >= self.predecessor.since
         };
         self.parts().find(|(_, ids)| ids.contains(&word)).map(|(scheme, _)| scheme).filter(fits)
+    }
+
+    /// Parses a string in this encoding, or in each scheme's own. Returns `None` unless its value is
+    /// in the range of a scheme that accepts the string.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn parse_in_range(&self, text: &str, form: Option<Form>) -> Option<u128> {
+        self.parts().find_map(|(scheme, ids)| {
+            let word = scheme.parse_as(text, form.unwrap_or(scheme.text)).ok()?;
+            ids.contains(&word).then_some(word)
+        })
     }
 
     /// Returns the time of an id of either scheme, or `None` if neither scheme may have issued it.

@@ -14,7 +14,7 @@ pub struct Fault {
     pub path: String,
     /// A description of the error, including the invalid value and the allowed range.
     pub message: String,
-    /// An example of valid configuration lines.
+    /// An example of valid configuration lines. It is empty if the key must be omitted.
     pub example: &'static str,
 }
 
@@ -44,7 +44,9 @@ impl fmt::Display for Fault {
 
         // An error is one line, but an example may have several.
         let Self { message, example, .. } = self;
-        if example.contains('\n') {
+        if example.is_empty() {
+            f.write_str(message)
+        } else if example.contains('\n') {
             write!(
                 f,
                 "{message} (for example, on separate lines: `{}`)",

@@ -54,6 +54,7 @@ use idgen_core::Timebase;
 use idgen_core::blueprint::Blueprint;
 use idgen_core::catalog::Settings;
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_core::generator::BuildError;
 use idgen_core::layout::{Dressing, DressingError, Layout};
 use read::Draft;
 
@@ -128,10 +129,8 @@ fn read_and_check(text: &str, lifetime: Lifetime) -> Result<Validated, ConfigErr
 
     let scheme = if let Some(entry) = entry {
         // Only the catalog's entry knows which settings it accepts.
-        let recipe = Validated { settings, ..Validated::of(entry.scheme) };
-        if let Err(error) = recipe.check() {
-            faults.push(Fault::new("generator", error, "[generator]"));
-        }
+        let recipe = Validated::of(entry.scheme);
+        check_each(settings, |&settings| Validated { settings, ..recipe }.check(), &mut faults);
         Some(entry.scheme)
     } else if let Some(draft) = draft {
         // A successor's file is deployed before its time begins, and decodes ids after it ends.
@@ -152,6 +151,40 @@ fn read_and_check(text: &str, lifetime: Lifetime) -> Result<Validated, ConfigErr
     }
 }
 
+/// Reports each setting that the scheme does not have. `check` returns only its first error.
+fn check_each(
+    mut settings: Settings,
+    check: impl Fn(&Settings) -> Result<(), BuildError>,
+    faults: &mut Vec<Fault>,
+) {
+    while let Err(error) = check(&settings) {
+        // The setting to blame is the one without which this error disappears.
+        let blamed = without_each(settings).into_iter().find(|(_, rest)| check(rest) != Err(error));
+        let (BuildError::NoSetting { .. }, Some((key, rest))) = (error, blamed) else {
+            return faults.push(Fault::new("generator", error, "[generator]"));
+        };
+
+        faults.push(Fault::new(key, error, NO_EXAMPLE));
+        settings = rest;
+    }
+}
+
+/// Returns each key of the `generator` table, and the settings without that key.
+fn without_each(settings: Settings) -> [(&'static str, Settings); 5] {
+    let without = |clear: fn(&mut Settings)| {
+        let mut rest = settings;
+        clear(&mut rest);
+        rest
+    };
+    [
+        ("generator.node", without(|rest| rest.node = None)),
+        ("generator.block-bits", without(|rest| rest.block_bits = 0)),
+        ("generator.max-drift", without(|rest| rest.max_drift = None)),
+        ("generator.max-wait", without(|rest| rest.max_wait = None)),
+        ("generator.spread", without(|rest| rest.spread = false)),
+    ]
+}
+
 /// Checks that the layout, the epoch and the settings fit together. Parts that could not be read
 /// are skipped.
 fn check_together(draft: &Draft, settings: &Settings, lifetime: Lifetime, faults: &mut Vec<Fault>) {
@@ -164,9 +197,9 @@ fn check_together(draft: &Draft, settings: &Settings, lifetime: Lifetime, faults
         }
     };
     if let Some(blueprint) = blueprint
-        && let Err(error) = blueprint.refuse_unused(settings)
+        && blueprint.refuse_unused(settings).is_err()
     {
-        return faults.push(Fault::new("generator", error, "[generator]"));
+        return check_each(*settings, |settings| blueprint.refuse_unused(settings), faults);
     }
 
     // Building the packer shows whether the node id and its block fit the layout.
@@ -191,7 +224,8 @@ fn check_together(draft: &Draft, settings: &Settings, lifetime: Lifetime, faults
             }
         }
         Err(DressingError::Range(error)) => {
-            faults.push(Fault::new("generator.node", error.in_scheme(*name), "node = 7"));
+            let example = if counted.node_bits() == 0 { NO_EXAMPLE } else { "node = 7" };
+            faults.push(Fault::new("generator.node", error.in_scheme(*name), example));
         }
         Err(error) if settings.block_bits == 0 => {
             faults.push(Fault::new("scheme.layout", error, "layout = \"41:10:12\""));
@@ -227,5 +261,8 @@ fn check_time(layout: &Layout, base: &Timebase, end_tick: u64, faults: &mut Vec<
         Ok(_) => {}
     }
 }
+
+/// The example for a key that must be omitted.
+const NO_EXAMPLE: &str = "";
 
 const EPOCH_EXAMPLE: &str = "epoch = \"2020-01-01T00:00:00Z\"";

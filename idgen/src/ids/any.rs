@@ -1,26 +1,25 @@
 //! `AnyIds`: the handle for a scheme that is chosen at run time.
 
+mod decoding;
 #[cfg(feature = "metrics")]
 mod metered;
 mod opening;
 mod shards;
 
 use std::fmt;
-#[cfg(feature = "metrics")]
 use std::sync::Arc;
 use std::time::Duration;
 
 use idgen_core::clock::Gap;
 use idgen_core::generator::{AnyGenerator, ErasedGenerator, Issuer};
 use idgen_core::hint::cold_path;
-use idgen_core::layout::WordError;
 use idgen_core::succession::Succession;
-use idgen_core::{FillError, GenerateError, Inspection, ParseIdError, Scheme, Stall};
+use idgen_core::{FillError, GenerateError, Scheme, Stall};
 use idgen_lease::{Health, ReserveHealth};
 #[cfg(feature = "metrics")]
 use idgen_metrics::Metered;
 
-use super::any_id::{AnyId, interned};
+use super::any_id::AnyId;
 use super::backend::Backend;
 #[cfg(feature = "metrics")]
 use super::boxed;
@@ -55,6 +54,8 @@ pub struct AnyIds {
     pub(super) backend: Backend<AnyGenerator>,
     /// The scheme that the handle was opened with.
     scheme: &'static Scheme,
+    /// The old and the new scheme, if the handle was opened with a successor's file.
+    configured: Option<Arc<Succession>>,
     data: Data,
     /// In a measured handle, each call is passed to this wrapper around a bare handle, which has
     /// the real data. Our own `data` then yields no values. The fast path already has to check
@@ -187,49 +188,6 @@ impl AnyIds {
         self.data.values().is_ok()
     }
 
-    /// Parses an id from a string in the scheme's default encoding.
-    ///
-    /// See [`Ids::parse`](crate::Ids::parse) for an example.
-    ///
-    /// # Errors
-    /// Returns an error if the string is not a valid id of this scheme.
-    pub fn parse(&self, text: &str) -> Result<AnyId, ParseIdError> {
-        // After a layout change, try the old scheme first. If the string is not one of its ids, the
-        // current scheme parses it or reports the error.
-        if let Some(old) = self.succession().map(Succession::predecessor)
-            && let Ok(word) = old.scheme.parse(text)
-            && word <= old.last_id.into()
-        {
-            return Ok(AnyId::unchecked(word, interned(&old.scheme)));
-        }
-
-        let scheme = self.scheme();
-        Ok(AnyId::unchecked(scheme.parse(text)?, scheme))
-    }
-
-    /// Converts an [integer](AnyId::word) to an id, for example after reading it from a database.
-    ///
-    /// See [`Ids::id_of`](crate::Ids::id_of) for an example.
-    ///
-    /// # Errors
-    /// Returns an error if the integer is not a valid id of this scheme.
-    pub fn id_of(&self, word: impl Into<u128>) -> Result<AnyId, WordError> {
-        let word = word.into();
-        let predecessor = self.succession().map(Succession::predecessor);
-        let scheme = match predecessor {
-            Some(old) if word <= old.last_id.into() => interned(&old.scheme),
-            _ => self.scheme(),
-        };
-        scheme.layout.check(word).map(|()| AnyId::unchecked(word, scheme))
-    }
-
-    /// Returns a value that displays an id's text, its timestamp and a diagram of its fields, like
-    /// [`Ids::inspect`](crate::Ids::inspect). This is the same as [`AnyId::inspect`].
-    #[must_use]
-    pub const fn inspect(&self, id: AnyId) -> Inspection {
-        id.inspect()
-    }
-
     /// Returns the scheme of the ids that this handle currently generates.
     ///
     /// See [`Ids::scheme`](crate::Ids::scheme) for an example.
@@ -237,30 +195,22 @@ impl AnyIds {
     #[inline]
     pub fn scheme(&self) -> &'static Scheme {
         match self.succession() {
-            Some(succession) => self.scheme_of(*succession.successor_ids().start()),
+            Some(succession) => self.scheme_of_own(*succession.successor_ids().start()),
             None => self.scheme,
         }
     }
 
-    /// Returns the scheme of an id that this handle has generated, given its integer value.
-    ///
-    /// # Example
-    /// ```
-    /// # #[cfg(feature = "snowflake")] {
-    /// let ids = idgen::AnyIds::for_test("snowflake", 7)?;
-    /// let word = ids.generate()?.word();
-    /// assert_eq!(ids.scheme_of(word).name.as_str(), "snowflake");
-    /// # }
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
+    /// Like [`scheme_of`](Self::scheme_of), but faster, and only for an id that this handle has
+    /// generated.
+    #[doc(hidden)]
     #[must_use]
     #[inline(always)]
-    pub fn scheme_of(&self, word: u128) -> &'static Scheme {
+    pub fn scheme_of_own(&self, word: u128) -> &'static Scheme {
         self.backend.lease().and_then(|leased| leased.later_scheme(word)).unwrap_or(self.scheme)
     }
 
-    /// Returns the old and the new scheme, if this handle has followed a change of the fleet's
-    /// layout.
+    /// Returns the old and the new scheme, if this handle has followed a vote that changed
+    /// the fleet's layout. A successor's file does not count.
     ///
     /// # Example
     /// ```
@@ -398,10 +348,12 @@ impl AnyIds {
     }
 
     /// Creates a handle that is not measured.
-    const fn bare(backend: Backend<AnyGenerator>, scheme: &'static Scheme, data: Data) -> Self {
+    /// Returns an unmeasured clone with this data.
+    fn with_data(&self, data: Data) -> Self {
         Self {
-            backend,
-            scheme,
+            backend: self.backend.clone(),
+            scheme: self.scheme,
+            configured: self.configured.clone(),
             data,
             #[cfg(feature = "metrics")]
             metered: None,
@@ -410,7 +362,7 @@ impl AnyIds {
 
     #[inline(always)]
     fn id(&self, word: u128) -> AnyId {
-        AnyId::unchecked(word, self.scheme_of(word))
+        AnyId::unchecked(word, self.scheme_of_own(word))
     }
 
     #[inline]
@@ -474,6 +426,10 @@ impl Issuer for AnyIds {
 }
 
 impl installed::Handle for AnyIds {
+    fn is_for_test(&self) -> bool {
+        self.backend.is_for_test()
+    }
+
     fn close_at_exit(&self) {
         if let Some(leased) = self.backend.lease() {
             leased.close_at_exit();
@@ -484,6 +440,10 @@ impl installed::Handle for AnyIds {
 impl fmt::Debug for AnyIds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut shown = f.debug_struct("AnyIds");
-        shown.field("scheme", &self.scheme.name).field("node", &self.node()).finish_non_exhaustive()
+        shown.field("scheme", &self.scheme.name).field("node", &self.node());
+        if self.backend.is_for_test() {
+            shown.field("for_test", &true);
+        }
+        shown.finish_non_exhaustive()
     }
 }

@@ -7,12 +7,13 @@ use std::time::Duration;
 use idgen_core::clock::Gap;
 use idgen_core::generator::{AnyGenerator, ErasedGenerator, Generator};
 use idgen_core::hint::cold_path;
-use idgen_core::{FillError, GenerateError, Id, Scheme, Stall};
+use idgen_core::{FillError, GenerateError, Id, Stall};
 use idgen_lease::{Health, Leased};
 
 use super::clock;
 use super::repeatable::Repeatable;
 use super::tasks::{AsyncWaits, explained};
+use crate::Recipe;
 
 pub(super) enum Backend<G: ErasedGenerator + 'static> {
     Leased(Leased<G>),
@@ -38,8 +39,8 @@ impl<G: ErasedGenerator + From<AnyGenerator> + 'static> Backend<G> {
         Self::Unleased { generator: Arc::new(ids.into()), tasks, observer }
     }
 
-    pub(super) fn repeatable(scheme: Scheme, seed: u64) -> Self {
-        let repeatable = Repeatable::new(scheme, seed);
+    pub(super) fn repeatable(recipe: &Recipe, seed: u64) -> Self {
+        let repeatable = Repeatable::new(recipe, seed);
         let generator: Box<dyn ErasedGenerator> = Box::new(repeatable.clone());
         Self::unleased(generator.into(), None, Observer::Repeatable(repeatable.into()))
     }
@@ -67,6 +68,10 @@ impl<G: ErasedGenerator + 'static> Backend<G> {
             Self::Leased(leased) => Some(leased),
             Self::Unleased { .. } => None,
         }
+    }
+
+    pub(super) const fn is_for_test(&self) -> bool {
+        matches!(self, Self::Unleased { observer: Observer::Repeatable(_), .. })
     }
 
     pub(super) fn node(&self) -> Option<u64> {

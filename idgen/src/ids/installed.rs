@@ -4,8 +4,13 @@ use std::any::Any;
 
 use once_cell::race::OnceBox;
 
+use crate::warning::warn;
+
 /// A handle that can be installed.
 pub(super) trait Handle: Any + Send + Sync {
+    /// Returns whether the handle comes from `for_test`.
+    fn is_for_test(&self) -> bool;
+
     /// Releases the node id.
     fn close_at_exit(&self);
 }
@@ -36,8 +41,16 @@ pub(super) fn install<H: Handle + Clone>(handle: &H) -> &'static H {
             Some(link) => link,
             None => append(slot, handle),
         };
-        match (&*link.handle as &dyn Any).downcast_ref() {
-            Some(installed) => return installed,
+        match (&*link.handle as &dyn Any).downcast_ref::<H>() {
+            Some(installed) => {
+                if installed.is_for_test() && !handle.is_for_test() {
+                    warn(
+                        "install() returns the test handle that was installed earlier, which \
+                         generates the same ids in every run; install for_test() only in tests",
+                    );
+                }
+                return installed;
+            }
             None => slot = &link.next,
         }
     }

@@ -4,7 +4,7 @@ use std::sync::Weak;
 
 use idgen_core::{IdScheme, Scheme};
 use idgen_lease::{LeaseProbe, Leased};
-use idgen_metrics::{Meter, Metered, Metrics, OpenedGenerator};
+use idgen_metrics::{Handle as _, Meter, Metered, Metrics, OpenedGenerator};
 
 use super::any::AnyIds;
 use super::typed::Ids;
@@ -55,6 +55,20 @@ impl AnyIds {
     #[must_use]
     pub fn lease_probe(&self) -> Option<Weak<dyn LeaseProbe>> {
         self.backend.lease().map(Leased::probe)
+    }
+}
+
+/// Returns a handle that still reports to the same meter, for example to keep it in a struct's field.
+impl<S: IdScheme> From<Metered<Self>> for Ids<S> {
+    fn from(ids: Metered<Self>) -> Self {
+        ids.generator().with_meter(ids.meter().clone())
+    }
+}
+
+/// Returns a handle that still reports to the same meter, for example to keep it in a struct's field.
+impl From<Metered<Self>> for AnyIds {
+    fn from(ids: Metered<Self>) -> Self {
+        ids.generator().with_meter(ids.meter().clone())
     }
 }
 

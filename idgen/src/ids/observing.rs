@@ -74,7 +74,11 @@ impl AnyIds {
         if self.is_before_change(remote) {
             return Ok(());
         }
-        if !std::ptr::eq(remote.scheme(), scheme) && remote.scheme().layout != scheme.layout {
+        if !std::ptr::eq(remote.scheme(), scheme)
+            && remote.scheme().layout != scheme.layout
+            // The old ids of a successor's file have their own scheme, but belong to this clock.
+            && remote.scheme() != self.scheme_of(remote.word())
+        {
             let remote = remote.scheme().name;
             return Err(ObserveError::OtherScheme { remote, scheme: scheme.name });
         }

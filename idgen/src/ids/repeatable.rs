@@ -9,6 +9,8 @@ use idgen_core::layout::Parts;
 use idgen_core::random::{RandomSource, ScriptedRandom};
 use idgen_core::{FillError, GenerateError, Scheme, Stall, UnixTime};
 
+use crate::Recipe;
+
 /// The time of the first id, 2026-01-01. Users' tests contain these ids, so it must not change.
 const BEGIN: UnixTime = UnixTime::from_seconds(1_767_225_600);
 
@@ -27,12 +29,14 @@ pub(super) struct Repeatable {
 }
 
 impl Repeatable {
-    pub(super) fn new(scheme: Scheme, seed: u64) -> Self {
+    pub(super) fn new(&Recipe { scheme, succession, .. }: &Recipe, seed: u64) -> Self {
         let last = scheme.layout.unpack(u128::MAX);
-        let first_tick = match scheme.timebase.map(|base| base.tick_at(BEGIN)) {
-            Some(Ok(tick)) if tick < last.tick => tick,
+        let first_tick = match (succession, scheme.timebase.map(|base| base.tick_at(BEGIN))) {
+            // Before its change, a successor's ids would be in the old scheme's range.
+            (Some(both), _) => scheme.layout.unpack(*both.successor_ids().start()).tick,
+            (None, Some(Ok(tick))) if tick < last.tick => tick,
             // The scheme has no time, or its lifetime does not include `BEGIN`.
-            _ => last.tick.min(1),
+            (None, _) => last.tick.min(1),
         };
 
         let random_mask = scheme.layout.without_shard().payload_mask();

@@ -370,8 +370,8 @@ impl<S: IdScheme> Ids<S> {
         S::LAYOUT.check(word).map(|()| typed(word))
     }
 
-    /// Returns a value that displays an id's text, its timestamp and a diagram of its fields. This
-    /// is the same as [`Id::inspect`].
+    /// Returns an id's timestamp and fields, in a value that displays them as a diagram. This is the
+    /// same as [`Id::inspect`].
     ///
     /// # Example
     /// ```
@@ -379,8 +379,9 @@ impl<S: IdScheme> Ids<S> {
     /// use idgen::prelude::*;
     ///
     /// let ids = Ids::<Snowflake>::for_test(7);
-    /// let shown = ids.inspect(ids.generate()?).to_string();
-    /// assert!(shown.starts_with("snowflake 794354201395228672\n2026-01-01T00:00:00"));
+    /// let parts = ids.inspect(ids.generate()?);
+    /// assert_eq!((parts.node(), parts.sequence()), (7, 0));
+    /// assert!(parts.to_string().starts_with("snowflake 794354201395228672\n2026-01-01T00:00:00"));
     /// # }
     /// # Ok::<(), idgen::GenerateError>(())
     /// ```
@@ -548,7 +549,8 @@ impl<S: IdScheme> Ids<S> {
     ///
     /// The first call wins: if a handle is already installed, this one is dropped and the installed
     /// one is returned. `cargo test` runs many tests in one process, so they all share the first
-    /// handle and cannot each expect the same ids from it.
+    /// handle and cannot each expect the same ids from it. If a real handle is dropped in favour of
+    /// a [test handle](Self::for_test), a warning is logged.
     ///
     /// An installed handle releases its node id when `main` returns, and on Unix also in
     /// [`std::process::exit`]. Blocking calls on other threads then wait up to 1 s before they
@@ -700,6 +702,10 @@ impl<S: IdScheme> Generator for Ids<S> {
 }
 
 impl<S: IdScheme> installed::Handle for Ids<S> {
+    fn is_for_test(&self) -> bool {
+        self.backend().is_for_test()
+    }
+
     fn close_at_exit(&self) {
         if let Some(leased) = self.backend().lease() {
             leased.close_at_exit();
@@ -721,6 +727,10 @@ impl<S: IdScheme> Clone for Ids<S> {
 impl<S: IdScheme> fmt::Debug for Ids<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut shown = f.debug_struct("Ids");
-        shown.field("scheme", &S::NAME).field("node", &self.node()).finish_non_exhaustive()
+        shown.field("scheme", &S::NAME).field("node", &self.node());
+        if self.backend().is_for_test() {
+            shown.field("for_test", &true);
+        }
+        shown.finish_non_exhaustive()
     }
 }

@@ -155,3 +155,15 @@ fn a_misspelt_key_gets_a_suggestion() {
         assert!(found.len() == 1 && found[0].1.contains(message), "{text}\n{found:?}");
     }
 }
+
+#[test]
+fn each_setting_that_a_scheme_lacks_is_listed_without_an_example() {
+    for scheme in ["like = 'uuid-v7'", "like = 'uuid-v7'\nname = 'own'"] {
+        let text = format!("[scheme]\n{scheme}\n[generator]\nnode = 8\nblock-bits = 2");
+        let error = validate_config(&text).unwrap_err();
+
+        let paths: Vec<_> = error.faults().iter().map(|fault| fault.path.as_str()).collect();
+        assert_eq!(paths, ["generator.node", "generator.block-bits"], "{error}");
+        assert!(!error.to_string().contains("for example"), "{error}");
+    }
+}

@@ -90,7 +90,7 @@ impl Served {
     pub(crate) fn present(&self) -> Recipe {
         let mut recipe = self.recipe;
         recipe.scheme = Scheme { name: recipe.scheme.name, ..*self.ids.scheme() };
-        recipe.succession = self.ids.succession().copied().or(recipe.succession);
+        recipe.succession = self.ids.latest_succession().copied();
         recipe
     }
 

@@ -16,6 +16,9 @@ use crate::SplitMix64;
 /// The seed determines the node id, the random bits, and data such as a shard. Time stands still
 /// unless you move the [`clock`](Self::clock). The one exception is when a tick's sequence is
 /// exhausted: [`generate`](Generator::generate) then waits, which advances the clock.
+///
+/// Two seeds can have the same node id. Unlike a real handle, this generator fails while its clock
+/// is set back by over a second.
 #[derive(Debug)]
 pub struct TestGenerator<S: IdScheme> {
     ids: Seeded<S>,

@@ -1,5 +1,7 @@
 //! The measured times of a contender over all rounds.
 
+use std::fmt;
+
 /// The measured times of one contender, in nanoseconds per id or other unit of work. There is one
 /// time for each round.
 #[derive(Clone, Debug)]
@@ -59,6 +61,13 @@ impl Figures {
     }
 }
 
+/// Writes one line, such as `snowflake: 2.41 ns per id, 4096000 ids/s`.
+impl fmt::Display for Figures {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {} ns per id, {:.0} ids/s", self.name, digits(self.nanos()), self.a_second())
+    }
+}
+
 /// Formats a number with three significant digits.
 #[must_use]
 pub fn digits(number: f64) -> String {
@@ -80,6 +89,13 @@ pub fn median(mut numbers: Vec<f64>) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_line_has_the_cost_and_the_rate_that_the_layout_allows() {
+        let mut figures = Figures::new("snowflake".into(), Some(4_096_000.0));
+        figures.push(2.412);
+        assert_eq!(figures.to_string(), "snowflake: 2.41 ns per id, 4096000 ids/s");
+    }
 
     #[test]
     fn ratios_are_taken_within_rounds() {

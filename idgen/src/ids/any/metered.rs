@@ -27,8 +27,8 @@ impl AnyIds {
     }
 
     pub(super) fn from_metered(ids: Metered<Self>) -> Self {
-        let Self { backend, scheme, .. } = ids.generator().clone();
-        Self { backend, scheme, data: Data::never_complete(), metered: Some(Arc::new(ids)) }
+        let without_values = ids.generator().with_data(Data::never_complete());
+        Self { metered: Some(Arc::new(ids)), ..without_values }
     }
 }
 

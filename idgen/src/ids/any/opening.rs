@@ -1,6 +1,9 @@
 //! The ways to open an `AnyIds`.
 
+use std::sync::Arc;
+
 use idgen_core::generator::{AnyGenerator, ErasedGenerator};
+use idgen_core::succession::Succession;
 use idgen_lease::{Lease, LeaseError, Realm};
 
 use super::AnyIds;
@@ -104,13 +107,15 @@ impl AnyIds {
         Ok(Self::opened_async(opening).await?)
     }
 
-    /// Creates a deterministic handle for tests, like [`Ids::for_test`](crate::Ids::for_test).
+    /// Creates a deterministic handle for tests, like [`Ids::for_test`](crate::Ids::for_test). The
+    /// ids of a [successor](crate::succession) start at its change time.
     ///
     /// # Errors
     /// Returns an error if the scheme is unknown or has no generator.
     #[doc(alias = "create_test_generator")]
     pub fn for_test(scheme: &str, seed: u64) -> Result<Self, OpenError> {
-        let ids = Self::with_backend(Backend::repeatable(setup::recipe(scheme)?.scheme, seed));
+        let recipe = setup::recipe(scheme)?;
+        let ids = Self::with_backend(Backend::repeatable(&recipe, seed), recipe.succession);
         Ok(Self { data: Data::for_test(&ids.scheme.layout), ..ids })
     }
 
@@ -166,25 +171,36 @@ impl AnyIds {
     }
 
     fn opened(mut opening: Opening) -> Result<Self, LeaseError> {
-        Ok(Self::with_backend(match opening.lease.take() {
+        let succession = opening.recipe.succession;
+        let backend = match opening.lease.take() {
             Some(lease) => Backend::Leased(lease.start_any(opening.any_maker())?),
             None => opening.unleased()?,
-        }))
+        };
+        Ok(Self::with_backend(backend, succession))
     }
 
     async fn opened_async(mut opening: Opening) -> Result<Self, LeaseError> {
-        Ok(Self::with_backend(match opening.lease.take() {
+        let succession = opening.recipe.succession;
+        let backend = match opening.lease.take() {
             Some(lease) => Backend::Leased(lease.start_any_async(opening.any_maker()).await?),
             None => opening.unleased()?,
-        }))
+        };
+        Ok(Self::with_backend(backend, succession))
     }
 
-    fn with_backend(backend: Backend<AnyGenerator>) -> Self {
+    fn with_backend(backend: Backend<AnyGenerator>, configured: Option<Succession>) -> Self {
         let scheme = interned(match &backend {
             Backend::Leased(leased) => leased.scheme(),
             Backend::Unleased { generator, .. } => generator.scheme(),
         });
-        Self::bare(backend, scheme, Data::of(&scheme.layout))
+        Self {
+            backend,
+            scheme,
+            configured: configured.map(Arc::new),
+            data: Data::of(&scheme.layout),
+            #[cfg(feature = "metrics")]
+            metered: None,
+        }
     }
 }
 

@@ -7,7 +7,6 @@ use super::AnyIds;
 use crate::ids::any_id::AnyId;
 #[cfg(feature = "metrics")]
 use crate::ids::boxed;
-use crate::ids::data::Data;
 
 impl AnyIds {
     /// Returns a clone that puts `value` into the data field `name` of every id, like
@@ -108,9 +107,5 @@ impl AnyIds {
         return_if_measured!(self, ids => ids.generate_for(shard).map(|id| id.word()));
         let values = self.data.values_for(self.scheme, shard)?;
         Ok(values.put_into(self.backend.word()?))
-    }
-
-    fn with_data(&self, data: Data) -> Self {
-        Self::bare(self.backend.clone(), self.scheme, data)
     }
 }

@@ -183,7 +183,7 @@ impl<S: IdScheme> Ids<S> {
     #[must_use]
     #[doc(alias = "create_test_generator")]
     pub fn for_test(seed: u64) -> Self {
-        let backend = Backend::repeatable(*Self::SCHEME, seed);
+        let backend = Backend::repeatable(&crate::Recipe::of(*Self::SCHEME), seed);
         Self { state: State::Bare(backend), data: Data::for_test(&Self::SCHEME.layout) }
     }
 

@@ -168,6 +168,20 @@ fn call_erased(audit: &mut Audit, ids: &dyn ErasedGenerator, without_shard: &dyn
     audit.failure(&without_shard.fill_words(&mut words));
 }
 
+#[test]
+fn a_handle_from_into_stays_measured() {
+    let folder = tempdir().unwrap();
+    let metrics = Metrics::new();
+
+    let typed = Ids::<Narrow>::for_test(7).measured(&metrics, "typed");
+    let mut audit = Audit::of(typed.meter());
+    audit.ids([Ids::from(typed).generate_for(SHARD).unwrap()]);
+
+    let any = open_any(&folder).measured(&metrics, "any");
+    let mut audit = Audit::of(any.meter());
+    call_any!(audit, AnyIds::from(any));
+}
+
 fn open_any(folder: &tempfile::TempDir) -> AnyIds {
     let recipe = idgen::Recipe::of(idgen::Scheme::of::<Narrow>());
     AnyIds::start(recipe, quick_lease(recipe.scheme, folder)).unwrap()

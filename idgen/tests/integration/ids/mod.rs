@@ -18,6 +18,7 @@ mod processes;
 mod program;
 mod settings;
 mod shards;
+mod successors;
 mod values;
 mod warnings;
 

@@ -53,6 +53,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         blueprint.warnings().iter().for_each(|warning| note(warning));
     }
 
+    if let Ok(config) = &config
+        && config.settings.max_drift.is_some()
+        && config.scheme.timebase.is_none()
+    {
+        let name = config.scheme.name;
+        note(&format!("max-drift has no effect, because {name} ids have no timestamp; omit it"));
+    }
+
     match config {
         Ok(_) if arguments.json => Ok(writeln!(out, "[]")?),
         Ok(config) => {

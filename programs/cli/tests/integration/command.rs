@@ -262,6 +262,17 @@ fn configuration_files_are_checked_and_used() {
 }
 
 #[test]
+fn validate_warns_of_a_drift_that_has_no_effect() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("clock.toml");
+    std::fs::write(&file, "[scheme]\nlike='lamport'\n[generator]\nmax-drift='5s'").unwrap();
+
+    let Ended { code, stderr, .. } = run(&format!("validate {}", file.display()));
+    assert_eq!(code, 0);
+    assert!(stderr.contains("max-drift has no effect"), "{stderr}");
+}
+
+#[test]
 fn completions_include_schemes_and_flags() {
     for shell in ["bash", "zsh", "fish"] {
         assert!(stdout(&format!("completions {shell}")).contains("mastodon"), "{shell}");

@@ -67,6 +67,11 @@ pub(crate) fn is_continued(row: &str) -> bool {
     ["+|", "↵│", "+│"].iter().any(|mark| row.contains(mark)) || row.ends_with(['+', '↵'])
 }
 
+/// Whether a border begins a box, and so does not underline the title or the prompt above it.
+pub(crate) fn is_top_of_box(border: &str, above: &str) -> bool {
+    border.trim_start().starts_with(['+', '┌']) && !above.trim_start().starts_with(is_bar)
+}
+
 /// Returns the position of each bar twice: as measured by `width`, and as a byte offset.
 fn bars(row: &str, width: fn(char) -> usize) -> impl Iterator<Item = (usize, usize)> {
     let mut offset = 0;

@@ -6,6 +6,7 @@ use crate::escape::excerpt;
 use crate::options::Content;
 use crate::stamp::may_have_fraction;
 use crate::values::Values;
+use crate::words::{is_empty_row, is_only_fence, is_only_row_count, is_rule};
 
 /// Where the values of a table are.
 #[derive(Debug)]
@@ -17,14 +18,24 @@ pub(crate) struct Column {
     pub(crate) count: usize,
     /// The number and the text of the header's line.
     pub(crate) header: Option<(u64, String)>,
-    /// Whether the header could also be a data row. A line that repeats it may then be a duplicate.
-    pub(crate) is_header_uncertain: bool,
+    pub(crate) header_evidence: HeaderEvidence,
     /// The number of the table's first line. The lines above it are titles, unless they look like
     /// rows.
     pub(crate) start: u64,
     pub(crate) values: Values,
     /// Whether the comma after each time could be a decimal comma, followed by milliseconds.
     pub(crate) may_cut_times: bool,
+}
+
+/// How sure it is that a table's header is not a data row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum HeaderEvidence {
+    /// The caller has named one of its cells, or it is underlined.
+    Known,
+    /// It was guessed, and is unlike the rows. A line that repeats all of it is a header again.
+    Strong,
+    /// It was guessed, and may be a row. A line that repeats it may then be a duplicate.
+    Weak,
 }
 
 impl Column {
@@ -50,7 +61,7 @@ impl Column {
             index,
             count,
             header: None,
-            is_header_uncertain: false,
+            header_evidence: HeaderEvidence::Known,
             start: 0,
             values,
             may_cut_times,
@@ -62,12 +73,42 @@ impl Column {
         cell_of(line, &self.separator, self.index, self.count)
     }
 
+    /// The selected cell, even if the line is shorter or longer than the table.
+    pub(crate) fn any_cell(&self, line: &str) -> Option<String> {
+        self.cell(line).or_else(|| self.separator.cells(line).into_iter().nth(self.index))
+    }
+
     /// Whether a line above the header is a row. Sorting a file can move rows there.
     pub(crate) fn is_row(&self, line: &str, content: Content) -> bool {
         let cells = self.separator.cells(line);
         cells.get(self.index).is_some_and(|cell| content.is_value(content.bare(cell)))
             || (content != Content::Names
                 && self.cell(line).is_some_and(|cell| self.values.resemble(&cell)))
+    }
+
+    /// Whether a line that looks like decoration is a row, such as `1 row affected,7` or `----,`.
+    /// That requires a table of several columns, and a line with all its cells.
+    pub(crate) fn is_disguised_row(&self, line: &str, is_below_header: bool) -> bool {
+        let cells = self.separator.cells(line);
+        if self.count == 1 || cells.len() < self.count || is_empty_row(line) {
+            return false;
+        }
+
+        // If only spaces separate the cells, the words of any footer would pass as cells.
+        let is_spaced = matches!(self.separator, Separator::Aligned(_) | Separator::Blanks);
+        if !is_rule(line) {
+            let is_marker = is_only_row_count(line) || is_only_fence(line) || line == r"\.";
+            return !(is_spaced && is_marker);
+        }
+
+        // A border crosses all columns. SQL clients pad the cells of a row, but not those of a border.
+        let has_gap = cells.iter().take(self.count).any(String::is_empty);
+        match self.separator {
+            _ if is_spaced => has_gap && line.trim() != line,
+            _ if has_gap => true,
+            Separator::Bars { .. } => !is_below_header && line.trim().contains(' '),
+            _ => !is_below_header,
+        }
     }
 
     /// Detects separate rows that look like one row with a line break in a quoted cell. That happens
@@ -100,7 +141,8 @@ impl Column {
     }
 
     /// Returns a note for the user if the header or the separator was an uncertain guess.
-    pub(crate) fn note(&self) -> Option<String> {
+    /// `wide_title` is the first title that has as many cells as a row, with its line number.
+    pub(crate) fn note(&self, wide_title: Option<&(u64, String)>) -> Option<String> {
         if self.may_cut_times && self.header.is_none() {
             let note = "the three digits after each time were read as the next column; if they \
                 are milliseconds, replace the comma before them with a dot, and remove the text \
@@ -108,11 +150,17 @@ impl Column {
             return Some(note.into());
         }
 
-        if !self.is_header_uncertain {
-            return None;
-        }
         let (number, line) = self.header.as_ref()?;
-        Some(format!("line {number} was treated as a header: '{}'", excerpt(line)))
+        let header = format!("line {number} was treated as a header: '{}'", excerpt(line));
+        match (self.header_evidence, wide_title) {
+            (HeaderEvidence::Known, _) | (HeaderEvidence::Strong, None) => None,
+            (HeaderEvidence::Weak, None) => Some(header),
+            (_, Some((number, title))) => Some(format!(
+                "{header}, and line {number} as a title: '{}'; if that is wrong, pass the \
+                 column's name with --column",
+                excerpt(title)
+            )),
+        }
     }
 }
 

@@ -7,11 +7,13 @@
 
 use std::collections::VecDeque;
 
+use crate::bars::is_top_of_box;
 use crate::cells::Separator;
 use crate::column::Column;
 use crate::duckdb::is_row_of_types;
 use crate::encoding::{check_is_text, lenient};
 use crate::error::{Error, MAX_LINE_BYTES};
+use crate::escape::excerpt;
 use crate::header::{Line, is_single, named_column, numbered_column, only_column};
 use crate::json::{Json, begins_object};
 use crate::lines::{Kind, Lines};
@@ -24,7 +26,9 @@ use crate::stamp::begins_log;
 use crate::table::Table;
 use crate::text::{Text, unmarked};
 use crate::time::looks_like_time;
-use crate::words::{contains_id, is_comment, is_decoration, is_rule, looks_like_id, only_id};
+use crate::words::{
+    contains_id, is_comment, is_decoration, is_rule, looks_like_id, may_be_row, only_id,
+};
 use crate::wrapper::bare;
 
 /// Number of lines in which a header is searched.
@@ -86,7 +90,15 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
 
     let assignment = assignment_length(text.line_at(0)?.unwrap_or_default());
     text.held.drain(..assignment);
-    let mut head = Head { text, lines: Vec::new(), offset: 0, number: 0, box_top: None, content };
+    let mut head = Head {
+        text,
+        lines: Vec::new(),
+        offset: 0,
+        number: 0,
+        box_top: None,
+        content,
+        has_selection,
+    };
     let Some(first) = head.first(1)?.first() else { return Ok(plain_lines(options)) };
     let first = first.text.clone();
     Detector { head, first, options }.structure()
@@ -199,7 +211,9 @@ impl Detector<'_, '_> {
         if let Some(key) = log_key
             && (has_pairs || column.is_err())
         {
-            return Ok(lines_of(Kind::Log { key: key.into(), is_found: false }, options));
+            let rival = column.ok().filter(|_| !is_expanded);
+            let note = rival.and_then(|column| note_about_column(&column, head, key));
+            return Ok(lines_of(Kind::Log { key: key.into(), is_found: false, note }, options));
         }
 
         let column = column?;
@@ -249,15 +263,24 @@ fn is_preamble(line: &str, selection: Option<&str>) -> bool {
 }
 
 fn table(column: Column, head: &[Line], options: &Options) -> Structure {
-    Structure::Table(Box::new(Table::new(column, options, &after_rules(head))))
+    Structure::Table(Box::new(Table::new(column, options, head)))
 }
 
-/// Returns the number and the text of each line that directly follows a horizontal border.
-fn after_rules(head: &[Line]) -> Vec<(u64, &str)> {
-    let pairs = head
-        .windows(2)
-        .filter(|pair| pair[0].rule.is_some() && pair[0].number + 2 == pair[1].number);
-    pairs.map(|pair| (pair[1].number, &*pair[1].text)).collect()
+/// Returns a note if input that is read as a log is also a table with the key in its header.
+fn note_about_column(column: &Column, head: &[Line], key: &str) -> Option<String> {
+    let (number, _) = column.header.as_ref()?;
+    let header = head.iter().find(|line| line.number == *number)?;
+
+    // In a log, the key may be a word of a sentence, or stand before a bar as in `id | 7`.
+    let is_table =
+        column.separator.delimiter().is_some() || header.rule.is_some() || column.count == 1;
+    let key = excerpt(key);
+    is_table.then(|| {
+        format!(
+            "the values were read from pairs such as {key}=…, but line {number} also names a \
+             column '{key}'; to read that column, pass --column instead of --key"
+        )
+    })
 }
 
 /// Detects a list or a table when no column is selected. Returns `None` if each line should be read
@@ -459,6 +482,8 @@ struct Head<'t, 'a> {
     /// The number of the last line that was the upper border of a box.
     box_top: Option<u64>,
     content: Content,
+    /// Whether the caller has selected a column or a key.
+    has_selection: bool,
 }
 
 impl Head<'_, '_> {
@@ -515,7 +540,8 @@ impl Head<'_, '_> {
             let has_types =
                 self.box_top.is_some_and(|top| top + 2 == self.number) && is_row_of_types(&text);
 
-            if !is_decoration(&text) && !is_comment(&text) && !has_types {
+            let is_marker = is_decoration(&text) && !(self.has_selection && may_be_row(&text));
+            if !is_marker && !is_comment(&text) && !has_types {
                 self.lines.push(Line {
                     number: self.number,
                     text,
@@ -524,7 +550,7 @@ impl Head<'_, '_> {
                 });
             } else if let Some(above) = self.lines.last_mut()
                 && above.number + 1 == self.number
-                && (has_types || is_rule(&text))
+                && (has_types || (is_rule(&text) && !is_top_of_box(&text, &above.text)))
             {
                 above.rule = Some(text);
             }

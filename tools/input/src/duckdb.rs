@@ -49,7 +49,12 @@ fn is_type(cell: &str) -> bool {
 /// Returns whether the line is a footer such as `12 rows  3 columns`. One that adds `(40 shown)` is
 /// not, because rows are missing then.
 pub(crate) fn is_footer(line: &str) -> bool {
-    let words: Vec<_> = line.trim_matches('│').split_whitespace().collect();
+    let inner = line.trim_matches('│');
+    if inner.contains('│') {
+        return false; // a row with several cells
+    }
+
+    let words: Vec<_> = inner.split_whitespace().collect();
     match *words {
         [count, "row" | "rows"] | [count, "row" | "rows", _, "column" | "columns", ..] => {
             is_digits(count)

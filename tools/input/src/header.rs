@@ -4,7 +4,7 @@
 //! and a line without any is a row.
 
 use crate::cells::Separator;
-use crate::column::Column;
+use crate::column::{Column, HeaderEvidence};
 use crate::error::Error;
 use crate::name::is_same_name;
 use crate::number::decimal;
@@ -136,12 +136,25 @@ impl Line {
     /// number of cells, so the one that does so for the most rows wins. In a tie, the one that
     /// gives more cells wins.
     fn separator(&self, rows: &[Self]) -> Separator {
+        if self.has_empty_first_cell(rows) {
+            return Separator::Byte(b'|');
+        }
+
         let best = self.separators().into_iter().max_by_key(|separator| {
             let count = separator.cells(&self.text).len();
             let alike = rows.iter().filter(|row| separator.cells(&row.text).len() == count);
             (count > 1, alike.count(), count)
         });
         best.unwrap_or(Separator::NONE)
+    }
+
+    /// Whether the line begins with a bar that is no frame, because another row has a cell before it.
+    fn has_empty_first_cell(&self, rows: &[Self]) -> bool {
+        let bars = |line: &Self| line.text.matches('|').count();
+        let is_unframed = |row: &Self| !row.text.trim_start().starts_with('|');
+        self.text.starts_with('|')
+            && self.rule.is_none()
+            && rows.iter().any(|row| is_unframed(row) && bars(row) == bars(self))
     }
 
     /// Returns the column at `index`, assuming that this line is the header. `lines` holds all
@@ -161,7 +174,7 @@ impl Line {
         lines: &[Self],
     ) -> Option<Column> {
         let column = self.as_header(separator.clone(), index, lines);
-        if self.rule.is_some() {
+        if self.rule.as_ref().is_some_and(|rule| !column.is_disguised_row(rule, true)) {
             return Some(column);
         }
 
@@ -187,7 +200,8 @@ impl Line {
             && below[1..].iter().any(|row| column.cell(&row.text).as_ref() == cells.get(index));
 
         let is_likely = (is_unlike_rows || has_id_name) && !is_among_rows && !is_repeated;
-        (is_sure || is_likely).then_some(Column { is_header_uncertain: !is_sure, ..column })
+        let header_evidence = if is_sure { HeaderEvidence::Strong } else { HeaderEvidence::Weak };
+        (is_sure || is_likely).then_some(Column { header_evidence, ..column })
     }
 
     /// Whether one of the first cells is unlike the values below it.
@@ -233,7 +247,7 @@ pub(crate) fn only_column(lines: &[Line]) -> Result<Option<Column>, Error> {
         // A column of times can have any name, and a string without a digit is not a time.
         [(index, name)] if header.content == Content::Times && !name.contains(char::is_numeric) => {
             let column = header.as_guessed_header(&separator, *index, lines);
-            column.map(|column| Column { is_header_uncertain: true, ..column })
+            column.map(|column| Column { header_evidence: HeaderEvidence::Weak, ..column })
         }
         _ => None,
     })
@@ -454,5 +468,6 @@ fn count_of_titles(lines: &[Line]) -> usize {
     let rows = lines.iter().filter(|line| line.text.contains(separator)).count();
     // Accept the titles only if the rest looks like a table: at least three quarters of its lines
     // have the separator, and the titles do not outnumber them.
-    if 4 * rows >= 3 * (lines.len() - titles) && rows >= titles { titles } else { 0 }
+    let rest = lines.len() - titles;
+    if rest > 0 && 4 * rows >= 3 * rest && rows >= titles { titles } else { 0 }
 }

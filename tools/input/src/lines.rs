@@ -65,8 +65,8 @@ pub(crate) enum Kind {
     /// JSON objects.
     Objects,
     /// Log lines, of which some contain `key` with a value. `is_found` tells whether any line did
-    /// so far.
-    Log { key: String, is_found: bool },
+    /// so far. `note` warns that the input may be a table instead.
+    Log { key: String, is_found: bool, note: Option<String> },
     /// Log lines, of which most begin with a time.
     Stamped,
 }
@@ -107,7 +107,15 @@ impl Lines {
     /// The selected key, if the input is a log and none of its lines had that key.
     pub(crate) fn missing_key(&self) -> Option<&str> {
         match &self.kind {
-            Kind::Log { key, is_found: false } => Some(key),
+            Kind::Log { key, is_found: false, .. } => Some(key),
+            _ => None,
+        }
+    }
+
+    /// Returns a note for the user if the input could also be read in another way.
+    pub(crate) fn note(&self) -> Option<String> {
+        match &self.kind {
+            Kind::Log { note, .. } => note.clone(),
             _ => None,
         }
     }
@@ -131,7 +139,7 @@ impl Lines {
                 }
                 return deliver(number, line, self.content, sink);
             }
-            Kind::Log { key, is_found } => {
+            Kind::Log { key, is_found, .. } => {
                 match log::read(number, &text, key, self.content, &mut self.json, sink) {
                     true => *is_found = true,
                     false => sink.skipped(number, Skip::WithoutKey),
@@ -235,7 +243,7 @@ impl Lines {
             && (self.content == Content::Times || id.text.chars().all(is_word_char))
             && !line.contains('\\')
             // Whether a part of a link is an id depends on that part.
-            && (!before.contains('/') || begins_object(line))
+            && (!(before.contains('/') || id.is_from_link) || begins_object(line))
             && line.rfind(&id.text) == Some(before.len())
             && !after.starts_with(is_word_char);
         is_clear.then(|| Frame { before: before.into(), after: after.into(), form: id.form })

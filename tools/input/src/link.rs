@@ -20,6 +20,14 @@ const SITES: [Site; 8] = [
 /// The length of an Instagram shortcode. In a link to a private post, a key follows the shortcode.
 const SHORTCODE: usize = 11;
 
+/// Returns the id in a URN such as `urn:li:share:…`, which names a post in LinkedIn's exports, and the
+/// name of its format.
+pub(crate) fn id_in_urn(urn: &str) -> Option<(&str, Option<&'static str>)> {
+    let (kind, id) = urn.strip_prefix("urn:li:")?.split_once(':')?;
+    let is_post = matches!(kind, "share" | "activity" | "ugcPost");
+    (is_post && is_number(&id)).then_some((id, Some("linkedin")))
+}
+
 /// Returns the id in a link, and the name of its format if the site is known. A link to another
 /// site must have exactly one part that looks like an id.
 pub(crate) fn id_in(link: &str) -> Option<(&str, Option<&'static str>)> {
@@ -42,7 +50,6 @@ pub(crate) fn id_in(link: &str) -> Option<(&str, Option<&'static str>)> {
         return (is_only_id && after_scheme.is_some()).then_some((id, None));
     };
 
-    let is_number = |part: &&str| part.len() >= 17 && is_digits(part);
     let marked = path.split('/').skip_while(|part| !markers.contains(part)).nth(1);
     let id = match format {
         "youtube" => marked.or(query.split('&').find_map(|pair| pair.strip_prefix("v="))),
@@ -59,4 +66,8 @@ pub(crate) fn id_in(link: &str) -> Option<(&str, Option<&'static str>)> {
         _ => marked,
     };
     Some((id.filter(|id| !id.is_empty())?, Some(format)))
+}
+
+fn is_number(part: &&str) -> bool {
+    part.len() >= 17 && is_digits(part)
 }

@@ -131,6 +131,11 @@ impl Options {
         Self { has_rows: true, ..self }
     }
 
+    /// Whether the caller may be looking for duplicates, as `idgen verify` is.
+    pub(crate) fn may_seek_duplicates(&self) -> bool {
+        matches!(self.content, Content::Ids | Content::Texts) && !self.is_searching
+    }
+
     /// The selected column or key.
     pub(crate) fn selection(&self) -> Option<&str> {
         self.column.as_deref().or(self.key.as_deref())

@@ -88,9 +88,10 @@ impl<'a> Reader<'a> {
     #[must_use]
     pub fn note(&self) -> Option<String> {
         match &self.structure {
-            Structure::Table(table) => table.column.note(),
+            Structure::Table(table) => table.note(),
             Structure::Dump(dump) => dump.note(),
-            Structure::Lines(_) | Structure::Document(_) => None,
+            Structure::Lines(lines) => lines.note(),
+            Structure::Document(_) => None,
         }
     }
 

@@ -7,12 +7,12 @@ use memchr::memmem;
 
 use crate::bars::{Borders, INNER_BAR, is_continued, width};
 use crate::cells::{Quotes, Separator, closing_quote, unquoted_cell};
-use crate::column::Column;
+use crate::column::{Column, HeaderEvidence};
 use crate::duckdb;
 use crate::encoding::lenient;
 use crate::error::{Fault, MAX_LINE_BYTES};
-use crate::header::is_single;
-use crate::multiline::Multiline;
+use crate::header::{Line, is_single};
+use crate::multiline::{Multiline, has_mark};
 use crate::options::{Content, Options};
 use crate::record::{MIN_ROW_COLUMNS, Record, Sink, Value, deliver};
 use crate::skip::Skip;
@@ -26,14 +26,20 @@ const MAX_BROKEN_CELLS: u32 = 100;
 /// Reads the rows of a table.
 #[derive(Debug)]
 pub(crate) struct Table {
-    pub(crate) column: Column,
+    column: Column,
     content: Content,
     /// See [`Options::with_rows`].
     has_rows: bool,
-    /// The selected cells of the lines that were skipped on a guess (titles and an uncertain
-    /// header), each with its line number. A row that repeats one of them is refused, because the
-    /// skipped line may have been a row, and so a duplicate.
+    /// See [`Options::may_seek_duplicates`].
+    may_seek_duplicates: bool,
+    /// The selected cells of the lines that were skipped on a guess (titles and a guessed header),
+    /// each with its line number. A row that repeats one of them is refused, because the skipped
+    /// line may have been a row, and so a duplicate.
     guessed: Vec<(u64, String)>,
+    /// The selected cells of the rows above the table's start. A line that repeats one is no header.
+    cells_above: Vec<String>,
+    /// The number and the text of the first title that has as many cells as a row.
+    wide_title: Option<(u64, String)>,
     /// Whether a count such as `(3 rows)` has ended the table. Empty lines after it are not rows.
     has_ended: bool,
     open: Option<OpenRow>,
@@ -67,22 +73,24 @@ struct OpenRow {
 }
 
 impl Table {
-    /// Creates a table reader. `ruled` has the number and the text of each previewed line that
-    /// follows a horizontal border.
-    pub(crate) fn new(column: Column, options: &Options, ruled: &[(u64, &str)]) -> Self {
+    /// Creates a table reader. `head` has the previewed lines.
+    pub(crate) fn new(column: Column, options: &Options, head: &[Line]) -> Self {
         let has_bars = matches!(column.separator, Separator::Bars { .. });
         let header = if has_bars { column.header.as_ref() } else { None };
         let borders = header.map(|(_, text)| Borders::of(text));
         // A prompt or a footer may follow a table's last border.
         let has_row_rules = header.zip(borders.as_ref()).is_some_and(|((at, text), borders)| {
-            let mut later = ruled.iter().filter(|(number, line)| *number > at + 2 && line != text);
-            later.any(|(_, line)| borders.is_whole(line))
+            let mut later = after_borders(head, &column).filter(|line| line.number > at + 2);
+            later.any(|line| line.text != *text && borders.is_whole(&line.text))
         });
         Self {
             column,
             content: options.content,
             has_rows: options.has_rows,
+            may_seek_duplicates: options.may_seek_duplicates(),
             guessed: Vec::new(),
+            cells_above: Vec::new(),
+            wide_title: None,
             has_ended: false,
             open: None,
             cell: Vec::new(),
@@ -96,6 +104,11 @@ impl Table {
             has_types: false,
             warnings: Warnings::default(),
         }
+    }
+
+    /// Returns a note for the user if the header or the separator was a doubtful guess.
+    pub(crate) fn note(&self) -> Option<String> {
+        self.column.note(self.wide_title.as_ref())
     }
 
     /// Reads a line of a table with borders.
@@ -129,8 +142,7 @@ impl Table {
         }
         self.release_held_row(sink);
 
-        let is_below_header = self.last_header > 0 && number == self.last_header + 1;
-        if is_below_header && duckdb::is_row_of_types(&text) {
+        if self.is_below_header(number) && duckdb::is_row_of_types(&text) {
             self.has_types = true;
             sink.skipped(number, Skip::Decoration);
         } else if self.has_types && duckdb::is_footer(&text) {
@@ -189,13 +201,16 @@ impl Table {
 
     fn bordered_row(&mut self, number: u64, row: &[u8], sink: &mut dyn Sink) {
         let text = lenient(row);
-        match self.borders.as_ref().map(|borders| borders.masked(&text)) {
-            Some(Cow::Owned(masked)) => self.row(number, number, masked.as_bytes(), sink),
-            _ => self.row(number, number, row, sink),
+        let masked =
+            self.borders.as_ref().map_or(Cow::from(&*text), |borders| borders.masked(&text));
+        match &masked {
+            Cow::Owned(masked) => self.row(number, number, masked.as_bytes(), sink),
+            Cow::Borrowed(_) => self.row(number, number, row, sink),
         };
         let further = memchr::memchr_iter(b'\n', row).zip(number + 1..);
         further.for_each(|(_, number)| sink.skipped(number, Skip::Continued));
-        self.may_continue = self.has_row_rules || is_continued(&text);
+        self.may_continue =
+            self.has_row_rules || (is_continued(&text) && has_mark(&masked, self.rule_width));
     }
 
     /// Whether any line may take [`plain_line`](Self::plain_line). A name may need a warning.
@@ -348,19 +363,29 @@ impl Table {
         }
 
         let text = lenient(line);
-        let Some(skip) = self.skip(number, &text) else { return false };
-        let is_guess =
-            skip == Skip::Title || (skip == Skip::Header && self.column.is_header_uncertain);
-        if is_guess && self.content != Content::Names && !is_decoration(&text) {
-            let cell = self.column.cell(&text).filter(|cell| !cell.is_empty() && is_single(cell));
-            if cell.as_ref().is_some_and(|cell| self.guessed_line(cell.as_bytes()).is_some()) {
-                return false;
+        let Some(skip) = self.skip(number, &text) else {
+            if number < self.column.start && self.may_seek_duplicates {
+                self.cells_above.extend(self.column.any_cell(&text));
             }
-            self.guessed.extend(cell.map(|cell| (number, cell)));
+            return false;
+        };
+
+        let is_wide = || self.column.cell(&text).is_some();
+        if let Some(cell) = self.guessed_cell(number, &text, skip) {
+            match self.guessed_line(cell.as_bytes()) {
+                None if self.cells_above.contains(&cell) => return false,
+                None => self.guessed.push((number, cell)),
+                Some(_) if is_wide() => return false,
+                Some(_) => {} // two short titles may begin with the same word
+            }
         }
 
         if skip == Skip::Header {
             self.last_header = number;
+        }
+        if skip == Skip::Title && self.wide_title.is_none() && self.column.count > 1 {
+            let is_like_row = is_wide() && !self.is_decoration(number, &text);
+            self.wide_title = is_like_row.then(|| (number, text.to_string()));
         }
         self.has_ended = skip != Skip::Header && (self.has_ended || is_row_count(&text));
         let is_delimited = matches!(self.column.separator, Separator::Byte(_));
@@ -373,6 +398,36 @@ impl Table {
         true
     }
 
+    /// Returns the selected cell of a skipped line, if no row may repeat it.
+    fn guessed_cell(&self, number: u64, line: &str, skip: Skip) -> Option<String> {
+        let Column { header, header_evidence, .. } = &self.column;
+        let is_first_header = header.as_ref().is_some_and(|(at, _)| *at == number);
+        let is_guess = match (skip, header_evidence) {
+            (Skip::Title, _) | (Skip::Header, HeaderEvidence::Weak) => true,
+            (Skip::Header, HeaderEvidence::Strong) => is_first_header && self.may_seek_duplicates,
+            _ => false,
+        };
+        if !is_guess || self.content == Content::Names || self.is_decoration(number, line) {
+            return None;
+        }
+
+        // Any string can be a duplicate. Other callers lose nothing unless the cell may be an id.
+        let cell = match self.may_seek_duplicates {
+            true => self.column.any_cell(line),
+            false => self.column.cell(line).filter(|cell| is_single(cell)),
+        };
+        cell.filter(|cell| !cell.is_empty())
+    }
+
+    fn is_below_header(&self, number: u64) -> bool {
+        self.last_header > 0 && number == self.last_header + 1
+    }
+
+    /// Whether the line is decoration, and not a row that begins like it.
+    fn is_decoration(&self, number: u64, line: &str) -> bool {
+        is_decoration(line) && !self.column.is_disguised_row(line, self.is_below_header(number))
+    }
+
     /// Returns why the line is not a data row, or `None` if it is one.
     fn skip(&self, number: u64, line: &str) -> Option<Skip> {
         let Column { separator, count, header, start, .. } = &self.column;
@@ -380,7 +435,9 @@ impl Table {
         match header {
             _ if number < *start && is_rule(line) => Some(Skip::Decoration),
             _ if number < *start => {
-                (!self.column.is_row(line, self.content)).then_some(Skip::Title)
+                let is_row =
+                    self.column.is_row(line, self.content) && !self.is_decoration(number, line);
+                (!is_row).then_some(Skip::Title)
             }
             // Skip repeats of the header, which occur where files were concatenated. The exception
             // is a table with a single column of names: there, a later line that equals the header
@@ -389,10 +446,19 @@ impl Table {
                 (number == *at || *count > 1 || !is_names).then_some(Skip::Header)
             }
             _ if !is_decoration(line) => None,
+            // A row such as `--,--` has only missing values, and is counted as empty below.
+            _ if !self.is_decoration(number, line) && kind_of_decoration(line) != Skip::Empty => {
+                None
+            }
             // In a CSV file of names, a line such as `----` may be a real name. Keep it, although
             // it looks like a table border.
             _ if is_names && matches!(separator, Separator::Byte(_)) && is_rule(line) => None,
-            Some((at, _)) if number == at + 1 && is_rule(line) => Some(Skip::Decoration),
+            _ if self.is_below_header(number)
+                && is_rule(line)
+                && self.is_decoration(number, line) =>
+            {
+                Some(Skip::Decoration)
+            }
             // An empty row of such a table has bars.
             _ if matches!(separator, Separator::Bars { is_framed } if *is_framed || *count > 1) => {
                 Some(Skip::Decoration)
@@ -520,6 +586,14 @@ impl Table {
         self.cell = cell;
         Quotes::Closed
     }
+}
+
+/// Returns the previewed lines that directly follow a horizontal border.
+fn after_borders<'h>(head: &'h [Line], column: &Column) -> impl Iterator<Item = &'h Line> {
+    head.windows(2).filter_map(|pair| {
+        let is_border = !column.is_disguised_row(pair[0].rule.as_ref()?, false);
+        (is_border && pair[0].number + 2 == pair[1].number).then_some(&pair[1])
+    })
 }
 
 #[cfg(test)]

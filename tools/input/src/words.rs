@@ -75,28 +75,58 @@ pub(crate) fn is_rule(line: &str) -> bool {
 
 /// Whether the line contains only separators, such as `,,,`. Spreadsheets export empty rows like
 /// this.
-fn is_empty_row(line: &str) -> bool {
+pub(crate) fn is_empty_row(line: &str) -> bool {
     line.chars().all(|part| part.is_whitespace() || matches!(part, ',' | ';' | '\x1a'))
 }
 
-/// Whether the line is the count that SQL clients print: `(3 rows)`, `3 rows in set (0.01 sec)`.
+/// Whether the line begins with the count that SQL clients print: `(3 rows)`, `3 rows in set`.
 pub(crate) fn is_row_count(line: &str) -> bool {
+    after_row_count(line).is_some()
+}
+
+/// Whether the line is such a count and nothing else, apart from a duration such as `(0.01 sec)`.
+pub(crate) fn is_only_row_count(line: &str) -> bool {
+    let Some(rest) = after_row_count(line) else { return false };
+
+    // MySQL may count its warnings first.
+    let is_duration = (rest.starts_with(" (") || rest.starts_with(", "))
+        && rest.matches('(').count() == 1
+        && (rest.ends_with(" sec)") || rest.ends_with(" seconds)"));
+    is_duration || matches!(rest, "" | "." | ")")
+}
+
+fn after_row_count(line: &str) -> Option<&str> {
     let line = line.trim().trim_start_matches('(');
     let rest = line.trim_start_matches(|digit: char| digit.is_ascii_digit());
-    let Some(after) = rest.strip_prefix(" row") else { return false };
-    let after = after.trim_start_matches("(s)").trim_start_matches('s');
-    is_digits(&line[..line.len() - rest.len()])
-        && [")", " in set", " affected", " selected"].iter().any(|end| after.starts_with(end))
+    let after = rest.strip_prefix(" row")?.trim_start_matches("(s)").trim_start_matches('s');
+    if !is_digits(&line[..line.len() - rest.len()]) {
+        return None;
+    }
+    [")", " in set", " affected", " selected"].iter().find_map(|end| after.strip_prefix(end))
+}
+
+/// Whether the line is a Markdown fence and nothing else, apart from the name of a language.
+pub(crate) fn is_only_fence(line: &str) -> bool {
+    let language = line.trim_end().strip_prefix("```");
+    language.is_some_and(|name| name.trim_start_matches('`').chars().all(is_word_char))
 }
 
 /// Whether the line is not data: an empty row, a table border, a row count, a Markdown fence, or
-/// the end of PostgreSQL's `COPY`.
+/// the end of PostgreSQL's `COPY`. In a table, a row may begin in the same way, so also ask
+/// `Column::is_disguised_row`.
 pub(crate) fn is_decoration(line: &str) -> bool {
     is_empty_row(line)
         || is_rule(line)
         || is_row_count(line)
         || line.starts_with("```")
         || line.trim_end() == r"\."
+}
+
+/// Whether a line for which [`is_decoration`] is true only begins like a row count or a fence, and has
+/// further cells.
+pub(crate) fn may_be_row(line: &str) -> bool {
+    let has_separator = line.contains([',', ';', '\t', '|']);
+    has_separator && !is_empty_row(line) && !is_rule(line) && !is_only_row_count(line)
 }
 
 /// Classifies a line for which [`is_decoration`] is true, as an empty row or as decoration. `--`

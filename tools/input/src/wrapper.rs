@@ -73,12 +73,11 @@ const HEX_PAIRS: [(&str, &str); 4] = [("0x", ""), ("\\x", ""), ("\\\\x", ""), ("
 #[must_use]
 pub fn bare(text: &str) -> Bare<'_> {
     let found = unwrapped(text);
-    if found.text.contains('/')
-        && let Some((text, site)) = link::id_in(found.text)
-    {
-        return Bare { text, site, ..found };
-    }
-    found
+    let linked = match found.text.contains('/') {
+        true => link::id_in(found.text),
+        false => link::id_in_urn(found.text),
+    };
+    linked.map_or(found, |(text, site)| Bare { text, site, ..found })
 }
 
 /// Like [`bare`], but does not extract ids from links.

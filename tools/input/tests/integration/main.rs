@@ -4,4 +4,5 @@
 
 #[cfg(feature = "compressed")]
 mod compressed;
+mod conservation;
 mod reader;

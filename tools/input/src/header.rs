@@ -456,7 +456,9 @@ fn usual_row(rows: &[Line]) -> Option<&Line> {
 fn count_of_titles(lines: &[Line]) -> usize {
     // The last lines may be a footer.
     let (upper, lower) = lines.split_at(2 * lines.len() / 3);
-    let Some(row) = lower.iter().chain(upper.iter().rev()).find(|row| row.is_wide()) else {
+    // Two stray quotes can turn a whole row into one cell, which shows no separator.
+    let mut wide = lower.iter().chain(upper.iter().rev()).filter(|row| row.is_wide());
+    let Some(row) = wide.find(|row| !row.text.starts_with('"') || row.cells().len() > 1) else {
         return 0;
     };
     let separator = match row.separator(lines) {

@@ -333,3 +333,10 @@ fn a_table_in_which_each_line_may_be_a_title_is_read() {
     let Rows(rows) = read("sep=,a\nsep=,b\n", &Options::ids().column("2")).unwrap();
     assert_eq!(rows, [(1, Ok("a".into())), (2, Ok("b".into()))]);
 }
+
+#[test]
+fn a_row_in_stray_quotes_does_not_turn_a_title_into_the_header() {
+    let text = "Report\na,7,b\na,8,b\na,9,b\n\"Big,10,pipe 5\"\na,11,b\n";
+    let Rows(rows) = read(text, &Options::ids().column("2")).unwrap();
+    assert_eq!(Vec::from_iter(rows.iter().map(|(number, _)| *number)), [2, 3, 4, 5, 6]);
+}

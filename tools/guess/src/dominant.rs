@@ -8,6 +8,7 @@
 //! that others copy loses a part of its probability, and a recent reading in one of idgen's schemes is
 //! a rival however improbable it is.
 
+use std::ops::RangeInclusive;
 use std::ptr;
 
 use idgen_core::UnixTime;
@@ -41,8 +42,8 @@ pub struct CertainTime {
 pub(crate) struct Dominant<'g> {
     matcher: &'g Matcher<'static>,
     form: Form,
-    /// The formats in which a recent reading is always a rival.
-    ours: Vec<&'g Matcher<'static>>,
+    /// The formats in which a recent reading is always a rival, each with its recent ids.
+    ours: Vec<(&'g Matcher<'static>, RangeInclusive<u128>)>,
     now: UnixTime,
 }
 
@@ -60,7 +61,8 @@ impl<'g> Dominant<'g> {
         }
 
         let matcher = matchers.iter().find(|matcher| ptr::eq(matcher.format, origin.format))?;
-        let ours = matchers.iter().filter(|matcher| matcher.format.habits.is_ours).collect();
+        let ours = matchers.iter().filter(|matcher| matcher.format.habits.is_ours);
+        let ours = ours.filter_map(|matcher| Some((matcher, matcher.recent_words(now)?))).collect();
         Some(Self { matcher, form, ours, now })
     }
 
@@ -72,12 +74,25 @@ impl<'g> Dominant<'g> {
 
         let period = format.habits.period(time, self.now);
         let is_plausible = matches!(period, Period::InUse | Period::LastDay);
-        let may_have_rival = self.ours.iter().any(|matcher| id.may_be_recent(matcher, self.now));
+        let may_have_rival = self.may_be_recent(id);
         (is_plausible && !may_have_rival).then_some(CertainTime {
             format,
             form: self.form,
             word,
             time,
         })
+    }
+
+    /// Whether one of idgen's schemes may date the id to the recent past.
+    fn may_be_recent(&self, id: &Candidate<'_>) -> bool {
+        for spelled in id.words.iter() {
+            for (matcher, words) in &self.ours {
+                // Comparing integers is much quicker than computing times.
+                if words.contains(&spelled.word) && id.may_be_recent(matcher, self.now) {
+                    return true;
+                }
+            }
+        }
+        false
     }
 }

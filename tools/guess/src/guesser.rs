@@ -15,7 +15,7 @@ use crate::known::{find, formats};
 use crate::matcher::Matcher;
 use crate::member::Member;
 use crate::reading::Reading;
-use crate::set;
+use crate::set::{self, Origins};
 use crate::spelling::{Spelling, Text};
 use crate::verdict::{Certainty, LIKELY, Verdict};
 
@@ -90,9 +90,12 @@ impl Guesser {
     #[must_use]
     pub fn rank_each(&self, texts: &[Text<'_>]) -> Vec<Vec<Reading<'static>>> {
         let ids = self.members(texts);
-        let origins = set::origins(&ids);
-        let mut rankings: Vec<_> =
-            ids.into_iter().map(|id| rank_in_set(id, &origins, self.now)).collect();
+        let origins = Origins::of(&ids);
+
+        let mut rankings = Vec::with_capacity(ids.len());
+        for (at, id) in ids.into_iter().enumerate() {
+            rankings.push(rank_in_set(id, &origins.by_group[origins.group_of(at)], self.now));
+        }
         allow_for_product_codes(texts, &mut rankings, Vec::as_mut_slice);
         rankings
     }
@@ -105,8 +108,13 @@ impl Guesser {
     #[must_use]
     pub fn rank_each_for_time(&self, texts: &[Text<'_>]) -> Vec<Vec<Reading<'static>>> {
         let ids = self.members(texts);
-        let ranker = TimeRanker::new(self, set::origins(&ids));
-        let mut rankings: Vec<_> = ids.into_iter().map(|id| ranker.rank(id)).collect();
+        let origins = Origins::of(&ids);
+        let rankers = origins.by_group.each_ref().map(|group| TimeRanker::new(self, group));
+
+        let mut rankings = Vec::with_capacity(ids.len());
+        for (at, id) in ids.into_iter().enumerate() {
+            rankings.push(rankers[origins.group_of(at)].rank(id));
+        }
         allow_for_product_codes(texts, &mut rankings, Vec::as_mut_slice);
         rankings
     }
@@ -117,12 +125,14 @@ impl Guesser {
     #[must_use]
     pub fn guess_each_time(&self, texts: &[Text<'_>]) -> Vec<Guess> {
         let ids = self.members(texts);
-        let origins = set::origins(&ids);
-        let dominant = Dominant::among(&origins, &self.matchers, self.now);
-        let ranker = TimeRanker::new(self, origins);
+        let origins = Origins::of(&ids);
+        let groups = origins.by_group.each_ref().map(|group| {
+            (Dominant::among(group, &self.matchers, self.now), TimeRanker::new(self, group))
+        });
 
         let mut guesses = Vec::with_capacity(ids.len());
-        for id in ids {
+        for (at, id) in ids.into_iter().enumerate() {
+            let (dominant, ranker) = &groups[origins.group_of(at)];
             let certain = dominant.as_ref().and_then(|dominant| dominant.time_of(&id.text));
             guesses.push(certain.map_or_else(|| Guess::Ranked(ranker.rank(id)), Guess::Certain));
         }
@@ -155,7 +165,7 @@ impl Guesser {
 
 /// Ranks the ids of one set in only those formats that can change their times.
 struct TimeRanker<'g> {
-    origins: Vec<Reading<'static>>,
+    origins: &'g [Reading<'static>],
     /// The origins that are more probable than [`MINOR`].
     leading: Vec<Reading<'static>>,
     /// The formats of the leading origins, which are tried on every id.
@@ -166,7 +176,7 @@ struct TimeRanker<'g> {
 }
 
 impl<'g> TimeRanker<'g> {
-    fn new(guesser: &'g Guesser, origins: Vec<Reading<'static>>) -> Self {
+    fn new(guesser: &'g Guesser, origins: &'g [Reading<'static>]) -> Self {
         let leading: Vec<_> =
             origins.iter().filter(|origin| origin.probability > MINOR).cloned().collect();
 
@@ -183,7 +193,7 @@ impl<'g> TimeRanker<'g> {
     }
 
     fn rank(&self, id: Member<'_>) -> Vec<Reading<'static>> {
-        self.rank_among_few(&id).unwrap_or_else(|| rank_in_set(id, &self.origins, self.now))
+        self.rank_among_few(&id).unwrap_or_else(|| rank_in_set(id, self.origins, self.now))
     }
 
     /// Ranks only the readings in the chosen formats. Returns `None` if another reading could change

@@ -199,6 +199,12 @@ impl Habits {
     }
 }
 
+/// Returns the start and the exclusive end of the times that [`Habits::is_recent`] accepts.
+pub(crate) fn recent_period(now: UnixTime) -> [UnixTime; 2] {
+    [-RECENT_NANOS, CLOCKS_DISAGREE_NANOS + 1]
+        .map(|offset| UnixTime::from_nanos(now.as_nanos() + offset))
+}
+
 /// Whether a time is further ahead than a wrong time zone can explain.
 pub(crate) fn is_far_ahead(time: UnixTime, now: UnixTime) -> bool {
     time.as_nanos() - now.as_nanos() > DAY_NANOS

@@ -45,6 +45,7 @@ mod radix;
 mod reading;
 mod set;
 mod spelling;
+mod strays;
 mod time_reader;
 mod uuid;
 mod verdict;

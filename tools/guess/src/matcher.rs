@@ -1,10 +1,13 @@
 //! Tests whether an integer is an id of a format, much more quickly than a reading does.
 
-use idgen_core::layout::{Field, Kind};
+use std::ops::RangeInclusive;
+
+use idgen_core::layout::{Field, Kind, Layout, Parts};
 use idgen_core::{IdScheme, Name, UnixTime};
 use idgen_uuid::{AnyUuid, UuidV6, UuidV7};
 
 use crate::format::Format;
+use crate::habits::recent_period;
 use crate::spelling::{Spelled, Spelling};
 use crate::uuid;
 
@@ -23,6 +26,47 @@ pub(crate) struct Matcher<'f> {
     /// The field with the tick, unless the layout splits the tick.
     whole_tick: Option<&'f Field>,
     shared: Option<SharedVersion>,
+    /// `None` for a format without a layout.
+    pub(crate) roles: Option<Roles<'f>>,
+}
+
+/// Where a guess finds the tick, the node id and the sequence of a format. A layout would search its
+/// fields again for each id.
+#[derive(Clone, Debug)]
+pub(crate) struct Roles<'f> {
+    layout: &'f Layout,
+    pub(crate) tick_bits: u32,
+    pub(crate) node_bits: u32,
+    pub(crate) sequence_bits: u32,
+    pub(crate) payload_bits: u32,
+    /// The fields of the tick, the node id and the sequence, as far as the layout has them.
+    fields: [Option<&'f Field>; 3],
+    /// Whether each of the three has at most one field.
+    is_whole: bool,
+}
+
+impl<'f> Roles<'f> {
+    fn new(layout: &'f Layout) -> Self {
+        let bits = [layout.tick_bits(), layout.node_bits(), layout.sequence_bits()];
+        let fields = [Kind::Tick, Kind::Node, Kind::Sequence]
+            .map(|kind| layout.fields().iter().find(|field| field.kind() == kind));
+        let is_whole = fields.map(|field| field.map_or(0, |field| field.bits().into())) == bits;
+
+        let [tick_bits, node_bits, sequence_bits] = bits;
+        let payload_bits = layout.payload_bits();
+        Self { layout, tick_bits, node_bits, sequence_bits, payload_bits, fields, is_whole }
+    }
+
+    /// Returns the same as `Layout::unpack`, but with a payload of 0.
+    #[inline]
+    pub(crate) fn unpack(&self, word: u128) -> Parts {
+        if !self.is_whole {
+            return Parts { payload: 0, ..self.layout.unpack(word) };
+        }
+        let [tick, node, sequence] =
+            self.fields.map(|field| field.map_or(0, |field| field.of(word)));
+        Parts { tick, node, sequence, payload: 0 }
+    }
 }
 
 /// A format whose version bits also occur in the UUIDs of another layout.
@@ -58,6 +102,7 @@ impl<'f> Matcher<'f> {
             has_tick: false,
             whole_tick: None,
             shared: None,
+            roles: None,
         };
         let Some(scheme) = &format.scheme else { return matcher };
 
@@ -74,6 +119,7 @@ impl<'f> Matcher<'f> {
         matcher.width = scheme.layout.width();
         matcher.is_any_uuid = scheme.layout == AnyUuid::LAYOUT;
         matcher.shared = SharedVersion::of(scheme.name);
+        matcher.roles = Some(Roles::new(format.habits.apparent.unwrap_or(&scheme.layout)));
 
         let mut ticks = scheme.layout.fields().iter().filter(|field| field.kind() == Kind::Tick);
         let first = ticks.next();
@@ -137,6 +183,13 @@ impl<'f> Matcher<'f> {
         }
     }
 
+    /// Returns a range that includes all recent ids, or `None` if the format has none.
+    pub(crate) fn recent_words(&self, now: UnixTime) -> Option<RangeInclusive<u128>> {
+        let [from, to] = recent_period(now);
+        let words = self.format.scheme.as_ref()?.words_between(from, to);
+        words.unwrap_or(Some(0..=u128::MAX))
+    }
+
     fn has_spelling(&self, spelling: Spelling) -> bool {
         matches!(spelling, Spelling::Form(_)) || self.format.spelling_cost(spelling).is_some()
     }
@@ -150,6 +203,15 @@ mod tests {
     use crate::known::formats;
 
     proptest! {
+        #[test]
+        fn prop_roles_unpack_as_their_layout_does(bits: u128) {
+            for scheme in formats().filter_map(|format| format.scheme.as_ref()) {
+                let word = bits >> (128 - scheme.layout.width());
+                let parts = Parts { payload: 0, ..scheme.layout.unpack(word) };
+                prop_assert_eq!(Roles::new(&scheme.layout).unpack(word), parts);
+            }
+        }
+
         #[test]
         fn prop_a_matcher_agrees_with_its_layout(bits: u128) {
             for format in formats() {

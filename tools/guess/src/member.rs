@@ -9,7 +9,7 @@ use crate::habits::either;
 use crate::matcher::Matcher;
 use crate::radix::entropy;
 use crate::reading::{Candidate, Reading};
-use crate::spelling::Text;
+use crate::spelling::{Text, Words};
 
 /// A penalty for the guess that an id has none of the known formats. It is in bits: each bit halves
 /// the probability of that guess.
@@ -59,14 +59,26 @@ impl<'a> Member<'a> {
         matchers: impl Iterator<Item = &'m Matcher<'static>>,
     ) -> Vec<Reading<'static>> {
         let mut readings = Vec::new();
-        for matcher in matchers {
-            self.text.add_readings(matcher, self.now, &mut readings);
-        }
+        self.add_readings(matchers, &mut readings);
         readings
     }
 
+    fn add_readings<'m>(
+        &self,
+        matchers: impl Iterator<Item = &'m Matcher<'static>>,
+        readings: &mut Vec<Reading<'static>>,
+    ) {
+        for matcher in matchers {
+            self.text.add_readings(matcher, self.now, readings);
+        }
+    }
+
     fn judge(&self) -> Single {
-        let mut readings = self.readings_in(self.matchers.iter());
+        // A reading is large, so growing the list would be slow. A number fits most formats.
+        let is_number = matches!(self.text.words, Words::OfNumber(_));
+        let mut readings = Vec::with_capacity(if is_number { self.matchers.len() } else { 0 });
+        self.add_readings(self.matchers.iter(), &mut readings);
+
         let mut costs = Vec::with_capacity(readings.len() + 1);
         costs.extend(readings.iter().map(|reading| reading.evidence.cost()));
         costs.push(unknown_cost(self.text.id));

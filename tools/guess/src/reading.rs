@@ -372,14 +372,14 @@ impl<'f> Reading<'f> {
             _ => format.spelling_cost(spelling)?,
         };
 
-        let layout = habits.apparent.unwrap_or(&scheme.layout);
-        let parts = layout.unpack(word);
+        let roles = matcher.roles.as_ref()?;
+        let parts = roles.unpack(word);
         let mut decoded = match matcher.is_any_uuid {
             true => uuid::any(word, matches!(spelling.form(), Some(Form::Hex | Form::Uuid))),
-            false => Decoded::costing(layout.payload_bits().into()),
+            false => Decoded::costing(roles.payload_bits.into()),
         };
         let value = parts.tick;
-        let bits = layout.tick_bits();
+        let bits = roles.tick_bits;
         let time = scheme.timebase.map(|base| (base.time_of(value), base.tick_nanos()));
         decoded.tick = (bits > 0).then_some(Tick { value, bits, time });
 
@@ -399,19 +399,19 @@ impl<'f> Reading<'f> {
         let judge = |usual, value, bits| (value, probability(usual, value, bits));
         let evidence = &mut reading.evidence;
         evidence.prior += spelling_cost + cost;
-        evidence.node = judge(usual.nodes, parts.node, layout.node_bits());
-        evidence.sequence = judge(usual.sequences, parts.sequence, layout.sequence_bits());
+        evidence.node = judge(usual.nodes, parts.node, roles.node_bits);
+        evidence.sequence = judge(usual.sequences, parts.sequence, roles.sequence_bits);
 
         // Penalise a logical clock whose counter is 2^48 or more. It would need nine years at a
         // million ids per second to count that far.
-        if time.is_none() && habits.ticks.is_empty() && layout.node_bits() > 0 && value >> 48 > 0 {
+        if time.is_none() && habits.ticks.is_empty() && roles.node_bits > 0 && value >> 48 > 0 {
             evidence.rest += 16.0;
         }
 
         // Rounding changes the low bits, so an unusual sequence number counts less against the
         // format.
         if looks_rounded {
-            let any = probability(&[], 0, layout.sequence_bits());
+            let any = probability(&[], 0, roles.sequence_bits);
             evidence.sequence.1 = evidence.sequence.1.midpoint(any);
             reading.note = Some(ROUNDED.into());
         }

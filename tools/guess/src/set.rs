@@ -15,6 +15,8 @@
 //! - Ids from one burst are nearly identical, so only the first of them counts.
 //! - Neighbours show where the sequence lies. If a format has data, such as a shard, ids that differ only
 //!   in that data are evidence against it. Ids that differ by one step of its sequence support it.
+//!
+//! A few ids that lie far from the rest are no evidence about the rest: see the `strays` module.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -26,6 +28,8 @@ use idgen_core::layout::{Layout, Parts};
 use crate::habits::{either, values_of};
 use crate::member::{Member, Single};
 use crate::reading::{Evidence, Reading};
+use crate::spelling::Spelling;
+use crate::strays::MainPeriod;
 
 /// At most this many ids of a set are used as evidence. We only have estimates of what is typical
 /// of each format. An error in an estimate is counted again for every id, so a larger sample would
@@ -66,10 +70,149 @@ const NEIGHBOURS_COST: f64 = 8.0;
 /// division.
 const WEIGHTS_COST: f64 = 8.7;
 
+/// The possible origins of a set, each with its probability. An origin is a format and a spelling,
+/// and is represented by a `Reading` that has them.
+#[derive(Default)]
+pub(crate) struct Origins {
+    /// The origins of each group of ids: first those of the main group, and then those of the strays.
+    pub(crate) by_group: [Vec<Reading<'static>>; 2],
+    /// Whether each id is a stray. It is empty if none is.
+    is_stray: Vec<bool>,
+}
+
+impl Origins {
+    /// Finds the origins of a set. A single id has none.
+    pub(crate) fn of(ids: &[Member<'_>]) -> Self {
+        if ids.len() <= 1 {
+            return Self::default();
+        }
+        let ids: Vec<_> = ids.iter().collect();
+        let all = Group::new(&ids);
+        let Some(period) = all.main_period() else {
+            return Self { by_group: [all.into_origins(), Vec::new()], is_stray: Vec::new() };
+        };
+
+        let is_stray: Vec<_> = ids.iter().map(|id| period.excludes(id)).collect();
+        let mut groups = [Vec::new(), Vec::new()];
+        for (id, &is_stray) in ids.iter().zip(&is_stray) {
+            groups[usize::from(is_stray)].push(*id);
+        }
+
+        let [main, mut strays] = groups.map(|ids| Group::new(&ids).into_origins());
+        favour(&mut strays, &main);
+        Self { by_group: [main, strays], is_stray }
+    }
+
+    /// Returns the index in `by_group` for the id at this position of the set.
+    pub(crate) fn group_of(&self, at: usize) -> usize {
+        usize::from(self.is_stray.get(at) == Some(&true))
+    }
+}
+
+/// Ids that are weighed together.
+struct Group<'s, 'm> {
+    ids: &'s [&'s Member<'m>],
+    sample: Vec<&'s Single>,
+    /// The possible origins, not yet with their probabilities for the group.
+    origins: Vec<Reading<'static>>,
+    /// For each origin, the sum of its probabilities if each id of the sample is judged alone.
+    votes: Vec<f64>,
+}
+
+impl<'s, 'm> Group<'s, 'm> {
+    fn new(ids: &'s [&'s Member<'m>]) -> Self {
+        let sample = sample(ids);
+        let mut origins: Vec<Reading<'static>> = Vec::new();
+        let mut votes = Vec::new();
+        for id in &sample {
+            for reading in &id.readings {
+                let is_plausible = reading.evidence.is_plausible();
+                if !is_plausible && !has_wrong_clock(reading, id) {
+                    continue;
+                }
+                let Some(at) = origins.iter().position(|origin| origin.is_like(reading)) else {
+                    origins.push(reading.clone());
+                    votes.push(reading.probability);
+                    continue;
+                };
+
+                votes[at] += reading.probability;
+                if !is_plausible {
+                    origins[at] = reading.clone();
+                }
+            }
+        }
+        Self { ids, sample, origins, votes }
+    }
+
+    /// Returns the period of most ids, if the group has strays.
+    fn main_period(&self) -> Option<MainPeriod<'_>> {
+        let (favourite, _) =
+            self.origins.iter().zip(&self.votes).max_by(|a, b| a.1.total_cmp(b.1))?;
+        MainPeriod::of(&self.sample, favourite, STRAY_COST + WEIGHTS_COST)
+    }
+
+    /// Returns the origins with their probabilities.
+    fn into_origins(self) -> Vec<Reading<'static>> {
+        let Self { ids, sample, mut origins, .. } = self;
+        if sample.len() <= 1 {
+            // The ids are from one burst, so they count as one id. Only their steps add evidence.
+            scale(&mut origins, |origin| (-neighbours_cost(origin, ids)).exp2());
+            return origins;
+        }
+
+        let mut costs = Vec::new();
+        for origin in &origins {
+            costs.push(cost(origin, &sample) + neighbours_cost(origin, ids));
+        }
+        costs.push(unrelated_cost(&origins, &sample));
+        let total = either(&costs);
+        for (origin, cost) in origins.iter_mut().zip(costs) {
+            origin.probability = (total - cost).exp2();
+        }
+        origins
+    }
+}
+
+/// Updates the origins of a set's strays, which probably have the format of the main group, however
+/// rare that format is elsewhere. Strays whose bits speak clearly against it keep their own format.
+fn favour(strays: &mut [Reading<'static>], main: &[Reading<'static>]) {
+    scale(strays, |origin| {
+        let share =
+            main.iter().find(|other| other.is_like(origin)).map_or(0.0, |other| other.probability);
+        1.0 + share * (origin.evidence.prior + WEIGHTS_COST + STRAY_COST).exp2()
+    });
+}
+
+/// Multiplies the odds of each origin by a factor.
+fn scale(origins: &mut [Reading<'static>], factor: impl Fn(&Reading<'static>) -> f64) {
+    let mut total = 1.0;
+    for origin in origins.iter_mut() {
+        let weighed = origin.probability * factor(origin);
+        total += weighed - origin.probability;
+        origin.probability = weighed;
+    }
+    origins.iter_mut().for_each(|origin| origin.probability /= total);
+}
+
+/// Whether an implausible reading is the only way to read a UUID as it is written. Its clock may have
+/// been wrong then. Unless that counts as an origin, such UUIDs would be taken for swapped ones
+/// whenever their bits allow it.
+fn has_wrong_clock(reading: &Reading<'_>, id: &Single) -> bool {
+    let is_as_written = |reading: &Reading<'_>| {
+        matches!(reading.spelling, Spelling::Form(_)) && reading.format.is_uuid()
+    };
+    is_as_written(reading)
+        && !id.readings.iter().any(|other| is_as_written(other) && other.evidence.is_plausible())
+}
+
 /// Returns the index of the reading that has the same format and spelling as `origin`. Returns
-/// `None` if there is no such reading, or if it is implausible.
+/// `None` if there is no such reading, or if it is implausible and the origin has no wrong clock.
 fn reading_index(readings: &[Reading<'_>], origin: &Reading<'_>) -> Option<usize> {
-    readings.iter().position(|reading| reading.is_like(origin) && reading.evidence.is_plausible())
+    readings.iter().position(|reading| {
+        reading.is_like(origin)
+            && (reading.evidence.is_plausible() || !origin.evidence.is_plausible())
+    })
 }
 
 /// Updates the probabilities of an id's readings (its possible interpretations), so that they take
@@ -94,8 +237,8 @@ pub(crate) fn weigh(readings: &mut [Reading<'_>], origins: &[Reading<'_>]) -> f6
 
 /// Picks the ids that serve as evidence: the least, the greatest, and some others. The others are
 /// chosen by their hash, so the sample does not depend on the order of the input.
-fn sample<'s>(ids: &'s [Member<'_>]) -> Vec<&'s Single> {
-    let mut sample: Vec<_> = ids.iter().filter(|id| id.has_readings()).collect();
+fn sample<'s>(ids: &[&'s Member<'_>]) -> Vec<&'s Single> {
+    let mut sample: Vec<_> = ids.iter().copied().filter(|id| id.has_readings()).collect();
     sample.sort_by_key(|id| (id.text.id.len(), id.text.id));
     sample.dedup_by(|next, kept| next.text.id == kept.text.id || is_burst(kept, next));
 
@@ -177,42 +320,6 @@ fn is_near(one: u128, other: u128) -> bool {
     one.abs_diff(other) < one >> 32
 }
 
-/// Returns the possible origins of a set, each with its probability. An origin is a format and a
-/// spelling, and is represented by a `Reading` that has them. A single id has no origins.
-pub(crate) fn origins(ids: &[Member<'_>]) -> Vec<Reading<'static>> {
-    let sample = if ids.len() > 1 { sample(ids) } else { Vec::new() };
-    let mut origins: Vec<Reading<'static>> = Vec::new();
-    for reading in sample.iter().flat_map(|id| &id.readings) {
-        if reading.evidence.is_plausible() && !origins.iter().any(|origin| origin.is_like(reading))
-        {
-            origins.push(reading.clone());
-        }
-    }
-
-    if sample.len() <= 1 {
-        // The ids are from one burst, so they count as one id. Only their steps add evidence.
-        let mut total = 1.0;
-        for origin in &mut origins {
-            let weighed = origin.probability * (-neighbours_cost(origin, ids)).exp2();
-            total += weighed - origin.probability;
-            origin.probability = weighed;
-        }
-        origins.iter_mut().for_each(|origin| origin.probability /= total);
-        return origins;
-    }
-
-    let mut costs = Vec::new();
-    for origin in &origins {
-        costs.push(cost(origin, &sample) + neighbours_cost(origin, ids));
-    }
-    costs.push(unrelated_cost(&origins, &sample));
-    let total = either(&costs);
-    for (origin, cost) in origins.iter_mut().zip(costs) {
-        origin.probability = (total - cost).exp2();
-    }
-    origins
-}
-
 /// Returns the cost of the sample, in bits, if each id may have a different format.
 ///
 /// Even a mixed set tends to repeat its formats. So each id that fits a format makes that format
@@ -221,7 +328,8 @@ fn unrelated_cost(origins: &[Reading<'static>], sample: &[&Single]) -> f64 {
     let mut counts = vec![0.0_f64; origins.len()];
     let mut total = UNRELATED_COST;
     for (earlier, id) in sample.iter().enumerate() {
-        let mut costs = vec![id.cost + WEIGHTS_COST - HABIT_IDS.log2()];
+        let mut costs = Vec::with_capacity(origins.len() + 1);
+        costs.push(id.cost + WEIGHTS_COST - HABIT_IDS.log2());
         for (origin, count) in origins.iter().zip(&mut counts) {
             let Some(place) = reading_index(&id.readings, origin) else { continue };
             let Reading { evidence, probability, .. } = &id.readings[place];
@@ -236,7 +344,7 @@ fn unrelated_cost(origins: &[Reading<'static>], sample: &[&Single]) -> f64 {
 /// How improbable the sample is, in bits, if it has the format and spelling of `origin`.
 fn cost(origin: &Reading<'static>, sample: &[&Single]) -> f64 {
     let mut cost = origin.evidence.prior + WEIGHTS_COST;
-    let mut fields = Fields::default();
+    let mut fields = Fields::with_capacity(sample.len());
     for id in sample {
         let Some(place) = reading_index(&id.readings, origin) else {
             cost += STRAY_COST + WEIGHTS_COST + id.cost;
@@ -261,7 +369,7 @@ fn cost(origin: &Reading<'static>, sample: &[&Single]) -> f64 {
 
 /// What neighbouring ids add to the cost of `origin`, if its format has data. The result is negative if
 /// they support it. It takes the whole set, because the sample has only one id from each burst.
-fn neighbours_cost(origin: &Reading<'_>, ids: &[Member<'_>]) -> f64 {
+fn neighbours_cost(origin: &Reading<'_>, ids: &[&Member<'_>]) -> f64 {
     let Some(Scheme { layout, .. }) = &origin.format.scheme else { return 0.0 };
     let data_mask = layout.data_mask();
     if data_mask == 0 {
@@ -290,7 +398,6 @@ fn is_step(one: Parts, next: Parts) -> bool {
 }
 
 /// The fields of those ids of a sample that fit one origin. Each method returns a cost in bits.
-#[derive(Default)]
 struct Fields {
     /// Each tick, with its cost when judged alone.
     ticks: Vec<(u64, f64)>,
@@ -299,6 +406,14 @@ struct Fields {
 }
 
 impl Fields {
+    fn with_capacity(ids: usize) -> Self {
+        Self {
+            ticks: Vec::with_capacity(ids),
+            nodes: FieldValues(Vec::with_capacity(ids)),
+            sequences: FieldValues(Vec::with_capacity(ids)),
+        }
+    }
+
     fn add(&mut self, evidence: &Evidence) {
         self.ticks.extend(evidence.tick);
         self.nodes.0.push(evidence.node);
@@ -374,7 +489,6 @@ impl Fields {
 
 /// The values that one field (node id or sequence) has in a set of ids. Each comes with its
 /// probability in a typical id of the format.
-#[derive(Default)]
 struct FieldValues(Vec<(u64, f64)>);
 
 /// When two values of a field resemble each other.

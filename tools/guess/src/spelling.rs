@@ -86,6 +86,8 @@ pub(crate) struct Spelled {
 pub(crate) enum Words {
     /// A UUID as written, and with each [`Swap`] undone. This common case needs no allocation.
     OfUuid([Spelled; 3]),
+    /// A decimal number as an integer of 64 bits, and of 128. It needs no allocation either.
+    OfNumber([Spelled; 2]),
     Any(Vec<Spelled>),
 }
 
@@ -95,6 +97,7 @@ impl Deref for Words {
     fn deref(&self) -> &[Spelled] {
         match self {
             Self::OfUuid(words) => words,
+            Self::OfNumber(words) => words,
             Self::Any(words) => words,
         }
     }
@@ -116,10 +119,32 @@ impl<'t> Text<'t> {
 
     /// All integers that the text may encode.
     pub(crate) fn words(self) -> Words {
+        if let Some(words) = self.words_of_number() {
+            return Words::OfNumber(words);
+        }
         match self.words_of_uuid() {
             Some(words) => Words::OfUuid(words),
             None => Words::Any(self.words_in_every_form()),
         }
+    }
+
+    /// The fast path of [`words`](Self::words) for a snowflake. No other form has 17 to 19 digits.
+    fn words_of_number(self) -> Option<[Spelled; 2]> {
+        let is_usual = (17..=19).contains(&self.id.len()) && !self.id.starts_with('0');
+        if !is_usual || self.form.is_some_and(|form| form != Form::Decimal) {
+            return None;
+        }
+        let word = decoded::<u64>(Form::Decimal, self.id)?.into();
+
+        let narrow = Spelled {
+            word,
+            width: 64,
+            spelling: Spelling::Form(Form::Decimal),
+            is_form_known: self.form.is_some(),
+            cost: 0.0,
+            looks_rounded: looks_rounded(word),
+        };
+        Some([narrow, Spelled { width: 128, ..narrow }])
     }
 
     /// The fast path of [`words`](Self::words) for an ordinary UUID, which fits no other form.
@@ -234,6 +259,15 @@ mod tests {
     use super::*;
 
     proptest! {
+        #[test]
+        fn prop_the_fast_path_for_numbers_finds_the_same_words(
+            id in "[-+]?[0-9]{14,19}(00|[0-9_a]{1,2})",
+            form in proptest::option::of(proptest::sample::select(&Form::ALL[..])),
+        ) {
+            let text = Text { id: &id, form };
+            prop_assert_eq!(text.words().to_vec(), text.words_in_every_form());
+        }
+
         #[test]
         fn prop_the_fast_path_for_uuids_finds_the_same_words(
             id in "(0{8}-0{4}-0{4}|[0-9]{8}-0{4}-[0-9]{4}|[0-9a-fA-F]{8}(-[0-9a-f]{4}){2})-[0-9]{4}-[0-9]{12}",

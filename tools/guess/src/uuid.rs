@@ -226,6 +226,7 @@ fn dce_security(word: u128, mut decoded: Decoded) -> Decoded {
 }
 
 /// Reorders the first eight bytes of a UUID: `places` has the old index of each byte.
+#[inline(always)]
 fn reordered(word: u128, places: [usize; 8]) -> u128 {
     let mut bytes = word.to_be_bytes();
     let moved = places.map(|place| bytes[place]);

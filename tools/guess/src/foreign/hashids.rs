@@ -4,7 +4,7 @@
 //! encodes. The decoder recomputes these parts and compares them, which rules out most strings that
 //! are not Hashids.
 
-use super::numbers::{decoded, number, remainder};
+use super::numbers::{MAX_DIGITS, decoded, number, remainder};
 use crate::decoded::Decoded;
 
 type Alphabet = [u8; 44];
@@ -26,6 +26,11 @@ pub(super) fn decode(text: &str) -> Option<Decoded> {
     let mut numbers = Vec::new();
     let mut checksum = 0;
     for (i, digits) in rest.split(|byte| SEPARATORS.contains(byte)).enumerate() {
+        // The shuffle is slow, and needless for a long number such as a snowflake.
+        if digits.len() > MAX_DIGITS {
+            return None;
+        }
+
         let mut key = [first; 44];
         key[1..].copy_from_slice(&alphabet[..43]);
         alphabet = shuffled(alphabet, key);

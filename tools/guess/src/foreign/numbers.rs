@@ -4,10 +4,13 @@ use crate::decoded::Decoded;
 use crate::habits::count_cost;
 use crate::radix;
 
+/// In both alphabets, a number with more digits has more than 64 bits.
+pub(super) const MAX_DIGITS: usize = 12;
+
 /// Parses digits of this alphabet as a number. Returns `None` if `digits` is empty or has a leading
 /// zero, because an encoder never writes such a number.
 pub(super) fn number(alphabet: &[u8], digits: &[u8]) -> Option<u64> {
-    if *digits.first()? == alphabet[0] && digits.len() > 1 {
+    if digits.len() > MAX_DIGITS || (*digits.first()? == alphabet[0] && digits.len() > 1) {
         return None;
     }
     radix::number(alphabet, digits)?.try_into().ok()

@@ -10,6 +10,7 @@ mod ours;
 mod ranking;
 mod samples;
 mod shortcuts;
+mod strays;
 
 use idgen_core::UnixTime;
 use idgen_guess::{Guesser, Reading, Text, Verdict};

@@ -3,11 +3,13 @@
 //! A cell has room for one timestamp, and no room for warnings. So it is filled only if the guess
 //! is likely, and notes at the end report the warnings.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, Ref, RefCell};
+use std::ptr;
 
 use idgen::UnixTime;
 use idgen::input::excerpt;
-use idgen_guess::Reading;
+use idgen::text::Form;
+use idgen_guess::{CertainTime, Format, Reading, Text};
 use idgen_loops::column::{may_be_serial, time_line};
 use idgen_loops::inspect::Answer;
 
@@ -26,6 +28,10 @@ pub(super) struct Column {
     rivalled: RefCell<Warning>,
     /// The ids whose reading has a note about its time.
     noted: RefCell<Warning>,
+    /// The guessed formats so far, in the order of their first ids.
+    formats: RefCell<Vec<&'static Format>>,
+    /// The warning about the first id that an earlier format would also fit, with another time.
+    change: OnceCell<String>,
 }
 
 /// The number of ids to which a warning applies, and its text for the first of them.
@@ -50,15 +56,51 @@ impl Column {
         }
     }
 
+    /// Returns the formats that were guessed so far.
+    pub(super) fn formats(&self) -> Ref<'_, Vec<&'static Format>> {
+        self.formats.borrow()
+    }
+
+    /// Records the guessed format of an id. The ids of a batch tend to get the same format, so where
+    /// the ids of two systems meet, some may get the times of the wrong one.
+    pub(super) fn see_format(&self, id: &str, format: &'static Format, form: Option<Form>) {
+        let mut formats = self.formats.borrow_mut();
+        let is_serial = self.has_snowflakes.get() && may_be_serial(id);
+        if formats.iter().any(|known| ptr::eq(*known, format)) || is_serial {
+            return;
+        }
+
+        // Formats in different text forms, such as UUIDs and tweets, cannot be confused.
+        let time_in = |format: &Format| {
+            let reading = idgen_guess::read(format, Text { id, form }, UnixTime::EPOCH)?;
+            let own_form = format.scheme.map(|scheme| scheme.text);
+            reading.time.filter(|_| own_form.is_none() || own_form == form)
+        };
+        let time = time_in(format);
+        let rival =
+            formats.iter().find(|known| time_in(known).is_some_and(|other| Some(other) != time));
+        if let Some(rival) = rival {
+            self.change.get_or_init(|| {
+                let [first, second] = [rival, format].map(Format::name);
+                format!(
+                    "some ids were read as {first}, and others, such as {}, as {second}",
+                    excerpt(id)
+                )
+            });
+        }
+        formats.push(format);
+    }
+
     /// Returns the cell for an id whose time was guessed without a doubt, including its line end.
-    pub(super) fn certain_cell(&self, id: &str, time: UnixTime) -> String {
+    pub(super) fn certain_cell(&self, id: &str, certain: &CertainTime) -> String {
+        self.see_format(id, certain.format, Some(certain.form));
         if may_be_serial(id) {
             if self.has_snowflakes.get() {
                 return self.serial_cell(id);
             }
             self.dated_early.borrow_mut().add(|| id.into());
         }
-        time_line(time)
+        time_line(certain.time)
     }
 
     /// Returns the cell for an id, including its line end.
@@ -122,6 +164,13 @@ impl Column {
             note(&format!(
                 "{ids} such as {first} got a Unix time, but later rows have snowflakes, so those \
                  ids may be serial numbers with no timestamp; run this again with --scheme"
+            ));
+        }
+
+        if let Some(change) = self.change.get() {
+            note(&format!(
+                "{change}, so rows near the change may have wrong times; split the file by \
+                 system, and pass --scheme"
             ));
         }
 

@@ -240,7 +240,7 @@ impl<'a> Inspector<'a> {
             (None, Some(name), _) => self.recorded(name, text, id.is_from_link),
             (.., Some(Guess::Certain(certain))) => {
                 self.first_scheme.get_or_init(|| certain.format.scheme);
-                Ok(self.column.certain_cell(text.id, certain.time))
+                Ok(self.column.certain_cell(text.id, certain))
             }
             (.., Some(Guess::Ranked(found))) if !found.is_empty() => self.guessed(text, found),
             (Some(format), ..) => self.show(text, &[self.read(format, text)?], None),
@@ -249,7 +249,7 @@ impl<'a> Inspector<'a> {
     }
 
     /// Returns the output for an id whose formats were ranked.
-    fn guessed(&self, text: Text<'_>, found: &[Reading<'_>]) -> Result<String, String> {
+    fn guessed(&self, text: Text<'_>, found: &[Reading<'static>]) -> Result<String, String> {
         if self.format.is_none() && self.output == Output::Report && is_implausible(found) {
             let id = excerpt(text.id);
             let name = found[0].format.name();
@@ -258,7 +258,11 @@ impl<'a> Inspector<'a> {
                  --scheme {name}\n"
             ));
         }
-        self.show(text, found, Some(Certainty::of(found)))
+        let shown = self.show(text, found, Some(Certainty::of(found)))?;
+        if matches!(self.output, Output::Column(_)) {
+            self.column.see_format(text.id, found[0].format, found[0].spelling.form());
+        }
+        Ok(shown)
     }
 
     /// Returns the output for an id of an old layout or of its successor.

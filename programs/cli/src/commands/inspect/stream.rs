@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal};
 
 use idgen::UnixTime;
 use idgen_guess::Text;
-use idgen_loops::column::certain_times;
+use idgen_loops::column::certain_times_in;
 
 use super::{Arguments, Inspector};
 use crate::input::Id;
@@ -46,7 +46,7 @@ impl<'a> Stream<'a> {
     }
 
     /// The fast path of [`answer`](Self::answer) for a new column. Returns `None`, and leaves the batch
-    /// unanswered, if any id needs a ranking of its formats.
+    /// unanswered, if any id needs a ranking of its formats, or has a format that is new to the column.
     pub(super) fn certain_times(&mut self, ids: &[&str]) -> Option<Vec<UnixTime>> {
         // A failed attempt wastes time, and is likely after a batch that was not certain.
         if !self.inspector.was_certain.get() || !self.may_skip_ids() {
@@ -57,7 +57,7 @@ impl<'a> Stream<'a> {
         let Inspector { guesser, form, column, .. } = &self.inspector;
         let earlier: Vec<_> =
             self.earlier.iter().map(|id| Text { id: &id.text, form: id.form.or(*form) }).collect();
-        let certain = certain_times(guesser.as_ref()?, &earlier, ids, *form)?;
+        let certain = certain_times_in(&column.formats(), guesser.as_ref()?, &earlier, ids, *form)?;
         column.see(certain.has_snowflakes);
 
         let last = &ids[ids.len().saturating_sub(self.remembered)..];

@@ -64,10 +64,12 @@ impl<'a> Mistake<'a> {
             .or_else(|| self.value_without_flag())
             .or_else(|| self.bare_host())
             .or_else(|| self.database_without_flag())
+            .or_else(|| self.time_as_target())
     }
 
     fn other_tip(&self) -> Option<String> {
         self.id_before_schemes()
+            .or_else(|| self.negative_span())
             .or_else(|| self.bad_number())
             .or_else(|| self.time_as_file())
             .or_else(|| self.secret_as_flag())
@@ -206,6 +208,40 @@ impl<'a> Mistake<'a> {
         (self.command.get_name() == "convert" && is_id).then(|| {
             "name the source and the target first, as in `idgen convert uuid hex ID`".into()
         })
+    }
+
+    /// `idgen convert snowflake time ID`.
+    fn time_as_target(&self) -> Option<String> {
+        const TIME_WORDS: [&str; 4] = ["time", "timestamp", "date", "datetime"];
+        let word = self.quoted(ContextKind::InvalidValue)?.to_lowercase();
+        if self.command.get_name() != "convert" || !TIME_WORDS.contains(&&*word) {
+            return None;
+        }
+
+        if self.quoted(ContextKind::InvalidArg)?.contains("FROM") {
+            return Some("to get the ids of a time, use `idgen range`".into());
+        }
+        let source = self.words.get(self.stray_position()? - 1)?;
+        let flag = idgen_guess::find(source).map(|_| format!(" --scheme {source}"));
+        Some(format!(
+            "to get the time of an id, pass it to `idgen inspect{}`; for a table, add --add-column time",
+            flag.unwrap_or_default()
+        ))
+    }
+
+    /// `idgen range --from -1h`, in which clap takes the span for a flag.
+    fn negative_span(&self) -> Option<String> {
+        if self.error.kind() != ErrorKind::UnknownArgument {
+            return None;
+        }
+        let unknown = self.quoted(ContextKind::InvalidArg)?;
+        let at = self.words.iter().position(|word| word.starts_with(unknown))?;
+        let flag = self.words[..at].last()?;
+
+        let time = format!("{} ago", self.words[at].strip_prefix('-')?);
+        let takes_time = ["--from", "--to", "--at"].contains(&&**flag);
+        (takes_time && is_time(&time))
+            .then(|| format!("write a time in the past with 'ago', as in {flag} '{time}'"))
     }
 
     /// `idgen generate --times TIME`.

@@ -4,6 +4,7 @@ use clap::{Args, Subcommand};
 use idgen::Scheme;
 use idgen::input::excerpt;
 use idgen::public::{Error, KEYS_VARIABLE, Numbers, PublicIds};
+use idgen::typed::Prefix;
 
 use crate::exit::Failure;
 use crate::input::rounding::Watch;
@@ -82,6 +83,14 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
         .tip("put the prefix before the ids, as in `idgen public encode order 42`"));
     }
 
+    if let Some(prefix) = prefix_of_public_id(&given.prefix) {
+        let failure = "the first argument must be a prefix, but it looks like a public id";
+        return Err(Failure::usage(failure).tip(format!(
+            "put the prefix before the ids, as in `idgen public decode {prefix} {}`",
+            given.prefix
+        )));
+    }
+
     let public = PublicIds::<Numbers>::from_env(&given.prefix).map_err(setup_failure)?;
     let name = given.scheme.as_deref().unwrap_or("number");
     let scheme = match idgen_guess::find(name).and_then(|format| format.scheme) {
@@ -157,6 +166,18 @@ impl Converter<'_> {
             }
         }
     }
+}
+
+/// Returns the prefix, if the argument is a whole public id such as `order_6Wv55a04TMYr74DVOtZhnq`.
+fn prefix_of_public_id(argument: &str) -> Option<&str> {
+    /// A shorter suffix is more likely part of a mistyped prefix, as in `order_v2`.
+    const MIN_DIGITS: usize = 11;
+
+    let (prefix, digits) = argument.rsplit_once('_')?;
+    let is_random = digits.len() >= MIN_DIGITS
+        && digits.bytes().all(|byte| byte.is_ascii_alphanumeric())
+        && !digits.bytes().all(|byte| byte.is_ascii_lowercase());
+    (is_random && Prefix::try_new(prefix).is_ok()).then_some(prefix)
 }
 
 /// Explains why the keys or the prefix cannot be used. The message never quotes a key.

@@ -117,8 +117,9 @@ pub(crate) fn has_zone(text: &str) -> bool {
     Times::new(Rules::default(), SystemClock.wall()).parse(text).is_ok()
 }
 
-/// Prints the time parser's warning, if it has one.
+/// Prints the time parser's warnings, if it has any.
 pub(crate) fn note_time_warning(times: &Times) {
+    times.zone_warning().iter().for_each(|warning| note(warning));
     times.warning().into_iter().for_each(note);
 }
 

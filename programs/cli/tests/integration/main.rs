@@ -22,6 +22,7 @@ mod guesses;
 mod input;
 #[cfg(all(feature = "stores", feature = "serve"))]
 mod lent_sequences;
+mod lookalikes;
 #[cfg(feature = "migrate")]
 mod migrate;
 #[cfg(feature = "migrate")]

@@ -158,6 +158,12 @@ impl Times {
         self.warning.get().map(String::as_str)
     }
 
+    /// Returns a warning if the zone of the rules probably has the wrong sign, as `JST+9` does.
+    #[doc(hidden)]
+    pub fn zone_warning(&self) -> Option<String> {
+        zone::warning_of_sign(self.rules.zone.as_deref()?)
+    }
+
     /// Describes the first step back within a repeated hour. In sorted rows, the second pass through
     /// that hour begins there.
     pub fn step_back(&self) -> Option<String> {
@@ -191,7 +197,8 @@ impl Times {
                 }
                 return Ok(Reading::exact(time));
             }
-            return self.placed(&Written::compact(text).ok_or_else(|| number.refusal())?);
+            let why = || partial_date(text).unwrap_or_else(|| number.refusal());
+            return self.placed(&Written::compact(text).ok_or_else(why)?);
         }
 
         if let Some(written) = scanner::scan(text, &self.rules.format) {
@@ -295,6 +302,10 @@ impl Times {
     /// Explains why a string is not in a known time format. It may be a whole log line.
     #[cold]
     fn unknown_spelling(&self, text: &str) -> Refusal {
+        if let Some(why) = partial_date(text).or_else(|| negative_span(text)) {
+            return why;
+        }
+
         let is_time = |part: &str| scanner::scan(part, &self.rules.format).is_some();
         let mut starts = text.match_indices(' ').map(|(at, _)| &text[..at]);
         if starts.any(|start| start.contains(':') && is_time(start.trim_matches(['[', ']']))) {
@@ -345,6 +356,31 @@ impl Times {
 #[cold]
 fn refusal(why: &str, advice: &'static str) -> Refusal {
     Refusal { message: why.into(), advice }
+}
+
+/// Returns the error for a year or a month without a day, such as `2024` or `2024-01`.
+#[cold]
+fn partial_date(text: &str) -> Option<Refusal> {
+    let (year, rest) = text.split_at_checked(4)?;
+    let year = year.parse::<u32>().ok().filter(|year| (1970..=2100).contains(year))?;
+    let (period, month) = match rest.strip_prefix(['-', '/']).unwrap_or(rest) {
+        "" => ("year", 1),
+        month if rest.len() > 1 && month.len() <= 2 => ("month", month.parse().ok()?),
+        _ => return None,
+    };
+
+    let first_day = written::date([year, month, 1])?;
+    let why = format!("is not a time; as a {period}, it begins on {first_day}");
+    Some(refusal(&why, "write a full date, with the month and the day"))
+}
+
+/// Returns the error for a time in the past as other tools write it, such as `-1h`.
+#[cold]
+fn negative_span(text: &str) -> Option<Refusal> {
+    let span = text.strip_prefix('-').filter(|span| span.starts_with(char::is_numeric))?;
+    format!("{span} ago").parse::<jiff::Span>().ok()?;
+    let why = format!("is not a time, but '{} ago' is", excerpt(span));
+    Some(refusal(&why, "replace the minus sign with 'ago' after the span"))
 }
 
 fn unknown_zone(name: &str) -> Refusal {

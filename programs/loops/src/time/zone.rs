@@ -65,15 +65,48 @@ pub(super) fn find(name: &str) -> Option<TimeZone> {
 
 /// Rewrites a name such as `UTC+8` or `gmt-3:30` as an ISO 8601 offset.
 fn everyday_offset(name: &str) -> Option<String> {
-    let (prefix, offset) = name.split_at_checked(3)?;
-    let (sign, amount) = offset.split_at_checked(1)?;
+    let (short, offset) = with_offset(name)?;
+    is_utc(short).then_some(offset)
+}
+
+/// Returns a warning if a name such as `JST+9` is a POSIX zone, but was probably meant with the
+/// everyday sign.
+pub(super) fn warning_of_sign(name: &str) -> Option<String> {
+    let (short, everyday) = with_offset(name)?;
+    let posix = find(name)?.to_offset(Timestamp::UNIX_EPOCH).seconds();
+    if is_utc(short) || posix == 0 {
+        return None;
+    }
+
+    // `JST-9` is surely meant as in POSIX, because no JST is nine hours behind UTC.
+    let known = ABBREVIATIONS.iter().find(|(known, _)| known.eq_ignore_ascii_case(short));
+    let meanings = known.map_or(&[][..], |(_, minutes)| minutes);
+    if meanings.contains(&(posix / 60)) && !meanings.contains(&(-posix / 60)) {
+        return None;
+    }
+
+    let posix = shown_offset(posix);
+    Some(format!(
+        "the zone '{name}' was read as UTC{posix}, because POSIX zones have the opposite sign; \
+         choose with --zone {everyday} or --zone {posix}"
+    ))
+}
+
+/// Splits a name such as `IST+5:30` into its abbreviation and an ISO 8601 offset with the same sign.
+fn with_offset(name: &str) -> Option<(&str, String)> {
+    let (short, offset) = name.split_at(name.find(['+', '-'])?);
+    let (sign, amount) = offset.split_at(1);
     let (hours, minutes) = amount.split_once(':').unwrap_or((amount, "00"));
 
-    let is_utc = ["UTC", "GMT"].iter().any(|known| prefix.eq_ignore_ascii_case(known));
+    let is_word = !short.is_empty() && short.bytes().all(|byte| byte.is_ascii_alphabetic());
     let is_number =
         |text: &str| matches!(text.as_bytes(), [b'0'..=b'9'] | [b'0'..=b'9', b'0'..=b'9']);
-    let is_offset = matches!(sign, "+" | "-") && is_number(hours) && is_number(minutes);
-    (is_utc && is_offset).then(|| format!("{sign}{hours:0>2}:{minutes}"))
+    (is_word && is_number(hours) && is_number(minutes))
+        .then(|| (short, format!("{sign}{hours:0>2}:{minutes}")))
+}
+
+fn is_utc(abbreviation: &str) -> bool {
+    ["UTC", "GMT"].iter().any(|known| abbreviation.eq_ignore_ascii_case(known))
 }
 
 impl Zones {

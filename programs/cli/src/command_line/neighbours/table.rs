@@ -53,7 +53,8 @@ pub(super) const FLAGS: &[Row] = &[
     ("--format base32, --format base58, --format base62", Same("--form {}")),
     (UPPER_AS_FORM, Near("--upper", "")),
     (UPPER_AS_FORM, Nothing(UPPER)),
-    ("--format, --output, -o", Nothing(OUTPUTS)),
+    ("--format", Nothing(OUTPUTS)),
+    ("--output, -o, --out, --output-file", Nothing(OUTPUT_FILE)),
     ("--no-dashes, --no-hyphens, --simple, --compact, --hex", Near("--form hex", "")),
     ("--uppercase, -U", Same("--upper")),
     ("--uppercase, --upper, -U", Nothing(UPPER)),
@@ -122,6 +123,9 @@ const UPPER: &str = "pipe UUIDs through `idgen convert uuid uuid --upper`";
 
 const OUTPUTS: &str = "idgen prints one id per line to standard output; pass --json for JSON, or \
     --form to choose the encoding";
+
+const OUTPUT_FILE: &str = "idgen prints to standard output; to write a file, end the command with \
+    > FILE. To change the format, pass --json or --form";
 
 const SHARDS: &str = "in instagram ids, the shard is the node id, so pass --node; \
     --shard is for generating ids of the scheme sharded";

@@ -209,15 +209,27 @@ fn ends(scheme: &Scheme, period: &Period) -> Result<[u128; 2], Failure> {
     let words = match (period.at, period.from, period.to) {
         (Some(at), ..) => scheme.words_at(at).map_err(|error| match error {
             TimeRangeError::Outside { .. } => Failure::Data(error.to_string()),
-            _ => Failure::Usage(error.to_string()),
+            _ => unsupported(scheme, &error),
         })?,
         (None, Some(from), Some(to)) => scheme
             .words_between(from, to)
-            .map_err(|error| Failure::Usage(error.to_string()))?
+            .map_err(|error| unsupported(scheme, &error))?
             .ok_or_else(|| no_ids_between(scheme, from, to))?,
         _ => return Err(Failure::usage("pass --from and --to, or --at")),
     };
     Ok([*words.start(), *words.end()])
+}
+
+/// Explains why the scheme or the period cannot give a range.
+fn unsupported(scheme: &Scheme, error: &TimeRangeError) -> Failure {
+    let failure = Failure::usage(error);
+    match scheme.name.as_str() {
+        "uuid-v4" => failure.tip(
+            "a plain uuid means uuid-v4; for UUIDs that sort by time, name their version, as in \
+             `idgen range uuid-v7`",
+        ),
+        _ => failure,
+    }
 }
 
 /// Explains why a scheme has no id from `from` up to `to`.

@@ -81,21 +81,7 @@ pub mod catalog;
 pub mod clock;
 mod contention;
 mod current_window;
-#[cfg(any(
-    feature = "diesel-mysql",
-    feature = "diesel-postgres",
-    feature = "diesel-sqlite",
-    feature = "rusqlite",
-    feature = "rusqlite044",
-    feature = "sea-orm",
-    feature = "sqlx-mysql",
-    feature = "sqlx-postgres",
-    feature = "sqlx-sqlite",
-    feature = "sqlx09-mysql",
-    feature = "sqlx09-postgres",
-    feature = "sqlx09-sqlite",
-    feature = "tokio-postgres"
-))]
+#[cfg(feature = "__db")]
 pub mod db;
 #[cfg(all(feature = "alloc", feature = "jiff"))]
 #[doc(hidden)]
@@ -175,21 +161,7 @@ pub use word::Word;
 /// it.
 #[doc(hidden)]
 pub mod released_by_feature {
-    #[cfg(any(
-        feature = "diesel-mysql",
-        feature = "diesel-postgres",
-        feature = "diesel-sqlite",
-        feature = "rusqlite",
-        feature = "rusqlite044",
-        feature = "sea-orm",
-        feature = "sqlx-mysql",
-        feature = "sqlx-postgres",
-        feature = "sqlx-sqlite",
-        feature = "sqlx09-mysql",
-        feature = "sqlx09-postgres",
-        feature = "sqlx09-sqlite",
-        feature = "tokio-postgres"
-    ))]
+    #[cfg(feature = "__db")]
     pub use crate::db;
     #[cfg(all(feature = "alloc", feature = "jiff"))]
     pub use crate::duration;

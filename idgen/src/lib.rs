@@ -305,21 +305,7 @@ pub use idgen_core::{
     clock, id, observer, random, restore, succession,
 };
 
-#[cfg(any(
-    feature = "diesel-mysql",
-    feature = "diesel-postgres",
-    feature = "diesel-sqlite",
-    feature = "rusqlite",
-    feature = "rusqlite044",
-    feature = "sea-orm",
-    feature = "sqlx-mysql",
-    feature = "sqlx-postgres",
-    feature = "sqlx-sqlite",
-    feature = "sqlx09-mysql",
-    feature = "sqlx09-postgres",
-    feature = "sqlx09-sqlite",
-    feature = "tokio-postgres"
-))]
+#[cfg(feature = "__db")]
 #[doc(no_inline)]
 pub use idgen_core::db;
 #[cfg(feature = "serde")]

@@ -204,7 +204,8 @@ step_powerset() {
     foreign+=,sqlx09-postgres,sqlx09-mysql,sqlx09-sqlite,tokio-postgres,rusqlite,sea-orm
     foreign+=,jiff1,utoipa,arbitrary,proptest
     # `rusqlite044` needs a newer rusqlite than our lock file has. The step `newest` tests it.
-    run cargo hack clippy --locked -p idgen-core --feature-powerset --exclude-features "$foreign,rusqlite044" \
+    # `__db` is never enabled alone.
+    run cargo hack clippy --locked -p idgen-core --feature-powerset --exclude-features "$foreign,rusqlite044,__db" \
         -- -D warnings
     run cargo hack clippy --locked -p idgen-core --each-feature --include-features "$foreign" -- -D warnings
     # idgen-migrate needs at least one engine, so the features failpoints and tls cannot be checked alone.
@@ -216,7 +217,7 @@ step_powerset() {
     run cargo hack clippy --locked -p idgen-server -p idgen-loops -p idgen-sim --feature-powerset -- -D warnings
     run cargo hack clippy --locked -p idgen --feature-powerset --depth 2 \
         --group-features "$(sed -n 's/^all-schemes = \[\(.*\)\]/ulid,\1/p' idgen/Cargo.toml | tr -d '" ')" \
-        --exclude-features "default,private-ip,rusqlite044,${foreign/ulid,uuid,/}" -- -D warnings
+        --exclude-features "default,private-ip,rusqlite044,__db,${foreign/ulid,uuid,/}" -- -D warnings
     # Run the doctests with each feature alone. The database features are only compiled here: their
     # examples are in docs/guides/databases.md, which the step `databases` runs.
     local feature features

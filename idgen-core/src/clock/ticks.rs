@@ -92,82 +92,66 @@ pub trait Ticks: Send + Sync {
     }
 }
 
-impl<T: Ticks + ?Sized> Ticks for &T {
-    #[inline]
-    fn now(&self) -> u64 {
-        (**self).now()
-    }
+/// Implements [`Ticks`] for a pointer to ticks.
+macro_rules! pass_on_ticks {
+    ($Pointer:ty) => {
+        #[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
+        impl<T: Ticks + ?Sized> Ticks for $Pointer {
+            #[inline]
+            fn now(&self) -> u64 {
+                (**self).now()
+            }
 
-    #[inline]
-    fn peek(&self) -> u64 {
-        (**self).peek()
-    }
+            #[inline]
+            fn peek(&self) -> u64 {
+                (**self).peek()
+            }
 
-    fn read(&self) -> u64 {
-        (**self).read()
-    }
+            fn read(&self) -> u64 {
+                (**self).read()
+            }
 
-    #[inline]
-    fn is_kept(&self) -> bool {
-        (**self).is_kept()
-    }
+            #[inline]
+            fn is_kept(&self) -> bool {
+                (**self).is_kept()
+            }
 
-    fn wait_for(&self, tick: u64, at_most: Duration) -> Duration {
-        (**self).wait_for(tick, at_most)
-    }
+            fn wait_for(&self, tick: u64, at_most: Duration) -> Duration {
+                (**self).wait_for(tick, at_most)
+            }
 
-    fn go_on_from(&self, tick: u64) {
-        (**self).go_on_from(tick);
-    }
+            fn go_on_from(&self, tick: u64) {
+                (**self).go_on_from(tick);
+            }
 
-    fn fall_back_to(&self, tick: u64) {
-        (**self).fall_back_to(tick);
-    }
+            fn fall_back_to(&self, tick: u64) {
+                (**self).fall_back_to(tick);
+            }
 
-    #[inline]
-    fn skip(&self, tick: u64) -> u64 {
-        (**self).skip(tick)
-    }
+            #[inline]
+            fn skip(&self, tick: u64) -> u64 {
+                (**self).skip(tick)
+            }
+
+            #[inline(always)]
+            fn unchanged_tick(&self) -> Option<u64> {
+                (**self).unchanged_tick()
+            }
+
+            #[inline(always)]
+            fn looks_for_restore(&self) -> bool {
+                (**self).looks_for_restore()
+            }
+
+            // Other generators may share these ticks, so one of them cannot choose for all.
+            fn set_on_jump(&mut self, _: OnJump) {}
+        }
+    };
 }
 
+pass_on_ticks!(&T);
 #[cfg(feature = "alloc")]
-impl<T: Ticks + ?Sized> Ticks for alloc::sync::Arc<T> {
-    #[inline]
-    fn now(&self) -> u64 {
-        (**self).now()
-    }
-
-    #[inline]
-    fn peek(&self) -> u64 {
-        (**self).peek()
-    }
-
-    fn read(&self) -> u64 {
-        (**self).read()
-    }
-
-    #[inline]
-    fn is_kept(&self) -> bool {
-        (**self).is_kept()
-    }
-
-    fn wait_for(&self, tick: u64, at_most: Duration) -> Duration {
-        (**self).wait_for(tick, at_most)
-    }
-
-    fn go_on_from(&self, tick: u64) {
-        (**self).go_on_from(tick);
-    }
-
-    fn fall_back_to(&self, tick: u64) {
-        (**self).fall_back_to(tick);
-    }
-
-    #[inline]
-    fn skip(&self, tick: u64) -> u64 {
-        (**self).skip(tick)
-    }
-}
+pass_on_ticks!(alloc::sync::Arc<T>);
 
 /// A source of ticks that reads the clock for each id. It needs no background thread, but reading
 /// the clock costs about 20 ns per id on Linux.

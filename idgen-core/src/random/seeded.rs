@@ -48,6 +48,7 @@ pub(super) fn halves(word: u128) -> [u64; 2] {
     core::array::from_fn(|i| u64::from_be_bytes(halves[i]))
 }
 
+#[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
 impl<T: Ticks> Ticks for Seeded<T> {
     #[inline(always)]
     fn now(&self) -> u64 {
@@ -90,8 +91,53 @@ impl<T: Ticks> Ticks for Seeded<T> {
         self.ticks.go_on_from(tick);
     }
 
+    fn fall_back_to(&self, tick: u64) {
+        self.ticks.fall_back_to(tick);
+    }
+
     #[inline]
     fn skip(&self, tick: u64) -> u64 {
         mix(self.secret.load(Ordering::Relaxed) ^ tick) & self.mask
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::random::ScriptedRandom;
+
+    /// Ticks that remember what they were told to fall back to.
+    struct Told(AtomicU64);
+
+    impl Ticks for Told {
+        fn now(&self) -> u64 {
+            self.0.load(Ordering::Relaxed)
+        }
+
+        fn wait_for(&self, _: u64, at_most: Duration) -> Duration {
+            at_most
+        }
+
+        fn fall_back_to(&self, tick: u64) {
+            self.0.store(tick, Ordering::Relaxed);
+        }
+
+        fn unchanged_tick(&self) -> Option<u64> {
+            Some(self.now())
+        }
+
+        fn looks_for_restore(&self) -> bool {
+            true
+        }
+    }
+
+    #[test]
+    fn seeded_and_borrowed_ticks_pass_on_the_optional_methods() {
+        let told = Told(AtomicU64::new(9));
+        let seeded = Seeded::new(&told, 4, &ScriptedRandom::new(1));
+
+        seeded.fall_back_to(5);
+        assert_eq!(seeded.unchanged_tick(), Some(5));
+        assert!(seeded.looks_for_restore());
     }
 }

@@ -63,6 +63,8 @@ step_schemas() {
     start_logging_mariadb
     # shellcheck disable=SC2046 # words
     migration_tests $(printf -- '--skip %s ' "${migration_promises[@]}") $(skipped)
+    need_debian pgpool2 /usr/sbin/pgpool
+    tests programs/cli --ignored --test-threads 4 migrate_proxied::
 }
 
 step_migrate() {

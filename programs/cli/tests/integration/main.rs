@@ -26,6 +26,8 @@ mod lent_sequences;
 mod migrate;
 #[cfg(feature = "migrate")]
 mod migrate_killed;
+#[cfg(all(unix, feature = "migrate"))] // the rig starts servers only on Unix
+mod migrate_proxied;
 mod namespaces;
 #[cfg(unix)] // uses signals and libfaketime
 mod never_twice;

@@ -84,8 +84,11 @@ pub(super) struct Codes {
 pub(super) struct Connection {
     /// Yields this connection's id.
     pub(super) id: &'static str,
-    /// Counts the connections that have the id given as parameter.
-    pub(super) count: &'static str,
+    /// Yields whether the connection with the id given as parameter is idle, also in a transaction.
+    /// Yields no row if there is no such connection.
+    pub(super) is_idle: &'static str,
+    /// The statement that ends a connection, with `?` for its id. It is only shown to the operator.
+    pub(super) end: &'static str,
 }
 
 /// The SQL that turns on asynchronous commits, which return before the data has reached the disk.
@@ -120,6 +123,7 @@ pub(super) async fn take_lock(
 ///
 /// - `Connected`, a struct with a `connection` field.
 /// - `FACTS` and `try_lock`, to which the trait's methods forward.
+/// - `as_sent`, which returns SQL as the server gets it.
 /// - `statement`, which replaces each `?` in SQL with the driver's placeholder.
 /// - `value`, which reads a field that is not NULL.
 macro_rules! driver {
@@ -133,7 +137,7 @@ macro_rules! driver {
                 // sqlx does not prepare SQL that has no parameters, so `sql` can contain several
                 // statements.
                 Box::pin(async move {
-                    sqlx::Executor::execute(&mut self.connection, sql).await.map(drop)
+                    sqlx::Executor::execute(&mut self.connection, &*as_sent(sql)).await.map(drop)
                 })
             }
 
@@ -143,7 +147,8 @@ macro_rules! driver {
                 parameters: &'a [Value],
             ) -> BoxFuture<'a, sqlx::Result<u64>> {
                 Box::pin(async move {
-                    let sql = statement(sql);
+                    let sent = as_sent(sql);
+                    let sql = statement(&sent);
                     let query = bound(&sql, parameters);
                     Ok(query.execute(&mut self.connection).await?.rows_affected())
                 })
@@ -157,12 +162,13 @@ macro_rules! driver {
             ) -> BoxFuture<'a, Result<(), Error>> {
                 Box::pin(async move {
                     let connection = &mut self.connection;
+                    let sent = as_sent(sql);
                     let Some(parameters) = parameters else {
-                        let rows = sqlx::raw_sql(sql).fetch(connection);
+                        let rows = sqlx::raw_sql(&sent).fetch(connection);
                         return drain(sql, rows, value_or_hex, each).await;
                     };
 
-                    let text = statement(sql);
+                    let text = statement(&sent);
                     let rows = bound(&text, parameters).fetch(connection);
                     drain(sql, rows, value, each).await
                 })

@@ -13,6 +13,8 @@ mod named;
 mod pooler;
 #[cfg(feature = "postgres")]
 mod postgres;
+#[cfg(feature = "postgres")]
+mod primary;
 mod row;
 mod silent;
 #[cfg(feature = "sqlite")]
@@ -164,14 +166,14 @@ impl Session {
     }
 
     /// Opens a session for long statements, without a fixed timeout. While a statement runs, a
-    /// second connection polls the server. The session gives up only if the server is unreachable
-    /// or no longer lists the first connection.
+    /// second connection polls the server. The session gives up only if the server is unreachable,
+    /// no longer lists the first connection, or shows it as idle.
     pub(crate) async fn connect_for_long(address: &str) -> Result<Self, Error> {
         let mut session = Self::connect_own(address).await?;
         let Some(queries) = &session.connection.facts().connection else { return Ok(session) };
 
         let id = session.number(queries.id, &[]).await?;
-        let watched = Watched { address: address.into(), id };
+        let watched = Watched::new(address.into(), id, queries.end);
         Ok(Self { patience: Patience::While(Arc::new(watched)), ..session })
     }
 
@@ -290,7 +292,12 @@ impl Session {
         parameters: Option<&[Value]>,
         each: &mut Each<'_>,
     ) -> Result<(), Error> {
-        in_time(self.patience.clone(), self.connection.stream(sql, parameters, each)).await
+        let patience = &self.patience;
+        let mut counted = |names: &[String], row| {
+            patience.record_row();
+            each(names, row)
+        };
+        in_time(patience.clone(), self.connection.stream(sql, parameters, &mut counted)).await
     }
 
     /// Runs several statements without parameters in one round trip, and returns their rows. If a
@@ -402,6 +409,15 @@ impl Session {
         parameters: &[Value],
     ) -> Result<Option<String>, Error> {
         Ok(self.row(sql, parameters).await?.and_then(|row| row.optional(0)))
+    }
+
+    /// Returns the quoted name `table` if there is such a table or view.
+    pub(crate) async fn if_exists(&mut self, table: String) -> Result<Option<String>, Error> {
+        match self.run(&format!("SELECT 1 FROM {table} LIMIT 1")).await {
+            Ok(()) => Ok(Some(table)),
+            Err(error) if error.is_no_table() => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// The first field of each row of a query.

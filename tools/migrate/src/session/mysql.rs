@@ -19,7 +19,8 @@ pub(super) static FACTS: Facts = Facts {
     engine: Engine::MariaDb,
     connection: Some(Connection {
         id: "SELECT CONNECTION_ID()",
-        count: "SELECT count(*) FROM information_schema.processlist WHERE id = ?",
+        is_idle: "SELECT command = 'Sleep' FROM information_schema.processlist WHERE id = ?",
+        end: "KILL ?",
     }),
     replica_lag: None,
     write_behind: None,
@@ -133,6 +134,10 @@ fn is_recent_mysql(version: &str) -> bool {
     // A part that is not a number becomes `None`, which compares as too old.
     let mut numbers = version.split('.').map(|number| number.parse::<u32>().ok());
     (numbers.next().flatten(), numbers.next().flatten()) >= (Some(8), Some(4))
+}
+
+fn as_sent(sql: &str) -> Cow<'_, str> {
+    Cow::Borrowed(sql)
 }
 
 /// The server takes `?` as it is.

@@ -10,7 +10,7 @@ use sqlx::postgres::{PgConnection, PgDatabaseError, PgRow};
 use sqlx::{Executor as _, Postgres, Row as _};
 
 use super::driver::{Codes, Connection, Driver, Facts, driver, take_lock};
-use super::pooler::connect_alone;
+use super::primary::{COMMENT, connect_unbalanced};
 use super::{Engine, Row, Value, connection_error, invalid_address_error};
 use crate::{Error, fnv};
 
@@ -20,7 +20,8 @@ pub(super) static FACTS: Facts = Facts {
     engine: Engine::Postgres,
     connection: Some(Connection {
         id: "SELECT pg_backend_pid()",
-        count: "SELECT count(*) FROM pg_stat_activity WHERE pid = ?::bigint",
+        is_idle: "SELECT state LIKE 'idle%' FROM pg_stat_activity WHERE pid = ?::bigint",
+        end: "SELECT pg_terminate_backend(?)",
     }),
     // An archiver such as pg_receivewal replays nothing, so its `replay_lag` only grows.
     replica_lag: Some(
@@ -95,7 +96,7 @@ fn settings(set: &str) -> String {
 }
 
 async fn open_connection(connector: &Connector, address: &Address) -> sqlx::Result<PgConnection> {
-    let mut connection = connect_alone(connector).await?;
+    let mut connection = connect_unbalanced(connector).await?;
     let settings = format!("{}; {}", settings("SET"), set_search_path(address, false));
     connection.execute(settings.as_str()).await?;
 
@@ -126,6 +127,10 @@ async fn try_lock(connected: &mut Connected, name: &str) -> Result<Option<String
     );
 
     take_lock(connected, &take, &holder, &[]).await
+}
+
+fn as_sent(sql: &str) -> Cow<'_, str> {
+    Cow::Owned(format!("{COMMENT}{sql}"))
 }
 
 /// Writes `$1`, `$2`, … for each `?` outside of quoted names and strings.

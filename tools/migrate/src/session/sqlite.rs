@@ -133,6 +133,10 @@ async fn try_lock(connected: &mut Connected, _name: &str) -> Result<Option<Strin
     Ok(None)
 }
 
+fn as_sent(sql: &str) -> Cow<'_, str> {
+    Cow::Borrowed(sql)
+}
+
 fn statement(sql: &str) -> Cow<'_, str> {
     Cow::Borrowed(sql)
 }

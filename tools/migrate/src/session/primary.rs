@@ -1,0 +1,61 @@
+//! Keeps a PostgreSQL session's reads on the primary, if Pgpool-II balances them across standbys. A
+//! migration must see its own writes, and its lock exists only on the primary.
+//!
+//! Pgpool-II sends a statement that begins with a comment to the primary, unless it has the setting
+//! `allow_sql_comments`. It always sends a message of several statements there.
+//!
+//! # Source
+//! "Load Balancing", in the manual of Pgpool-II.
+
+use idgen_connect::postgres::Connector;
+use sqlx::{Connection as _, Executor as _, PgConnection, Row as _};
+
+use super::pooler::connect_alone;
+
+/// The start of every statement.
+pub(super) const COMMENT: &str = "/*NO LOAD BALANCE*/ ";
+
+/// Identifies a server. `pg_is_in_recovery` cannot, because it is volatile, and Pgpool-II sends such
+/// functions to the primary.
+const SERVER: &str = "extract(epoch FROM pg_postmaster_start_time())::text";
+
+/// How often to try, because Pgpool-II chooses a server at random: for each session, or with
+/// `statement_level_load_balance` for each statement. One try would refuse some sessions of a
+/// migration, after others have changed the schema.
+const TRIES: u32 = 20;
+
+/// Opens a session of which all statements reach the same server. That may be a standby, if the
+/// address leads nowhere else.
+pub(super) async fn connect_unbalanced(connector: &Connector) -> sqlx::Result<PgConnection> {
+    for _ in 0..TRIES {
+        let mut connection = connect_alone(connector).await?;
+        if !is_balanced(&mut connection).await? {
+            return Ok(connection);
+        }
+        // The connection is dropped even if closing it fails.
+        _ = connection.close().await;
+    }
+
+    let what = "a proxy sends this session's reads to a standby, as Pgpool-II does with \
+                allow_sql_comments, so a migration would miss its own writes; connect to the primary \
+                itself";
+    Err(sqlx::Error::Configuration(what.into()))
+}
+
+/// Whether a single statement reaches another server than a message of several.
+async fn is_balanced(connection: &mut PgConnection) -> sqlx::Result<bool> {
+    let several = format!("SELECT {SERVER}; SELECT count(*) FROM pg_catalog.pg_stat_replication");
+    let rows = connection.fetch_all(several.as_str()).await?;
+    let [primary, standbys] = &rows[..] else { return Err(sqlx::Error::RowNotFound) };
+    let primary: &str = primary.try_get(0)?;
+    let has_standbys = standbys.try_get::<i64, _>(0)? > 0;
+
+    // A standby that has lost its primary is not listed, so ask at least once.
+    let single = format!("{COMMENT}SELECT {SERVER}");
+    for _ in 0..if has_standbys { TRIES } else { 1 } {
+        if connection.fetch_one(single.as_str()).await?.try_get::<&str, _>(0)? != primary {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}

@@ -144,6 +144,7 @@ table! {
     ABOVE = "above": [Segments];
 
     /// Columns that hold old ids without a foreign key, and that the operator has not declared.
+    /// In a rollback to `planned`, dismissed text columns that hold new ids.
     UNLINKED = "unlinked": [Gate, Finding];
 
     /// Declarations of polymorphic columns that would replace the ids of other tables.

@@ -8,20 +8,21 @@
 //! and users' scripts would not know to drop the view first. PostgreSQL refuses to drop what a view
 //! reads directly, so there the view reads a function of the same name.
 
-use super::{Step, dialect, mapping};
+use super::{Dialect, Step, dialect, mapping};
 use crate::schema::keys::LACKS_VIEW_RIGHTS;
 use crate::schema::{Finding, Plan, suffixed};
 use crate::session::Session;
 
 /// Returns the view's quoted name.
 pub(crate) fn view(plan: &Plan) -> String {
-    dialect(plan.engine).own_name(&name(plan))
+    view_of(dialect(plan.engine), &plan.name)
 }
 
-fn name(plan: &Plan) -> String {
+/// Returns the quoted name of the view of the migration with this name.
+pub(crate) fn view_of(sql: &dyn Dialect, migration: &str) -> String {
     // Leave room for the prefix that engines without schemas add.
     let prefix = "idgen_migrate_";
-    suffixed(&format!("{prefix}lookup_{}", plan.name), "")[prefix.len()..].into()
+    sql.own_name(&suffixed(&format!("{prefix}lookup_{migration}"), "")[prefix.len()..])
 }
 
 /// Whether the migration has the view.

@@ -34,7 +34,7 @@ pub(super) fn name(plan: &Plan) -> String {
 }
 
 /// Returns SQL that selects the table's rows from the migrated table.
-pub(super) fn select(plan: &Plan) -> String {
+pub(crate) fn select(plan: &Plan) -> String {
     let sql = dialect(plan.engine);
     let old = sql.quote(&plan.key().column.name);
     let new = sql.quote(&plan.key().new);

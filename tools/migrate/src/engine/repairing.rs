@@ -52,8 +52,8 @@ pub(crate) trait Repairing {
 /// The parts of the UPDATE. The table has the alias `c`, and the query `changes` has the alias `m`.
 pub(crate) struct Update<'a> {
     pub(super) table: &'a Table,
-    /// The quoted names of the two columns, each with its new value.
-    pub(super) assignments: [(String, String); 2],
+    /// `column = value` for the repaired column, and for the spare column if there is one.
+    pub(super) assignments: Vec<String>,
     /// A query with one row for each value that changes.
     pub(super) changes: String,
     /// The condition that joins `c` and `m`.

@@ -4,7 +4,7 @@
 
 use crate::check::{COLUMNS, Check, DEPENDENTS, LOST, MISSING, READERS, UNLINKED};
 use crate::engine::{self, OUTDATED, SAFEGUARD, Side, UNREAD, dialect};
-use crate::schema::{self, Plan};
+use crate::schema::{self, Plan, reworded};
 use crate::session::Session;
 use crate::survey::{self, Likelihood};
 use crate::{Error, plural};
@@ -39,7 +39,7 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
     let outdated = found
         .iter()
         .filter(|(kind, what)| kind == OUTDATED && !plan.has_blocking_finding(LOST, what));
-    checks.extend(outdated.map(|(_, what)| Check::new(LOST, false, what)));
+    checks.extend(outdated.map(|(_, what)| Check::new(LOST, false, reworded(what))));
     checks.extend(unmovable_foreign_keys(session, plan).await?);
     Ok(checks)
 }
@@ -48,7 +48,7 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
 /// accepted with the plan: the objects that will be dropped with the old columns.
 fn accepted_losses(plan: &Plan) -> String {
     let lost = plan.findings.iter().filter(|finding| finding.name == LOST);
-    let lost: Vec<_> = lost.map(|finding| finding.what.as_str()).collect();
+    let lost: Vec<_> = lost.map(ToString::to_string).collect();
     match lost.is_empty() {
         true => "no constraint or index is lost with the old ids".into(),
         false => {
@@ -121,7 +121,7 @@ pub(super) async fn programs_survive_new_columns(
 }
 
 /// Checks that no column without a foreign key holds old ids, except for those that the operator
-/// accepted with the plan.
+/// accepted with the plan. Old ids in a dismissed text column get only a warning.
 pub(super) async fn no_unlinked_references(
     session: &mut Session,
     plan: &Plan,
@@ -154,6 +154,8 @@ pub(super) async fn no_unlinked_references(
     if is_open && !others.is_empty() {
         found.push(format!("these columns keep their values: {}", others.join("; ")));
     }
+    let pairs = survey::text_search::pairs_in_table(plan);
+    found.extend(survey::text_search::old_ids(session, &catalog, plan, &pairs).await?);
     if found.is_empty() {
         found.push("a sample of each column without a foreign key shows no reference".into());
     }

@@ -1,11 +1,11 @@
-//! What an operator does around the last phase: dismiss a column, repair ids stored as text, export
-//! the mapping, rename the new columns to the old names, and forget the migration.
+//! What an operator does around the last phase: dismiss a column, export the mapping, rename the
+//! new columns to the old names, and forget the migration.
 
 use idgen_input::escaped;
 
 use super::Migration;
-use crate::engine::text_repair::Direction;
 use crate::engine::{Step, dialect, lookup, mapping};
+use crate::store::Note;
 use crate::{Done, Error, Phase, gate, runner, store, survey, verify};
 
 /// What becomes of the table of old and new ids when a migration is forgotten.
@@ -42,7 +42,7 @@ impl Migration {
         if self.state.phase != Phase::Contracted && !self.state.is_contracting() {
             return Ok(None);
         }
-        self.if_exists(mapping::table(&self.state.plan)).await
+        self.session.if_exists(mapping::table(&self.state.plan)).await
     }
 
     /// Returns the quoted name of the view that maps each `old_id` to its `new_id`. The view exists
@@ -55,85 +55,7 @@ impl Migration {
         if self.state.phase < Phase::Verified || !lookup::is_offered(&self.state.plan) {
             return Ok(None);
         }
-        self.if_exists(lookup::view(&self.state.plan)).await
-    }
-
-    /// Returns an SQL script that replaces the old ids in a text column with their new ids, and the
-    /// warnings about it. This method changes nothing.
-    ///
-    /// Write `column` as for [`dismiss`](Self::dismiss). The ids of deleted rows move to `spare`,
-    /// another column of the same table. The script is safe to repeat, and changes no row if it
-    /// fails.
-    ///
-    /// # Errors
-    /// - The migration has no [lookup](Self::lookup), or an id is both an old and a new one.
-    /// - The column is polymorphic, and `column` names no type.
-    /// - One of the two columns is missing, holds no text, is too short, or is NOT NULL.
-    /// - The table has no transactions.
-    pub async fn repair_script(
-        &mut self,
-        column: &str,
-        spare: &str,
-    ) -> Result<(String, Vec<String>), Error> {
-        self.require_lookup().await?;
-        let plan = &self.state.plan;
-        survey::text_repair::script(&mut self.session, plan, column, spare, Direction::Forward)
-            .await
-    }
-
-    /// Like [`repair_script`](Self::repair_script), but the script restores the old ids. Run it before
-    /// a rollback.
-    ///
-    /// # Errors
-    /// As for [`repair_script`](Self::repair_script), or if the last phase has begun.
-    pub async fn undo_repair_script(
-        &mut self,
-        column: &str,
-        spare: &str,
-    ) -> Result<(String, Vec<String>), Error> {
-        if self.state.phase == Phase::Contracted || self.state.is_contracting() {
-            return Err(Error::Schema(format!(
-                "the last phase of {} drops the old ids, so they would match no row; keep the new ids",
-                self.state.plan.name
-            )));
-        }
-
-        // Advancing again would compute other new ids, so an undo could then choose the wrong rows.
-        if self.state.phase < Phase::Backfilled && !self.state.plan.widens() {
-            return Err(Error::Schema(format!(
-                "{} has no new ids to look up; if a rollback has dropped them after a repair, \
-                 restore the column from a backup before you advance again",
-                self.state.plan.name
-            )));
-        }
-
-        self.require_lookup().await?;
-        let plan = &self.state.plan;
-        survey::text_repair::script(&mut self.session, plan, column, spare, Direction::Undo).await
-    }
-
-    async fn require_lookup(&mut self) -> Result<(), Error> {
-        if self.lookup().await?.is_some() {
-            return Ok(());
-        }
-
-        let plan = &self.state.plan;
-        let reason = if plan.widens() {
-            "a widening changes no id, so there is nothing to repair"
-        } else if self.state.phase < Phase::Verified {
-            "advance it to verified first"
-        } else {
-            "replace the ids with the pairs that `idgen migrate export` prints"
-        };
-        Err(Error::Schema(format!("{} has no lookup from old to new ids; {reason}", plan.name)))
-    }
-
-    async fn if_exists(&mut self, table: String) -> Result<Option<String>, Error> {
-        match self.session.run(&format!("SELECT 1 FROM {table} LIMIT 1")).await {
-            Ok(()) => Ok(Some(table)),
-            Err(error) if error.is_no_table() => Ok(None),
-            Err(error) => Err(error),
-        }
+        self.session.if_exists(lookup::view(&self.state.plan)).await
     }
 
     /// Calls `each` with the old and the new id of every row, in no particular order. Returns the
@@ -230,7 +152,8 @@ impl Migration {
     }
 
     /// Deletes the record of a migration that has only been planned, or that has ended. The audit
-    /// trail stays, and so do the [mapping](Self::mapping) and the [lookup](Self::lookup).
+    /// trail stays, and so do the [mapping](Self::mapping) and the [lookup](Self::lookup). See
+    /// [`unrepaired_columns`](Self::unrepaired_columns) for what may be left to do.
     ///
     /// # Errors
     /// If the migration is in progress, or an instance of the app still polls its phase.
@@ -275,7 +198,13 @@ impl Migration {
         // Some of our tables stay, and the app's role needs to read them for its backups. A failure
         // only yields a warning, and does not keep the migration from being forgotten.
         gate::owners::grant_dump_privileges(&mut self.session, &self.state.plan).await;
-        self.note("forgotten", "").await?;
+
+        // A later `repair` needs the plan as well as the mapping.
+        let keeps_mapping = phase == Phase::Contracted && outcome == MappingOutcome::Keep;
+        let is_repairable = keeps_mapping && !self.state.plan.widens();
+        let plan = is_repairable.then_some(&self.state.plan);
+        let entry = Note::forgotten(&self.options, plan)?;
+        store::note(&mut self.session, &self.state.plan.name, &entry).await?;
         store::remove(&mut self.session, &self.state.plan.name).await
     }
 }

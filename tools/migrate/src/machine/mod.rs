@@ -8,6 +8,7 @@ mod ending;
 mod following;
 mod restoration;
 mod start;
+mod text_references;
 mod under_way;
 mod way;
 
@@ -52,6 +53,8 @@ pub struct Migration {
     session: Session,
     state: State,
     options: Options,
+    /// Whether the operator has accepted `unlinked` for a rollback.
+    skips_search_for_new_ids: bool,
 }
 
 impl Migration {
@@ -82,7 +85,10 @@ impl Migration {
 
         let mut state = store::load(&mut session, &plan.name).await?;
         sharing::refresh_shared_indexes(&mut session, &mut state.plan).await?;
-        let mut migration = Self { address: address.into(), session, state, options };
+        let skips_search_for_new_ids =
+            text_references::accepts_unlinked_beyond_plan(plan, &options);
+        let mut migration =
+            Self { address: address.into(), session, state, options, skips_search_for_new_ids };
         migration.note("planned", &without_password(address)).await?;
         Ok(migration)
     }
@@ -97,7 +103,9 @@ impl Migration {
         let mut session = Session::connect_for_long(address).await?;
         let mut state = store::load(&mut session, name).await?;
         refresh(&mut session, &mut state).await?;
-        Ok(Self { address: address.into(), session, state, options })
+
+        let skips_search_for_new_ids = text_references::accepts_unlinked(&options);
+        Ok(Self { address: address.into(), session, state, options, skips_search_for_new_ids })
     }
 
     /// The names and phases of all migrations in a database.
@@ -194,15 +202,19 @@ impl Migration {
     /// Goes back to the previous phase, or undoes an unfinished advance.
     ///
     /// A rollback from `expanded` deletes the new ids. If the migration then advances again, a
-    /// deleted id may be assigned to a different row.
+    /// deleted id may be assigned to a different row. That rollback first runs
+    /// [`check_dropping_new_ids`](Self::check_dropping_new_ids).
     ///
     /// # Errors
     /// As for [`advance`](Self::advance).
     pub async fn roll_back(&mut self) -> Result<Evidence, Error> {
         self.lock_and_reload().await?;
         let (from, to) = self.way_back()?;
-        let checks = self.run_gate(from, to).await?;
+        let mut checks = self.run_gate(from, to).await?;
         gate::enforce(to.name(), &checks, &self.options)?;
+        if from == Phase::Expanded {
+            checks.extend(self.check_dropping_new_ids().await?);
+        }
 
         let _lock = self.lock_shared_indexes().await?;
         let mut evidence = Evidence::new(from, to, checks, Vec::new());

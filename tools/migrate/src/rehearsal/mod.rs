@@ -78,8 +78,7 @@ impl Rehearsal {
         let mut session = Session::connect(copy).await?;
         let plan = survey_with(&mut session, wish, links, &*options.clock).await?;
         let stops = plan.findings.iter().filter(|finding| finding.risk == Risk::Stop);
-        let obstacles =
-            stops.map(|finding| format!("{} ({})", finding.what, finding.name)).collect();
+        let obstacles = stops.map(|finding| format!("{finding} ({})", finding.name)).collect();
         let mut report = Self { obstacles, ..Self::default() };
         report.list_probable_references(&mut session, &plan).await?;
 

@@ -7,11 +7,25 @@
 //! Parsed text: the CLI's `migrate/overview.rs` splits a finding into its fact and its advice at
 //! the first ": ".
 
+use std::fmt;
+
 use serde::{Deserialize, Serialize};
 
 use crate::check::{
     CASCADES, CONVERSION, LATE, LOCKED, LOST, ON_UPDATE, OUTLYING, OUTSIDE, Rule, TYPES, UNLINKED,
 };
+
+/// Stored advice, and what is printed in its place.
+const REWORDED: [(&str, &str); 1] = [(
+    "so after `idgen migrate rename`, run: INSERT",
+    "so after that phase create it again on the new column names, unless `idgen migrate rename` \
+     restores the old ones, and then run: INSERT",
+)];
+
+/// Returns the stored text of a finding as it is printed.
+pub(crate) fn reworded(what: &str) -> String {
+    REWORDED.iter().fold(what.into(), |text, (stored, printed)| text.replace(stored, printed))
+}
 
 /// A problem or a notable fact that was found while planning a migration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,6 +71,13 @@ impl Finding {
         let is_known = Rule::Firm.applies_to(name) || Rule::Finding.applies_to(name);
         debug_assert!(is_known, "{name} is not listed as a finding");
         Self { risk: Risk::Stop, what: what.into(), name: name.into() }
+    }
+}
+
+/// Writes [`what`](Finding::what), with the advice of this release where that has changed.
+impl fmt::Display for Finding {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&reworded(&self.what))
     }
 }
 

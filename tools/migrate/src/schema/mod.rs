@@ -82,6 +82,7 @@ pub(crate) use changes::{changes, gone, gone_foreign_keys, outside, outside_part
 pub(crate) use declared::{DECLARED, Declared};
 #[cfg(test)]
 pub(crate) use example::example;
+pub(crate) use finding::reworded;
 pub use finding::{Finding, Risk};
 pub use fingerprint::Fingerprint;
 pub(crate) use fingerprint::{column_fact, full_name, index_fact, reference_fact};

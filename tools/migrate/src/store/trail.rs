@@ -5,13 +5,19 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::{format, is_prepared};
 use crate::options::Options;
+use crate::schema::Plan;
 use crate::session::Session;
 use crate::{Error, Phase};
 
 /// Separates the two phases in the event of a phase change, as in `reading-new -> swapped`.
 // Stored text: `Entry::enters` recognises a phase change by it.
 const PHASE_SEPARATOR: &str = " -> ";
+
+/// The event of `idgen migrate forget`.
+// Stored text: `forgotten` finds the entry by it.
+const FORGOTTEN: &str = "forgotten";
 
 /// An entry of the audit trail.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -56,6 +62,12 @@ impl Note {
     pub(crate) fn phase_change(options: &Options, from: Phase, to: Phase, detail: String) -> Self {
         Self::new(options, format!("{from}{PHASE_SEPARATOR}{to}"), detail)
     }
+
+    /// Creates the last entry of a migration. [`forgotten`] reads `plan` from it.
+    pub(crate) fn forgotten(options: &Options, plan: Option<&Plan>) -> Result<Self, Error> {
+        let detail = plan.map(format::write).transpose()?.unwrap_or_default();
+        Ok(Self::new(options, FORGOTTEN, detail))
+    }
 }
 
 /// Appends an entry to the audit trail.
@@ -96,6 +108,35 @@ pub(crate) async fn trail(session: &mut Session, name: &str) -> Result<Vec<Entry
     let entry =
         |EntryRow { at_millis, who, event, detail }| Entry { at_millis, who, event, detail };
     Ok(session.rows_as(&query, &[name.into()]).await?.into_iter().map(entry).collect())
+}
+
+/// What remains of a migration that was forgotten after its last phase.
+pub(crate) enum Forgotten {
+    WithPlan(Box<Plan>),
+    /// It has no mapping, or an earlier release has forgotten it.
+    WithoutPlan,
+}
+
+/// Finds the last migration of this name that has ended, if it was forgotten.
+pub(crate) async fn forgotten(
+    session: &mut Session,
+    name: &str,
+) -> Result<Option<Forgotten>, Error> {
+    if !is_prepared(session).await? {
+        return Ok(None);
+    }
+
+    // A later migration may have reused the name, and have been forgotten before its end.
+    let trail = trail(session, name).await?;
+    let Some(end) = trail.iter().rposition(|entry| entry.enters(Phase::Contracted)) else {
+        return Ok(None);
+    };
+
+    Ok(match trail[end..].iter().find(|entry| entry.event == FORGOTTEN) {
+        None => None,
+        Some(entry) if entry.detail.is_empty() => Some(Forgotten::WithoutPlan),
+        Some(entry) => Some(Forgotten::WithPlan(Box::new(format::read(&entry.detail)?))),
+    })
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 //! The operator *declares* a column that refers to the migrated table, and *dismisses* one that
 //! does not.
 
-use super::polymorphic::{Meaning, guess_type_column, read_types, type_column};
+use super::polymorphic::{Meaning, find_type_column, meaning_of_type, read_types};
 use super::text_references;
 use crate::check::TYPES;
 use crate::engine::{dialect, keeps_value_condition, type_constant};
@@ -163,6 +163,12 @@ pub(super) fn full_name(table: &Table, column: &Column) -> String {
     format!("{}.{}", schema::full_name(table), column.name)
 }
 
+/// Returns `table.column`, with the schema only if several tables have this name.
+pub(super) fn shortest_name(catalog: &Catalog, table: &Table, column: &Column) -> String {
+    let is_ambiguous = catalog.tables.iter().filter(|other| other.name == table.name).count() > 1;
+    if is_ambiguous { full_name(table, column) } else { format!("{}.{}", table.name, column.name) }
+}
+
 /// Compares whole strings, so the names may contain dots.
 pub(super) fn has_name(table: &Table, column: &Column, name: &str) -> bool {
     name == full_name(table, column) || name == format!("{}.{}", table.name, column.name)
@@ -302,13 +308,9 @@ async fn mixed_types(
 ) -> Result<Option<Finding>, Error> {
     let table = &plan.tables[carrier.table];
     let column = &carrier.column;
-    let type_column = match type_column(catalog, table, column) {
-        None => guess_type_column(session, catalog, plan, table, column)
-            .await?
-            .map(|(guessed, _)| guessed),
-        named => named,
+    let Some(type_column) = find_type_column(session, catalog, plan, table, column).await? else {
+        return Ok(None);
     };
-    let Some(type_column) = type_column else { return Ok(None) };
 
     let row_condition = format!("c.{} IS NOT NULL", dialect(plan.engine).quote(&column.name));
     let count = read_types(session, catalog, plan, table, type_column, &row_condition).await?.len();
@@ -344,19 +346,9 @@ async fn wrong_types(
     for value in values {
         let name = format!("{}.{}:{}={value}", table.name, carrier.column.name, type_column.name);
         let row_condition = format!("{cell} = {}", type_constant(plan, type_column, value));
-        let found = match read_types(session, catalog, plan, table, type_column, &row_condition)
-            .await
-        {
-            Err(error) if error.is_invalid_text() => {
-                let types = &type_column.name;
-                let sql_type = &type_column.sql_type;
-                let what = format!("{types} is of type {sql_type}, which has no value '{value}'");
-                return Err(Error::Schema(format!("{what}; check its spelling")));
-            }
-            found => found?,
-        };
+        let of_type = (type_column, value.as_str());
 
-        match found.first().map(|found| &found.meaning) {
+        match meaning_of_type(session, catalog, plan, table, of_type, &row_condition).await? {
             None => {
                 let what =
                     format!("{name} is declared, but no row has this type: check its spelling");

@@ -25,6 +25,8 @@ pub(super) fn without_twin(
     // A widening on MariaDB copies whole tables with all their indexes, and so loses none.
     let odd = odd.filter(|odd| odd.name != LOST || plan.table_copies().is_none());
     let mut findings: Vec<_> = odd.map(|odd| Finding::stop(odd.name, odd.what.as_str())).collect();
+    // Each chunk of a hypertable yields the same finding.
+    findings.dedup();
 
     for (carrier, default) in unmoved_defaults(plan) {
         // To tell whether the app wrote an id, triggers compare the column's value with its

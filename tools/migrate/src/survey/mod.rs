@@ -21,6 +21,7 @@ mod sample;
 pub(crate) mod sharing;
 pub(crate) mod text_references;
 pub(crate) mod text_repair;
+pub(crate) mod text_search;
 pub(crate) mod triggers;
 mod unlinked;
 mod widening;

@@ -58,6 +58,21 @@ pub(super) fn type_column<'a>(
     })
 }
 
+/// Returns the type column that belongs to `column` by its name, or else a guessed one.
+pub(super) async fn find_type_column<'a>(
+    session: &mut Session,
+    catalog: &'a Catalog,
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+) -> Result<Option<&'a Column>, Error> {
+    if let Some(named) = type_column(catalog, table, column) {
+        return Ok(Some(named));
+    }
+    let guessed = guess_type_column(session, catalog, plan, table, column).await?;
+    Ok(guessed.map(|(found, _)| found))
+}
+
 /// Looks for a type column with a looser name, such as `type` or `model_name`. One of its values
 /// must name the migrated table. Returns the column and that type.
 ///
@@ -142,6 +157,26 @@ pub(super) async fn read_types(
     Ok(found.collect())
 }
 
+/// Returns what the type `value` stands for, or `None` if no row has it. `condition` selects its rows.
+pub(super) async fn meaning_of_type(
+    session: &mut Session,
+    catalog: &Catalog,
+    plan: &Plan,
+    table: &Table,
+    (column, value): (&Column, &str),
+    condition: &str,
+) -> Result<Option<Meaning>, Error> {
+    match read_types(session, catalog, plan, table, column, condition).await {
+        Ok(found) => Ok(found.into_iter().next().map(|found| found.meaning)),
+        Err(error) if error.is_invalid_text() => Err(Error::Schema(format!(
+            "{name} is of type {sql_type}, which has no value '{value}'; check its spelling",
+            name = column.name,
+            sql_type = column.sql_type
+        ))),
+        Err(error) => Err(error),
+    }
+}
+
 /// If a type column refers to Django's content types, returns SQL for the app and the model of the
 /// value `s.v`.
 fn content_type(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> Option<String> {
@@ -168,8 +203,10 @@ fn meaning(catalog: &Catalog, plan: &Plan, class: &str) -> Meaning {
     let has_migrated_key = |table: &Table| {
         table.is_same(plan.root())
             || plan.carriers.iter().any(|carrier| {
+                // From `swapped` on, the primary key is on the new column.
+                let new = Column { name: carrier.new.clone(), ..carrier.column.clone() };
                 plan.tables[carrier.table].is_same(table)
-                    && catalog.is_primary_key(table, &carrier.column)
+                    && [&carrier.column, &new].iter().any(|key| catalog.is_primary_key(table, key))
             })
     };
 

@@ -98,7 +98,7 @@ pub(super) async fn sample(
 }
 
 /// Returns a UUID with and without hyphens, in both letter cases.
-fn spellings(uuid: &str) -> [String; 4] {
+pub(super) fn spellings(uuid: &str) -> [String; 4] {
     let digits = normalized(uuid);
     let hyphenated = [0..8, 8..12, 12..16, 16..20, 20..32].map(|group| &digits[group]).join("-");
     [digits.to_uppercase(), hyphenated.to_uppercase(), digits, hyphenated]
@@ -120,8 +120,18 @@ async fn old_ids(
     plan: &Plan,
     values: impl Iterator<Item = &str>,
 ) -> Result<BTreeSet<String>, Error> {
-    let sql = dialect(plan.engine);
-    let key = &plan.key().column;
+    let root = dialect(plan.engine).table(plan, 0);
+    ids_in(session, &root, &plan.key().column, values).await
+}
+
+/// Returns those of `values` that the column `key` of `table` holds, in the form of `normalized`.
+pub(super) async fn ids_in(
+    session: &mut Session,
+    table: &str,
+    key: &Column,
+    values: impl Iterator<Item = &str>,
+) -> Result<BTreeSet<String>, Error> {
+    let sql = session.sql();
 
     // A value that the key's type cannot hold is not an id, and would make the query fail.
     let constant = |value: &str| {
@@ -140,9 +150,8 @@ async fn old_ids(
 
     let name = sql.quote(&key.name);
     let query = format!(
-        "SELECT {id} FROM {root} WHERE {name} IN ({list})",
+        "SELECT {id} FROM {table} WHERE {name} IN ({list})",
         id = sql.read(&name, key.kind),
-        root = sql.table(plan, 0),
         list = Vec::from_iter(constants).join(", ")
     );
     Ok(session.texts(&query).await?.iter().map(|id| normalized(id)).collect())

@@ -26,25 +26,32 @@ pub(super) fn advice() -> String {
 
 /// Warns of each text column that the operator has excluded from the migration.
 pub(crate) fn warnings(catalog: &Catalog, plan: &Plan) -> Vec<String> {
+    let warning = |(table, column): (&Table, &Column)| {
+        format!(
+            "{table}.{column} is not migrated: if it refers to {root}, {advice}",
+            table = table.name,
+            column = column.name,
+            root = plan.root().name,
+            advice = advice()
+        )
+    };
+    excluded_columns(catalog, plan).into_iter().map(warning).collect()
+}
+
+/// Lists the text columns that the operator has excluded from the migration.
+pub(super) fn excluded_columns<'a>(
+    catalog: &'a Catalog,
+    plan: &Plan,
+) -> Vec<(&'a Table, &'a Column)> {
     if plan.widens() {
         return Vec::new();
     }
 
-    let mut warnings = Vec::new();
-    for (table, column) in catalog.all_columns() {
+    let excluded = catalog.all_columns().filter(|(table, column)| {
         let holds_one_string = is_text(column) && !is_list(column);
-        if holds_one_string && !is_carrier(plan, table, column) && is_excluded(plan, table, column)
-        {
-            warnings.push(format!(
-                "{table}.{column} is not migrated: if it refers to {root}, {advice}",
-                table = table.name,
-                column = column.name,
-                root = plan.root().name,
-                advice = advice()
-            ));
-        }
-    }
-    warnings
+        holds_one_string && !is_carrier(plan, table, column) && is_excluded(plan, table, column)
+    });
+    excluded.collect()
 }
 
 /// Whether the operator has dismissed a column or one of its types, or has accepted it as unlinked.

@@ -7,11 +7,10 @@ use idgen_core::UnixTime;
 use super::frameworks::is_django;
 use super::hint::is_carrier;
 use super::links::find_column_and_type;
-use super::polymorphic::{guess_type_column, type_column};
+use super::polymorphic::{Meaning, find_type_column, meaning_of_type, read_types};
 use super::sample::is_uuid;
-use super::text_references::is_text;
+use super::text_references::{GUIDE, is_text};
 use crate::Error;
-use crate::engine::lookup;
 use crate::engine::text_repair::{Direction, Form, Forms, TextRepair};
 use crate::schema::{Carrier, Catalog, Column, Kind, Order, Plan, Table};
 use crate::session::Session;
@@ -19,37 +18,40 @@ use crate::session::Session;
 /// How many old ids are read to see whether they are UUIDs.
 const SAMPLE: usize = 100;
 
-/// Returns the script and its warnings. `name` is `table.column`, with `:type_column=value` if the
-/// column is polymorphic. The migration's lookup must exist.
+/// The script that the operator asks for.
+#[derive(Clone, Copy)]
+pub(crate) struct Request<'a> {
+    /// `table.column`, with `:type_column=value` if the column is polymorphic.
+    pub(crate) column: &'a str,
+    pub(crate) spare: Option<&'a str>,
+    pub(crate) direction: Direction,
+}
+
+/// Returns the script and its warnings. `lookup` names the view or the table with the pairs of ids.
 pub(crate) async fn script(
     session: &mut Session,
     plan: &Plan,
-    name: &str,
-    spare: &str,
-    direction: Direction,
+    lookup: &str,
+    request: Request<'_>,
 ) -> Result<(String, Vec<String>), Error> {
     let catalog = session.sql().catalog(session).await?;
-    let (table, column, of_type) = find_column_and_type(&catalog, name)?;
+    let (table, column, of_type) = find_column_and_type(&catalog, request.column)?;
     let of_type = match of_type.strip_prefix(':').and_then(|of_type| of_type.split_once('=')) {
-        Some((name, value)) => Some((find_type_column(&catalog, table, name, value)?, value)),
+        Some((name, value)) => Some((named_type_column(&catalog, table, name, value)?, value)),
         None => None,
     };
-    let spare = find_sibling(&catalog, table, spare).ok_or_else(|| {
-        Error::Schema(format!(
-            "{} has no column {spare}; add it as a nullable text column, for the ids of deleted rows",
-            table.name
-        ))
-    })?;
+    let spare = request.spare.map(|name| find_spare(&catalog, table, name)).transpose()?;
 
     let mut repair = TextRepair {
         plan,
-        direction,
+        lookup,
+        direction: request.direction,
         table: table.clone(),
         column,
         spare,
         of_type,
         unique_with: unique_with(&catalog, table, column),
-        forms: read_forms(session, plan).await?,
+        forms: read_forms(session, plan, lookup).await?,
         adds_hyphens: is_django(&catalog),
     };
     check_type_is_given(session, &catalog, &repair).await?;
@@ -58,7 +60,19 @@ pub(crate) async fn script(
     check_transactions(session, &mut repair.table).await?;
     check_ids_are_distinct(session, &repair).await?;
 
-    Ok((repair.script(), warnings(session, &repair).await?))
+    let mut warnings = Vec::from_iter(check_type(session, &catalog, &repair).await?);
+    warnings.extend(check_dead_values(session, &repair).await?);
+    warnings.extend(trigger_warnings(session, &repair).await?);
+    Ok((repair.script(), warnings))
+}
+
+fn find_spare<'a>(catalog: &'a Catalog, table: &Table, name: &str) -> Result<&'a Column, Error> {
+    find_sibling(catalog, table, name).ok_or_else(|| {
+        Error::Schema(format!(
+            "{} has no column {name}; add it as a nullable text column, for the ids of deleted rows",
+            table.name
+        ))
+    })
 }
 
 fn find_sibling<'a>(catalog: &'a Catalog, table: &Table, name: &str) -> Option<&'a Column> {
@@ -66,7 +80,7 @@ fn find_sibling<'a>(catalog: &'a Catalog, table: &Table, name: &str) -> Option<&
     all.find(|(other, column)| other.is_same(table) && column.name == name).map(|(_, found)| found)
 }
 
-fn find_type_column<'a>(
+fn named_type_column<'a>(
     catalog: &'a Catalog,
     table: &Table,
     name: &str,
@@ -97,20 +111,24 @@ fn unique_with<'a>(catalog: &'a Catalog, table: &Table, column: &Column) -> Vec<
     lists
 }
 
-async fn read_forms(session: &mut Session, plan: &Plan) -> Result<Forms, Error> {
+/// Reads the forms of the ids from `pairs`, a table or a subquery with the column `old_id`.
+pub(super) async fn read_forms(
+    session: &mut Session,
+    plan: &Plan,
+    pairs: &str,
+) -> Result<Forms, Error> {
     let sql = session.sql();
-    let lookup = lookup::view(plan);
     let kind = plan.key().column.kind;
 
     if kind == Kind::Integer {
-        let query = format!("SELECT {} FROM {lookup}", sql.read("max(old_id)", kind));
+        let query = format!("SELECT {} FROM {pairs} l", sql.read("max(old_id)", kind));
         let greatest = session.text(&query, &[]).await?.and_then(|id| id.parse::<u128>().ok());
         // The newest rows may have been deleted, so leave room above the greatest id.
         let beyond_old = greatest.unwrap_or(0) * 2 + 1;
         return Ok(Forms::new(plan, Form::Integer, least_new_id(plan)?, beyond_old));
     }
 
-    let query = format!("SELECT {} FROM {lookup} LIMIT {SAMPLE}", sql.read("old_id", kind));
+    let query = format!("SELECT {} FROM {pairs} l LIMIT {SAMPLE}", sql.read("old_id", kind));
     let has_uuids = kind == Kind::Uuid || session.texts(&query).await?.iter().any(|id| is_uuid(id));
     let form = if has_uuids { Form::Uuid } else { Form::Other };
     Ok(Forms::new(plan, form, least_new_id(plan)?, 0))
@@ -141,12 +159,7 @@ async fn check_type_is_given(
     if of_type.is_some() {
         return Ok(());
     }
-    let found = match type_column(catalog, table, column) {
-        None => {
-            guess_type_column(session, catalog, plan, table, column).await?.map(|(found, _)| found)
-        }
-        named => named,
-    };
+    let found = find_type_column(session, catalog, plan, table, column).await?;
     let Some(Column { name: types, .. }) = found else { return Ok(()) };
 
     let name = format!("{}.{}", table.name, column.name);
@@ -159,19 +172,21 @@ async fn check_type_is_given(
 
 fn check_columns(repair: &TextRepair<'_>) -> Result<(), Error> {
     let TextRepair { plan, table, column, spare, of_type, .. } = repair;
-    if spare == column || of_type.is_some_and(|(types, _)| types == *spare) {
+    if let Some(spare) = spare
+        && (spare == column || of_type.is_some_and(|(types, _)| types == *spare))
+    {
         return Err(Error::Schema(format!(
             "{} cannot be the spare column too; add a separate one",
             spare.name
         )));
     }
 
-    for column in [column, spare] {
+    for column in [*column].into_iter().chain(*spare) {
         let fault = if is_carrier(plan, table, column) {
             "is part of the migration, which replaces its ids; choose a column outside it".into()
         } else if !is_text(column) {
             format!("is of type {}; a repair needs text columns", column.sql_type)
-        } else if !column.nullable {
+        } else if spare.is_some() && !column.nullable {
             "is NOT NULL, but the id of a deleted row moves between the column and its spare; make \
              it nullable"
                 .into()
@@ -199,7 +214,8 @@ async fn check_lengths(session: &mut Session, repair: &TextRepair<'_>) -> Result
     };
     let longest_dead = source.longest().min(column.room().unwrap_or(usize::MAX));
 
-    for (column, needed) in [(column, longest_target), (spare, longest_dead)] {
+    let of_spare = spare.map(|spare| (spare, longest_dead));
+    for (column, needed) in [(*column, longest_target)].into_iter().chain(of_spare) {
         if let Some(room) = column.room().filter(|room| *room < needed) {
             return Err(Error::Schema(format!(
                 "{}.{} holds only {room} characters; widen it to at least {needed}",
@@ -239,26 +255,89 @@ async fn check_ids_are_distinct(
     )))
 }
 
-async fn warnings(session: &mut Session, repair: &TextRepair<'_>) -> Result<Vec<String>, Error> {
-    let TextRepair { plan, table, column, spare, of_type, .. } = repair;
-    let mut warnings = Vec::new();
-    if let Some((types, value)) = of_type
-        && session.row(&repair.any_row_query(), &[]).await?.is_none()
-    {
-        warnings.push(format!(
-            "no row of {} has the {} '{value}'; check its spelling",
-            table.name, types.name
-        ));
+/// Fails if the type names another table. An undo gets only a warning, because it must be able to
+/// undo that mistake. So does a type that no row has.
+async fn check_type(
+    session: &mut Session,
+    catalog: &Catalog,
+    repair: &TextRepair<'_>,
+) -> Result<Option<String>, Error> {
+    let TextRepair { plan, table, of_type, direction, .. } = repair;
+    let Some((types, value)) = *of_type else { return Ok(None) };
+
+    let rows = repair.is_of_type();
+    let other = match meaning_of_type(session, catalog, plan, table, (types, value), &rows).await? {
+        Some(Meaning::Other(other)) => other,
+        Some(Meaning::Migrated | Meaning::Unknown) => return Ok(None),
+        None => {
+            return Ok(Some(format!(
+                "no row of {} has the {} '{value}'; check its spelling",
+                table.name, types.name
+            )));
+        }
+    };
+
+    let root = &plan.root().name;
+    let fault = format!(
+        "the {} '{value}' names the table {other}, so the script would replace its ids as if they \
+         were ids of {root}",
+        types.name
+    );
+    if *direction == Direction::Undo {
+        return Ok(Some(format!("{fault}; run it only to undo a repair with this type")));
     }
 
+    let all = read_types(session, catalog, plan, table, types, "1 = 1").await?;
+    let ours = all.into_iter().filter(|found| found.meaning == Meaning::Migrated);
+    let ours = Vec::from_iter(ours.filter_map(|found| found.value));
+    let such_as = ours.first().map(|value| format!(", such as '{value}'")).unwrap_or_default();
+    Err(Error::Schema(format!("{fault}; write the type that stands for {root}{such_as}")))
+}
+
+/// Without a spare column, the ids of deleted rows stay. Fails if they are new ids, and returns a
+/// warning if they are old ids of another form than the new key's.
+async fn check_dead_values(
+    session: &mut Session,
+    repair: &TextRepair<'_>,
+) -> Result<Option<String>, Error> {
+    let TextRepair { plan, table, column, spare, forms, direction, .. } = repair;
+    let keeps_form = *direction == Direction::Forward && forms.old == forms.new;
+    if spare.is_some() || keeps_form {
+        return Ok(None);
+    }
+    let Some(id) = session.text(&repair.dead_value_query(), &[]).await? else { return Ok(None) };
+
+    let name = format!("{}.{}", table.name, column.name);
+    let root = &plan.root().name;
+    match direction {
+        Direction::Forward => Ok(Some(format!(
+            "{name} keeps the old ids of deleted rows of {root}, such as {id}, although the new key \
+             has another form; if the app fails on them, move them aside with --spare ({GUIDE})"
+        ))),
+        Direction::Undo => Err(Error::Schema(format!(
+            "{name} holds new ids of deleted rows of {root}, such as {id}, and the next attempt can \
+             give them to other rows; move them aside with --spare ({GUIDE})"
+        ))),
+    }
+}
+
+async fn trigger_warnings(
+    session: &mut Session,
+    repair: &TextRepair<'_>,
+) -> Result<Vec<String>, Error> {
+    let TextRepair { plan, table, column, spare, .. } = repair;
+
     // The engines find the triggers that fire when a plan's new columns change. So ask about a plan
-    // whose new columns are the two that the script assigns.
-    let assigned = [column, spare].map(|column| Carrier {
+    // whose new columns are those that the script assigns.
+    let assigned = [*column].into_iter().chain(*spare).map(|column| Carrier {
         table: 0,
-        column: (*column).clone(),
+        column: column.clone(),
         new: column.name.clone(),
     });
-    let update = Plan { tables: vec![table.clone()], carriers: assigned.into(), ..(*plan).clone() };
+    let update =
+        Plan { tables: vec![table.clone()], carriers: assigned.collect(), ..(*plan).clone() };
+
+    let mut warnings = Vec::new();
     for firing in session.sql().fired(session, &update).await? {
         warnings.push(format!(
             "the script fires {}, as if the app had made the update; disable it meanwhile if that \

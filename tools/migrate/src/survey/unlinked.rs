@@ -12,7 +12,7 @@ use std::cmp::Reverse;
 use idgen_core::shell::quoted;
 
 use super::hint::{Hint, hint, is_carrier};
-use super::links::{HISTORY_ADVICE, full_name, misfit};
+use super::links::{HISTORY_ADVICE, full_name, misfit, shortest_name};
 use super::naming::{
     is_named_after_user, is_named_after_with_role, may_name_a_row, names_a_category, names_a_person,
 };
@@ -459,12 +459,7 @@ impl Candidate<'_> {
 
     fn suspect(self, Evidence { of_type, mut likelihood, why, sample }: Evidence) -> Suspect {
         let Self { catalog, plan, table, column } = self;
-        let is_ambiguous =
-            catalog.tables.iter().filter(|other| other.name == table.name).count() > 1;
-        let mut name = match is_ambiguous {
-            true => full_name(table, column),
-            false => format!("{}.{}", table.name, column.name),
-        };
+        let mut name = shortest_name(catalog, table, column);
         if let Some(of_type) = &of_type {
             name = quoted(&format!("{name}{of_type}")).to_string();
         }

@@ -88,6 +88,7 @@ mod snapshots;
 mod sqlite;
 mod status;
 mod storage;
+mod text_references;
 mod trial;
 mod triggers;
 mod turns;

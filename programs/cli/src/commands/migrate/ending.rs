@@ -2,6 +2,7 @@
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
+use idgen::input::escaped;
 use idgen_migrate::{Check, Migration, Options};
 
 use super::{ask, failure, show, with_operator};
@@ -73,8 +74,16 @@ pub(super) async fn note_mapping(migration: &mut Migration, json: bool) {
 }
 
 pub(super) async fn forget(mut migration: Migration, drop_mapping: bool) -> Result<(), Failure> {
+    // Old ids are only a suspicion, so not even a failed search stops the command.
+    let unrepaired = migration.unrepaired_columns().await.unwrap_or_default();
+    unrepaired.iter().for_each(|warning| exit::note(&escaped(warning)));
+
     if drop_mapping {
-        return migration.forget_with_mapping().await.map_err(failure);
+        migration.forget_with_mapping().await.map_err(failure)?;
+        if !unrepaired.is_empty() {
+            exit::note("the mapping is dropped, so take the new ids from an export or a backup");
+        }
+        return Ok(());
     }
 
     let mapping = migration.mapping().await.map_err(failure)?;

@@ -20,6 +20,7 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, RangedU64ValueParser};
 use clap::{Args, Subcommand};
+use idgen::input::escaped;
 use idgen_migrate::{Check, Error, Migration, Options, Phase};
 
 use self::watch::Progress;
@@ -453,6 +454,11 @@ async fn roll_back(address: &str, arguments: &Move) -> Result<(), Failure> {
 
     let drops_ids = !migration.plan().widens();
     if last == Phase::Planned && drops_ids {
+        // Search now, because the earlier steps drop the lookup that `repair --undo` needs.
+        for warning in migration.check_dropping_new_ids().await.map_err(failure)? {
+            exit::note(&escaped(&warning.found));
+        }
+
         let what = format!(
             "rolling back to {last} drops the new ids of {name}; {REUSED} (`idgen migrate export` \
              lists them), and first undo any `idgen migrate repair` with --undo"

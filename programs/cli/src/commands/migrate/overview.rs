@@ -181,13 +181,15 @@ fn findings(all: &[Finding], most: usize) -> String {
             Risk::Stop if finding.is_firm() => "stops the migration, and cannot be accepted".into(),
             Risk::Stop => format!("stops the migration without --accept {}", finding.name),
         };
-        kinds.entry((Reverse(finding.risk), heading)).or_default().push(finding.what.as_str());
+        kinds.entry((Reverse(finding.risk), heading)).or_default().push(finding.to_string());
     }
 
-    kinds
-        .iter()
-        .map(|((_, heading), found)| format!("\n  {heading}:\n{}", listed(found, most)))
-        .collect()
+    let mut text = String::new();
+    for ((_, heading), found) in &kinds {
+        let found = Vec::from_iter(found.iter().map(String::as_str));
+        let _ = write!(text, "\n  {heading}:\n{}", listed(&found, most));
+    }
+    text
 }
 
 /// Formats findings as a list. Findings with the same advice are grouped, and share one copy of it.

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use idgen::input::escaped;
-use idgen_migrate::{Migration, Options};
+use idgen_migrate::{Error, Migration, Options};
 
 use super::{failure, show};
 use crate::exit::{self, Failure};
@@ -13,27 +13,44 @@ pub(super) struct Arguments {
     name: String,
     /// The text column: TABLE.COLUMN, or TABLE.COLUMN:TYPE_COLUMN=VALUE if it is polymorphic
     column: String,
-    /// A nullable text column of the same table, which receives the ids of deleted rows
+    /// A nullable text column of the same table, which receives the ids of deleted rows. Without
+    /// it, those ids stay in the column
     #[arg(long, value_name = "COLUMN")]
-    spare: String,
+    spare: Option<String>,
     /// Print the SQL that restores the old ids, before a rollback
     #[arg(long)]
     undo: bool,
 }
 
 pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Failure> {
-    let Arguments { name, column, spare, undo } = arguments;
-    let mut migration =
-        Migration::open(address, name, Options::default()).await.map_err(failure)?;
-
-    let found = match undo {
-        true => migration.undo_repair_script(column, spare).await,
-        false => migration.repair_script(column, spare).await,
-    };
-    let (script, warnings) = found.map_err(failure)?;
-
+    let (script, warnings) = script(address, arguments).await?;
     for warning in &warnings {
         exit::note(&escaped(warning));
     }
     show::print(&script)
+}
+
+/// Returns the script and its warnings.
+async fn script(address: &str, arguments: &Arguments) -> Result<(String, Vec<String>), Failure> {
+    let Arguments { name, column, spare, undo } = arguments;
+    let spare = spare.as_deref();
+
+    let mut migration = match Migration::open(address, name, Options::default()).await {
+        Err(Error::Unknown { .. }) if !undo => {
+            return match Migration::repair_script_after_forget(address, name, column, spare).await {
+                // This has the exit code of any other name that leads to no migration.
+                Err(Error::Kept(why)) => Err(Failure::usage(escaped(&why))),
+                found => found.map_err(failure),
+            };
+        }
+        opened => opened.map_err(failure)?,
+    };
+
+    let found = match (undo, spare) {
+        (false, Some(spare)) => migration.repair_script(column, spare).await,
+        (false, None) => migration.repair_script_without_spare(column).await,
+        (true, Some(spare)) => migration.undo_repair_script(column, spare).await,
+        (true, None) => migration.undo_repair_script_without_spare(column).await,
+    };
+    found.map_err(failure)
 }

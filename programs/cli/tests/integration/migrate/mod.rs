@@ -1,6 +1,7 @@
 //! Tests the output and exit codes of `idgen migrate` on SQLite. `scripts/test migrate` also tests
 //! them on a server.
 
+mod advice;
 pub(crate) mod database;
 mod first_time;
 mod last_release;
@@ -10,6 +11,7 @@ mod old_apps;
 mod rowid;
 #[cfg(unix)]
 mod terminal;
+mod text_references;
 mod views;
 
 use std::path::Path;

@@ -48,10 +48,10 @@ impl Repairing for MariaDb {
 
     fn update_statements(&self, update: &Update<'_>) -> String {
         let Update { table, assignments, changes, join, is_of_type } = update;
-        let [(column, value), (spare, spare_value)] = assignments;
+        let assignments = assignments.join(", c.");
         format!(
             "UPDATE {name} c STRAIGHT_JOIN (\n{changes}\n) m ON {join}\n\
-             SET c.{column} = {value}, c.{spare} = {spare_value}{keep_timestamps}\n\
+             SET c.{assignments}{keep_timestamps}\n\
              WHERE {is_of_type};\n",
             name = self.name_of(table),
             keep_timestamps = keep_timestamps("c", &table.touched)

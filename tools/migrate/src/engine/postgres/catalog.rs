@@ -185,6 +185,8 @@ struct PeriodRow {
 /// columns.
 const INHERITANCE: &str = "
 SELECT c.oid::bigint AS table_oid, o.oid::regclass::text AS other_table, (i.inhrelid = c.oid)::int AS is_child,
+    (SELECT i.inhparent::regclass::text FROM pg_class chunk JOIN pg_namespace n ON n.oid = chunk.relnamespace
+        WHERE chunk.oid = i.inhrelid AND n.nspname = '_timescaledb_internal') AS hypertable,
     (SELECT json_agg(a.attname) FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped)::text AS columns
 FROM pg_inherits i JOIN pg_class c ON c.oid IN (i.inhrelid, i.inhparent) AND c.relkind = 'r' AND NOT c.relispartition
 JOIN pg_class o ON o.oid IN (i.inhrelid, i.inhparent) AND o.oid <> c.oid ORDER BY 1, 2";
@@ -194,6 +196,8 @@ struct InheritanceRow {
     table_oid: i64,
     other_table: String,
     is_child: bool,
+    /// The parent, if the child is a chunk of TimescaleDB.
+    hypertable: Option<String>,
     columns: Vec<String>,
 }
 
@@ -269,7 +273,12 @@ async fn read_inheritance(
         let name = &catalog.tables[table].name;
         let other = row.other_table;
 
-        let what = if row.is_child {
+        let what = if let Some(hypertable) = row.hypertable {
+            format!(
+                "{hypertable} is a TimescaleDB hypertable, which cannot be migrated: first copy its \
+                 rows into a plain or a partitioned table, and let that table replace it"
+            )
+        } else if row.is_child {
             format!(
                 "{name} is a child table of {other}, so it cannot have columns of its own: detach \
                  it first"

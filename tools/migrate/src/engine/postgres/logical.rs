@@ -102,7 +102,32 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
             )));
         }
     }
+
+    if let Some(publications) = publications_of_own_tables(session).await? {
+        plan.findings.push(Finding::care(format!(
+            "the migration's own tables in the schema idgen_migrate are published by {publications}: \
+             a subscriber that lacks one stops applying all changes, so right after `idgen migrate \
+             start`, and again after the last phase, run the output of `pg_dump --schema-only \
+             --no-owner --schema=idgen_migrate` on each subscriber \
+             (docs/guides/migration/postgresql.md)"
+        )));
+    }
     Ok(())
+}
+
+/// Names the publications that include any table that we create.
+async fn publications_of_own_tables(session: &mut Session) -> Result<Option<String>, Error> {
+    let mut query =
+        "SELECT string_agg(pubname, ', ' ORDER BY pubname) FROM pg_publication WHERE puballtables"
+            .to_owned();
+
+    // FOR TABLES IN SCHEMA exists from PostgreSQL 15 on.
+    let has_schemas = "SELECT to_regclass('pg_catalog.pg_publication_namespace') IS NOT NULL";
+    if session.number(has_schemas, &[]).await? != 0 {
+        query += " OR oid IN (SELECT pnpubid FROM pg_publication_namespace \
+            WHERE pnnspid = to_regnamespace('idgen_migrate'))";
+    }
+    session.text(&query, &[]).await
 }
 
 /// Says what a subscriber must do before the next change of columns. In the phase `contracted`,

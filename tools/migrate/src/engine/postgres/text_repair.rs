@@ -17,12 +17,12 @@ impl Repairing for Postgres {
     /// quadratic.
     fn update_statements(&self, update: &Update<'_>) -> String {
         let Update { table, assignments, changes, join, is_of_type } = update;
-        let [(column, value), (spare, spare_value)] = assignments;
+        let assignments = assignments.join(", ");
         format!(
             "BEGIN;\n\
              SET LOCAL row_security = off;\n\
              SET LOCAL enable_nestloop = off;\n\
-             UPDATE {table} AS c SET {column} = {value}, {spare} = {spare_value}\n\
+             UPDATE {table} AS c SET {assignments}\n\
              FROM (\n{changes}\n) m\n\
              WHERE {is_of_type} AND {join};\n\
              COMMIT;\n",

@@ -46,7 +46,9 @@ impl Method for WiderKey {
             values into the wrong columns: name the columns";
         let types = "a prepared statement that returns an id fails until it is prepared again \
             (error 0A000), and an app that treats ids as 32-bit numbers fails once they pass 2^31: \
-            reconnect, restart an app that caches its columns, and declare the ids as 64-bit numbers";
+            reconnect, restart an app that caches its columns, and declare the ids as 64-bit numbers, also \
+            in the ORM's migration history, or its next foreign key to this table has only 32 bits \
+            (docs/guides/migration/bigint.md#update-the-orm)";
         vec![
             prepared_star(),
             Breakage { name: "racing-upserts", from: Phase::Constrained, what: upserts.into() },

@@ -17,9 +17,9 @@ impl Repairing for Sqlite {
     /// of the type once for each value.
     fn update_statements(&self, update: &Update<'_>) -> String {
         let Update { table, assignments, changes, join, is_of_type } = update;
-        let [(column, value), (spare, spare_value)] = assignments;
+        let assignments = assignments.join(", ");
         format!(
-            "UPDATE OR ABORT {table} AS c SET {column} = {value}, {spare} = {spare_value}\n\
+            "UPDATE OR ABORT {table} AS c SET {assignments}\n\
              FROM (\n{changes}\n) m\n\
              WHERE CASE WHEN {is_of_type} THEN 1 END AND {join};\n",
             table = self.name_of(table)

@@ -1,6 +1,6 @@
 //! SQL that tells from a string alone whether it can be an old or a new id.
 
-use crate::engine::{Dialect, dialect};
+use crate::engine::{Dialect, Side, dialect};
 use crate::schema::{Column, Plan};
 
 /// How ids look as text.
@@ -54,6 +54,14 @@ impl Forms {
         self.sql.as_text(expression, self.old.longest().max(self.new.longest()) + 1)
     }
 
+    /// Returns the column `old_id` or `new_id` of the lookup as a string.
+    pub(super) fn id_of_pair(&self, plan: &Plan, side: Side) -> String {
+        self.text(&match side {
+            Side::Old => self.sql.read("old_id", plan.key().column.kind),
+            Side::New => self.sql.read("new_id", self.sql.new_column(&plan.target, "").kind),
+        })
+    }
+
     /// Gives all spellings of an id the same one. A UUID becomes 32 digits in lower case.
     pub(super) fn normalized(&self, text: &str) -> String {
         let other = if self.folds_case { format!("lower({text})") } else { text.into() };
@@ -86,14 +94,23 @@ impl Forms {
 
     /// The reverse of [`can_only_be_old`](Self::can_only_be_old).
     pub(super) fn can_only_be_new(&self, id: &str) -> String {
+        format!("({}) AND NOT ({})", self.can_be_new(id), self.can_be_old(id))
+    }
+
+    /// Returns the fewest characters that a new id has.
+    pub(super) fn shortest_new(&self) -> usize {
+        if self.new == Form::Uuid { 32 } else { self.least_new.to_string().len() }
+    }
+
+    pub(super) fn can_be_old(&self, id: &str) -> String {
         let mut can_be_old = self.has_form(self.old, id);
         if self.old == Form::Integer {
             can_be_old += &format!(" AND NOT ({})", is_at_least(id, self.beyond_old));
         }
-        format!("({}) AND NOT ({can_be_old})", self.can_be_new(id))
+        can_be_old
     }
 
-    fn can_be_new(&self, id: &str) -> String {
+    pub(super) fn can_be_new(&self, id: &str) -> String {
         let is_in_range = match self.new {
             // The 13th digit of a UUID is its version.
             Form::Uuid => {

@@ -1,8 +1,9 @@
 //! Builds the script of `idgen migrate repair`, which replaces the ids that an app stores as text.
 //!
 //! The *source* ids are those that the script replaces: the old ones, or in an undo the new ones. A
-//! *dead* value can only be a source id, but matches no row. It moves to the *spare* column, because
-//! the app's other version could fail on it. An undo also brings the dead old ids back from there.
+//! *dead* value can only be a source id, but matches no row. The app's other version could fail on
+//! it, so it moves to the *spare* column if there is one. An undo also brings the dead old ids back
+//! from there.
 //!
 //! **Invariant:** one UPDATE reads the lookup and changes all rows. Clients such as psql continue
 //! after an error, so a second statement could run although the first has failed.
@@ -10,13 +11,15 @@
 //! **Invariant:** the script never casts a value to a number, which turns the UUID `01a2…` into 1.
 
 mod forms;
+mod search;
 
 pub(crate) use forms::{Form, Forms};
+pub(crate) use search::Search;
 
 use idgen_input::escaped;
 
 use super::repairing::Update;
-use super::{Dialect, dialect, lookup, type_constant};
+use super::{Dialect, Side, dialect, type_constant};
 use crate::schema::{Column, Kind, Plan, Table};
 
 /// Whether the old ids become new ones, or the new ids old ones.
@@ -29,10 +32,12 @@ pub(crate) enum Direction {
 /// The repair of one column.
 pub(crate) struct TextRepair<'a> {
     pub(crate) plan: &'a Plan,
+    /// The quoted name of the view or the table with the columns `old_id` and `new_id`.
+    pub(crate) lookup: &'a str,
     pub(crate) direction: Direction,
     pub(crate) table: Table,
     pub(crate) column: &'a Column,
-    pub(crate) spare: &'a Column,
+    pub(crate) spare: Option<&'a Column>,
     /// The type column of a polymorphic reference, and the value that stands for the migrated table.
     pub(crate) of_type: Option<(&'a Column, &'a str)>,
     /// The other columns of each unique index that includes `column`.
@@ -49,13 +54,16 @@ impl TextRepair<'_> {
             Direction::Forward => ("old", "new"),
             Direction::Undo => ("new", "old"),
         };
+        let of_deleted_rows = match self.spare {
+            Some(spare) => format!("moves those of deleted rows to {}", spare.name),
+            None => "leaves those of deleted rows unchanged".into(),
+        };
         let title = format!(
-            "Replaces the {source} ids of {root} in {table}.{column} with their {target} ids, and moves \
-             those of deleted rows to {spare}.",
+            "Replaces the {source} ids of {root} in {table}.{column} with their {target} ids, and \
+             {of_deleted_rows}.",
             root = self.plan.root().name,
             table = self.table.name,
-            column = self.column.name,
-            spare = self.spare.name
+            column = self.column.name
         );
         let mut script = comment(&escaped(&title));
         script += &comment("It is safe to repeat. If it fails, no row has changed.");
@@ -77,14 +85,27 @@ impl TextRepair<'_> {
 
     /// Returns a query for the length of the longest id that the script takes from the lookup.
     pub(crate) fn longest_target_query(&self) -> String {
-        let lookup = lookup::view(self.plan);
-        format!("SELECT coalesce(max(length({})), 0) FROM {lookup}", self.target())
+        format!("SELECT coalesce(max(length({})), 0) FROM {}", self.target(), self.lookup)
     }
 
-    /// Returns a query that yields a row if the table has a row of the right type.
-    pub(crate) fn any_row_query(&self) -> String {
-        let table = self.sql().name_of(&self.table);
-        format!("SELECT 1 FROM {table} c WHERE {} LIMIT 1", self.is_of_type())
+    /// Returns a query for one dead value of the column. It has no join, for the reason that
+    /// [`search`] gives.
+    pub(crate) fn dead_value_query(&self) -> String {
+        let value = self.forms.text(&self.cell(self.column));
+        let id = self.forms.normalized(&value);
+        let (is_source_id, source) = match self.direction {
+            Direction::Forward => (self.forms.can_only_be_old(&id), self.old_id()),
+            Direction::Undo => (self.forms.can_only_be_new(&id), self.new_id()),
+        };
+
+        format!(
+            "SELECT max(held) FROM (SELECT {id} AS id, {value} AS held FROM {table} c WHERE {is_of_type} AND {is_source_id} \
+             UNION ALL SELECT {source}, NULL FROM {lookup}) ids GROUP BY id HAVING count(held) = count(*) AND id IS NOT NULL LIMIT 1",
+            table = self.sql().name_of(&self.table),
+            is_of_type = self.is_of_type(),
+            source = self.forms.normalized(&source),
+            lookup = self.lookup
+        )
     }
 
     fn sql(&self) -> &'static dyn Dialect {
@@ -92,17 +113,21 @@ impl TextRepair<'_> {
     }
 
     fn update(&self) -> Update<'_> {
-        let column = self.sql().quote(&self.column.name);
-        let spare = self.sql().quote(&self.spare.name);
+        let sql = self.sql();
+        let mut assignments = vec![format!("{} = m.target", sql.quote(&self.column.name))];
 
         // Neither value reads the other column, because MariaDB may assign them in any order.
-        let spare_value = format!(
-            "CASE WHEN m.is_spare THEN NULL WHEN m.target IS NULL THEN m.held ELSE {} END",
-            self.sql().without_collation(&format!("c.{spare}"))
-        );
+        if let Some(spare) = self.spare {
+            assignments.push(format!(
+                "{name} = CASE WHEN m.is_spare THEN NULL WHEN m.target IS NULL THEN m.held ELSE {present} END",
+                name = sql.quote(&spare.name),
+                present = sql.without_collation(&self.cell(spare))
+            ));
+        }
+
         Update {
             table: &self.table,
-            assignments: [(column, "m.target".into()), (spare, spare_value)],
+            assignments,
             changes: self.changes().join("\n"),
             join: self.join(),
             is_of_type: self.is_of_type(),
@@ -112,11 +137,12 @@ impl TextRepair<'_> {
     /// Returns the condition that joins a row `c` to its change `m`. A dead value stays if it would
     /// overwrite something in the spare column.
     fn join(&self) -> String {
+        let Some(spare) = self.spare else { return format!("m.held = {}", self.held()) };
         format!(
             "m.held = {held} AND m.is_spare = ({column} IS NULL) AND (m.target IS NOT NULL OR {spare} IS NULL)",
             held = self.held(),
             column = self.cell(self.column),
-            spare = self.cell(self.spare)
+            spare = self.cell(spare)
         )
     }
 
@@ -127,15 +153,16 @@ impl TextRepair<'_> {
     /// Returns the value of the row `c` that the script examines.
     fn held(&self) -> String {
         let value = self.forms.text(&self.cell(self.column));
-        match self.direction {
-            Direction::Forward => value,
-            Direction::Undo => {
-                format!("coalesce({value}, {})", self.forms.text(&self.cell(self.spare)))
+        match (self.direction, self.spare) {
+            (Direction::Undo, Some(spare)) => {
+                format!("coalesce({value}, {})", self.forms.text(&self.cell(spare)))
             }
+            _ => value,
         }
     }
 
-    fn is_of_type(&self) -> String {
+    /// Returns the condition that the row `c` has the right type.
+    pub(crate) fn is_of_type(&self) -> String {
         let Some((column, value)) = self.of_type else { return "1 = 1".into() };
         let constant = match self.sql().safer_literal(value) {
             Some(literal) => literal,
@@ -176,15 +203,17 @@ impl TextRepair<'_> {
         lines.extend([
             ") p ON p.id = v.id".into(),
             "WHERE (p.meanings = 1 AND p.target IS NOT NULL AND NOT v.is_spare)".into(),
-            format!("  OR (p.id IS NULL AND {is_dead})"),
         ]);
+        if self.spare.is_some() {
+            lines.push(format!("  OR (p.id IS NULL AND {is_dead})"));
+        }
         indented(lines).collect()
     }
 
     /// Returns the lines of a query with a row for each old and each new id. Only a source id has a
     /// `target`.
     fn pairs(&self) -> Vec<String> {
-        let lookup = lookup::view(self.plan);
+        let lookup = self.lookup;
         let old = self.forms.normalized(&self.old_id());
         let new = self.forms.normalized(&self.new_id());
         let (source, finished) = match self.direction {
@@ -201,12 +230,11 @@ impl TextRepair<'_> {
     }
 
     fn old_id(&self) -> String {
-        self.forms.text(&self.sql().read("old_id", self.plan.key().column.kind))
+        self.forms.id_of_pair(self.plan, Side::Old)
     }
 
     fn new_id(&self) -> String {
-        let kind = self.sql().new_column(&self.plan.target, "").kind;
-        self.forms.text(&self.sql().read("new_id", kind))
+        self.forms.id_of_pair(self.plan, Side::New)
     }
 
     /// Returns the id of a row of the lookup, as the script writes it.

@@ -48,8 +48,10 @@ pub(super) struct WiderKey;
 
 impl Method for WiderKey {
     fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
-        let what = "an app that treats ids as 32-bit numbers fails once they pass 2^31: declare \
-            the ids as 64-bit numbers";
+        let what = "an ORM's next foreign key to this table fails (errno 150, or error 3780 on MySQL), \
+            and an app that treats ids as 32-bit numbers fails once they pass 2^31: declare the ids as \
+            64-bit numbers, also in the ORM's migration history, before the app's next upgrade \
+            (docs/guides/migration/bigint.md#update-the-orm)";
         let types = Breakage { name: "column-type", from: Phase::Contracted, what: what.into() };
         let mut all = vec![prepared_statement_breakage(plan), replace_count_breakage()];
         all.extend(lock_tables_breakage(plan));

@@ -1,0 +1,82 @@
+//! Builds the queries that search a text column for the old or the new ids of existing rows.
+//!
+//! **Invariant:** no query has a join. The new ids have no index in the early phases, and a server
+//! could then read the whole migrated table once for each value.
+
+use super::Forms;
+use crate::engine::{Dialect, Side, dialect};
+use crate::schema::{Column, Plan, Table};
+
+/// The search of one column. Its table has the alias `c`.
+pub(crate) struct Search<'a> {
+    pub(crate) plan: &'a Plan,
+    pub(crate) table: &'a Table,
+    pub(crate) column: &'a Column,
+    /// The ids to search for. A value that is both an old and a new id never matches.
+    pub(crate) side: Side,
+    /// A table or a subquery with the columns `old_id` and `new_id`.
+    pub(crate) pairs: &'a str,
+    pub(crate) forms: &'a Forms,
+}
+
+impl Search<'_> {
+    /// Returns the condition for the rows whose value can match, judged by its form alone.
+    pub(crate) fn is_candidate(&self) -> String {
+        self.may_match(&self.value())
+    }
+
+    /// Returns a query for the ids in the first `limit` rows that meet the condition `among`.
+    pub(crate) fn first_ids_query(&self, among: &str, limit: usize) -> String {
+        let id = self.forms.normalized(&self.value());
+        format!("SELECT {id} FROM {} c WHERE {among} LIMIT {limit}", self.sql().name_of(self.table))
+    }
+
+    /// Returns a query that yields a row if any row that meets the condition `among` matches. It
+    /// reads all pairs.
+    pub(crate) fn any_match_query(&self, among: &str) -> String {
+        let sources = [
+            format!(
+                "SELECT {id} AS id, 0 AS origin FROM {table} c WHERE {among}",
+                id = self.forms.normalized(&self.value()),
+                table = self.sql().name_of(self.table)
+            ),
+            self.ids_query(self.side, 1),
+            self.ids_query(self.side.other(), 2),
+        ];
+        format!(
+            "SELECT 1 FROM ({}) ids GROUP BY id HAVING min(origin) = 0 AND max(origin) = 1 LIMIT 1",
+            sources.join(" UNION ALL ")
+        )
+    }
+
+    fn ids_query(&self, side: Side, origin: u8) -> String {
+        let id = self.forms.id_of_pair(self.plan, side);
+        format!(
+            "SELECT {normalized}, {origin} FROM {pairs} l WHERE {may_match}",
+            normalized = self.forms.normalized(&id),
+            pairs = self.pairs,
+            may_match = self.may_match(&id)
+        )
+    }
+
+    fn may_match(&self, text: &str) -> String {
+        let id = self.forms.normalized(text);
+        match self.side {
+            // The length rules out most old ids, and costs far less than the other conditions.
+            Side::New => format!(
+                "length({text}) >= {shortest} AND {can_be_new}",
+                shortest = self.forms.shortest_new(),
+                can_be_new = self.forms.can_be_new(&id)
+            ),
+            Side::Old => self.forms.can_be_old(&id),
+        }
+    }
+
+    fn value(&self) -> String {
+        self.forms.text(&format!("c.{}", self.sql().quote(&self.column.name)))
+    }
+
+    fn sql(&self) -> &'static dyn Dialect {
+        dialect(self.plan.engine)
+    }
+}

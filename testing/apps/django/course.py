@@ -3,19 +3,20 @@
 In each phase, exactly those queries must fail that the migration's plan predicts.
 
 With `bigint`, the script widens the key instead, while several clients run the app's queries
-without a pause. No query may fail.
+without a pause. No query may fail. The app then updates its history, and adds a foreign key.
 
 usage: course.py IDGEN ADDRESS [bigint]
 
 The script creates its own database beside the one at ADDRESS.
 """
 
+import os
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import django
 from django.db import connection
-from project import DISMISSALS, install, migrate_json
+from project import DISMISSALS, install, migrate_json, run_next_version
 
 IDGEN, ADDRESS, *WIDENS = sys.argv[1:]
 
@@ -75,6 +76,11 @@ def widen(queries):
     assert User.objects.get(username="wide", groups__isnull=False).pk == user.pk == 2**31
     # Django itself finds nothing by a key that does not fit the model's field.
     assert not User.objects.filter(pk=user.pk).exists()
+
+    os.environ["PEOPLE_ENDED"] = "1"
+    run_next_version("", "update_history")
+    os.environ["PEOPLE_LATER_FIELDS"] = "1"
+    run_next_version("", "add_foreign_key")
 
 
 def main():

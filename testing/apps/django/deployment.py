@@ -1,5 +1,7 @@
 """Takes the app to its next version with the manual's recipes, rolls back, and then migrates to the end.
 
+Both ways end where the app is ordinary again: it can change its schema, and load its own dump.
+
 This process is the operator and the old version. The next version runs in child processes.
 
 usage: deployment.py IDGEN ADDRESS SCHEME
@@ -9,23 +11,25 @@ import copy
 import os
 import re
 import shlex
-import subprocess
 import sys
-from pathlib import Path
 from typing import Any
 
 import manual
 from django.apps import apps
 from django.db import IntegrityError, connection
-from project import DISMISSALS, install, migrate, migrate_json
+from project import DISMISSALS, install, migrate, migrate_json, run_next_version
 
 IDGEN, ADDRESS, SCHEME = sys.argv[1:]
 HAS_VIEWS = ADDRESS.startswith("postgres")
 TEXT_TABLES = ("notes", "django_admin_log")
 HAS_TAGS = SCHEME == "snowflake"
-ADD_SPARE, PRINT_REPAIR = manual.blocks("references.md", "Ids stored as text")
+PRINT_REPAIR, _, ADD_SPARE = manual.blocks("references.md", "Ids stored as text")
 ADD_HISTORY, FILL_HISTORY, REVERSE_HISTORY = manual.blocks("references.md", "History tables")
+MERGE_SPARE, MERGE_HISTORY, ARCHIVE = manual.blocks("references.md", "Restoring the tables")
 UUID_TYPES = {"postgresql": "uuid", "mysql": "BINARY(16)", "sqlite": "BLOB"}
+
+# The fields that are NOT NULL, except while their table has a second column.
+REQUIRED_FIELDS = {"notes": ("Note", "object_id"), "history": ("History", "user")}
 
 
 def run(script: str) -> None:
@@ -42,10 +46,7 @@ def rows(query: str) -> set[tuple[Any, ...]]:
 
 
 def next_version(*functions: str) -> None:
-    # The search path stands for the role that `views` prints, which the step `orm` tests.
-    environment = {**os.environ, "PGOPTIONS": "-c search_path=next,public"}
-    script = Path(__file__).with_name("next_version.py")
-    subprocess.run([sys.executable, script, IDGEN, SCHEME, *functions], env=environment, check=True)
+    run_next_version(SCHEME, *functions)
 
 
 def user_type() -> str:
@@ -63,18 +64,42 @@ def check_advice() -> None:
         assert f"{UUID_TYPES[connection.vendor]} columns" in str(plan["breakages"])
 
 
-def prepare_tables() -> None:
-    for name, field_name in (("Note", "object_id"), ("History", "user")):
-        model = apps.get_model("people", name)
-        field = model._meta.get_field(field_name)
-        nullable = copy.copy(field)
-        nullable.null = True
-        with connection.schema_editor() as editor:
-            editor.alter_field(model, field, nullable)
+def columns(table: str) -> dict[str, bool]:
+    """Returns whether each column of a table is nullable."""
+    with connection.cursor() as cursor:
+        return {column.name: column.null_ok for column in connection.introspection.get_table_description(cursor, table)}
 
-    for table in TEXT_TABLES:
-        run(ADD_SPARE.replace("notes", table))
+
+def set_nullable(table: str, is_nullable: bool) -> None:
+    """On SQLite this rebuilds the table from its model, so the table must have no second column."""
+    if table not in REQUIRED_FIELDS:
+        return
+
+    name, field_name = REQUIRED_FIELDS[table]
+    model = apps.get_model("people", name)
+    required = model._meta.get_field(field_name)
+    nullable = copy.copy(required)
+    nullable.null = True
+    with connection.schema_editor() as editor:
+        editor.alter_field(model, *((required, nullable) if is_nullable else (nullable, required)))
+
+
+def add_spare(table: str) -> None:
+    set_nullable(table, True)
+    run(ADD_SPARE.replace("notes", table))
+
+
+def prepare_history() -> None:
+    set_nullable("history", True)
     run(ADD_HISTORY.replace("bigint", UUID_TYPES[connection.vendor]) if SCHEME == "uuid-v7" else ADD_HISTORY)
+
+
+def archive(table: str, suffix: str) -> None:
+    recipe = ARCHIVE.replace("notes_archive", f"notes_archive_{suffix}").replace("notes", table)
+    if table == "history":
+        recipe = recipe.replace("object_id", "user_id").replace("spare_id", "new_user_id")
+    run(recipe)
+    set_nullable(table, False)
 
 
 def advance_for_deployment() -> None:
@@ -88,10 +113,18 @@ def advance_for_deployment() -> None:
     assert set(old_ids).isdisjoint(new_ids)
 
 
-def repair_scripts(*flags: str) -> dict[str, str]:
-    """Runs the manual's command for each table with a text reference."""
+def repair_command(table: str) -> list[str]:
+    """Returns the manual's arguments of `idgen migrate` for a table with a text reference."""
     command = PRINT_REPAIR.removeprefix("idgen migrate").split(">")[0].replace("=7", f"={user_type()}")
-    return {table: migrate(*shlex.split(command.replace("notes", table)), *flags).stdout for table in TEXT_TABLES}
+    return shlex.split(command.replace("notes", table))
+
+
+def repair_scripts(*flags: str) -> dict[str, str]:
+    scripts = {}
+    for table in TEXT_TABLES:
+        spare = ["--spare", "spare_id"] if "spare_id" in columns(table) else []
+        scripts[table] = migrate(*repair_command(table), *spare, *flags).stdout
+    return scripts
 
 
 def run_repair(table: str, script: str) -> int:
@@ -123,18 +156,83 @@ def apply_twice(scripts: dict[str, str], history_recipe: str, duplicates: int = 
     assert results[0] == results[1]
 
 
-def start() -> None:
+def start(*flags: str) -> None:
     tags = [f"--reference=tags.object_id:content_type_id={user_type()}"] if HAS_TAGS else []
-    findings = str(migrate_json("start", "users", "--to", SCHEME, *DISMISSALS, *tags)["plan"]["findings"])
+    findings = str(migrate_json("start", "users", "--to", SCHEME, *DISMISSALS, *tags, *flags)["plan"]["findings"])
     assert findings.count("idgen migrate repair") == len(TEXT_TABLES)
     assert ("BigIntegerField" in findings) == (HAS_TAGS and connection.vendor != "sqlite"), findings
 
 
-def history() -> set[tuple[Any, ...]]:
-    """Returns what must never be lost: the old ids of the history table, and the logged ids of deleted users."""
-    logged = "SELECT id, object_repr, coalesce(object_id, spare_id) FROM django_admin_log"
-    of_deleted = rows(f"{logged} WHERE object_repr NOT IN (SELECT username FROM users)")
-    return of_deleted | rows("SELECT id, subject_name, user_id FROM history WHERE user_id IS NOT NULL")
+def records_of_deleted_users() -> set[tuple[str, int, str]]:
+    """Returns what must never be lost: each record of a deleted user with its id, wherever that is now."""
+    living = {name for (name,) in rows("SELECT username FROM users UNION SELECT name FROM auth_group")}
+    found = set()
+    for table in connection.introspection.table_names():
+        origin = table.split("_archive_")[0]
+        if origin not in (*TEXT_TABLES, "history"):
+            continue
+
+        subject = "object_repr" if origin == "django_admin_log" else "subject_name"
+        id_columns = ("user_id", "new_user_id") if origin == "history" else ("object_id", "spare_id")
+        present = ", ".join(column for column in id_columns if column in columns(table))
+        for key, name, *ids in rows(f"SELECT id, {subject}, {present} FROM {table}"):
+            # Some entries of the log have no subject.
+            if name and name not in living:
+                found.add((origin, key, str(next(held for held in ids if held is not None))))
+    return found
+
+
+def check_other_type_is_refused() -> None:
+    [(group_type,)] = rows("SELECT id FROM django_content_type WHERE model = 'group'")
+    error = migrate("repair", "users", f"notes.object_id:content_type_id={group_type}", status=1).stderr
+    assert "names the table auth_group" in error and f"such as '{user_type()}'" in error, error
+
+
+def roll_back() -> None:
+    """Follows "If something goes wrong", after a rollback that comes too early."""
+    error = migrate("rollback", "users", "--to", "planned", "--yes", status=1).stderr
+    for table in TEXT_TABLES:
+        assert f"`idgen migrate {shlex.join(repair_command(table))} --undo`" in error, error
+
+    # The log has the new ids of users whom the next version has created and deleted.
+    assert "--spare" in migrate(*repair_command("django_admin_log"), "--undo", status=1).stderr
+    if "spare_id" not in columns("django_admin_log"):
+        add_spare("django_admin_log")
+    apply_twice(repair_scripts("--undo"), REVERSE_HISTORY)
+
+    if HAS_VIEWS:
+        migrate("views", "--drop", "--yes")
+    migrate("rollback", "users", "--to", "planned", "--yes")
+    migrate("forget", "users")
+
+    for table in (*TEXT_TABLES, "history"):
+        if table == "history" or "spare_id" in columns(table):
+            archive(table, "rollback")
+
+
+def finish() -> None:
+    flags = ("--yes", "--quiet=0s", "--accept=shadow", "--accept=key-default")
+    assert "may still hold old ids" not in migrate("advance", "users", "--to", "contracted", *flags).stdout
+    if HAS_VIEWS:
+        migrate("rename", "users", "--yes")
+        migrate("views", "--drop")
+    migrate("forget", "users")
+
+
+def restore_tables() -> None:
+    if SCHEME == "uuid-v7":
+        # The app's own models declare their second columns. The log's model belongs to Django.
+        archive("django_admin_log", "end")
+        return
+
+    run(MERGE_SPARE)
+    set_nullable("notes", False)
+    run(manual.variant(MERGE_HISTORY, connection.vendor, SCHEME))
+    # The old version's model would make the column narrow again.
+    if connection.vendor == "mysql":
+        run("ALTER TABLE history MODIFY user_id bigint NOT NULL;")
+    else:
+        set_nullable("history", False)
 
 
 def main() -> None:
@@ -146,43 +244,50 @@ def main() -> None:
     if HAS_TAGS:
         old_version.write_tag()
     check_advice()
-    prepare_tables()
+    original = {table: columns(table) for table in (*TEXT_TABLES, "history")}
+
+    # With snowflakes, the first attempt begins without spare columns.
+    prepare_history()
+    for table in TEXT_TABLES if SCHEME == "uuid-v7" else ():
+        add_spare(table)
     start()
 
     advance_for_deployment()
-    next_version("write", "delete_old_user", *(["write_tag"] if HAS_TAGS else []))
-    kept = history()
+    next_version("write", "copy_user", "delete_old_user", *(["write_tag"] if HAS_TAGS else []))
+    kept = records_of_deleted_users()
+    check_other_type_is_refused()
     apply_twice(repair_scripts(), FILL_HISTORY, duplicates=1)
     next_version("check")
 
-    apply_twice(repair_scripts("--undo"), REVERSE_HISTORY)
-    if HAS_VIEWS:
-        migrate("views", "--drop", "--yes")
-    migrate("rollback", "users", "--to", "planned", "--yes")
+    roll_back()
+    assert {table: columns(table) for table in original} == original
     old_version.check()
+    old_version.dump_and_load()
+
+    prepare_history()
+    for table in TEXT_TABLES if SCHEME == "uuid-v7" else ("notes",):
+        add_spare(table)
+    start("--reference=django_admin_log_archive_rollback.user_id")
 
     advance_for_deployment()
     next_version("write")
     old_version.write()
-    kept |= history()
-    scripts = repair_scripts()
-    apply_twice(scripts, FILL_HISTORY, duplicates=1)
-
-    migrate("advance", "users", "--to", "contracted", "--yes", "--quiet=0s", "--accept=shadow", "--accept=key-default")
-    if HAS_VIEWS:
-        migrate("rename", "users", "--yes")
-        migrate("views", "--drop")
-    migrate("forget", "users")
+    kept |= records_of_deleted_users()
+    apply_twice(repair_scripts(), FILL_HISTORY, duplicates=1)
+    finish()
     next_version("write", "check")
 
     # The newest users are not in the lookup, and a late repair must leave their records alone.
-    apply_twice(scripts, FILL_HISTORY)
+    apply_twice(repair_scripts(), FILL_HISTORY)
+    restore_tables()
+    os.environ["PEOPLE_ENDED"] = "1"
     next_version("check", "update_history")
 
     os.environ["PEOPLE_LATER_FIELDS"] = "1"
-    next_version("add_fields", "write", "check")
-    assert kept <= history(), kept - history()
-    print(f"{connection.vendor}, {SCHEME}: every record leads to its subject, and {len(kept)} history rows are intact")
+    next_version("add_foreign_key", "check_later_fields", "write", "dump_and_load", "check")
+    lost = kept - records_of_deleted_users()
+    assert not lost, lost
+    print(f"{connection.vendor}, {SCHEME}: every record leads to its subject, and {len(kept)} of deleted users remain")
 
 
 main()

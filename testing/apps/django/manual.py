@@ -9,7 +9,7 @@ SCHEMES = {"snowflake": "snowflakes", "uuid-v7": "UUIDs"}
 
 
 def blocks(page: str, heading: str) -> list[str]:
-    """Returns the code blocks of a section."""
+    """Returns the code blocks of a section and its subsections."""
     section = (GUIDES / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return re.findall(r"```\w+\n(.*?)```", section, re.DOTALL)
 

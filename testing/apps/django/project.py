@@ -52,6 +52,7 @@ def configure(idgen: str, next_scheme: str | None = None) -> None:
         SECRET_KEY="test",
         IDGEN=idgen,
         NEXT_SCHEME=next_scheme,
+        HAS_ENDED="PEOPLE_ENDED" in os.environ,
         HAS_LATER_FIELDS="PEOPLE_LATER_FIELDS" in os.environ,
     )
     django.setup()
@@ -85,9 +86,17 @@ def change_schema(*, fake: bool = False) -> None:
     call_command("migrate", *(["people", "--fake"] if fake else []), verbosity=0)
 
 
-def migrate(*arguments: str) -> subprocess.CompletedProcess[str]:
+def run_next_version(scheme: str, *functions: str) -> None:
+    """Runs functions of records.py in a process of the next version. After a widening, `scheme` is empty."""
+    # The search path stands for the role that `views` prints, which the step `orm` tests.
+    environment = {**os.environ, "PGOPTIONS": "-c search_path=next,public"}
+    script = Path(__file__).with_name("next_version.py")
+    subprocess.run([sys.executable, script, settings.IDGEN, scheme, *functions], env=environment, check=True)
+
+
+def migrate(*arguments: str, status: int = 0) -> subprocess.CompletedProcess[str]:
     done = subprocess.run([settings.IDGEN, "migrate", *arguments], capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
+    assert done.returncode == status, done.stderr
     return done
 
 

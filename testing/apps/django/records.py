@@ -3,12 +3,18 @@
 Each such row also holds the name of its subject, which tells whether its id leads to the right row.
 """
 
+import json
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
 from uuid import uuid4
 
+from django.apps import apps
 from django.conf import settings
 from django.contrib.admin.models import CHANGE, LogEntry
 from django.contrib.auth.models import Group
 from django.contrib.contenttypes.models import ContentType
+from django.core.management import call_command
 from django.core.management.color import no_style
 from django.db import connection
 from people.models import Customer, History, Note, Profile, Staff, TaggedItem, Ticket, User
@@ -94,10 +100,55 @@ def check() -> None:
         assert joined == ([user] * count if can_join else []), joined
 
 
+def copy_user() -> None:
+    """Does what Wagtail does with a page: it takes an instance without a key for an unsaved one."""
+    user = User(username=uuid4().hex, password="-")
+    user.full_clean()
+    assert user.pk is None
+    user.save()
+
+    first_key = user.pk
+    user.pk = None
+    user.username = uuid4().hex
+    user.save()
+    assert User.objects.filter(pk__in=[first_key, user.pk]).count() == 2
+
+
 def update_history() -> None:
     change_schema(fake=True)
 
 
-def add_fields() -> None:
+def add_foreign_key() -> None:
+    """Applies the app's next migration, and refers to a new user through its foreign key."""
     change_schema()
+    user = stored_user()
+    reviews = apps.get_model("people", "Review").objects
+    reviews.create(author=user)
+    assert reviews.get(author__username=user.username).author == user
+
+
+def check_later_fields() -> None:
     assert Ticket.objects.filter(priority=0, staff__karma=0).count() == Ticket.objects.count() > 0
+
+
+def read_dump(path: Path) -> Any:
+    """Sorts the keys of each many-to-many field, which PostgreSQL returns in any order."""
+
+    def sort_lists(fields: dict[str, Any]) -> dict[str, Any]:
+        return {name: sorted(value) if isinstance(value, list) else value for name, value in fields.items()}
+
+    # A dump cuts times to milliseconds, and the next one omits a fraction of 0.
+    return json.loads(path.read_text().replace(".000Z", "Z"), object_hook=sort_lists)
+
+
+def dump_and_load() -> None:
+    """Empties the database, and loads its dump. A second dump must equal the first."""
+    with TemporaryDirectory() as folder:
+        first, second = (Path(folder, name) for name in ("first.json", "second.json"))
+        call_command("dumpdata", output=first, verbosity=0)
+        call_command("flush", interactive=False, inhibit_post_migrate=True)
+        assert not User.objects.exists()
+
+        call_command("loaddata", first, verbosity=0)
+        call_command("dumpdata", output=second, verbosity=0)
+        assert read_dump(first) == read_dump(second)

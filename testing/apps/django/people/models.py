@@ -29,19 +29,36 @@ def new_id() -> int | uuid.UUID:
 
 
 def next_key() -> Any:
-    keys, binary_field = manual.blocks("orms.md", "Django")[:2]
-    # Django's migrations import the field's class from this module.
-    exec(binary_field, globals())  # noqa: S102 - our own manual
+    keys, fields = manual.blocks("orms.md", "Django")[:2]
+    # Django's migrations import the fields' classes from this module.
+    exec(fields, globals())  # noqa: S102 - our own manual
     names: dict[str, Any] = {}
     exec(manual.variant(keys, connection.vendor, settings.NEXT_SCHEME), globals(), names)  # noqa: S102 - our own manual
     return names["id"]
 
 
+def wide_key() -> Any:
+    [key] = manual.blocks("bigint.md", "Update the ORM")
+    names: dict[str, Any] = {}
+    exec(key, globals(), names)  # noqa: S102 - our own manual
+    return names["id"]
+
+
+# The old ids of deleted users do not fit a UUID, so the second columns stay after the migration.
+KEEPS_SECOND_COLUMNS = settings.HAS_ENDED and settings.NEXT_SCHEME == "uuid-v7"
+USES_NEW_USER_ID = KEEPS_SECOND_COLUMNS or (settings.NEXT_SCHEME and not settings.HAS_ENDED)
+
+
 class Note(models.Model):
     content_type = models.ForeignKey(ContentType, models.CASCADE)
-    object_id = models.CharField(max_length=255)
+    object_id = models.CharField(max_length=255, null=KEEPS_SECOND_COLUMNS)
     subject = GenericForeignKey()
     subject_name = models.CharField(max_length=150)
+
+    if KEEPS_SECOND_COLUMNS:
+        spare_id = models.CharField(max_length=36, null=True)
+    if settings.HAS_LATER_FIELDS:
+        stars = models.IntegerField(default=0)
 
     class Meta:
         db_table = "notes"
@@ -65,6 +82,8 @@ class User(AbstractUser):
 
     if settings.NEXT_SCHEME:
         id = next_key()
+    elif settings.HAS_ENDED:
+        id = wide_key()
     # An integer column cannot refer to a UUID.
     if settings.NEXT_SCHEME != "uuid-v7":
         tags = GenericRelation(TaggedItem)
@@ -102,9 +121,24 @@ class Ticket(models.Model):
 
 class History(models.Model):
     user = models.ForeignKey(
-        User, models.DO_NOTHING, db_constraint=False, db_column="new_user_id" if settings.NEXT_SCHEME else None
+        User,
+        models.DO_NOTHING,
+        db_constraint=False,
+        db_column="new_user_id" if USES_NEW_USER_ID else None,
+        null=KEEPS_SECOND_COLUMNS,
     )
     subject_name = models.CharField(max_length=150)
 
+    if KEEPS_SECOND_COLUMNS:
+        old_user_id = models.IntegerField(db_column="user_id", null=True)
+    if settings.HAS_LATER_FIELDS:
+        weight = models.IntegerField(default=0)
+
     class Meta:
         db_table = "history"
+
+
+if settings.HAS_LATER_FIELDS:
+
+    class Review(models.Model):
+        author = models.ForeignKey(User, models.CASCADE)

@@ -7,8 +7,11 @@
 //! # Source
 //! "Load Balancing", in the manual of Pgpool-II.
 
+use std::time::Duration;
+
 use idgen_connect::postgres::Connector;
 use sqlx::{Connection as _, Executor as _, PgConnection, Row as _};
+use tokio::time::Instant;
 
 use super::pooler::connect_alone;
 
@@ -23,6 +26,9 @@ const SERVER: &str = "extract(epoch FROM pg_postmaster_start_time())::text";
 /// `statement_level_load_balance` for each statement. One try would refuse some sessions of a
 /// migration, after others have changed the schema.
 const TRIES: u32 = 20;
+
+/// A session stops repeating its probe after this time, so that a distant server connects quickly.
+const PROBE_TIME: Duration = Duration::from_millis(250);
 
 /// Opens a session of which all statements reach the same server. That may be a standby, if the
 /// address leads nowhere else.
@@ -44,17 +50,18 @@ pub(super) async fn connect_unbalanced(connector: &Connector) -> sqlx::Result<Pg
 
 /// Whether a single statement reaches another server than a message of several.
 async fn is_balanced(connection: &mut PgConnection) -> sqlx::Result<bool> {
-    let several = format!("SELECT {SERVER}; SELECT count(*) FROM pg_catalog.pg_stat_replication");
+    let several = format!("SELECT {SERVER}; SELECT 1");
     let rows = connection.fetch_all(several.as_str()).await?;
-    let [primary, standbys] = &rows[..] else { return Err(sqlx::Error::RowNotFound) };
-    let primary: &str = primary.try_get(0)?;
-    let has_standbys = standbys.try_get::<i64, _>(0)? > 0;
+    let primary: &str = rows.first().ok_or(sqlx::Error::RowNotFound)?.try_get(0)?;
 
-    // A standby that has lost its primary is not listed, so ask at least once.
     let single = format!("{COMMENT}SELECT {SERVER}");
-    for _ in 0..if has_standbys { TRIES } else { 1 } {
+    let begun = Instant::now();
+    for _ in 0..TRIES {
         if connection.fetch_one(single.as_str()).await?.try_get::<&str, _>(0)? != primary {
             return Ok(true);
+        }
+        if begun.elapsed() >= PROBE_TIME {
+            break;
         }
     }
     Ok(false)

@@ -4,7 +4,7 @@
 //! The operator *declares* a column that refers to the migrated table, and *dismisses* one that
 //! does not.
 
-use super::polymorphic::{Meaning, find_type_column, meaning_of_type, read_types};
+use super::polymorphic::{Meaning, find_type_column, read_type, read_types};
 use super::text_references;
 use crate::check::TYPES;
 use crate::engine::{dialect, keeps_value_condition, type_constant};
@@ -347,8 +347,9 @@ async fn wrong_types(
         let name = format!("{}.{}:{}={value}", table.name, carrier.column.name, type_column.name);
         let row_condition = format!("{cell} = {}", type_constant(plan, type_column, value));
         let of_type = (type_column, value.as_str());
+        let found = read_type(session, catalog, plan, table, of_type, &row_condition).await?;
 
-        match meaning_of_type(session, catalog, plan, table, of_type, &row_condition).await? {
+        match found.map(|found| found.meaning) {
             None => {
                 let what =
                     format!("{name} is declared, but no row has this type: check its spelling");

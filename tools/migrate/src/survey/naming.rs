@@ -112,6 +112,14 @@ pub(super) fn tables_of_class<'a>(class: &str, tables: &'a FoundTables) -> Vec<&
     tables.iter().filter(|table| best.is_some() && fit(class, table) == best).collect()
 }
 
+/// Whether the whole name of a class is the end of a table's name, or the reverse. That holds for
+/// `Post` and `blog_posts`, but `Forum::Post` shares only a word with that table.
+pub(super) fn fits_wholly(class: &str, table: &str) -> bool {
+    let class_length = words_of(class).concat().len();
+    let found = fit(class, &Table::new(None, table.to_owned()));
+    found.is_some_and(|fit| fit.is_whole_name || fit.common_length == class_length)
+}
+
 /// Whether a column's name has more words in common with `other` than with `table`, as
 /// `work_order_id` has with `work_orders` and `orders`.
 pub(super) fn fits_better(column: &str, other: &Table, table: &Table) -> bool {

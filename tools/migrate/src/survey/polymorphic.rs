@@ -5,7 +5,7 @@
 
 use serde::Deserialize;
 
-use super::naming::{is_named_after, tables_of_class};
+use super::naming::{fits_wholly, is_named_after, tables_of_class};
 use crate::Error;
 use crate::engine::{dialect, type_constant};
 use crate::schema::{Catalog, Column, Kind, Plan, Table, words_of};
@@ -36,6 +36,14 @@ pub(super) struct Type {
     pub(super) meaning: Meaning,
     /// An SQL condition for the rows of this type. Their table has the alias `c`.
     pub(super) rows: String,
+}
+
+impl Type {
+    /// Whether the type names another table, by more than the last words of both names.
+    pub(super) fn clearly_names_other_table(&self) -> bool {
+        let class = self.model.as_deref().or(self.value.as_deref()).unwrap_or("");
+        matches!(&self.meaning, Meaning::Other(table) if fits_wholly(class, table))
+    }
 }
 
 /// Returns the type column that belongs to `column` by its name. Examples are `owner_id` with
@@ -157,17 +165,17 @@ pub(super) async fn read_types(
     Ok(found.collect())
 }
 
-/// Returns what the type `value` stands for, or `None` if no row has it. `condition` selects its rows.
-pub(super) async fn meaning_of_type(
+/// Reads the type `value`, whose rows `condition` selects. Returns `None` if there is no such row.
+pub(super) async fn read_type(
     session: &mut Session,
     catalog: &Catalog,
     plan: &Plan,
     table: &Table,
     (column, value): (&Column, &str),
     condition: &str,
-) -> Result<Option<Meaning>, Error> {
+) -> Result<Option<Type>, Error> {
     match read_types(session, catalog, plan, table, column, condition).await {
-        Ok(found) => Ok(found.into_iter().next().map(|found| found.meaning)),
+        Ok(found) => Ok(found.into_iter().next()),
         Err(error) if error.is_invalid_text() => Err(Error::Schema(format!(
             "{name} is of type {sql_type}, which has no value '{value}'; check its spelling",
             name = column.name,

@@ -7,7 +7,7 @@ use idgen_core::UnixTime;
 use super::frameworks::is_django;
 use super::hint::is_carrier;
 use super::links::find_column_and_type;
-use super::polymorphic::{Meaning, find_type_column, meaning_of_type, read_types};
+use super::polymorphic::{Meaning, find_type_column, read_type, read_types};
 use super::sample::is_uuid;
 use super::text_references::{GUIDE, is_text};
 use crate::Error;
@@ -62,6 +62,7 @@ pub(crate) async fn script(
 
     let mut warnings = Vec::from_iter(check_type(session, &catalog, &repair).await?);
     warnings.extend(check_dead_values(session, &repair).await?);
+    warnings.extend(doubtful_values(session, &repair).await?);
     warnings.extend(trigger_warnings(session, &repair).await?);
     Ok((repair.script(), warnings))
 }
@@ -256,7 +257,7 @@ async fn check_ids_are_distinct(
 }
 
 /// Fails if the type names another table. An undo gets only a warning, because it must be able to
-/// undo that mistake. So does a type that no row has.
+/// undo that mistake. So does a type that only resembles a table, or that no row has.
 async fn check_type(
     session: &mut Session,
     catalog: &Catalog,
@@ -266,18 +267,23 @@ async fn check_type(
     let Some((types, value)) = *of_type else { return Ok(None) };
 
     let rows = repair.is_of_type();
-    let other = match meaning_of_type(session, catalog, plan, table, (types, value), &rows).await? {
-        Some(Meaning::Other(other)) => other,
-        Some(Meaning::Migrated | Meaning::Unknown) => return Ok(None),
-        None => {
-            return Ok(Some(format!(
-                "no row of {} has the {} '{value}'; check its spelling",
-                table.name, types.name
-            )));
-        }
+    let Some(found) = read_type(session, catalog, plan, table, (types, value), &rows).await? else {
+        return Ok(Some(format!(
+            "no row of {} has the {} '{value}'; check its spelling",
+            table.name, types.name
+        )));
     };
+    let Meaning::Other(other) = &found.meaning else { return Ok(None) };
 
     let root = &plan.root().name;
+    if !found.clearly_names_other_table() {
+        return Ok(Some(format!(
+            "the {} '{value}' resembles the table {other}; run the script only if this type stands \
+             for {root}, or it replaces the ids of that table",
+            types.name
+        )));
+    }
+
     let fault = format!(
         "the {} '{value}' names the table {other}, so the script would replace its ids as if they \
          were ids of {root}",
@@ -319,6 +325,28 @@ async fn check_dead_values(
              give them to other rows; move them aside with --spare ({GUIDE})"
         ))),
     }
+}
+
+/// Warns if an undo leaves values that may be new ids of deleted rows. Even a spare column does not
+/// get them, because they may be old ids too.
+async fn doubtful_values(
+    session: &mut Session,
+    repair: &TextRepair<'_>,
+) -> Result<Option<String>, Error> {
+    let TextRepair { plan, table, column, direction, .. } = repair;
+    let (Direction::Undo, Some(query)) = (direction, repair.doubtful_value_query()) else {
+        return Ok(None);
+    };
+    let Some(id) = session.text(&query, &[]).await? else { return Ok(None) };
+
+    Ok(Some(format!(
+        "{table}.{column} keeps values that match no row of {root}, such as {id}, because they may be \
+         old ids; if they are new ones, archive their rows, or the next attempt can give them to \
+         other rows",
+        table = table.name,
+        column = column.name,
+        root = plan.root().name
+    )))
 }
 
 async fn trigger_warnings(

@@ -165,7 +165,7 @@ async fn find_matches(
 
     for row_type in read_types(session, catalog, plan, table, type_column, &candidates).await? {
         // Two tables can have the same id, so a type that names another table proves nothing.
-        let is_other = matches!(row_type.meaning, Meaning::Other(_));
+        let is_other = row_type.clearly_names_other_table();
         if !is_other && has_match(session, search, &row_type.rows).await? {
             matches.push(match_of_type(plan, &name, type_column, &row_type));
         }

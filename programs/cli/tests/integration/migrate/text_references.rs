@@ -146,8 +146,19 @@ fn old_uuids_are_no_new_ones(new_database: fn() -> Database) {
     ));
     database.output("start users --to uuid-v7 --dismiss log.subject", 0);
     database.output("advance users --to verified", 0);
+    let site = Site { database };
+    assert_eq!(site.repair("log.subject --undo"), "");
+
+    // The id of a deleted row can be either, so an undo only warns.
+    let database = &site.database;
+    let of_deleted_row = old_id.replace("0a", "0b");
+    database.run(&format!("INSERT INTO log VALUES ('{of_deleted_row}')"));
+    assert!(site.repair("log.subject --undo").contains(&of_deleted_row));
+
     database.output(ROLL_BACK, 0);
     database.assert_output(FINISH, 0, &["log.subject may still hold old ids"]);
+    let parts = ["log.subject may still hold old ids", "the mapping is dropped"];
+    database.assert_output("forget users --drop-mapping", 0, &parts);
 }
 
 /// From `swapped` on, the key of `admins` is its new column.
@@ -219,6 +230,13 @@ fn only_an_undo_takes_the_type_of_another_table(new_database: fn() -> Database) 
     let notes = site.repair("notes.owner_id:owner_type=Team --undo");
     assert!(notes.contains("names the table teams"), "{notes}");
     site.assert_owners(&["1", "9", "2", "1"]);
+
+    // One common word is only a suspicion, which neither refuses a repair nor hides its rows.
+    database.run("CREATE TABLE hr_staff (id INT PRIMARY KEY)");
+    site.add(5, "people.Staff", "1");
+    let notes = site.repair("notes.owner_id:owner_type=people.Staff");
+    assert!(notes.contains("resembles the table hr_staff"), "{notes}");
+    database.assert_output(ROLL_BACK, 1, &["whose owner_type is people.Staff"]);
 }
 
 fn ids_of_deleted_rows_stay_without_a_spare(new_database: fn() -> Database) {

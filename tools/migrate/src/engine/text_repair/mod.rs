@@ -88,23 +88,42 @@ impl TextRepair<'_> {
         format!("SELECT coalesce(max(length({})), 0) FROM {}", self.target(), self.lookup)
     }
 
-    /// Returns a query for one dead value of the column. It has no join, for the reason that
-    /// [`search`] gives.
+    /// Returns a query for one dead value of the column.
     pub(crate) fn dead_value_query(&self) -> String {
+        match self.direction {
+            Direction::Forward => self.unmatched_query(Forms::can_only_be_old, &[Side::Old]),
+            Direction::Undo => self.unmatched_query(Forms::can_only_be_new, &[Side::New]),
+        }
+    }
+
+    /// Returns a query for one value that matches no row, and may be a new id. Returns `None` if
+    /// every such value is dead, because no old id has that form.
+    pub(crate) fn doubtful_value_query(&self) -> Option<String> {
+        let is_either = |forms: &Forms, id: &str| {
+            format!("{} AND {}", forms.can_be_new(id), forms.can_be_old(id))
+        };
+        self.forms.overlap().then(|| self.unmatched_query(is_either, &[Side::Old, Side::New]))
+    }
+
+    /// Returns a query for one value that meets `condition`, and is no row's id on these `sides`.
+    /// It has no join, for the reason that [`search`] gives.
+    fn unmatched_query(&self, condition: fn(&Forms, &str) -> String, sides: &[Side]) -> String {
         let value = self.forms.text(&self.cell(self.column));
         let id = self.forms.normalized(&value);
-        let (is_source_id, source) = match self.direction {
-            Direction::Forward => (self.forms.can_only_be_old(&id), self.old_id()),
-            Direction::Undo => (self.forms.can_only_be_new(&id), self.new_id()),
-        };
-
-        format!(
-            "SELECT max(held) FROM (SELECT {id} AS id, {value} AS held FROM {table} c WHERE {is_of_type} AND {is_source_id} \
-             UNION ALL SELECT {source}, NULL FROM {lookup}) ids GROUP BY id HAVING count(held) = count(*) AND id IS NOT NULL LIMIT 1",
+        let mut sources = vec![format!(
+            "SELECT {id} AS id, {value} AS held FROM {table} c WHERE {is_of_type} AND {condition}",
             table = self.sql().name_of(&self.table),
             is_of_type = self.is_of_type(),
-            source = self.forms.normalized(&source),
-            lookup = self.lookup
+            condition = condition(&self.forms, &id)
+        )];
+
+        for side in sides {
+            let id = self.forms.normalized(&self.forms.id_of_pair(self.plan, *side));
+            sources.push(format!("SELECT {id}, NULL FROM {}", self.lookup));
+        }
+        format!(
+            "SELECT max(held) FROM ({}) ids GROUP BY id HAVING count(held) = count(*) LIMIT 1",
+            sources.join(" UNION ALL ")
         )
     }
 

@@ -5,7 +5,7 @@
 
 use serde::Deserialize;
 
-use super::naming::{is_named_after, tables_of_class};
+use super::naming::{fits_wholly, is_named_after, tables_of_class};
 use crate::Error;
 use crate::engine::{dialect, type_constant};
 use crate::schema::{Catalog, Column, Kind, Plan, Table, words_of};
@@ -38,6 +38,14 @@ pub(super) struct Type {
     pub(super) rows: String,
 }
 
+impl Type {
+    /// Whether the type names another table, by more than the last words of both names.
+    pub(super) fn clearly_names_other_table(&self) -> bool {
+        let class = self.model.as_deref().or(self.value.as_deref()).unwrap_or("");
+        matches!(&self.meaning, Meaning::Other(table) if fits_wholly(class, table))
+    }
+}
+
 /// Returns the type column that belongs to `column` by its name. Examples are `owner_id` with
 /// `owner_type` in Rails and Laravel, and `object_id` with `content_type_id` in Django.
 pub(super) fn type_column<'a>(
@@ -56,6 +64,21 @@ pub(super) fn type_column<'a>(
         let other = words_of(&other.name).concat();
         other.strip_suffix("type") == Some(stem) || other == django
     })
+}
+
+/// Returns the type column that belongs to `column` by its name, or else a guessed one.
+pub(super) async fn find_type_column<'a>(
+    session: &mut Session,
+    catalog: &'a Catalog,
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+) -> Result<Option<&'a Column>, Error> {
+    if let Some(named) = type_column(catalog, table, column) {
+        return Ok(Some(named));
+    }
+    let guessed = guess_type_column(session, catalog, plan, table, column).await?;
+    Ok(guessed.map(|(found, _)| found))
 }
 
 /// Looks for a type column with a looser name, such as `type` or `model_name`. One of its values
@@ -142,6 +165,26 @@ pub(super) async fn read_types(
     Ok(found.collect())
 }
 
+/// Reads the type `value`, whose rows `condition` selects. Returns `None` if there is no such row.
+pub(super) async fn read_type(
+    session: &mut Session,
+    catalog: &Catalog,
+    plan: &Plan,
+    table: &Table,
+    (column, value): (&Column, &str),
+    condition: &str,
+) -> Result<Option<Type>, Error> {
+    match read_types(session, catalog, plan, table, column, condition).await {
+        Ok(found) => Ok(found.into_iter().next()),
+        Err(error) if error.is_invalid_text() => Err(Error::Schema(format!(
+            "{name} is of type {sql_type}, which has no value '{value}'; check its spelling",
+            name = column.name,
+            sql_type = column.sql_type
+        ))),
+        Err(error) => Err(error),
+    }
+}
+
 /// If a type column refers to Django's content types, returns SQL for the app and the model of the
 /// value `s.v`.
 fn content_type(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> Option<String> {
@@ -168,8 +211,10 @@ fn meaning(catalog: &Catalog, plan: &Plan, class: &str) -> Meaning {
     let has_migrated_key = |table: &Table| {
         table.is_same(plan.root())
             || plan.carriers.iter().any(|carrier| {
+                // From `swapped` on, the primary key is on the new column.
+                let new = Column { name: carrier.new.clone(), ..carrier.column.clone() };
                 plan.tables[carrier.table].is_same(table)
-                    && catalog.is_primary_key(table, &carrier.column)
+                    && [&carrier.column, &new].iter().any(|key| catalog.is_primary_key(table, key))
             })
     };
 

@@ -56,7 +56,7 @@ const USUAL_PATHS: [&str; 10] = [
 /// The detected structure of an input. Each variant holds the parser for that structure.
 #[derive(Debug)]
 pub(crate) enum Structure {
-    Lines(Lines),
+    Lines(Box<Lines>),
     Table(Box<Table>),
     /// Input that is parsed as one stream: JSON that is not one value per line, or a one-line list.
     Document(Json),
@@ -238,7 +238,7 @@ fn lines_of(kind: Kind, options: &Options) -> Structure {
     let mut lines = Lines::new(kind, path, options.content);
     lines.is_searching = options.is_searching;
     lines.has_rows = has_rows;
-    Structure::Lines(lines)
+    Structure::Lines(Box::new(lines))
 }
 
 /// Whether the line has this key with a value, as in `order_id=42`.
@@ -389,7 +389,7 @@ fn json(head: &mut Head<'_, '_>, first: &str, options: &Options) -> Result<Struc
     let has_several = Survey::from_lines([first], path).values > 1;
     if is_by_line && !has_several {
         let kind = if options.selection().is_some() { Kind::Objects } else { Kind::Ids };
-        return Ok(Structure::Lines(Lines::new(kind, path, options.content)));
+        return Ok(Structure::Lines(Box::new(Lines::new(kind, path, options.content))));
     }
     let mut json = Json::new(path, options.content);
     json.counts_items = has_several;

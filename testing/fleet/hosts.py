@@ -62,6 +62,16 @@ def check_count(host: Host) -> None:
     wait_until(f"{host.name} exports the number of its ids", is_right)
 
 
+def tracebacks_of_threads_and_idgen(log: str) -> list[str]:
+    """Servers print other tracebacks by chance, and may interrupt any code of a worker that is still starting."""
+    tracebacks = re.findall(r"^Traceback.*\n((?: .*\n)*)(.*)", log, re.MULTILINE)
+    return [
+        error
+        for frames, error in tracebacks
+        if re.search(r"/idgen/|/threading\.py", frames) and not error.startswith(("KeyboardInterrupt", "SystemExit"))
+    ]
+
+
 def effects_of(host: Host) -> Counter[str]:
     """Takes orders, with a reload in the middle, and shuts down."""
     for number in range(ORDERS):
@@ -80,11 +90,7 @@ def effects_of(host: Host) -> Counter[str]:
 
     effects = Counter((host.folder / "effects").read_text().splitlines())
     effects[f"exit status {host.popen.returncode}"] = 1
-    # A server may interrupt a worker that is still starting.
-    log = host.log.read_text()
-    effects["traceback"] = log.count("Traceback") - len(
-        re.findall("^(KeyboardInterrupt|SystemExit)", log, re.MULTILINE)
-    )
+    effects.update(tracebacks_of_threads_and_idgen(host.log.read_text()))
     return effects
 
 

@@ -2,7 +2,7 @@
 //!
 //! | a test needs | it uses |
 //! |---|---|
-//! | a server that it can kill, freeze or restore | `Redis`, `Postgres`, `MySql`, `PgBouncer`, `Etcd`, `ZooKeeper` |
+//! | a server that it can kill, freeze or restore | `Redis`, `Postgres`, `MySql`, `PgBouncer`, `Pgpool`, `Etcd`, `ZooKeeper` |
 //! | the same for another program | `Daemon` |
 //! | a fault of the network | [`Proxy`] |
 //! | to start one of our programs | [`isolated`] |

@@ -3,6 +3,7 @@
 mod consensus;
 mod mysql;
 mod pgbouncer;
+mod pgpool;
 mod postgres;
 mod process;
 mod redis;
@@ -10,6 +11,7 @@ mod redis;
 pub use consensus::{Etcd, ZooKeeper};
 pub use mysql::MySql;
 pub use pgbouncer::PgBouncer;
+pub use pgpool::Pgpool;
 pub use postgres::Postgres;
 pub use process::{as_server, server_folder, shell, shell_as_server, signal};
 pub use redis::Redis;

@@ -60,6 +60,30 @@ impl Postgres {
         wait_until(&format!("{statement} succeeds"), || psql.output().unwrap().status.success());
     }
 
+    /// Makes this standby lag: it applies no further change until [`Self::catch_up_with`].
+    pub fn pause_replay(&self) {
+        self.execute("SELECT pg_wal_replay_pause()");
+        self.wait_for("pg_get_wal_replay_pause_state() = 'paused'");
+    }
+
+    /// Lets this standby apply changes, and waits until it has all that the primary has now.
+    pub fn catch_up_with(&self, primary: &Self) {
+        self.execute("SELECT pg_wal_replay_resume()");
+        let position = primary.query("SELECT pg_current_wal_flush_lsn()");
+        self.wait_for(&format!("pg_last_wal_replay_lsn() >= '{position}'"));
+    }
+
+    /// Runs a statement once, and returns its rows.
+    #[track_caller]
+    pub fn query(&self, statement: &str) -> String {
+        output_of(self.shell(r#"psql -XAtc "$0""#).arg(statement))
+    }
+
+    #[track_caller]
+    fn wait_for(&self, condition: &str) {
+        wait_until(condition, || self.query(&format!("SELECT {condition}")) == "t");
+    }
+
     /// Kills all processes of the server, if it runs.
     pub fn kill(&self) {
         let lock = self.folder.path().join("data/postmaster.pid");

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | a server that it can kill, freeze or restore | `Redis`, `Postgres`, `MySql`, `PgBouncer`, `Pgpool`, `Etcd`, `ZooKeeper` |
 //! | the same for another program | `Daemon` |
-//! | a fault of the network | [`Proxy`] |
+//! | a fault of the network, or reads that reach a replica | [`Proxy`] |
 //! | to start one of our programs | [`isolated`] |
 //! | to run itself again in a child process | [`rerun()`] |
 //! | every scheme, built in or not | [`every_scheme`] |
@@ -28,6 +28,7 @@ mod rerun;
 mod schemes;
 #[cfg(unix)]
 mod servers;
+mod split;
 mod wait;
 
 pub use daemon::Daemon;

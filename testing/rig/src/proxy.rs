@@ -10,6 +10,8 @@ use std::time::Duration;
 
 use idgen_core::clock::{Clock, SystemClock};
 
+use crate::split::{Split, Splitter};
+
 /// Forwards connections to a server. It runs until the process ends.
 pub struct Proxy {
     address: String,
@@ -49,6 +51,7 @@ struct Route {
     server: Mutex<String>,
     rule: Mutex<Rule>,
     delay: Mutex<Duration>,
+    split: Mutex<Option<Split>>,
     /// All connections so far, by their number.
     connections: Mutex<Vec<Weak<Connection>>>,
     round_trips: AtomicUsize,
@@ -74,13 +77,19 @@ impl Chunk<'_> {
 impl Proxy {
     /// Starts a proxy for the server in this URL.
     pub fn in_front_of(address: &str) -> Self {
+        Self::listening_on("127.0.0.1:0", address)
+    }
+
+    /// Like [`Self::in_front_of`], on this host and port.
+    pub fn listening_on(own: &str, address: &str) -> Self {
         let server = host_and_port(address);
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let listener = TcpListener::bind(own).unwrap();
         let address = address.replace(server, &listener.local_addr().unwrap().to_string());
         let route = Arc::new(Route {
             server: Mutex::new(server.into()),
             rule: Mutex::new(Box::new(|_| Fate::Pass)),
             delay: Mutex::default(),
+            split: Mutex::default(),
             connections: Mutex::default(),
             round_trips: AtomicUsize::new(0),
             vanished: AtomicUsize::new(0),
@@ -132,10 +141,15 @@ impl Proxy {
     /// Ends all connections, and forwards new ones to the server in this URL.
     pub fn redirect_to(&self, address: &str) {
         *self.route.server.lock().unwrap() = host_and_port(address).into();
-        for connection in self.route.open_connections() {
-            _ = connection.client.shutdown(Shutdown::Both);
-            _ = connection.server.shutdown(Shutdown::Both);
-        }
+        self.route.end_connections();
+    }
+
+    /// Ends all connections. New ones send this share of their plain reads to the MariaDB or MySQL in
+    /// this URL, whose answers pass no rule.
+    pub fn split_reads(&self, replica: &str, percent: u64) {
+        let replica = host_and_port(replica).into();
+        *self.route.split.lock().unwrap() = Some(Split { replica, percent });
+        self.route.end_connections();
     }
 
     /// How many connections are open.
@@ -148,8 +162,7 @@ impl Proxy {
         self.route.vanished.load(SeqCst)
     }
 
-    /// The round trips since the last call. One begins when a client sends its first chunk, or the
-    /// first after an answer.
+    /// The round trips since the last call. One ends with the first answer to a client's chunks.
     pub fn take_round_trips(&self) -> usize {
         self.route.round_trips.swap(0, SeqCst)
     }
@@ -164,6 +177,13 @@ impl fmt::Debug for Proxy {
 impl Route {
     fn open_connections(&self) -> Vec<Arc<Connection>> {
         self.connections.lock().unwrap().iter().filter_map(Weak::upgrade).collect()
+    }
+
+    fn end_connections(&self) {
+        for connection in self.open_connections() {
+            _ = connection.client.shutdown(Shutdown::Both);
+            _ = connection.server.shutdown(Shutdown::Both);
+        }
     }
 
     fn connect(self: &Arc<Self>, client: TcpStream) {
@@ -191,6 +211,9 @@ impl Route {
             false => (&connection.client, &connection.server),
         };
         _ = to.set_nodelay(true);
+        let split = self.split.lock().unwrap().clone().filter(|_| !is_answer);
+        let mut splitter =
+            split.map(|split| Splitter::new(&split, connection.number, from).unwrap());
         let (sender, on_the_way) = mpsc::channel::<(Duration, Vec<u8>)>();
         thread::scope(|scope| {
             scope.spawn(move || {
@@ -208,6 +231,11 @@ impl Route {
                     Fate::Lose | Fate::Vanish => continue,
                     Fate::Close => break,
                 }
+                match splitter.as_mut().map(|splitter| splitter.divert(bytes)) {
+                    Some(Ok(true)) => continue,
+                    Some(Err(_)) => break,
+                    Some(Ok(false)) | None => {}
+                }
                 let delay = if is_answer { *self.delay.lock().unwrap() } else { Duration::ZERO };
                 _ = sender.send((SystemClock.monotonic() + delay, bytes.to_vec()));
             }
@@ -224,7 +252,7 @@ impl Route {
         if connection.has_vanished.load(SeqCst) {
             return Fate::Lose;
         }
-        if connection.has_server_spoken_last.swap(chunk.is_answer, SeqCst) && !chunk.is_answer {
+        if !connection.has_server_spoken_last.swap(chunk.is_answer, SeqCst) && chunk.is_answer {
             self.round_trips.fetch_add(1, SeqCst);
         }
         let fate = self.rule.lock().unwrap()(chunk);

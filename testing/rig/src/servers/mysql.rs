@@ -57,6 +57,25 @@ impl MySql {
         self.daemon.frozen(|| Self::start(Tools::mariadb(), &install, flags))
     }
 
+    /// Starts a read-only replica of this MariaDB, with further flags.
+    pub fn replica(&self, flags: &[&str]) -> Self {
+        let position = self.query("SELECT @@gtid_binlog_pos");
+        let replica = self.copy(&[&["--server-id=2", "--read-only"], flags].concat());
+        replica.execute(&format!(
+            "RESET MASTER; SET GLOBAL gtid_slave_pos = '{position}'; CHANGE MASTER TO \
+             master_host = '127.0.0.1', master_port = {}, master_user = 'root', \
+             master_use_gtid = slave_pos; START SLAVE",
+            self.port
+        ));
+        replica
+    }
+
+    /// Waits until this replica has all that the primary has now, and then lets it lag.
+    pub fn catch_up_and_pause(&self, primary: &Self) {
+        let position = primary.query("SELECT @@gtid_binlog_pos");
+        self.execute(&format!("START SLAVE; DO MASTER_GTID_WAIT('{position}'); STOP SLAVE"));
+    }
+
     /// `install` is the script that creates the folder `data`.
     fn start(tools: Tools, install: &str, flags: &[&str]) -> Self {
         let (folder, port) = (server_folder(), free_port());

@@ -21,6 +21,9 @@ mod failure;
 mod home;
 mod kind;
 mod logins;
+#[cfg(feature = "lookup")]
+#[doc(hidden)]
+pub mod lookup;
 #[cfg(feature = "mysql")]
 pub mod mysql;
 mod options;
@@ -29,6 +32,8 @@ mod pem;
 #[cfg(feature = "postgres")]
 pub mod postgres;
 mod protection;
+#[cfg(any(feature = "mysql", feature = "postgres"))]
+mod route;
 mod search_path;
 mod secrecy;
 mod selection;

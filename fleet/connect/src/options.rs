@@ -153,6 +153,7 @@ impl Options {
         // keeps the setting but omits it from the URL, and the others also add it to `theirs`.
         match row.effect {
             Effect::Harmless => return None,
+            Effect::ConnectTimeout => {}
             Effect::Role(values) if values.split(' ').any(|allowed| allowed == value) => {
                 return None;
             }

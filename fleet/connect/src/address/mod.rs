@@ -15,6 +15,8 @@ mod labels;
 
 use core::fmt;
 
+use core::time::Duration;
+
 use idgen_core::environment::Environment;
 use idgen_lease::password::{passwords, without_password};
 use idgen_lease::saved;
@@ -27,7 +29,7 @@ use crate::parts::{Parts, host_and_port, port};
 use crate::protection::{Protection, Request};
 use crate::secrecy::{shown_option, without};
 use crate::settings::{Origin, Settings};
-use crate::table::Level;
+use crate::table::{Effect, Level};
 use crate::targets::{Reader, Target};
 use crate::warning::Warning;
 use crate::{Fault, search_path, selection, separators, spelling};
@@ -292,6 +294,24 @@ impl Address {
     #[must_use]
     pub fn kind(&self) -> Option<Kind> {
         Kind::of_scheme(self.scheme())
+    }
+
+    /// How long the first connection may take, by `connect_timeout`. It is zero if that is unset or
+    /// not a number.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn connect_timeout(&self) -> Duration {
+        let Some(setting) = self.settings.get(Effect::ConnectTimeout) else {
+            return Duration::ZERO;
+        };
+        let number = setting.url_value.trim().parse::<u32>().unwrap_or(0).into();
+
+        // The Java and Node drivers of other servers count this spelling in milliseconds.
+        if setting.name == "connectTimeout" && self.kind() != Some(Kind::Postgres) {
+            Duration::from_millis(number)
+        } else {
+            Duration::from_secs(number)
+        }
     }
 
     /// The search path that the address sets on PostgreSQL, in the syntax of that setting.

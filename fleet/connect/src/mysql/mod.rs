@@ -7,6 +7,7 @@ use sqlx::mysql::{MySqlConnectOptions, MySqlSslMode};
 use sqlx::{Connection as _, MySqlConnection};
 
 use crate::address::Address;
+use crate::route::{self, Socket};
 use crate::table::{Effect, Level};
 use crate::{Fault, failure, pem};
 
@@ -119,5 +120,20 @@ pub async fn connect(options: &MySqlConnectOptions) -> sqlx::Result<MySqlConnect
         Some(socket) => socket.display().to_string(),
         None => format!("{}:{}", options.get_host(), options.get_port()),
     };
-    MySqlConnection::connect_with(options).await.map_err(|error| failure::naming(&server, error))
+    let opened = match options.get_socket() {
+        Some(_) => MySqlConnection::connect_with(options).await,
+        None => connect_by_tcp(options).await,
+    };
+    opened.map_err(|error| failure::naming(&server, error))
+}
+
+async fn connect_by_tcp(options: &MySqlConnectOptions) -> sqlx::Result<MySqlConnection> {
+    let log_in = |socket: Option<&Socket>| {
+        let options = match socket {
+            Some(socket) => options.clone().socket(&socket.path),
+            None => options.clone(),
+        };
+        async move { MySqlConnection::connect_with(&options).await }
+    };
+    route::connect(options.get_host(), options.get_port(), log_in).await
 }

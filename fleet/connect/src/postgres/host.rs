@@ -7,7 +7,7 @@ use sqlx::{Error, PgConnection};
 
 use super::passfile::{self, Login};
 use crate::address::Address;
-use crate::escapes::{decoded, decoded_as_url, encoded_name, name_and_value};
+use crate::escapes::{decoded, decoded_as_url, encoded_name, letters, name_and_value};
 use crate::home::{user_file, variable};
 use crate::protection::Protection;
 use crate::settings::Setting;
@@ -207,7 +207,7 @@ impl Host {
             };
         }
 
-        sqlx::Connection::connect_with(&options).await
+        super::driver::connect(&options).await
     }
 }
 
@@ -234,7 +234,16 @@ fn options(address: &Address) -> Result<PgConnectOptions, Fault> {
             false => options.statement_cache_capacity(url_value.parse()?),
         };
     }
-    Ok(options)
+
+    // A name in the login would override one among the server's arguments.
+    let has_name = options.get_application_name().is_some()
+        || options.get_options().is_some_and(names_application);
+    Ok(if has_name { options } else { options.application_name("idgen") })
+}
+
+/// Whether the server's arguments set `application_name`, in any spelling that the server accepts.
+fn names_application(arguments: &str) -> bool {
+    letters(arguments).contains("applicationname")
 }
 
 /// The server's arguments. sqlx itself puts the process's PGOPTIONS before them.

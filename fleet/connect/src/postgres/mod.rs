@@ -1,5 +1,6 @@
 //! Connects to PostgreSQL as libpq would.
 
+mod driver;
 #[cfg(feature = "tls")]
 mod files;
 mod host;
@@ -120,7 +121,9 @@ async fn connect_if_writable(
     name: Option<&str>,
 ) -> sqlx::Result<Option<PgConnection>> {
     let mut connection = host.connect(name).await?;
-    let is_writable = "SELECT 1 WHERE current_setting('transaction_read_only') = 'off'";
+    // With a second statement, Pgpool-II sends the query to its primary.
+    let is_writable =
+        "SELECT 1 WHERE current_setting('transaction_read_only') = 'off'; SELECT 1 WHERE false";
     let rows = connection.fetch_all(is_writable).await?;
     Ok((!rows.is_empty()).then_some(connection))
 }

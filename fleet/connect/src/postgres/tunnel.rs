@@ -13,7 +13,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsConnector;
 
-use super::files;
+use super::{driver, files};
+use crate::lookup;
 use crate::protection::Protection;
 use crate::table::Level;
 
@@ -30,15 +31,15 @@ pub(super) async fn connect(
     name: &str,
     protection: &Protection,
 ) -> sqlx::Result<PgConnection> {
-    let mut server = TcpStream::connect((options.get_host(), options.get_port())).await?;
-    server.set_nodelay(true)?;
+    let found = lookup::find(options.get_host(), options.get_port()).await?;
+    let mut server = lookup::connect_to_first(&found.addresses).await?;
     server.write_all(&ASK_FOR_TLS).await?;
     if server.read_u8().await? != b'S' {
         if protection.level >= Level::Encrypted {
             return Err(Error::Tls("server does not support TLS".into()));
         }
         drop(server);
-        return PgConnection::connect_with(&options.clone().ssl_mode(PgSslMode::Disable)).await;
+        return driver::connect(&options.clone().ssl_mode(PgSslMode::Disable)).await;
     }
 
     let connector = TlsConnector::from(Arc::new(files::config(protection).map_err(Error::Tls)?));

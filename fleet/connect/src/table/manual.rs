@@ -12,11 +12,12 @@ const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/ad
 const MARK: &str =
     "<!-- A test in fleet/connect/src/table/manual.rs writes the rest of this page. -->\n";
 
-const LISTS: [(Kind, &str); 5] = [
+const LISTS: [(Kind, &str); 6] = [
     (Kind::Postgres, "PostgreSQL"),
     (Kind::MySql, "MariaDB and MySQL"),
     (Kind::Redis, "Redis and Valkey"),
     (Kind::Etcd, "etcd and Kubernetes"),
+    (Kind::ZooKeeper, "ZooKeeper"),
     (Kind::Sqlite, "SQLite"),
 ];
 
@@ -73,6 +74,7 @@ fn verdict(kind: Kind, effect: Effect) -> String {
         Effect::Role(values) => {
             return format!("a warning, except for {}", spans(values.split(' ')));
         }
+        Effect::ConnectTimeout => "[lengthens a store's first wait](stores.md#connections)",
         Effect::Unread => "not followed; a warning",
         Effect::Harmless => "harmless, and ignored",
     };

@@ -70,6 +70,8 @@ pub(crate) enum Effect {
     Unsupported(&'static str),
     /// idgen always needs a server that accepts writes. The listed values agree with that.
     Role(&'static str),
+    /// How long a store's first connection may take.
+    ConnectTimeout,
     /// Ignored with a warning, because in other clients it can select another server or other data.
     Unread,
     /// Ignored without a warning.
@@ -101,7 +103,8 @@ impl Row {
             Some(Kind::Redis) => rows::REDIS,
             Some(Kind::Sqlite) => rows::SQLITE,
             Some(Kind::Etcd | Kind::Kubernetes) => rows::HTTP,
-            Some(Kind::ZooKeeper) | None => &[],
+            Some(Kind::ZooKeeper) => rows::ZOOKEEPER,
+            None => &[],
         }
     }
 

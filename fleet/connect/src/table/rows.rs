@@ -18,6 +18,8 @@ const POOL: Row = row(
     Harmless,
 );
 
+const CONNECT_TIMEOUT: Row = row("connect_timeout", "", ConnectTimeout);
+
 pub(super) const POSTGRES: &[Row] = &[
     row("host", "PGHOST", Host),
     row("hostaddr", "PGHOSTADDR", HostAddress),
@@ -53,7 +55,7 @@ pub(super) const POSTGRES: &[Row] = &[
     row("replication sslhostnameverifier socketFactory", "", Unread),
     row("scram_client_key scram_server_key", "", Unread),
     row("oauth_issuer oauth_client_id oauth_client_secret oauth_scope", "", Unread),
-    row("connect_timeout", "PGCONNECT_TIMEOUT", Harmless),
+    row("connect_timeout", "PGCONNECT_TIMEOUT", ConnectTimeout),
     row("client_encoding", "PGCLIENTENCODING", Harmless),
     row("load_balance_hosts", "PGLOADBALANCEHOSTS", Harmless),
     row("min_protocol_version", "PGMINPROTOCOLVERSION", Harmless),
@@ -107,7 +109,8 @@ pub(super) const MYSQL: &[Row] = &[
     row("init-command sessionVariables", "", Unread),
     row("", "MYSQL_PWD", Harmless),
     row("", "MYSQL_UNIX_PORT", Harmless),
-    row("connect-timeout read_timeout write_timeout reconnect autoReconnect", "", Harmless),
+    row("connect-timeout", "", ConnectTimeout),
+    row("read_timeout write_timeout reconnect autoReconnect", "", Harmless),
     row("compress useCompression max-allowed-packet tcpKeepAlive", "", Harmless),
     row("default-character-set characterEncoding useUnicode encoding", "", Harmless),
     row("serverTimezone connectionTimeZone parseTime loc zeroDateTimeBehavior", "", Harmless),
@@ -138,6 +141,7 @@ pub(super) const REDIS: &[Row] = &[
     row("username password sentinelMasterId sni", "", Unread),
     row("", "REDISCLI_AUTH", Harmless),
     row("client_name ssl_password decode_responses encoding", "", Harmless),
+    CONNECT_TIMEOUT,
     row("socket_connect_timeout socket_keepalive health_check_interval", "", Harmless),
     row("retry_on_timeout max_retries dial_timeout read_timeout write_timeout", "", Harmless),
     POOL,
@@ -146,5 +150,11 @@ pub(super) const REDIS: &[Row] = &[
 pub(super) const SQLITE: &[Row] = &[row("mode cache immutable vfs", "", Driver)];
 
 /// etcd and Kubernetes.
-pub(super) const HTTP: &[Row] =
-    &[row("ssl-ca", "", Authority), row("ssl-cert", "", Certificate), row("ssl-key", "", Key)];
+pub(super) const HTTP: &[Row] = &[
+    row("ssl-ca", "", Authority),
+    row("ssl-cert", "", Certificate),
+    row("ssl-key", "", Key),
+    CONNECT_TIMEOUT,
+];
+
+pub(super) const ZOOKEEPER: &[Row] = &[CONNECT_TIMEOUT];

@@ -75,8 +75,8 @@ pub struct Answers {
     /// One answer for each sequence that is [in doubt](Recovery::unanswered) or missing.
     pub issued: Vec<Issued>,
     /// How many numbers running processes may hold above the issued ones. The default covers 1,000
-    /// processes with the default [sizes](Options::sizes) of ranges. It applies to every sequence,
-    /// so to lower it for one, use [`Issued::skip`].
+    /// processes with the default [sizes](Options::sizes) of ranges. It applies to every sequence
+    /// that has buffers, so to lower it for one, use [`Issued::skip`].
     pub skip: Option<u64>,
     /// No process runs that could hold numbers, so that `skip` is 0 by default. The recovery of
     /// `idgen_store` refuses this while a process holds a node id.
@@ -103,7 +103,8 @@ pub struct Issued {
     /// The limit, if the store has lost it.
     pub limit: Option<u64>,
     /// How many numbers of this sequence running processes may hold. It overrides [`Answers::skip`].
-    /// It can be 0 once every process that uses this sequence has stopped.
+    /// It can be 0 once every process that uses this sequence has stopped. An ordered sequence skips
+    /// numbers only by this field, for clients of a server that buffer them. A cycle waits instead.
     pub skip: Option<u64>,
 }
 
@@ -235,7 +236,7 @@ impl Recovery {
         let mut round = 1;
         loop {
             for issued in &all_issued {
-                continue_above(store, issued, issued.skip.or(skip))?;
+                continue_above(store, issued, skip)?;
             }
 
             if answers.nothing_was_lost {
@@ -260,10 +261,11 @@ impl Recovery {
 }
 
 /// Sets one sequence above its issued numbers, and above those that processes may hold.
+/// `common_skip` is that of all sequences with buffers.
 fn continue_above(
     store: &Arc<dyn SequenceStore>,
     issued: &Issued,
-    skip: Option<u64>,
+    common_skip: Option<u64>,
 ) -> Result<(), Error> {
     let &Issued { ref name, greatest, stride, limit, .. } = issued;
     check_name(name)?;
@@ -283,6 +285,13 @@ fn continue_above(
     let Some(kind) = issued.kind.as_ref().or(old.map(|old| &old.kind)) else {
         let why = format!("the store has no record of the sequence '{name}', so it needs its kind");
         return Err(Error::BadValue { why });
+    };
+
+    let has_buffers = most_buffered(kind, 0).is_some();
+    let skip = match kind {
+        _ if has_buffers => issued.skip.or(common_skip),
+        Kind::Cycle { .. } => None,
+        _ => issued.skip,
     };
 
     let first_unreserved = match old {
@@ -335,10 +344,7 @@ fn last_used(kind: &Kind, greatest: u64, old: Option<&Status>) -> u64 {
 /// operator's replacement for the estimate of [`most_buffered`].
 fn first_safe_number(kind: &Kind, stride: Stride, last_used: u64, skip: Option<u64>) -> u64 {
     let step = stride.step();
-    let buffered = match most_buffered(kind, last_used / step) {
-        Some(estimate) => skip.unwrap_or(estimate),
-        None => 0,
-    };
+    let buffered = skip.or(most_buffered(kind, last_used / step)).unwrap_or(0);
     let next = last_used.saturating_add(buffered.saturating_mul(step)).saturating_add(1);
 
     match kind.as_cycle() {

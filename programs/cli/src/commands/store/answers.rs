@@ -73,6 +73,27 @@ pub(super) fn issued_of(name: &str, text: &str) -> Result<Issued, Failure> {
     Ok(issued)
 }
 
+/// Writes the flags of an answer, except for `--skip`, each after a space. [`issued_of`] reads them.
+pub(super) fn flags_of(Issued { kind, stride, limit, .. }: &Issued) -> String {
+    let mut flags = match kind {
+        Some(Kind::Plain) => " --plain".into(),
+        Some(Kind::Ordered) => " --ordered".into(),
+        Some(Kind::Cycle { low, high, reuse_after }) => {
+            format!(" --cycle {low}..{high} --reuse-after {}s", reuse_after.as_secs())
+        }
+        Some(Kind::Dated { format, period, zone, is_ordered }) => {
+            let [format, zone] =
+                [format, zone].map(|text| shlex::try_quote(text).unwrap_or_default());
+            let ordered = if *is_ordered { " --ordered" } else { "" };
+            format!(" --format={format} --per {period} --zone {zone}{ordered}")
+        }
+        _ => String::new(),
+    };
+    flags.extend(stride.map(|stride| format!(" --stride {stride}")));
+    flags.extend(limit.map(|limit| format!(" --limit {limit}")));
+    flags
+}
+
 /// Parses a string as a shell and clap would parse a command line.
 pub(super) fn flags<T: Args>(text: &str) -> Result<T, Failure> {
     let refuse = |why: &str| Failure::Usage(format!("in '{text}': {why}"));
@@ -117,6 +138,22 @@ fn with_escaped_separators(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_flags_of_an_answer_give_the_same_answer() {
+        for text in [
+            "7 --plain --stride odd --limit 99",
+            "7 --ordered --stride 2/3",
+            "7 --cycle 1..99 --reuse-after 12h",
+            "7 --format='-B {date}-{n:04}' --per month --zone UTC --ordered",
+        ] {
+            let read = |text: &str| issued_of("bills", text).ok();
+            let written = read(text).map(|issued| format!("7{}", flags_of(&issued)));
+            let again = written.as_deref().and_then(read);
+            assert!(again.is_some(), "{text}: {written:?}");
+            assert_eq!(format!("{again:?}"), format!("{:?}", read(text)));
+        }
+    }
 
     #[test]
     fn only_the_backslashes_of_an_unquoted_path_are_doubled() {

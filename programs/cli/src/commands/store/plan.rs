@@ -7,6 +7,7 @@ use idgen::lease::shell::quoted;
 use idgen::sequence::{Kind, Loss, MAX_NUMBER, Status, Stride};
 use idgen::store::recovery::{Answers, Issued, Recovery};
 
+use super::answers::flags_of;
 use crate::commands::sequence::show::has_record;
 use crate::exit::note;
 
@@ -105,10 +106,31 @@ pub(super) fn warn_of_lowered_skips(recovery: &Recovery, answers: &Answers, plan
     }
 }
 
+/// Warns of a `--skip` that has no effect on a sequence.
+pub(super) fn warn_of_ignored_skips(answers: &Answers, planned: &[Status]) {
+    let has_common_skip = answers.skip.is_some_and(|skip| skip > 0);
+    for issued in &answers.issued {
+        let Some(new) = find(planned, &issued.name) else { continue };
+        let name = escaped(&issued.name);
+        match (&new.kind, issued.skip) {
+            (Kind::Cycle { .. }, Some(1..)) => note(&format!(
+                "--skip has no effect on the cycle '{name}', which waits until its numbers are free"
+            )),
+            (Kind::Ordered | Kind::Dated { is_ordered: true, .. }, None) if has_common_skip => {
+                note(&format!(
+                    "--skip has no effect on the ordered sequence '{name}'; if clients of a server \
+                     buffer its numbers, add --skip to its own answer, or they can repeat"
+                ))
+            }
+            _ => {}
+        }
+    }
+}
+
 /// Returns the advice for a sequence that cannot afford its skip. It changes no other sequence's.
-pub(super) fn without_skip(Issued { name, greatest, .. }: &Issued) -> String {
-    let name = escaped(name);
-    let answer = format!("{name}={greatest} --skip 0");
+pub(super) fn without_skip(issued: &Issued) -> String {
+    let name = escaped(&issued.name);
+    let answer = format!("{name}={}{} --skip 0", issued.greatest, flags_of(issued));
     format!(
         "stop every process that uses '{name}', and then add --skip 0 to its answer, as in \
          --issued {}",

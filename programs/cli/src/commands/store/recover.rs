@@ -10,8 +10,8 @@ use idgen::store::recovery::{Answers, Issued, Recovery, Role};
 
 use super::answers::{issued, issued_in_file, issued_of};
 use super::plan::{
-    findings, note_holders, outcome, savings, warn, warn_of_lowered_skips, warn_of_original,
-    without_skip,
+    findings, note_holders, outcome, savings, warn, warn_of_ignored_skips, warn_of_lowered_skips,
+    warn_of_original, without_skip,
 };
 use super::{deployed, deployment, print};
 use crate::commands::sequence::flags::Location;
@@ -129,6 +129,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let planned = rehearse(&site, &recovery, &answers)?;
     answers.issued.iter().for_each(|issued| warn(issued, &recovery.found.sequences, &planned));
     warn_of_lowered_skips(&recovery, &answers, &planned);
+    warn_of_ignored_skips(&answers, &planned);
     if answers.all_stopped && !answers.issued.is_empty() {
         note_holders(&site.checked(recovery.holders())?);
     }

@@ -91,6 +91,7 @@ pub fn close_all() {
     }
 
     ended.wait_timeout(CLOSE_WITHIN);
+    idgen::store::quit_idle_connections();
 }
 
 extern "C" fn at_exit() {

@@ -95,6 +95,10 @@ pub struct Entry {
     /// It matters only if the store [is durable](SequenceStore::is_durable), and the record
     /// [is outdated](crate::moving::is_outdated).
     pub is_unsafe: bool,
+    /// Whether the entry may come from a replica that lags, and so proves no loss. The store refuses
+    /// to replace such an entry, and prepares itself so that the next read is certain.
+    #[doc(hidden)]
+    pub is_provisional: bool,
 }
 
 impl Entry {

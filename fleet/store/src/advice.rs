@@ -194,7 +194,14 @@ const ADVICE: &[(&[&str], Advice)] = &[
 
 /// At its limit, Redis closes a connection before the client has read the reason.
 const CLOSED_BY_REDIS: &str = "check the server and the network; if Redis closes each new \
-    connection at once, raise maxclients";
+    connection at once, raise maxclients; if the address leads to a proxy such as twemproxy, which \
+    closes it at a command that it lacks, connect to the server itself";
+
+const NO_GATEWAY: &str = "this port has no JSON gateway, which idgen needs; etcd's gRPC proxy lacks \
+    it, so use the client ports of etcd's members, with --enable-grpc-gateway";
+
+const SLOW_LOOKUP: &str = "check this machine's DNS servers, or wait longer by adding \
+    connect_timeout=30 to the address";
 
 pub(crate) const NO_REPLICAS: &str = "connect replicas to this server with REPLICAOF, or lower its \
     min-replicas-to-write";
@@ -221,6 +228,9 @@ impl Advice {
         let was_closed = mentions(&["broken pipe", "connection reset", "end of file"]);
         match advice {
             Unreached if was_closed && address.kind() == Some(Kind::Redis) => Text(CLOSED_BY_REDIS),
+            Unreached if mentions(&["404 not found"]) && address.kind() == Some(Kind::Etcd) => {
+                Text(NO_GATEWAY)
+            }
             _ => advice,
         }
     }
@@ -298,8 +308,14 @@ pub(crate) struct Advised {
 
 impl Advised {
     /// `text` is the error as the library has reported it, and `fault` the same without a password.
-    pub(crate) fn new(text: &str, fault: Fault, address: &Address) -> Self {
-        let advice = Advice::for_failure(text, address);
+    pub(crate) fn new(text: &str, mut fault: Fault, address: &Address) -> Self {
+        let mut advice = Advice::for_failure(text, address);
+        if matches!(advice, Unreached)
+            && let Some(host) = idgen_connect::lookup::slow_host(address)
+        {
+            fault = format!("{fault}, and the DNS lookup of {host} has not finished").into();
+            advice = Text(SLOW_LOOKUP);
+        }
         Self { fault, advice: advice.in_error(), remedy: advice.in_check(address) }
     }
 }

@@ -14,6 +14,7 @@ use core::future::Future;
 use core::time::Duration;
 use std::sync::Arc;
 
+use futures_util::future::try_join_all;
 use idgen_connect::Address;
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
@@ -42,6 +43,14 @@ pub(crate) trait VersionedRecords: KeySpaces + 'static {
         namespace: Name,
         block: Option<Block>,
     ) -> impl Future<Output = Result<Read, Fault>> + Send;
+
+    /// Reads all records of each namespace. The default suits a client that pipelines its requests.
+    fn read_each(
+        &self,
+        namespaces: &[Name],
+    ) -> impl Future<Output = Result<Vec<Read>, Fault>> + Send {
+        try_join_all(namespaces.iter().map(|&namespace| self.read(namespace, None)))
+    }
 
     /// Creates what the server needs before it can show an identity.
     fn prepare(&self) -> impl Future<Output = Result<(), Fault>> + Send {
@@ -364,6 +373,12 @@ impl<R: VersionedRecords> StoreClient for ByVersion<R> {
         Box::pin(async move { reading(self.0.read(namespace, block).await?) })
     }
 
+    fn read_each(self: Arc<Self>, namespaces: Vec<Name>) -> Answer<Vec<Reading>> {
+        Box::pin(
+            async move { self.0.read_each(&namespaces).await?.into_iter().map(reading).collect() },
+        )
+    }
+
     fn prepare(self: Arc<Self>) -> Answer<()> {
         Box::pin(async move { self.0.prepare().await })
     }
@@ -399,6 +414,7 @@ impl<R: VersionedRecords> StoreClient for ByVersion<R> {
         namespace: Name,
         acquisition: Acquisition,
         holder: String,
+        _lock_wait: Duration,
     ) -> Answer<Option<UnixTime>> {
         Box::pin(async move { self.take(namespace, &acquisition, holder).await })
     }

@@ -8,10 +8,11 @@
 //! server may have lost writes, as after a crash or a failover.
 
 use core::any::Any;
+use core::time::Duration;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, try_join_all};
 use idgen_connect::Address;
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
@@ -54,6 +55,11 @@ pub(crate) trait StoreClient: Any + Send + Sync {
     /// change: its abandoned connections, and the writes that the server has not confirmed.
     fn inherit(&self, _old: &dyn Any) {}
 
+    /// Returns the request that ends an idle connection, if the server expects one.
+    fn quit(self: Arc<Self>) -> Option<Answer<()>> {
+        None
+    }
+
     /// Returns the SQL that creates the tables, or `None` if the backend has no tables.
     fn schema(&self) -> Option<String> {
         None
@@ -62,6 +68,12 @@ pub(crate) trait StoreClient: Any + Send + Sync {
     /// Returns warnings about the server, for a process to show when it starts.
     fn warnings(self: Arc<Self>) -> Answer<Vec<String>> {
         Box::pin(async { Ok(Vec::new()) })
+    }
+
+    /// Returns a warning if the tables are missing, and creating them can harm others. The process's
+    /// [warnings](Self::warnings) do not repeat it.
+    fn warning_before_setup(self: Arc<Self>) -> Answer<Option<String>> {
+        Box::pin(async { Ok(None) })
     }
 
     /// Examines the server's settings and the user's permissions, for `idgen store check`.
@@ -102,6 +114,11 @@ pub(crate) trait StoreClient: Any + Send + Sync {
         Box::pin(async { Ok(()) })
     }
 
+    /// Fails if plain reads reach another server than writes would. Writes nothing.
+    fn refuse_split_reads(self: Arc<Self>) -> Answer<()> {
+        Box::pin(async { Ok(()) })
+    }
+
     /// Whether all blocks of node ids in a namespace must have the same size.
     fn has_one_block_size(&self) -> bool {
         false
@@ -110,7 +127,9 @@ pub(crate) trait StoreClient: Any + Send + Sync {
     /// Returns whether the server is configured to keep every confirmed write through a crash.
     /// Returns `None` if the visible settings are safe but others cannot be read. Replication lag
     /// is not considered.
-    fn has_safe_settings(self: Arc<Self>) -> Answer<Option<bool>> {
+    ///
+    /// Unless `identity` is empty, the answer must be about the server that has returned it.
+    fn has_safe_settings(self: Arc<Self>, _identity: String) -> Answer<Option<bool>> {
         Box::pin(async { Ok(None) })
     }
 
@@ -118,7 +137,7 @@ pub(crate) trait StoreClient: Any + Send + Sync {
     /// responses, so that starting a process usually costs no extra request.
     fn durability_warnings(self: Arc<Self>) -> Answer<DurabilityWarnings> {
         Box::pin(async move {
-            let has_unsafe_settings = self.has_safe_settings().await? == Some(false);
+            let has_unsafe_settings = self.has_safe_settings(String::new()).await? == Some(false);
             Ok(DurabilityWarnings { has_unsafe_settings, suspects_recovery: false })
         })
     }
@@ -137,6 +156,13 @@ pub(crate) trait StoreClient: Any + Send + Sync {
     /// only the blocks that overlap it.
     fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading>;
 
+    /// Reads all records of each namespace, in as few round trips as the server allows. The default
+    /// suits a connection that pipelines concurrent requests.
+    fn read_each(self: Arc<Self>, namespaces: Vec<Name>) -> Answer<Vec<Reading>> {
+        let reads = namespaces.into_iter().map(|name| Arc::clone(&self).read(name, None));
+        Box::pin(try_join_all(reads))
+    }
+
     /// Creates what the server needs before its first record, such as tables.
     fn prepare(self: Arc<Self>) -> Answer<()> {
         Box::pin(async { Ok(()) })
@@ -154,12 +180,14 @@ pub(crate) trait StoreClient: Any + Send + Sync {
     }
 
     /// Takes a block of node ids for `holder`, and returns the server's time. Returns `None` if the
-    /// namespace's record or a block's record has changed since the client read it.
+    /// namespace's record or a block's record has changed since the client read it. Fails after
+    /// waiting `lock_wait` for other clients' locks.
     fn acquire(
         self: Arc<Self>,
         namespace: Name,
         acquisition: Acquisition,
         holder: String,
+        lock_wait: Duration,
     ) -> Answer<Option<UnixTime>>;
 
     /// Updates a holder's record, and returns the server's time; `None` if the update is refused.
@@ -234,10 +262,17 @@ pub(crate) type Pending<'a, T> = BoxFuture<'a, Result<T, Fault>>;
 ///
 /// Reads never write. If the server is not prepared yet, for example because a table is missing, a
 /// read returns an entry with an empty incarnation. Replacing that entry prepares the server and
-/// returns `false`, so that the caller reads again.
+/// returns `false`, so that the caller reads again. The same holds for an entry that
+/// [is provisional](Entry::is_provisional).
 pub(crate) trait KeySpaces: Send + Sync {
     /// Reads one entry. If the key does not exist, the entry has no text.
     fn entry<'a>(&'a self, key_space: KeySpace, key: &'a str) -> Pending<'a, Entry>;
+
+    /// See [`Server::confirmed_note`](idgen_lease::remote::Server::confirmed_note). The default suits
+    /// a server whose reads cannot reach a replica unnoticed.
+    fn confirmed_note<'a>(&'a self, key: &'a str) -> Pending<'a, Option<String>> {
+        Box::pin(async move { Ok(self.entry(KeySpace::Notes, key).await?.text) })
+    }
 
     /// Compare-and-swap: stores `text` if the entry has not changed since `read` was read. Returns
     /// whether it succeeded.

@@ -25,7 +25,7 @@ use idgen_range::{Entry, Error, SequenceStore, moving};
 use crate::advice::Advised;
 use crate::check::hosts::Hosts;
 use crate::client::{Answer, Fault, KeySpace, Refusal, Search, SecondSet, StoreClient};
-use crate::request::BUSY_TIMEOUT;
+use crate::request::{self, BUSY_TIMEOUT};
 use crate::runtime;
 use crate::sharing::{Connect, SharedClient};
 
@@ -40,23 +40,34 @@ const RENEWAL_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the search for all namespaces may take. On Redis it goes through all keys.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(600);
 
+/// How many namespaces one request reads. An etcd transaction has room for 64.
+const NAMESPACES_PER_READ: usize = 32;
+
 /// A server. It is connected at the first request, and again in a forked child.
 pub(crate) struct Connection {
     pub(crate) address: Address,
     pub(crate) connect: Arc<Connect>,
     place: String,
+    /// How long the first connection of a process may take, if that is longer than a request waits.
+    connect_timeout: Duration,
     shared: PerProcess<Arc<SharedClient>>,
 }
 
 impl Connection {
     pub(crate) fn new(address: Address, connect: Arc<Connect>) -> Self {
-        Self { place: address.place(), address, connect, shared: PerProcess::new() }
+        Self {
+            place: address.place(),
+            connect_timeout: address.connect_timeout(),
+            address,
+            connect,
+            shared: PerProcess::new(),
+        }
     }
 
     /// Creates a second connection to the same server, which no other handle shares.
     pub(crate) fn spare(&self) -> Self {
         let spare = Self::new(self.address.clone(), Arc::clone(&self.connect));
-        Self { shared: PerProcess::of(Arc::default()), ..spare }
+        Self { shared: PerProcess::of(Arc::default()), connect_timeout: Duration::ZERO, ..spare }
     }
 
     /// Sends a request to the server, and waits for the answer.
@@ -70,7 +81,15 @@ impl Connection {
         let client = self.client().map_err(|fault| self.failed(doing, fault))?;
         let last_success = Arc::clone(&self.shared().last_success);
 
-        let answer = runtime::wait_for(limit, last_success.watch(request(client)));
+        // A running lease must notice an outage early, so only the first connection gets more time.
+        let is_first = last_success.get().is_zero();
+        let connect_timeout = if is_first { self.connect_timeout } else { Duration::ZERO };
+
+        let answer = last_success.watch(request(client));
+        let answer = runtime::wait_for(limit, async move {
+            request::set_connect_timeout(connect_timeout);
+            answer.await
+        });
         answer.map_err(|fault| {
             self.shared().note_failure();
             self.failed_with_advice(doing, fault)
@@ -261,6 +280,14 @@ impl Server for Connection {
         self.query("read node ids", |client| client.read(namespace, block))
     }
 
+    fn read_each(&self, namespaces: &[Name]) -> Result<Vec<Reading>, StoreError> {
+        let mut readings = Vec::new();
+        for batch in namespaces.chunks(NAMESPACES_PER_READ) {
+            readings.extend(self.query("read node ids", |client| client.read_each(batch.into()))?);
+        }
+        Ok(readings)
+    }
+
     fn prepare(&self) -> Result<(), StoreError> {
         self.request_once("prepare the store", BUSY_TIMEOUT, StoreClient::prepare)
     }
@@ -277,8 +304,21 @@ impl Server for Connection {
         acquisition: Acquisition,
         holder: String,
     ) -> Result<Option<UnixTime>, StoreError> {
-        let take = |client: Arc<dyn StoreClient>| client.acquire(namespace, acquisition, holder);
+        let take = |client: Arc<dyn StoreClient>| {
+            client.acquire(namespace, acquisition, holder, BUSY_TIMEOUT)
+        };
         self.request_once("take a node id", BUSY_TIMEOUT, take)
+    }
+
+    fn acquire_promptly(
+        &self,
+        namespace: Name,
+        acquisition: Acquisition,
+        holder: String,
+    ) -> Result<Option<UnixTime>, StoreError> {
+        self.request_once("take a node id", ANSWER_TIMEOUT, |client| {
+            client.acquire(namespace, acquisition, holder, ANSWER_TIMEOUT)
+        })
     }
 
     fn update(&self, namespace: Name, update: Update) -> Result<Option<UnixTime>, StoreError> {
@@ -312,6 +352,13 @@ impl Server for Connection {
             self.query(DOING, |client| client.refuse_hidden_records(SecondSet::Allowed))?;
         }
         Ok(text)
+    }
+
+    fn confirmed_note(&self, key: &str) -> Result<Option<String>, StoreError> {
+        self.query("read the fleet's record", |client| {
+            let key = key.to_owned();
+            Box::pin(async move { client.key_spaces().confirmed_note(&key).await })
+        })
     }
 
     fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError> {

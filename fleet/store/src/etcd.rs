@@ -164,6 +164,39 @@ impl Etcd {
         }
     }
 
+    /// Reads each namespace's record and that of `block` (all if `None`), in one transaction.
+    async fn read_together(
+        &self,
+        namespaces: &[Name],
+        block: Option<Block>,
+    ) -> Result<Vec<Read>, Fault> {
+        let mut requests = Vec::new();
+        for &namespace in namespaces {
+            let namespace_key = self.namespace_key(namespace);
+            let blocks = match block {
+                Some(block) => json!({ "key": encode(&self.block_key(namespace, block.into())) }),
+                None => range_below(&namespace_key),
+            };
+            requests.push(json!({ "request_range": { "key": encode(&namespace_key) } }));
+            requests.push(json!({ "request_range": blocks }));
+        }
+        let Reply { body, now, .. } =
+            self.call("/v3/kv/txn", &json!({ "success": requests })).await?;
+
+        let mut reads = Vec::new();
+        for index in 0..namespaces.len() {
+            let namespace_pairs = pairs(&body["responses"][2 * index]["response_range"]);
+            let block_pairs = pairs(&body["responses"][2 * index + 1]["response_range"]);
+            reads.push(Read {
+                server: Some(cluster_id(&body)?.into()),
+                now,
+                namespace: namespace_pairs.first().map(entry).transpose()?,
+                blocks: block_pairs.iter().map(block_entry).collect::<Result<_, _>>()?,
+            });
+        }
+        Ok(reads)
+    }
+
     fn namespace_key(&self, namespace: Name) -> String {
         format!("{}/{namespace}", self.prefix)
     }
@@ -190,29 +223,11 @@ fn error_for_status(reply: Reply) -> Result<Reply, Fault> {
 
 impl VersionedRecords for Etcd {
     async fn read(&self, namespace: Name, block: Option<Block>) -> Result<Read, Fault> {
-        let namespace_key = self.namespace_key(namespace);
-        let namespace_range = json!({ "key": encode(&namespace_key) });
-        let blocks = match block {
-            Some(block) => json!({ "key": encode(&self.block_key(namespace, block.into())) }),
-            None => range_below(&namespace_key),
-        };
-        let both = json!({ "success": [{ "request_range": namespace_range }, { "request_range": blocks }] });
+        Ok(self.read_together(&[namespace], block).await?.pop().ok_or("the answer is empty")?)
+    }
 
-        let Reply { body, now, .. } = self.call("/v3/kv/txn", &both).await?;
-        let namespace_pairs = pairs(&body["responses"][0]["response_range"]);
-        let block_pairs = pairs(&body["responses"][1]["response_range"]);
-
-        let mut blocks = Vec::new();
-        for pair in block_pairs {
-            let path = decode(&pair["key"])?;
-            let entry = entry(pair)?;
-            let key = path.rsplit('/').next().and_then(Key::from_name);
-            blocks.push((key.ok_or("a key is not in idgen's format")?, entry));
-        }
-
-        let namespace = namespace_pairs.first().map(entry).transpose()?;
-        let server = Some(cluster_id(&body)?.into());
-        Ok(Read { server, now, namespace, blocks })
+    async fn read_each(&self, namespaces: &[Name]) -> Result<Vec<Read>, Fault> {
+        self.read_together(namespaces, None).await
     }
 
     async fn names(&self) -> Result<Vec<String>, Fault> {
@@ -401,6 +416,12 @@ fn pairs(answer: &Value) -> &[Value] {
 fn entry(pair: &Value) -> Result<Entry, Fault> {
     let text = decode(&pair["value"])?;
     Ok(Entry { version: text.clone(), text })
+}
+
+fn block_entry(pair: &Value) -> Result<(Key, Entry), Fault> {
+    let path = decode(&pair["key"])?;
+    let key = path.rsplit('/').next().and_then(Key::from_name);
+    Ok((key.ok_or("a key is not in idgen's format")?, entry(pair)?))
 }
 
 /// The condition that a key has this value, or does not exist.

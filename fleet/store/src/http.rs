@@ -3,7 +3,9 @@
 use core::time::Duration;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use idgen_connect::lookup;
 use idgen_core::UnixTime;
+use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, DATE, HeaderMap, RETRY_AFTER};
 use reqwest::redirect::Policy;
 use reqwest::{Client, Method, StatusCode, Url};
@@ -56,6 +58,7 @@ impl Http {
         let builder = Client::builder()
             .redirect(redirects)
             .connect_timeout(CONNECT_WITHIN)
+            .dns_resolver(Resolver)
             .no_proxy()
             .pool_max_idle_per_host(1);
         #[cfg(feature = "tls")]
@@ -109,7 +112,14 @@ impl Http {
         let count = self.servers.len();
 
         let mut unreached = None;
-        for index in (current..current + count).map(|index| index % count) {
+        for attempt in 0..2 * count {
+            let index = (current + attempt) % count;
+            // A slow lookup uses up the time for connecting. Once all servers have failed, wait for
+            // such a lookup, and try its server again.
+            if attempt >= count && !has_slow_lookup_ended(&self.servers[index]).await {
+                continue;
+            }
+
             let address = format!("{}{path}", self.servers[index]);
             let mut request = self.client.request(method.clone(), address);
             if let Some(authorization) = authorization {
@@ -142,6 +152,25 @@ impl Http {
         }
         Err(unreached.unwrap_or_else(|| "the address has no host".into()))
     }
+}
+
+/// Lets a lookup outlive the attempt to connect that began it.
+struct Resolver;
+
+impl Resolve for Resolver {
+    fn resolve(&self, name: Name) -> Resolving {
+        Box::pin(async move {
+            // reqwest replaces the port.
+            let found = lookup::find(name.as_str(), 0).await?;
+            Ok(Box::new(found.addresses.into_iter()) as Addrs)
+        })
+    }
+}
+
+/// See [`lookup::wait_if_slow`].
+async fn has_slow_lookup_ended(server: &str) -> bool {
+    let Ok(url) = Url::parse(server) else { return false };
+    lookup::wait_if_slow(url.host_str().unwrap_or_default()).await
 }
 
 /// Returns whether a redirect is safe to follow.

@@ -114,6 +114,7 @@ use answer::Fault;
 
 pub use deployment::Setup;
 pub use moving::{Following, Moved, NEXT_STORE_VARIABLE, Source};
+pub use sharing::quit_idle_connections;
 pub use store::RemoteStore;
 
 /// A random number from 1 to 2^63 - 1.

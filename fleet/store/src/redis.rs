@@ -19,9 +19,11 @@ mod primary;
 mod sentinels;
 
 use core::fmt::Display;
+use core::time::Duration;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use futures_util::future::try_join_all;
 use idgen_connect::Address;
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
@@ -199,13 +201,19 @@ impl RedisClient {
                 answer => self.handle_answer(answer).await?,
             };
 
-            for key in &keys {
-                // A key that is not a valid name belongs to a key space, or to another program.
-                let Ok(key) = str::from_utf8(key) else { continue };
-                let Some(Ok(name)) = key.strip_prefix(&start).map(Name::try_new) else { continue };
+            // A key that is not a valid name belongs to a key space, or to another program.
+            let keys = keys.iter().filter_map(|key| str::from_utf8(key).ok());
+            let named = |key| Some((key, Name::try_new(str::strip_prefix(key, &start)?).ok()?));
+            let candidates: Vec<_> = keys.filter_map(named).collect();
 
-                if !names.contains(&name) && self.has_field(connection.clone(), key, REALM).await? {
-                    names.push(name);
+            // All requests are sent before the first answer is awaited.
+            let mut reads = Vec::new();
+            for (key, _) in &candidates {
+                reads.push(self.has_field(connection.clone(), key, REALM));
+            }
+            for ((_, name), is_namespace) in candidates.iter().zip(try_join_all(reads).await?) {
+                if is_namespace && !names.contains(name) {
+                    names.push(*name);
                 }
             }
 
@@ -323,7 +331,7 @@ impl StoreClient for RedisClient {
         Box::pin(async move { check::warnings(self.connection().await?).await })
     }
 
-    fn has_safe_settings(self: Arc<Self>) -> Answer<Option<bool>> {
+    fn has_safe_settings(self: Arc<Self>, _identity: String) -> Answer<Option<bool>> {
         Box::pin(async move {
             let settings = check::persistence(&mut self.connection().await?).await;
             Ok(self.handle_answer(settings).await?.is_safe())
@@ -386,6 +394,7 @@ impl StoreClient for RedisClient {
         namespace: Name,
         acquisition: Acquisition,
         holder: String,
+        _lock_wait: Duration,
     ) -> Answer<Option<UnixTime>> {
         Box::pin(async move {
             let Acquisition { incarnation, block, overlapping, stamp, mark, term } = acquisition;

@@ -46,7 +46,14 @@ impl LastSuccess {
 }
 
 /// Why the last attempt to connect has failed. A request that times out during the retries reports it.
-pub(crate) type LastConnectError = Arc<Mutex<Option<String>>>;
+pub(crate) type LastConnectError = Arc<Mutex<Option<ConnectError>>>;
+
+#[derive(Clone)]
+pub(crate) struct ConnectError {
+    pub(crate) why: String,
+    /// Whether the server was silent, as opposed to refusing the connection.
+    pub(crate) is_timeout: bool,
+}
 
 /// The state of one running request. All times are from the monotonic clock.
 struct Request {
@@ -61,7 +68,10 @@ struct Request {
     last_success: OnceCell<Arc<LastSuccess>>,
     /// The number that identifies the request's SQL connection on the server.
     tag: Cell<Option<u64>>,
-    connect_error: Cell<Option<LastConnectError>>,
+    connect_error: OnceCell<LastConnectError>,
+    /// How long the server's first answer may take, if that is longer than the request's own limit.
+    /// It is zero once the server has answered.
+    connect_timeout: Cell<Duration>,
 }
 
 impl Request {
@@ -78,10 +88,15 @@ impl Request {
         last_answer.max(queue_moved.min(self.begun + BUSY_TIMEOUT))
     }
 
+    /// Returns how long the server may stay silent. A refused connection gets no extra time.
+    fn patience(&self, limit: Duration) -> Duration {
+        let is_refused = self.connect_error().is_some_and(|error| !error.is_timeout);
+        if is_refused { limit } else { limit.max(self.connect_timeout.get()) }
+    }
+
     /// Why the request has no connection, if an attempt to connect has failed.
-    fn take_connect_error(&self) -> Option<String> {
-        let connect_error = self.connect_error.take()?;
-        connect_error.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    fn connect_error(&self) -> Option<ConnectError> {
+        self.connect_error.get()?.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 
@@ -103,11 +118,13 @@ pub(crate) async fn with_timeout<T>(
         pause_budget: PAUSE_BUDGET.into(),
         last_success: OnceCell::new(),
         tag: None.into(),
-        connect_error: None.into(),
+        connect_error: OnceCell::new(),
+        connect_timeout: Duration::ZERO.into(),
     };
     let time_left = || {
-        let deadline = REQUEST.with(Request::waits_since) + limit;
-        deadline.checked_sub(SystemClock.monotonic())
+        let deadline = REQUEST.with(|request| request.waits_since() + request.patience(limit));
+        // An answer or a refusal ends a longer patience, so look again after `limit`.
+        Some(deadline.checked_sub(SystemClock.monotonic())?.min(limit))
     };
 
     let wait = async {
@@ -119,8 +136,11 @@ pub(crate) async fn with_timeout<T>(
             }
         }
 
-        Err(match REQUEST.with(Request::take_connect_error) {
-            Some(why) => format!("no connection within {limit:?}: {why}").into(),
+        let limit = REQUEST.with(|request| request.patience(limit));
+        Err(match REQUEST.with(Request::connect_error) {
+            Some(ConnectError { why, .. }) => {
+                format!("no connection within {limit:?}: {why}").into()
+            }
             None => format!("no answer within {limit:?}").into(),
         })
     };
@@ -129,7 +149,21 @@ pub(crate) async fn with_timeout<T>(
 
 /// Restarts the running request's timeout, normally because the server has answered a part of it.
 pub(crate) fn restart_timeout() {
-    with_request(|request| request.last_answer.set(SystemClock.monotonic()));
+    with_request(|request| {
+        request.last_answer.set(SystemClock.monotonic());
+        request.connect_timeout.set(Duration::ZERO);
+    });
+}
+
+/// Lets the running request wait this long for the server's first answer, unless its limit is longer.
+pub(crate) fn set_connect_timeout(time: Duration) {
+    with_request(|request| request.connect_timeout.set(time));
+}
+
+/// Returns how long an attempt to connect may take: `usual`, or the request's longer time.
+#[allow(dead_code, reason = "not every kind of server needs it")]
+pub(crate) fn connect_timeout(usual: Duration) -> Duration {
+    with_request(|request| request.connect_timeout.get()).unwrap_or_default().max(usual)
 }
 
 /// Sleeps as the server has asked, without counting that time towards the timeout. Returns `false`
@@ -172,7 +206,7 @@ pub(crate) async fn wait_in_queue<T>(turn: impl Future<Output = T>) -> T {
 /// Notes where the running request can learn why it has no connection.
 #[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
 pub(crate) fn watch_connect_errors(connect_error: &LastConnectError) {
-    with_request(|request| request.connect_error.set(Some(Arc::clone(connect_error))));
+    with_request(|request| _ = request.connect_error.set(Arc::clone(connect_error)));
 }
 
 /// Notes the tag of the request's connection, so that each statement can carry it.

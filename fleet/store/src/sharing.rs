@@ -18,6 +18,9 @@ pub(crate) type Connect = dyn Fn(&Address) -> Result<Arc<dyn StoreClient>, Fault
 /// The minimum interval between two checks of whether the server is a replica.
 const ROLE_EVERY: Duration = Duration::from_secs(1);
 
+/// How long the last message of a connection may take. The server does not answer it.
+const QUIT_WITHIN: Duration = Duration::from_millis(100);
+
 /// The clients that this process uses. A connection ends with the last handle of its store.
 static CLIENTS: PerProcess<Mutex<Clients>> = PerProcess::new();
 
@@ -149,7 +152,31 @@ impl SharedClient {
         }
     }
 
+    /// Ends an idle connection in the way that its server expects. A later request opens another.
+    fn quit(&self) {
+        let client = self.connected().as_ref().map(|connected| Arc::clone(&connected.client));
+        if let Some(request) = client.and_then(StoreClient::quit) {
+            // The connection ends either way.
+            _ = runtime::wait_for(QUIT_WITHIN, request);
+        }
+    }
+
     fn connected(&self) -> MutexGuard<'_, Option<Connected>> {
         self.connected.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+impl Drop for SharedClient {
+    fn drop(&mut self) {
+        self.quit();
+    }
+}
+
+/// Ends the idle connections of all stores, for a process that exits without dropping its handles.
+#[doc(hidden)]
+pub fn quit_idle_connections() {
+    let clients = CLIENTS.here().lock().unwrap_or_else(PoisonError::into_inner);
+    let in_use: Vec<_> = clients.iter().filter_map(|(_, client)| client.upgrade()).collect();
+    drop(clients);
+    in_use.iter().for_each(|client| client.quit());
 }

@@ -17,7 +17,7 @@ use idgen_lease::{Block, Event, Hold, NodeState, Realm, ReserveStore, Store, Sto
 use idgen_range::{Options, SequenceStore, Sequences, moving};
 
 use crate::client::{Fault, StoreClient};
-use crate::connection::{Connection, durability_warnings};
+use crate::connection::{ANSWER_TIMEOUT, Connection, durability_warnings};
 
 /// How many connections [`RemoteStore::lending`] uses at most.
 const LENDING_CONNECTIONS: usize = 8;
@@ -356,6 +356,15 @@ impl RemoteStore {
             warnings.extend(durability_warnings::warnings(&self.connection));
         }
         warnings
+    }
+
+    /// Returns a warning if the tables are missing, and creating them can stop an app's logical
+    /// replication. A failed request gives none.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn warning_before_setup(&self) -> Option<String> {
+        let ask = StoreClient::warning_before_setup;
+        self.connection.request_once("inspect the server", ANSWER_TIMEOUT, ask).ok()?
     }
 
     pub(crate) fn failed(&self, doing: &'static str, fault: Fault) -> StoreError {

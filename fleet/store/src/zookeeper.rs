@@ -11,6 +11,7 @@
 
 mod check;
 mod hosts;
+mod names;
 
 use core::time::Duration;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -87,7 +88,7 @@ impl ZooKeeper {
         if let Some((user, password)) = &self.login {
             connector = connector.with_auth("digest", format!("{user}:{password}").as_bytes());
         }
-        let new = connector.connect(&self.hosts).await?;
+        let new = connector.connect(&names::resolved(&self.hosts).await).await?;
         request::restart_timeout();
         Ok(session.insert(new).clone())
     }
@@ -300,10 +301,13 @@ impl VersionedRecords for ZooKeeper {
 
     async fn names(&self) -> Result<Vec<String>, Fault> {
         let session = self.session().await?;
+        let children = children(&session, &self.root).await?;
+        let paths: Vec<_> = children.iter().map(|name| format!("{}/{name}", self.root)).collect();
+        let entries = try_join_all(paths.iter().map(|path| entry(&session, path))).await?;
+
         let mut names = Vec::new();
-        for name in children(&session, &self.root).await? {
+        for (name, found) in children.into_iter().zip(entries) {
             // A child without a record is the root of another fleet, whose address has a path.
-            let found = entry(&session, &format!("{}/{name}", self.root)).await?;
             if found.is_some_and(|entry| !entry.text.is_empty()) {
                 names.push(name);
             }

@@ -51,4 +51,6 @@ fn append<H: Handle + Clone>(slot: &'static OnceBox<Link>, handle: &H) -> &'stat
 
 extern "C" fn close_all() {
     handles().for_each(Handle::close_at_exit);
+    #[cfg(feature = "store-mysql")]
+    idgen_store::quit_idle_connections();
 }

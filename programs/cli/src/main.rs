@@ -66,6 +66,8 @@ fn main() -> ExitCode {
         }
     };
 
+    #[cfg(feature = "stores")]
+    idgen::store::quit_idle_connections();
     folders::note_lockouts();
     exit::code(done)
 }

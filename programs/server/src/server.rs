@@ -46,6 +46,7 @@ pub fn run(arguments: &Arguments) -> Result<(), Error> {
     let gossip = service.gossip.clone();
     drop(service); // gives the node ids back
     gossip.inspect(Gossip::leave);
+    idgen::store::quit_idle_connections();
 
     if let Some(warning) = lockout.and_then(|check| check.warning()) {
         warn!("{warning}");

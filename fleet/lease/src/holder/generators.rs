@@ -35,7 +35,7 @@ pub(crate) struct Generators<G> {
 pub(crate) struct BlockGenerator<G> {
     pub(crate) generator: G,
     pub(crate) namespace: Name,
-    block: Block,
+    pub(crate) block: Block,
     /// How many changes of configuration the lease had followed when it built the generator.
     order: u32,
     /// The fork generation of the process that built it.

@@ -8,6 +8,7 @@
 //! That needs no request, so it works while the keeper thread hangs.
 
 use core::time::Duration;
+use std::hash::{DefaultHasher, Hasher};
 use std::sync::{Arc, Mutex};
 
 use idgen_core::generator::ErasedGenerator;
@@ -15,7 +16,7 @@ use idgen_core::restore;
 
 use super::generators::{BlockGenerator, Generators, cause, clamp_to_layout};
 use super::interval::Progress;
-use super::switch::SwitchGuard;
+use super::switch::{HasLine, SwitchGuard};
 use crate::process::lock;
 use crate::rules::grant::Reach;
 use crate::{Block, Hold, Lease, LeaseError, ReserveHealth, ReserveStore, StoreError};
@@ -137,11 +138,20 @@ impl Reserve {
             error = self.extend(&mut renewal, lease, generators, &store).err().map(cause);
         }
 
-        // Searching for a block costs the store more than extending a window, so do it half as
-        // often.
-        let pause =
-            if renewal.hold.is_some() { usual_window_ticks / 2 } else { usual_window_ticks };
-        renewal.due = Some(now.saturating_add(pause));
+        let has_server_failed = matches!(error.as_deref(), Some(StoreError::Server { .. }));
+        renewal.due = Some(match renewal.hold {
+            Some(_) => now.saturating_add(usual_window_ticks / 2),
+            // Processes that have got in each other's way must not all try again together. The pause
+            // counts from the end of the attempt, which may have taken seconds.
+            None if has_server_failed => {
+                let current = generators.current();
+                let now = current.line().now();
+                now.saturating_add(random_pause(current.block, now, usual_window_ticks))
+            }
+            // Searching for a block costs the store more than extending a window, so do it half as
+            // often.
+            None => now.saturating_add(usual_window_ticks),
+        });
         *lock(&self.error) = error;
         true
     }
@@ -274,6 +284,17 @@ fn reserve_store(lease: &Lease) -> Option<ReserveStore> {
     let store = lease.store.reserve(&lease.realm);
     let wants_reserve = lease.takes_reserve && lease.settings.node.is_none();
     if wants_reserve { store } else { None }
+}
+
+/// Returns between a quarter of a window and a whole one. The result differs between the holders of
+/// usual blocks, and needs no source of random bits, so that a simulation can repeat it.
+fn random_pause(usual_block: Block, now: u64, window_ticks: u64) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    hasher.write_u64(usual_block.first());
+    hasher.write_u64(now);
+
+    let shortest = window_ticks / 4;
+    shortest + hasher.finish() % (window_ticks - shortest).max(1)
 }
 
 /// Whether the process should give up its block after this error. That does not help if the server

@@ -77,7 +77,8 @@ pub(crate) fn event(realm: &Realm, event: &Event) {
             INFO,
             realm,
             begins = begins.map(tracing::field::display),
-            "the store is new or may have lost records; ids begin after any forgotten window"
+            "the store is new or may have lost records; ids begin after any forgotten window, \
+             but can repeat if its tables were moved and are in use elsewhere"
         ),
         Event::ClockBehind { seconds } => {
             emit!(WARN, realm, seconds, "the clock was set back; ids continue from the later time");

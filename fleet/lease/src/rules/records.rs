@@ -113,6 +113,12 @@ pub trait Records: Store + Changes {
     /// If the store cannot be reached.
     fn note(&self, key: &str) -> Result<Option<String>, StoreError>;
 
+    /// See `remote::Server::confirmed_note`.
+    #[doc(hidden)]
+    fn confirmed_note(&self, key: &str) -> Result<Option<String>, StoreError> {
+        self.note(key)
+    }
+
     /// Replaces a note if it is still `old`. Returns whether the new text is durable.
     ///
     /// # Errors
@@ -152,6 +158,12 @@ pub trait Records: Store + Changes {
     /// # Errors
     /// If the store cannot be reached, or the namespace's own record cannot be read.
     fn contents(&self, namespace: Name) -> Result<Option<Contents>, StoreError>;
+
+    /// Reads the [`contents`](Self::contents) of each namespace, in few round trips.
+    #[doc(hidden)]
+    fn contents_of_each(&self, namespaces: &[Name]) -> Result<Vec<Option<Contents>>, StoreError> {
+        namespaces.iter().map(|&namespace| self.contents(namespace)).collect()
+    }
 
     /// Fails if [`contents`](Self::contents) omits a record because it is unreadable.
     #[doc(hidden)]
@@ -367,6 +379,11 @@ pub fn put_note(store: &dyn Records, key: &str, text: &str) -> Result<(), StoreE
         }
     }
     Err(contention_error(store))
+}
+
+/// Reads the fleet's record as a [confirmed note](Records::confirmed_note).
+pub(crate) fn confirmed_fleet(store: &dyn Records) -> Result<Fleet, StoreError> {
+    parse_fleet(store, store.confirmed_note(FLEET)?.as_deref())
 }
 
 fn parse_fleet(store: &(impl Records + ?Sized), text: Option<&str>) -> Result<Fleet, StoreError> {

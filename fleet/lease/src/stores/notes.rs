@@ -42,6 +42,9 @@ const MANY_RECORDS: usize = 16;
 /// The serial number of a change that was rebuilt from a file. The real one outranks it.
 pub(crate) const RECALLED: u64 = 0;
 
+/// [`Records::note`] or [`Records::confirmed_note`].
+type ReadNote<'a> = fn(&(dyn Records + 'a), &str) -> Result<Option<String>, StoreError>;
+
 /// A [`Change`] without its configuration, as its note has it.
 #[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
@@ -123,14 +126,15 @@ pub(crate) fn configuration(
     if !Configuration::is_namespace(namespace) {
         return Ok(None);
     }
-    stored_configuration(store, namespace)
+    stored_configuration(store, namespace, Records::note)
 }
 
-fn stored_configuration(
-    store: &dyn Records,
+fn stored_configuration<'a>(
+    store: &'a dyn Records,
     namespace: Name,
+    read_note: ReadNote<'a>,
 ) -> Result<Option<Configuration>, StoreError> {
-    let Some(text) = store.note(&key("configuration", namespace))? else { return Ok(None) };
+    let Some(text) = read_note(store, &key("configuration", namespace))? else { return Ok(None) };
     Configuration::parse(namespace, &text)
         .map(Some)
         .ok_or_else(|| unreadable_change_error(store, namespace))
@@ -142,17 +146,18 @@ pub(crate) fn stored_change(
     namespace: Name,
 ) -> Result<Option<Change>, StoreError> {
     match store.note(&key("next", namespace))? {
-        Some(text) => change_from_state(store, namespace, &text),
+        Some(text) => change_from_state(store, namespace, &text, Records::note),
         None => Ok(None),
     }
 }
 
 /// Parses the text of a [`StateNote`], and reads its configuration. Returns `None` if the store has lost
 /// that configuration.
-fn change_from_state(
-    store: &dyn Records,
+fn change_from_state<'a>(
+    store: &'a dyn Records,
     namespace: Name,
     text: &str,
+    read_note: ReadNote<'a>,
 ) -> Result<Option<Change>, StoreError> {
     let broken = || unreadable_change_error(store, namespace);
     let StateNote { next, serial, stage, restored } =
@@ -160,10 +165,10 @@ fn change_from_state(
     let next = Name::try_new(&next).map_err(|_| broken())?;
 
     let found = if serial == RECALLED {
-        let note = store.note(&key("recalled", namespace))?;
+        let note = read_note(store, &key("recalled", namespace))?;
         note.and_then(|text| Configuration::read(next, &text))
     } else {
-        stored_configuration(store, next)?
+        stored_configuration(store, next, read_note)?
     };
 
     let Some(configuration) = found else { return Ok(None) };
@@ -190,8 +195,12 @@ pub(crate) fn replace_change(
             put_configuration(store, new)?;
             replace_state(old.map(state_text).as_deref())?
         }
-        // Another process has written a whole change meanwhile.
-        Some(text) if change_from_state(store, replaces, &text)?.is_some() => false,
+        // Another process has written a whole change meanwhile, or the caller has read a replica.
+        Some(text)
+            if change_from_state(store, replaces, &text, Records::confirmed_note)?.is_some() =>
+        {
+            false
+        }
         Some(text) => {
             // A failover has left a state without its configuration. Writing the configuration
             // first would make that old state valid again, and readers would not learn that the

@@ -185,7 +185,11 @@ impl Ledger {
         request: &Request,
         scope: LossScope,
     ) -> Result<Decision<Outcome>, Error> {
-        self.record_loss_in_other_records(scope)?;
+        // The store refuses the write below for a provisional entry. The loss then counts if the
+        // next read shows it too.
+        if !entry.is_provisional {
+            self.record_loss_in_other_records(scope)?;
+        }
 
         record.repair_from_memory(&request.last_seen, request.floor);
         record.history = record.history.marked_stopped(entry)?;
@@ -225,9 +229,10 @@ fn refuse(
 ) -> Result<Decision<Outcome>, Error> {
     // An empty incarnation means that the store has noticed a possible loss, and begins its next
     // incarnation only with a write. Programs that cannot notice that loss themselves stop only
-    // when they see the new incarnation. So write the same text again.
+    // when they see the new incarnation. So write the same text again. For a provisional entry, that
+    // write finds out whether the store has changed at all.
     let is_unproven = error.loss().is_some_and(Loss::is_unproven);
-    let needs_incarnation = is_unproven && entry.incarnation.is_empty();
+    let needs_incarnation = is_unproven && (entry.incarnation.is_empty() || entry.is_provisional);
     let text = if needs_incarnation {
         entry.text.clone()
     } else {

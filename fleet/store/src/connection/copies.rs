@@ -16,7 +16,7 @@ use idgen_range::Entry;
 
 use super::Connection;
 use crate::check::Concern;
-use crate::client::KeySpace;
+use crate::client::{KeySpace, StoreClient};
 use crate::visit::{VISIT, Visit, run_of};
 
 /// The server's identity and its last restore. Every entry has them, even a missing one.
@@ -31,7 +31,14 @@ fn is_visit_recorded(server: &Connection) -> bool {
 
 /// See [`Server::is_copy`].
 pub(crate) fn is_copy(server: &Connection) -> Result<bool, StoreError> {
-    let Some(restore) = server_state(server)?.restore else { return Ok(false) };
+    let Entry { restore: Some(restore), is_provisional, .. } = server_state(server)? else {
+        return Ok(false);
+    };
+    // A replica can look like a restored dump, and the advice for a copy would harm its primary.
+    if is_provisional {
+        server.query("read sequences", StoreClient::refuse_split_reads)?;
+    }
+
     // A negative number means that the server was recovered from an archive of its log. The fleet's
     // own standby can be promoted that way, so it does not prove a copy.
     if restore.cast_signed() <= 0 {

@@ -15,7 +15,6 @@ use idgen_lease::remote::Server;
 use idgen_range::{Entry, moving};
 
 use super::Connection;
-use crate::client::StoreClient;
 use crate::visit::run_of;
 
 /// The key of the note. Its text is `1.RUN`, where 1 is the format.
@@ -25,8 +24,8 @@ fn text(identity: &str) -> String {
     format!("1.{}", run_of(identity))
 }
 
-fn are_safe(server: &Connection) -> Result<Option<bool>, StoreError> {
-    server.query("read the server's settings", StoreClient::has_safe_settings)
+fn are_safe(server: &Connection, identity: &str) -> Result<Option<bool>, StoreError> {
+    server.query("read the server's settings", |client| client.has_safe_settings(identity.into()))
 }
 
 /// Sets [`Entry::is_unsafe`] in entries that one request has read. Asks the server only if that
@@ -38,7 +37,7 @@ pub(crate) fn mark_unsafe(server: &Connection, entries: &mut [Entry]) -> Result<
 
     let this_run = text(&outdated.incarnation);
     let was_earlier_run_safe = server.note(SAFE_RUN)?.is_some_and(|note| note != this_run);
-    if was_earlier_run_safe && are_safe(server)? == Some(false) {
+    if was_earlier_run_safe && are_safe(server, &outdated.incarnation)? == Some(false) {
         for entry in entries {
             entry.is_unsafe = true;
         }
@@ -55,7 +54,7 @@ pub(crate) fn review(server: &Connection, identity: &str) -> Result<bool, StoreE
         return Ok(false);
     }
 
-    match are_safe(server)? {
+    match are_safe(server, identity)? {
         // If the write is refused, another process has just noted the run.
         Some(true) => server.replace_note(SAFE_RUN, old.as_deref(), &new).map(|_| false),
         Some(false) => Ok(old.is_some()),

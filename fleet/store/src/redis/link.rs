@@ -4,17 +4,20 @@
 //! panics in some apps, so we create the TLS stream ourselves.
 
 use core::time::Duration;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
-use idgen_connect::Address;
+use idgen_connect::{Address, lookup};
 use redis::aio::{ConnectionLike, MultiplexedConnection};
 use redis::{
     AsyncConnectionConfig, Client, Cmd, ConnectionAddr, ConnectionInfo, InfoDict,
     IntoConnectionInfo, Pipeline, RedisFuture, RedisResult, Value,
 };
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::task::AbortHandle;
 
 use crate::client::Fault;
+use crate::request;
 use crate::tls::Certificates;
 
 const CONNECT_WITHIN: Duration = Duration::from_secs(2);
@@ -35,7 +38,7 @@ pub(crate) struct Link {
 
 struct Shared {
     server: ConnectionAddr,
-    /// The task that drives a TLS connection. It is aborted on drop, because it would otherwise
+    /// The task that drives a stream of our own. It is aborted on drop, because it would otherwise
     /// wait for a frozen server for ever.
     driver: Option<AbortHandle>,
 }
@@ -49,6 +52,25 @@ pub(super) struct Dialer {
 }
 
 impl Link {
+    fn new(
+        host: &ConnectionInfo,
+        connection: MultiplexedConnection,
+        driver: Option<AbortHandle>,
+    ) -> Self {
+        Self { connection, shared: Arc::new(Shared { server: host.addr().clone(), driver }) }
+    }
+
+    /// Logs in on a stream of our own.
+    async fn on_stream(
+        host: &ConnectionInfo,
+        stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+        settings: AsyncConnectionConfig,
+    ) -> RedisResult<Self> {
+        let (connection, driver) =
+            MultiplexedConnection::new_with_config(host.redis_settings(), stream, settings).await?;
+        Ok(Self::new(host, connection, Some(tokio::spawn(driver).abort_handle())))
+    }
+
     pub(super) fn server(&self) -> &ConnectionAddr {
         &self.shared.server
     }
@@ -135,35 +157,43 @@ impl Dialer {
     }
 
     pub(super) async fn open(&self, host: &ConnectionInfo) -> RedisResult<Link> {
-        let opened = tokio::time::timeout(CONNECT_WITHIN, self.log_in(host)).await;
-        opened.map_err(std::io::Error::from)?
+        // Only the request's own timeout limits the lookup.
+        let addresses = match host.addr() {
+            ConnectionAddr::Tcp(name, port) | ConnectionAddr::TcpTls { host: name, port, .. } => {
+                lookup::find(name, *port).await?.addresses
+            }
+            _ => Vec::new(),
+        };
+
+        let limit = request::connect_timeout(CONNECT_WITHIN);
+        let opened = tokio::time::timeout(limit, self.log_in(host, &addresses)).await;
+        let mut link = opened.map_err(std::io::Error::from)??;
+        link.connection.set_response_timeout(ANSWER_TIMEOUT);
+        Ok(link)
     }
 
-    async fn log_in(&self, host: &ConnectionInfo) -> RedisResult<Link> {
+    async fn log_in(&self, host: &ConnectionInfo, addresses: &[SocketAddr]) -> RedisResult<Link> {
         // `open` sets the timeout for connecting.
         let settings = AsyncConnectionConfig::new()
             .set_connection_timeout(None)
-            .set_response_timeout(Some(ANSWER_TIMEOUT));
-        let link = |connection, driver| Link {
-            connection,
-            shared: Arc::new(Shared { server: host.addr().clone(), driver }),
-        };
+            .set_response_timeout(Some(request::connect_timeout(ANSWER_TIMEOUT)));
 
         #[cfg(feature = "tls")]
         if let Some(tls) = &self.tls
-            && let ConnectionAddr::TcpTls { host: name, port, .. } = host.addr()
+            && let ConnectionAddr::TcpTls { host: name, .. } = host.addr()
         {
-            let stream = connect_to_any(name, *port).await?;
+            let stream = lookup::connect_to_first(addresses).await?;
             let name = name.clone().try_into().map_err(std::io::Error::other)?;
-            let stream = tls.connect(name, stream).await?;
-            let (connection, driver) =
-                MultiplexedConnection::new_with_config(host.redis_settings(), stream, settings)
-                    .await?;
-            return Ok(link(connection, Some(tokio::spawn(driver).abort_handle())));
+            return Link::on_stream(host, tls.connect(name, stream).await?, settings).await;
+        }
+        if let ConnectionAddr::Tcp(..) = host.addr() {
+            let stream = lookup::connect_to_first(addresses).await?;
+            return Link::on_stream(host, stream, settings).await;
         }
 
         let client = Client::open(host.clone())?;
-        Ok(link(client.get_multiplexed_async_connection_with_config(&settings).await?, None))
+        let connection = client.get_multiplexed_async_connection_with_config(&settings).await?;
+        Ok(Link::new(host, connection, None))
     }
 }
 
@@ -190,21 +220,6 @@ fn connector(
     });
     let verifier = Arc::new(super::aliases::WithAliases { verifier, names: names.collect() });
     Ok(Arc::new(certificates.config(verifier)?).into())
-}
-
-/// Connects to all IP addresses of a host concurrently, as the `redis` crate does, because one of
-/// them may never respond. Returns the first connection that succeeds.
-#[cfg(feature = "tls")]
-async fn connect_to_any(name: &str, port: u16) -> std::io::Result<tokio::net::TcpStream> {
-    let addresses = tokio::net::lookup_host((name, port)).await?;
-    let attempts: Vec<_> =
-        addresses.map(|address| Box::pin(tokio::net::TcpStream::connect(address))).collect();
-    if attempts.is_empty() {
-        return Err(std::io::Error::other(format!("{name} has no address")));
-    }
-
-    let (stream, _other_attempts) = futures_util::future::select_ok(attempts).await?;
-    Ok(stream)
 }
 
 /// The server with this name and port, reached in the same way as `template`. An empty name means the

@@ -12,6 +12,9 @@ mod obstacles;
 mod read_only;
 mod rights;
 mod standbys;
+mod subscribers;
+
+pub(super) use subscribers::PublicationWarning;
 
 use crate::Fault;
 use crate::check::durability::Durability;
@@ -68,6 +71,12 @@ impl<DB: Engine> Database<'_, DB> {
             findings.extend(self.check_shared_schema().await);
         }
         match others {
+            Some(others) if others.has_own_schema && self.are_other_sets_empty().await => {
+                let fact = format!("the schema {} has empty copies of the tables", others.schemas);
+                let remedy = "a role that searches there first would use them as a second store, \
+                    so keep fleet= in every address";
+                findings.push(Finding::ok("tables", fact).with_remedy(remedy));
+            }
             Some(others) if others.has_own_schema => {
                 findings.push(others.concern.into_warning("tables"))
             }
@@ -79,6 +88,10 @@ impl<DB: Engine> Database<'_, DB> {
         let mut durability = Durability::default();
         if DB::NAME == "PostgreSQL" {
             findings.extend(self.postgres(&mut durability).await);
+            findings.extend(self.standby_conflicts().await);
+            if let Some(Concern { fact, remedy }) = self.publications().await {
+                findings.push(Finding::ok("replicas", fact).with_remedy(remedy));
+            }
         } else {
             findings.extend(self.mysql(&mut durability).await);
         }
@@ -313,9 +326,13 @@ impl<DB: Engine> Database<'_, DB> {
                 )
             }
             None => {
-                durability.add_hidden_setting("its replicas");
+                durability.add_hidden_setting("its replicas (grant the user REPLICATION SLAVE)");
                 let remedy = format!("if there are any, {remedy}");
-                Finding::unknown("replicas", "the user may not list them", remedy)
+                Finding::unknown(
+                    "replicas",
+                    "the user may not list them without REPLICATION SLAVE",
+                    remedy,
+                )
             }
         }
     }

@@ -22,7 +22,9 @@ use tokio::time::{sleep, timeout};
 
 use super::engine::{Batch, Ending, NO_VALUES, is_read_only};
 use super::leftovers::{Leftovers, MOST_BACKENDS, UNSEEN_FOR};
-use super::opening::{Open, OpenConnection, connect_with_retries, open, recording_errors};
+use super::opening::{
+    OPEN_WITHIN, Open, OpenConnection, connect_with_retries, open, recording_errors,
+};
 use super::{Engine, Row};
 use crate::client::{Fault, Refusal};
 use crate::request::{self, LastConnectError};
@@ -87,6 +89,18 @@ impl<DB: Engine> Connections<DB> {
         // A locked slot means that another request is using the connection, or opening it.
         let Ok(slot) = dedicated.slot.try_lock() else { return false };
         slot.idle.as_ref().is_none_or(has_idled_too_long)
+    }
+
+    /// Closes our own connection if it is idle, and tells the server so.
+    pub(super) async fn quit(&self) {
+        let Self::Dedicated(dedicated) = self else { return };
+        let idle = dedicated.slot.try_lock().ok().and_then(|mut slot| slot.idle.take());
+        if let Some(open) = idle {
+            // The server may have closed it already.
+            _ = open.connection.close().await;
+            // If the connection is relayed, let the relay pass the message on.
+            sleep(Duration::from_millis(1)).await;
+        }
     }
 
     /// Lends a connection for one request. If the request fails or is cancelled, our own connection
@@ -176,7 +190,8 @@ impl<DB: Engine> Slot<DB> {
 
         loop {
             let ended_before_request = self.opening.as_ref().is_some_and(JoinHandle::is_finished);
-            let attempt = || tokio::spawn(open::<DB>(Arc::clone(host), must_sweep));
+            let limit = request::connect_timeout(OPEN_WITHIN);
+            let attempt = || tokio::spawn(open::<DB>(Arc::clone(host), must_sweep, limit));
             let opened = self.opening.get_or_insert_with(attempt).await;
             self.opening = None;
 

@@ -82,6 +82,9 @@ pub(crate) trait Engine: Database + EvidenceSource {
     /// A query that returns a row if the server is a replica or read-only.
     const READ_ONLY: Option<&'static str> = None;
 
+    /// A query whose answer differs between a primary and its replicas.
+    const SERVER_ID: Option<&'static str> = None;
+
     /// The type of text columns. It must compare byte by byte.
     const TEXT: &'static str = "text";
 

@@ -22,6 +22,9 @@ pub(super) struct Facts {
     pub(super) note: Option<String>,
     /// An SQL condition that holds until a fact changes.
     pub(super) unchanged_condition: String,
+    /// The same without the token, for a write of the token's table. MySQL rejects a subquery on the
+    /// table that a statement writes (error 1093).
+    pub(super) same_server_condition: String,
     /// Whether the facts were left unread, because of [`must_skip_token`].
     pub(super) must_skip_token: bool,
 }
@@ -45,6 +48,7 @@ impl Facts {
             product,
             must_skip_token,
             unchanged_condition: "1 = 1".into(),
+            same_server_condition: "1 = 1".into(),
             ..Self::default()
         };
         if probes.is_empty() || facts.must_skip_token {
@@ -100,6 +104,7 @@ impl Facts {
         self.note = values.next().and_then(Value::text).map(Into::into);
 
         let mut conditions = Vec::new();
+        let mut server_conditions = vec!["1 = 1".to_owned()];
         for (probe, column) in select_probes.iter().zip(&columns) {
             let value = values.next().and_then(Value::text).unwrap_or_default();
 
@@ -113,10 +118,15 @@ impl Facts {
                 self.live.set(probe.fact, value);
             }
             if probe.is_guard() {
-                conditions.push(format!("COALESCE({column}, '') = '{value}'"));
+                let condition = format!("COALESCE({column}, '') = '{value}'");
+                if probe.fact != TOKEN {
+                    server_conditions.push(condition.clone());
+                }
+                conditions.push(condition);
             }
         }
         self.unchanged_condition = conditions.join(" AND ");
+        self.same_server_condition = server_conditions.join(" AND ");
 
         for (probe, rows) in show_probes.into_iter().zip(results) {
             if let Some([_name, Some(value)]) = rows.first().map(Row::texts) {

@@ -65,7 +65,8 @@ async fn relation(one: &mut PgConnection, other: &mut PgConnection) -> Result<Re
 }
 
 async fn text(connection: &mut PgConnection, sql: &str) -> Result<Option<String>, Fault> {
-    let rows = connection.fetch_all(sql).await?;
+    // With a second statement, Pgpool-II sends the query to its primary.
+    let rows = connection.fetch_all(format!("{sql}; SELECT '' WHERE false").as_str()).await?;
     Ok(rows.first().map(|row| row.try_get(0)).transpose()?)
 }
 

@@ -12,19 +12,22 @@
 //! **Invariant:** a statement sees the server's identity only while the guards that the client last
 //! examined are unchanged. So if the server fails over after a client's read, a write that depends
 //! on the identity changes nothing.
+//!
+//! **Invariant:** each write that follows from an examination checks that examination's guards. So
+//! if a proxy has sent the examination to a replica, the primary's token and evidence stay.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::connection::Lent;
 use super::evidence::{
     CANARY, EVIDENCE_NOTE, Evidence, LossEvent, RESTORE_NOTE, SYNCHRONOUS, TOKEN, WriterFact,
-    blind_spot_of_product, note_name,
+    blind_spot_of_product, detect_loss, note_name,
 };
 use super::facts::Facts;
 use super::statements::{Statements, numbered};
 use super::{Engine, TRIES, Value, is_conflict, keys};
 use crate::check::Concern;
-use crate::client::DurabilityWarnings;
+use crate::client::{DurabilityWarnings, Refusal};
 use crate::{Fault, suspicion};
 
 /// What an examination has found.
@@ -72,6 +75,8 @@ pub(crate) struct Examined {
     to_record: Evidence,
     /// An SQL condition that holds until a guard changes.
     unchanged_condition: String,
+    /// The same for a write of the token's table: see `Facts::same_server_condition`.
+    same_server_condition: String,
     /// The name and the SQL of a fact that the write of the evidence itself changes. On PostgreSQL,
     /// it is the id of the transaction that wrote the note. See `EvidenceSource::WRITER`.
     writer: Option<WriterFact>,
@@ -138,7 +143,7 @@ impl Identity {
 
     /// Derives the verdict from the facts, and builds the statements that go with it.
     fn judge<DB: Engine>(&self, facts: &Facts) -> Examined {
-        let Facts { product, probes, live, note, unchanged_condition, must_skip_token } = facts;
+        let Facts { product, probes, live, note, unchanged_condition, must_skip_token, .. } = facts;
         let stored = note.as_deref().map(Evidence::parse);
 
         // Ignore evidence that belongs to another token. A client has replaced the token, and so
@@ -159,7 +164,7 @@ impl Identity {
             (Verdict::Lost(event), _) => Some(DetectedLoss { event, token: live.number(TOKEN) }),
             // A restored dump can lack the token, and still have the old token's evidence. Compare
             // that, to tell such a restore from a crash.
-            (Verdict::NoToken, Some(old)) => DB::detect_loss(old, live)
+            (Verdict::NoToken, Some(old)) => detect_loss::<DB>(old, live)
                 .map(|event| DetectedLoss { event, token: old.number(TOKEN) }),
             _ => None,
         };
@@ -188,6 +193,7 @@ impl Identity {
             stored: note.clone(),
             to_record,
             unchanged_condition: unchanged_condition.clone(),
+            same_server_condition: facts.same_server_condition.clone(),
             writer: DB::WRITER.filter(is_probed),
         }
     }
@@ -218,7 +224,7 @@ impl Identity {
         };
         memory.token_with_evidence = Some(token.into());
 
-        match DB::detect_loss(recorded, &facts.live) {
+        match detect_loss::<DB>(recorded, &facts.live) {
             Some(event) => Verdict::Lost(event),
             None if recorded == to_record => Verdict::Intact,
             None => Verdict::Unrecorded,
@@ -263,13 +269,23 @@ impl Identity {
             }
         }
 
-        Err("the server does not keep the token that identifies it; the address must always lead \
-            to the same server"
-            .into())
+        Err(split_reads_error())
     }
 }
 
+/// The error for reads that keep disagreeing with the server that takes the writes.
+pub(super) fn split_reads_error() -> Fault {
+    let why = "reads and writes do not reach the same server, so a proxy may be sending \
+        reads to a replica; use a user or a port that always leads to the primary";
+    Refusal(why.into()).into()
+}
+
 impl Examined {
+    /// Whether the examined server is the one that has returned this identity.
+    pub(super) fn has_identity(&self, identity: &str) -> bool {
+        self.verdict.is_valid() && self.live.fits_identity(identity)
+    }
+
     pub(super) fn has_safe_settings(&self) -> Option<bool> {
         self.live.has_safe_settings()
     }
@@ -292,11 +308,11 @@ impl Examined {
     /// The next statement that [`Identity::repair_token`] must run, or `None` if the server needs
     /// no more.
     async fn next_repair<DB: Engine>(&self, prefix: &str) -> Result<Option<Repair>, Fault> {
-        let writable = DB::WRITABLE;
+        let condition = format!("{} AND {}", self.same_server_condition, DB::WRITABLE);
         let update = |change: &str| {
             // With MySQL's `sql_safe_updates`, the condition must include the key.
             format!(
-                "UPDATE {prefix}_server SET {change} WHERE one = 1 AND token = ? AND {writable}"
+                "UPDATE {prefix}_server SET {change} WHERE one = 1 AND token = ? AND {condition}"
             )
         };
         let new_token = Value::from(crate::random()?);
@@ -311,7 +327,7 @@ impl Examined {
             Verdict::NoToken => Repair {
                 sql: format!(
                     "INSERT INTO {prefix}_server (one, token) \
-                     SELECT 1, ? FROM (SELECT 1 AS one) AS one WHERE {writable}"
+                     SELECT 1, ? FROM (SELECT 1 AS one) AS one WHERE {condition}"
                 ),
                 values: vec![new_token],
             },

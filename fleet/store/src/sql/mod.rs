@@ -58,16 +58,15 @@ pub(crate) use connection::Connections;
 use connection::Lent;
 use engine::{Batch, is_conflict};
 pub(crate) use engine::{Engine, OtherTables, Row, Value, is_missing_table};
-use identity::Examined;
-use identity::Identity;
 pub(crate) use identity::Verdict;
+use identity::{Examined, Identity, split_reads_error};
 pub(crate) use location::Location;
 pub(crate) use opening::{OpenConnection, direct};
 #[cfg(feature = "postgres")]
 pub(crate) use postgres::host as postgres_host;
 pub(crate) use prefix::qualified_prefix;
 use prefix::split_prefix;
-use records::{micros, parse_namespace_row, read_node, time};
+use records::{micros, parse_namespace_row, parse_node_rows, time};
 use statements::Statements;
 
 /// [`Engine::NOW`] of MySQL. It uses UTC: `NOW()` is local time, which repeats an hour when
@@ -85,6 +84,15 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// statement only after it has examined the server.
 type PickStatement = fn(&Statements) -> &str;
 
+/// The answer to queries that also return the server's identity.
+struct Identified {
+    /// The rows of each query.
+    results: Vec<Vec<Row>>,
+    /// Whether each query has returned the identity under the verdict [`Verdict::Intact`]. Only then
+    /// are the rows known to come from the server that takes the writes, and not from a replica.
+    is_confirmed: bool,
+}
+
 /// A client of one database.
 pub(crate) struct SqlClient<DB: Engine> {
     connections: Connections<DB>,
@@ -92,6 +100,7 @@ pub(crate) struct SqlClient<DB: Engine> {
     connections_opened: AtomicU64,
     location: Location<DB>,
     unconfirmed: standby::UnconfirmedWrites,
+    publications: check::PublicationWarning,
 }
 
 impl<DB: Engine> SqlClient<DB> {
@@ -104,6 +113,7 @@ impl<DB: Engine> SqlClient<DB> {
             connections_opened: AtomicU64::new(0),
             location,
             unconfirmed: Default::default(),
+            publications: Default::default(),
         })
     }
 
@@ -183,33 +193,30 @@ impl<DB: Engine> SqlClient<DB> {
         self.examine_unless_cached(self.identity().cached().as_ref()).await
     }
 
-    /// Runs a query whose first column is the server's identity, or NULL if it has no valid one.
-    /// Runs `further_queries` after it, in the same round trip. Returns `None` if a table is missing.
-    async fn query_with_identity(
+    /// Runs queries in one round trip. The first column of each is the server's identity, or NULL if
+    /// it has no valid one. Returns `None` if a table is missing.
+    async fn queries_with_identity(
         &self,
-        pick: PickStatement,
-        values: &[Value],
-        further_queries: &Batch<'_>,
-    ) -> Result<Option<Vec<Vec<Row>>>, Fault> {
+        queries: &[(PickStatement, &[Value])],
+    ) -> Result<Option<Identified>, Fault> {
         let tables = self.locate().await?;
         let run = async |statements: &Statements| {
-            let mut batch = vec![(pick(statements), values)];
-            batch.extend_from_slice(further_queries);
-            self.queries(&batch).await
+            let batch = queries.iter().map(|&(pick, values)| (pick(statements), values));
+            self.queries(&Vec::from_iter(batch)).await
         };
 
         let mut examined = self.cached_examination();
         for _ in 0..TRIES {
             if let Some(examined) = &examined {
                 let Some(results) = run(&examined.statements).await? else { break };
-                let has_identity = results
-                    .first()
-                    .is_some_and(|rows| rows.iter().any(|row| row.text(0).is_some()));
+                let has_identity =
+                    results.iter().all(|rows| rows.iter().any(|row| row.text(0).is_some()));
 
                 // A statement sees no identity once a fact has changed since the examination. Then
                 // examine again. If the token was invalid anyway, NULL is the right answer.
                 if has_identity || !examined.verdict.is_valid() {
-                    return Ok(Some(results));
+                    let is_confirmed = examined.verdict == Verdict::Intact;
+                    return Ok(Some(Identified { results, is_confirmed }));
                 }
             }
 
@@ -221,7 +228,55 @@ impl<DB: Engine> SqlClient<DB> {
 
         // A table is missing, or the facts keep changing. Read without an identity, which callers
         // treat as a possible loss.
-        Ok(run(&tables.statements).await?)
+        let results = run(&tables.statements).await?;
+        Ok(results.map(|results| Identified { results, is_confirmed: false }))
+    }
+
+    /// Reads the record of each namespace, and then its blocks that overlap `block` (all if `None`).
+    async fn read_namespaces(
+        &self,
+        namespaces: &[Name],
+        block: Option<Block>,
+    ) -> Result<Vec<Reading>, Fault> {
+        let node_range = |namespace: &Name| match block {
+            Some(block) => {
+                [namespace.to_string().into(), block.first().into(), block.last().into()]
+            }
+            None => [namespace.to_string().into(), Value::Number(0), Value::Number(i64::MAX)],
+        };
+        let node_ranges: Vec<[Value; 3]> = namespaces.iter().map(node_range).collect();
+
+        // Read the namespace before the blocks, because the server may lose writes between the two
+        // reads. If we read the blocks first, we would get them from before the loss, and the
+        // namespace's incarnation from after it. The outdated blocks would then look current.
+        let mut queries: Vec<(PickStatement, &[Value])> = Vec::new();
+        for values in &node_ranges {
+            queries.push((|sql| &sql.read_namespace, &values[..1]));
+            queries.push((|sql| &sql.nodes, values));
+        }
+
+        let Some(Identified { results, is_confirmed }) =
+            self.queries_with_identity(&queries).await?
+        else {
+            // A table is missing. Report only the server's time, without an identity.
+            let rows = self.query(&format!("SELECT NULL, {}", DB::NOW), &[]).await?;
+            return Ok(vec![parse_namespace_row(&rows.unwrap_or_default())?; namespaces.len()]);
+        };
+
+        let mut readings = Vec::new();
+        for [found, rows] in results.as_chunks().0 {
+            let mut reading =
+                Reading { nodes: parse_node_rows(rows)?, ..parse_namespace_row(found)? };
+
+            // The caller would record a loss for a new identity, but this one may be a replica's.
+            // Without an identity, the caller first repairs the token, and reads again.
+            let shows_loss = reading.namespace.is_some() && reading.current().is_none();
+            if shows_loss && !is_confirmed {
+                reading.server = None;
+            }
+            readings.push(reading);
+        }
+        Ok(readings)
     }
 
     /// Returns the statements for a write. First gives the server a valid token with evidence.
@@ -277,6 +332,7 @@ impl<DB: Engine> SqlClient<DB> {
                 return self.ensure_valid_token().await.map(drop);
             }
 
+            self.look_for_publications().await?;
             let mut connection = self.borrow_connection().await?;
             // A restore that has dropped or created only some of the tables will create the rest.
             keys::require_primary_keys::<DB>(&mut connection, &tables.prefix).await?;
@@ -347,6 +403,17 @@ impl<DB: Engine> StoreClient for SqlClient<DB> {
         }
     }
 
+    fn quit(self: Arc<Self>) -> Option<Answer<()>> {
+        // Only MariaDB and MySQL count a connection as aborted if it just ends.
+        if DB::NAME != "MySQL" || self.connections.is_closed() {
+            return None;
+        }
+        Some(Box::pin(async move {
+            self.connections.quit().await;
+            Ok(())
+        }))
+    }
+
     fn key_spaces(&self) -> &dyn KeySpaces {
         self
     }
@@ -359,8 +426,21 @@ impl<DB: Engine> StoreClient for SqlClient<DB> {
         Box::pin(async move { self.startup_warnings().await })
     }
 
+    fn warning_before_setup(self: Arc<Self>) -> Answer<Option<String>> {
+        Box::pin(async move { self.publication_warning().await })
+    }
+
     fn refuse_hidden_records(self: Arc<Self>, second_set: SecondSet) -> Answer<()> {
         Box::pin(async move { self.refuse_hidden(second_set).await })
+    }
+
+    fn refuse_split_reads(self: Arc<Self>) -> Answer<()> {
+        Box::pin(async move {
+            let Some(sql) = DB::SERVER_ID else { return Ok(()) };
+            // A proxy sends a query that asks for locks to the primary.
+            let of_writes = self.query(&format!("{sql}{}", DB::LOCK), &[]).await?;
+            if self.query(sql, &[]).await? == of_writes { Ok(()) } else { Err(split_reads_error()) }
+        })
     }
 
     fn check(self: Arc<Self>, is_durable: bool, _rights_remedy: String) -> Answer<Vec<Finding>> {
@@ -386,10 +466,17 @@ impl<DB: Engine> StoreClient for SqlClient<DB> {
         })
     }
 
-    fn has_safe_settings(self: Arc<Self>) -> Answer<Option<bool>> {
+    fn has_safe_settings(self: Arc<Self>, identity: String) -> Answer<Option<bool>> {
         Box::pin(async move {
             self.locate().await?;
-            Ok(self.examine().await?.and_then(|examined| examined.has_safe_settings()))
+            for _ in 0..TRIES {
+                let Some(examined) = self.examine().await? else { return Ok(None) };
+                // A replica often has unsafe settings, which must not stop the primary's sequences.
+                if identity.is_empty() || examined.has_identity(&identity) {
+                    return Ok(examined.has_safe_settings());
+                }
+            }
+            Err(split_reads_error())
         })
     }
 
@@ -409,30 +496,13 @@ impl<DB: Engine> StoreClient for SqlClient<DB> {
 
     fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading> {
         Box::pin(async move {
-            let name = Value::Text(namespace.to_string());
-            let node_range = match block {
-                Some(block) => [name.clone(), block.first().into(), block.last().into()],
-                None => [name.clone(), Value::Number(0), Value::Number(i64::MAX)],
-            };
-            let statements = &self.locate().await?.statements;
-            let read_blocks = [(statements.nodes.as_str(), node_range.as_slice())];
-
-            // Read the namespace before the blocks, because the server may lose writes between the
-            // two reads. If we read the blocks first, we would get them from before the loss, and
-            // the namespace's incarnation from after it. The outdated blocks would then look
-            // current.
-            let results =
-                self.query_with_identity(|sql| &sql.read_namespace, &[name], &read_blocks).await?;
-            let Some([found, rows]) = results.as_deref() else {
-                // A table is missing. Report only the server's time, without an identity.
-                let rows = self.query(&format!("SELECT NULL, {}", DB::NOW), &[]).await?;
-                return parse_namespace_row(&rows.unwrap_or_default());
-            };
-
-            let nodes = rows.iter().map(read_node).collect::<Option<_>>();
-            let nodes = nodes.ok_or("the tables are not in idgen's format")?;
-            Ok(Reading { nodes, ..parse_namespace_row(found)? })
+            let mut readings = self.read_namespaces(&[namespace], block).await?;
+            Ok(readings.pop().ok_or("the query for the namespace returned no row")?)
         })
+    }
+
+    fn read_each(self: Arc<Self>, namespaces: Vec<Name>) -> Answer<Vec<Reading>> {
+        Box::pin(async move { self.read_namespaces(&namespaces, None).await })
     }
 
     fn prepare(self: Arc<Self>) -> Answer<()> {
@@ -487,8 +557,9 @@ impl<DB: Engine> StoreClient for SqlClient<DB> {
         namespace: Name,
         acquisition: Acquisition,
         holder: String,
+        lock_wait: Duration,
     ) -> Answer<Option<UnixTime>> {
-        Box::pin(async move { self.take(namespace, &acquisition, &holder).await })
+        Box::pin(async move { self.take(namespace, &acquisition, &holder, lock_wait).await })
     }
 
     fn update(self: Arc<Self>, namespace: Name, update: Update) -> Answer<Option<UnixTime>> {

@@ -79,6 +79,8 @@ impl Engine for MySql {
     const READ_ONLY: Option<&'static str> =
         Some("SELECT '' FROM DUAL WHERE CONCAT(@@read_only) NOT IN ('0', 'OFF')");
 
+    const SERVER_ID: Option<&'static str> = Some("SELECT CONCAT(@@server_id) FROM DUAL");
+
     // MySQL cannot set time limits for one transaction. So `BEGIN` saves and changes those of the
     // session, and `ENDING` restores them.
     const BEGIN: &'static str = "SET @idgen_idle = @@session.wait_timeout, \

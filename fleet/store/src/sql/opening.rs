@@ -13,11 +13,11 @@ use sqlx::{Connection, Database};
 use tokio::time::timeout;
 
 use super::engine::{Configured, Engine};
-use crate::request::LastConnectError;
+use crate::request::{ConnectError, LastConnectError};
 
 /// How long an attempt may take. It outlives a request that times out, so that a slow
 /// server collects no half-open connections.
-const OPEN_WITHIN: Duration = Duration::from_secs(6);
+pub(super) const OPEN_WITHIN: Duration = Duration::from_secs(6);
 
 /// Number of attempts, and the pause between them, if the server is at its connection limit.
 const TRIES: u32 = 40;
@@ -48,12 +48,14 @@ pub(super) fn recording_errors<DB: Engine>(
         let connect_error = Arc::clone(&connect_error);
         Box::pin(async move {
             let opened = attempt.await;
-            let why = match &opened {
-                Ok(_) => None,
-                Err(sqlx::Error::Io(cause)) => Some(cause.to_string()),
-                Err(error) => Some(error.to_string()),
-            };
-            *connect_error.lock().unwrap_or_else(PoisonError::into_inner) = why;
+            let failure = opened.as_ref().err().map(|error| match error {
+                sqlx::Error::Io(cause) => ConnectError {
+                    why: cause.to_string(),
+                    is_timeout: cause.kind() == io::ErrorKind::TimedOut,
+                },
+                error => ConnectError { why: error.to_string(), is_timeout: false },
+            });
+            *connect_error.lock().unwrap_or_else(PoisonError::into_inner) = failure;
             opened
         })
     })
@@ -75,6 +77,7 @@ pub(super) struct Open<DB: Engine> {
 pub(super) async fn open<DB: Engine>(
     host: OpenConnection<DB>,
     must_sweep: bool,
+    limit: Duration,
 ) -> sqlx::Result<Open<DB>> {
     let attempt = async {
         let random = crate::random().map_err(|error| sqlx::Error::Configuration(error.into()))?;
@@ -85,7 +88,7 @@ pub(super) async fn open<DB: Engine>(
         let tag = tag.unwrap_or(random);
         Ok(Open { connection, tag, refusal, used: SystemClock.monotonic(), has_swept: false })
     };
-    timeout(OPEN_WITHIN, attempt).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
+    timeout(limit, attempt).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
 }
 
 /// Opens a connection. Retries while the server restarts. Also retries if the server is at its limit,

@@ -177,10 +177,23 @@ impl Engine for Postgres {
     ) -> BoxFuture<'a, sqlx::Result<Vec<Vec<Row>>>> {
         // Put the values into the text instead of binding them. A prepared statement takes several
         // messages, and a pooler may send each to another backend.
-        let all: Vec<_> = statements.iter().map(|(sql, values)| with_values(sql, values)).collect();
+        let mut all: Vec<_> =
+            statements.iter().map(|(sql, values)| with_values(sql, values)).collect();
+
+        // Pgpool-II may answer a single query from a standby or from its cache. It sends a message
+        // of several statements to the primary.
+        let is_padded = all.len() == 1;
+        if is_padded {
+            all.push("SELECT ''".into());
+        }
+
         Box::pin(async move {
             let sql = request::tag().map(tag_comment).unwrap_or_default() + &all.join("; ");
-            results!(connection, sql.as_str(), "INT8").await
+            let mut results = results!(connection, sql.as_str(), "INT8").await?;
+            if is_padded {
+                results.pop();
+            }
+            Ok(results)
         })
     }
 
@@ -191,10 +204,10 @@ impl Engine for Postgres {
     ) -> BoxFuture<'a, sqlx::Result<Option<i64>>> {
         Box::pin(async move {
             // These settings need no `BEGIN`: the statements of one message form one transaction.
-            let sql = format!(
-                "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '10s'; {sql}"
-            );
-            Ok(Self::rows(connection, &sql, values).await?.first().and_then(|row| row.number(0)))
+            let settings =
+                "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '10s'";
+            let results = Self::batch(connection, &[(settings, &[]), (sql, values)]).await?;
+            Ok(results.last().and_then(|rows| rows.first()?.number(0)))
         })
     }
 }

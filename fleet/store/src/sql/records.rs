@@ -50,9 +50,22 @@ fn read_namespace(record: [&Value; 8]) -> Option<Namespace> {
     })
 }
 
-/// Parses a row of `Statements::nodes`. Returns `None` if it is malformed.
-pub(super) fn read_node(row: &Row) -> Option<Node> {
-    let [first, bits, stamp, mark, term, written, holder] = row.columns();
+/// Parses the rows of `Statements::nodes`.
+pub(super) fn parse_node_rows(rows: &[Row]) -> Result<Vec<Node>, Fault> {
+    let mut nodes = Vec::new();
+    for row in rows {
+        let [_identity, record @ ..] = row.columns::<8>();
+        let has_record = record.iter().any(|value| **value != Value::Null);
+        if has_record {
+            nodes.push(read_node(record).ok_or("the tables are not in idgen's format")?);
+        }
+    }
+    Ok(nodes)
+}
+
+/// Parses the columns of a block's record. Returns `None` if they are malformed.
+pub(super) fn read_node(record: [&Value; 7]) -> Option<Node> {
+    let [first, bits, stamp, mark, term, written, holder] = record;
     Some(Node {
         first: first.unsigned()?,
         bits: u32::try_from(bits.number()?).ok()?,

@@ -47,9 +47,12 @@ pub(crate) struct Statements {
     pub(super) note: String,
     pub(super) add_note: String,
     pub(super) replace_note: String,
-    /// Reads the records of blocks that overlap a range of node ids.
+    /// Reads the server's identity and a note. It returns a row even if the note is missing.
+    pub(super) identified_note: String,
+    /// Reads the records of blocks that overlap a range of node ids. Each row begins with the
+    /// server's identity. If there is no record, it still returns a row, with only the identity.
     pub(super) nodes: String,
-    /// Reads and locks the same records.
+    /// Reads and locks the same records, without the identity.
     pub(super) lock_nodes: String,
     /// Removes the holder of a block.
     pub(super) vacate_block: String,
@@ -99,10 +102,8 @@ impl Statements {
 
         let namespace_columns =
             "format, realm, longest_window, max_skew, server_skew, incarnation, server, first_seen";
-        let nodes = format!(
-            "SELECT first_node, bits, stamp, mark, term, written, holder FROM {prefix}_nodes \
-             WHERE namespace = ? AND last_node >= ? AND first_node <= ? {ALL_ROWS}"
-        );
+        let node_columns = "first_node, bits, stamp, mark, term, written, holder";
+        let overlapping = "namespace = ? AND last_node >= ? AND first_node <= ?";
         let unchanged_block = "node.namespace = ? AND node.first_node = ? AND node.bits = ? \
             AND node.stamp = ? AND node.mark = ?";
         let may_update_block = format!(
@@ -161,8 +162,19 @@ impl Statements {
                 "UPDATE {prefix}_namespaces SET realm = ? \
                  WHERE namespace = ? AND realm = ? AND {write_suffix}"
             ),
-            lock_nodes: format!("{nodes}{lock}"),
-            nodes,
+            identified_note: format!(
+                "SELECT {identity}, realm FROM (SELECT 1 AS one) AS one \
+                 LEFT JOIN {prefix}_namespaces ON namespace = ?"
+            ),
+            // The derived table makes the server compute its identity once, and not for each row.
+            nodes: format!(
+                "SELECT server_identity, {node_columns} \
+                 FROM (SELECT {identity} AS server_identity) AS one \
+                 LEFT JOIN {prefix}_nodes ON {overlapping} {ALL_ROWS}"
+            ),
+            lock_nodes: format!(
+                "SELECT {node_columns} FROM {prefix}_nodes WHERE {overlapping} {ALL_ROWS}{lock}"
+            ),
             vacate_block: format!(
                 "UPDATE {prefix}_nodes SET stamp = 0 \
                  WHERE namespace = ? AND first_node = ? AND bits = ? AND {writable}"
@@ -208,6 +220,7 @@ impl Statements {
             &mut self.note,
             &mut self.add_note,
             &mut self.replace_note,
+            &mut self.identified_note,
             &mut self.nodes,
             &mut self.lock_nodes,
             &mut self.vacate_block,

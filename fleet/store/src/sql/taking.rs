@@ -3,6 +3,8 @@
 //! The first round trip locks and reads the namespace's record and those of all overlapping blocks.
 //! If they are as the caller read them before, the second writes the new records and commits.
 
+use core::time::Duration;
+
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
 use idgen_lease::remote::{Acquisition, Present, Record};
@@ -13,11 +15,6 @@ use super::identity::Examined;
 use super::records::{micros, parse_namespace_row, read_node};
 use super::{Engine, Row, SqlClient, Value};
 use crate::client::Fault;
-
-/// How many times to try for the namespace's lock. Each attempt waits up to a second. If a client
-/// vanishes while it holds the lock, the server ends its transaction after 10 s, well within this
-/// time.
-const MAX_LOCK_ATTEMPTS: u32 = 30;
 
 /// An acquisition that the locked records allow.
 struct Accepted {
@@ -34,7 +31,11 @@ impl<DB: Engine> SqlClient<DB> {
         namespace: Name,
         acquisition: &Acquisition,
         holder: &str,
+        lock_wait: Duration,
     ) -> Result<Option<UnixTime>, Fault> {
+        // Each attempt waits up to a second for a lock. If a client vanishes while it holds the lock,
+        // the server ends its transaction after 10 s.
+        let most_attempts = lock_wait.as_secs();
         let mut attempts = 0;
         loop {
             // Between two waits, the connection is free for the renewals of this process.
@@ -47,17 +48,21 @@ impl<DB: Engine> SqlClient<DB> {
             attempts += 1;
 
             let sql_error = outcome.as_ref().err().and_then(|error| error.downcast_ref());
-            let should_retry =
-                sql_error.is_some_and(is_lock_timeout) && attempts < MAX_LOCK_ATTEMPTS;
+            let is_locked = sql_error.is_some_and(is_lock_timeout);
             // After a deadlock or a serialization failure, the caller reads again and retries.
             let has_lost_race = sql_error.is_some_and(is_conflict);
-            let taken = if should_retry || has_lost_race { None } else { outcome? };
+            if outcome.is_err() && !is_locked && !has_lost_race {
+                return outcome;
+            }
 
             // This does nothing if the transaction was committed.
             connection.roll_back().await?;
             connection.give_back();
-            if !should_retry {
-                return Ok(taken);
+            if has_lost_race {
+                return Ok(None);
+            }
+            if !is_locked || attempts >= most_attempts {
+                return outcome;
             }
         }
     }
@@ -139,7 +144,7 @@ fn decide(
 
     let mut locked = Vec::new();
     for row in nodes {
-        let Some(node) = read_node(row) else { return Ok(None) };
+        let Some(node) = read_node(row.columns()) else { return Ok(None) };
         let known = acquisition
             .overlapping
             .iter()

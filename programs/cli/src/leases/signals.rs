@@ -24,6 +24,7 @@ pub(crate) fn close_on_signal(ids: &AnyIds) -> Ending {
             for signal in &mut signals {
                 let ids = ids.lock();
                 ids.iter().for_each(|ids| ids.close());
+                idgen::store::quit_idle_connections();
                 let _ = emulate_default_handler(signal);
             }
         });

@@ -94,23 +94,21 @@ fn read_candidates(
         return Ok(Vec::new());
     }
 
-    let read = |name| {
-        let contents = store.contents(name)?;
-        Ok::<_, StoreError>(
-            contents.and_then(|contents| Candidate::new(name, contents, is_built_in)),
-        )
+    let read = |names: &[Name]| {
+        let all = names.iter().zip(store.contents_of_each(names)?);
+        let found =
+            all.filter_map(|(&name, contents)| Candidate::new(name, contents?, is_built_in));
+        Ok::<_, StoreError>(Vec::from_iter(found))
     };
-    let mut candidates = Vec::new();
-    for name in names.into_iter().filter(|&name| Some(name) != subject) {
-        candidates.extend(read(name)?);
-    }
+    let others: Vec<_> = names.into_iter().filter(|&name| Some(name) != subject).collect();
+    let mut candidates = read(&others)?;
 
     // The caller's own namespace can have thousands of records, and usually no other is in use. So
     // read it last, and only if there is one to compare it with.
     if !candidates.is_empty()
         && let Some(subject) = subject
     {
-        candidates.extend(read(subject)?);
+        candidates.extend(read(&[subject])?);
     }
 
     candidates.sort_by(|a, b| a.name.as_str().cmp(b.name.as_str()));

@@ -25,8 +25,8 @@ use crate::rules::fleet_record::{Door, Fleet, FleetId, PLAIN};
 use crate::rules::granted::GrantedNodes;
 use crate::rules::nodes::Nodes;
 use crate::rules::records::{
-    Records, check_id, check_terms, error_with_remedy, flag, is_address_for_other_place,
-    update_fleet,
+    Records, check_id, check_terms, confirmed_fleet, error_with_remedy, flag,
+    is_address_for_other_place, update_fleet,
 };
 use crate::rules::reserve::Reserve;
 use crate::rules::stored_scheme::is_same_space;
@@ -150,6 +150,8 @@ pub(crate) struct Memory {
     pub(crate) opened: Vec<Name>,
     /// The server identity that this process last recorded as the fleet's own; see `visits.rs`.
     pub(crate) visited: Option<String>,
+    /// How many races for a block of the reserve the process has lost since it last took one.
+    pub(crate) lost_reserve_races: u32,
 }
 
 /// A namespace that is ready for writes, with the requested records of its blocks.
@@ -260,7 +262,8 @@ impl Client {
 
         // Many processes notice the same loss. If another has restored the record by now, the
         // namespaces that were just read may be newer than the loss, and need no second wait.
-        let fleet = self.fleet()?;
+        // The caller may also have read an outdated record from a replica.
+        let fleet = confirmed_fleet(self)?;
         if fleet.merged_with(remembered) == fleet {
             return Ok(fleet);
         }

@@ -41,6 +41,25 @@ pub struct Initialised {
 }
 
 impl Client {
+    /// Returns `None` if the namespace has no record.
+    fn to_contents(&self, reading: Reading) -> Option<Contents> {
+        let last_loss = reading.last_loss();
+        let Reading { namespace: record, now, mut nodes, .. } = reading;
+        let record = record?;
+
+        // A holder that has been silent for too long counts as gone.
+        for node in
+            nodes.iter_mut().filter(|node| node.record.is_free(now, self.terms.time_to_live))
+        {
+            // The stamp 0 means "no holder".
+            node.record.stamp = 0;
+        }
+
+        let margins = Some(record.margins);
+        let reach = record.margins.wait();
+        Some(Contents { realm: record.realm, margins, now, reach, last_loss, nodes })
+    }
+
     /// Changes a namespace's record, if it has one, and gives it a new token. `change` also gets
     /// the server's time.
     fn update_and_fence(
@@ -110,6 +129,10 @@ impl Records for Client {
         self.server().note(key)
     }
 
+    fn confirmed_note(&self, key: &str) -> Result<Option<String>, StoreError> {
+        self.server().confirmed_note(key)
+    }
+
     fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError> {
         self.server().replace_note(key, old, new)
     }
@@ -127,22 +150,12 @@ impl Records for Client {
     }
 
     fn contents(&self, namespace: Name) -> Result<Option<Contents>, StoreError> {
-        let reading = self.namespaces.read(namespace, None)?.reading;
-        let last_loss = reading.last_loss();
-        let Reading { namespace: record, now, mut nodes, .. } = reading;
-        let Some(record) = record else { return Ok(None) };
+        Ok(self.to_contents(self.namespaces.read(namespace, None)?.reading))
+    }
 
-        // A holder that has been silent for too long counts as gone.
-        for node in
-            nodes.iter_mut().filter(|node| node.record.is_free(now, self.terms.time_to_live))
-        {
-            // The stamp 0 means "no holder".
-            node.record.stamp = 0;
-        }
-
-        let margins = Some(record.margins);
-        let reach = record.margins.wait();
-        Ok(Some(Contents { realm: record.realm, margins, now, reach, last_loss, nodes }))
+    fn contents_of_each(&self, namespaces: &[Name]) -> Result<Vec<Option<Contents>>, StoreError> {
+        let readings = self.namespaces.read_each(namespaces)?;
+        Ok(readings.into_iter().map(|reading| self.to_contents(reading)).collect())
     }
 
     fn last_loss(&self, namespace: Name) -> Result<Option<UnixTime>, StoreError> {

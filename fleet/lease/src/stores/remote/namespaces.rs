@@ -64,7 +64,18 @@ impl Namespaces {
     ) -> Result<TimedReading, StoreError> {
         let sent_at = self.0.clock().wall();
         let reading = self.0.read(name, block)?;
+        self.check_format(&reading)?;
+        Ok(TimedReading { reading, sent_at, answered_at: self.0.clock().wall() })
+    }
 
+    /// Reads all records of each namespace.
+    pub(crate) fn read_each(&self, names: &[Name]) -> Result<Vec<Reading>, StoreError> {
+        let readings = self.0.read_each(names)?;
+        readings.iter().try_for_each(|reading| self.check_format(reading))?;
+        Ok(readings)
+    }
+
+    fn check_format(&self, reading: &Reading) -> Result<(), StoreError> {
         if let Some(format) = reading.namespace.as_ref().map(|record| record.format)
             && ![PLAIN, FENCED].contains(&format)
         {
@@ -74,7 +85,7 @@ impl Namespaces {
             );
             return Err(self.server_error("read node ids", why));
         }
-        Ok(TimedReading { reading, sent_at, answered_at: self.0.clock().wall() })
+        Ok(())
     }
 
     /// Begins a new incarnation, whose windows begin after all that the server may have forgotten.

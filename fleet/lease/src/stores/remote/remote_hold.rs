@@ -187,7 +187,10 @@ impl RemoteHold {
                 if self.client.terms.takes_over && opened.nodes.iter().any(is_later) {
                     self.client.memory().evicted_from.push(self.realm.namespace());
                 }
-                format!("another process took it on {place}, or its record was removed there")
+                format!(
+                    "another process took it on {place}, or its record was removed there, or the \
+                     store's tables were moved"
+                )
             }
             // The block is still ours, but an operator has removed it from the store's range.
             _ if !opened.granted.contains(self.block) => {

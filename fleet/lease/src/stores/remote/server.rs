@@ -53,6 +53,12 @@ pub trait Server: Send + Sync + fmt::Debug {
     /// Reads a namespace's record, and then the records that overlap `block` (all if `None`).
     fn read(&self, namespace: Name, block: Option<Block>) -> Result<Reading, StoreError>;
 
+    /// Reads all records of each namespace. A server can override this to save round trips.
+    #[doc(hidden)]
+    fn read_each(&self, namespaces: &[Name]) -> Result<Vec<Reading>, StoreError> {
+        namespaces.iter().map(|&namespace| self.read(namespace, None)).collect()
+    }
+
     /// Gives the server an identity, after a [`Reading`] showed none. Makes missing tables.
     fn prepare(&self) -> Result<(), StoreError>;
 
@@ -68,6 +74,18 @@ pub trait Server: Send + Sync + fmt::Debug {
         acquisition: Acquisition,
         holder: String,
     ) -> Result<Option<UnixTime>, StoreError>;
+
+    /// Like [`acquire`](Self::acquire), but gives up after a few seconds without an answer or without
+    /// a lock. The caller has a window to renew meanwhile.
+    #[doc(hidden)]
+    fn acquire_promptly(
+        &self,
+        namespace: Name,
+        acquisition: Acquisition,
+        holder: String,
+    ) -> Result<Option<UnixTime>, StoreError> {
+        self.acquire(namespace, acquisition, holder)
+    }
 
     /// Updates a holder's record, as [`Update::decide`] says. Returns the server's time, or `None`
     /// if the server refuses.
@@ -89,6 +107,14 @@ pub trait Server: Send + Sync + fmt::Debug {
 
     /// See [`Records::note`](crate::fleet::Records::note).
     fn note(&self, key: &str) -> Result<Option<String>, StoreError>;
+
+    /// Like [`note`](Self::note), but never answered by a replica that lags. A caller reads a note
+    /// this way before it records that the server has lost it. The call may [prepare](Self::prepare)
+    /// the server.
+    #[doc(hidden)]
+    fn confirmed_note(&self, key: &str) -> Result<Option<String>, StoreError> {
+        self.note(key)
+    }
 
     /// See [`Records::replace_note`](crate::fleet::Records::replace_note).
     fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError>;

@@ -29,6 +29,13 @@ use crate::{
 /// start at once and queue up behind each other.
 const TAKE_WITHIN: Duration = Duration::from_secs(30);
 
+/// The same for a block of the reserve. The keeper thread renews no window meanwhile, so it gives up
+/// early, and tries again later.
+const TAKE_RESERVE_WITHIN: Duration = Duration::from_secs(3);
+
+/// Each lost race doubles the range of the next choice, so this many cover any layout.
+const MOST_KEPT_RACES: u32 = 64;
+
 /// The most attempts to take a node id or to free one.
 const ATTEMPTS: u32 = 10_000;
 
@@ -143,7 +150,12 @@ impl Client {
         let clock = self.server().clock();
         let begun = clock.monotonic();
 
-        let mut search = Search { wanted, lost_races: 0, is_probing: should_probe(realm, wanted) };
+        // A later search for the reserve goes on in the wider range that the last one has reached.
+        let is_for_reserve = self.is_for_reserve();
+        let limit = if is_for_reserve { TAKE_RESERVE_WITHIN } else { TAKE_WITHIN };
+        let lost_races = if is_for_reserve { self.memory().lost_reserve_races } else { 0 };
+
+        let mut search = Search { wanted, lost_races, is_probing: should_probe(realm, wanted) };
         let block_to_read = match wanted {
             Wanted::This(block) => Some(block),
             Wanted::Any { .. } if search.is_probing => {
@@ -159,12 +171,14 @@ impl Client {
 
             let block = self.choose(realm, &mut opened, &mut search)?;
             if let Some(hold) = self.try_take(realm, &opened, block)? {
+                self.keep_lost_races(0);
                 events(Event::Acquired { block, term: hold.term() });
                 return Ok(hold);
             }
 
             search.lost_races += 1;
-            if clock.monotonic().saturating_sub(begun) > TAKE_WITHIN {
+            self.keep_lost_races(search.lost_races);
+            if clock.monotonic().saturating_sub(begun) > limit {
                 break;
             }
 
@@ -178,6 +192,12 @@ impl Client {
 
         let why = "other clients took every free node id first; try again later";
         Err(self.namespaces.server_error("take a node id", why))
+    }
+
+    fn keep_lost_races(&self, count: u32) {
+        if self.is_for_reserve() {
+            self.memory().lost_reserve_races = count.min(MOST_KEPT_RACES);
+        }
     }
 
     /// Reports it if windows begin only in the future, because the server is new or may have lost
@@ -315,7 +335,12 @@ impl Client {
             Taker::Lender => Holder::this_process().as_lender(),
             _ => Holder::this_process().to_string(),
         };
-        let now = match self.server().acquire(realm.namespace(), acquisition, holder) {
+        let acquired = if self.is_for_reserve() {
+            self.server().acquire_promptly(realm.namespace(), acquisition, holder)
+        } else {
+            self.server().acquire(realm.namespace(), acquisition, holder)
+        };
+        let now = match acquired {
             Ok(Some(now)) => now,
             Ok(None) => return Ok(None),
             Err(fault) => {

@@ -8,8 +8,8 @@ use crate::sql::{Engine, OtherTables, SqlClient, evidence, facts};
 use crate::suspicion;
 
 impl<DB: Engine> SqlClient<DB> {
-    /// The warnings for a starting process: about a second set of tables, and about losses that the
-    /// server cannot show. See `StoreClient::warnings`.
+    /// The warnings for a starting process: about a second set of tables, about losses that the server
+    /// cannot show, and about the publication of new tables. See `StoreClient::warnings`.
     pub(in crate::sql) async fn startup_warnings(&self) -> Result<Vec<String>, Fault> {
         self.locate().await?;
         let others = self.other_tables().await?;
@@ -17,7 +17,11 @@ impl<DB: Engine> SqlClient<DB> {
         let examined = self.examine_unless_cached(None).await?;
         let blind_spot = self.blind_spot(examined.as_deref()).await?;
 
-        let concerns = [self.location.warning(), second_set, blind_spot];
+        if examined.is_none() {
+            self.look_for_publications().await?;
+        }
+
+        let concerns = [self.location.warning(), second_set, blind_spot, self.publications.take()];
         Ok(concerns.iter().flatten().map(Concern::to_string).collect())
     }
 

@@ -17,6 +17,20 @@ struct SchemaTool {
 }
 
 impl<DB: Engine> Database<'_, DB> {
+    /// Whether the copies of our tables in other PostgreSQL schemas have never had a row, as when an
+    /// app clones a template for each tenant. Their sizes show that without a privilege.
+    pub(super) async fn are_other_sets_empty(&mut self) -> bool {
+        let (_, prefix) = split_prefix(self.prefix);
+        let prefix = prefix.to_ascii_lowercase();
+        let all_empty = format!(
+            "CAST(bool_and(relkind = 'r' AND pg_relation_size(oid) = 0) AS text) FROM pg_class \
+             WHERE relkind IN ('r', 'p') AND relnamespace <> {} AND CAST(relname AS text) \
+             IN ('{prefix}_namespaces', '{prefix}_nodes', '{prefix}_sequences')",
+            own_schema(self.prefix)
+        );
+        self.try_select(&all_empty).await.as_deref() == Some("true")
+    }
+
     /// Reports tables of others in our schema. On PostgreSQL, also reports that new tables would go
     /// to `public` by default. Returns `None` if neither applies, or if the query fails.
     ///
@@ -64,14 +78,7 @@ impl<DB: Engine> Database<'_, DB> {
 fn tables_beside<DB: Engine>(prefix: &str) -> String {
     match DB::NAME {
         "PostgreSQL" => {
-            let own = match split_prefix(prefix) {
-                (Some(schema), _) => format!("to_regnamespace('\"{schema}\"')"),
-                (None, _) => format!(
-                    "COALESCE((SELECT relnamespace FROM pg_class \
-                     WHERE oid = to_regclass('{prefix}_namespaces')), \
-                     (SELECT oid FROM pg_namespace WHERE nspname = current_schema()))"
-                ),
-            };
+            let own = own_schema(prefix);
             format!(
                 "SELECT CAST(nspname AS text), CAST(relname AS text) FROM pg_namespace AS space \
                  LEFT JOIN pg_class ON relnamespace = space.oid AND relkind IN ('r', 'p') \
@@ -84,6 +91,18 @@ fn tables_beside<DB: Engine>(prefix: &str) -> String {
         _ => "SELECT CONCAT(table_schema), CONCAT(table_name) FROM information_schema.tables \
             WHERE table_schema = DATABASE() AND table_type = 'BASE TABLE' ORDER BY 2"
             .into(),
+    }
+}
+
+/// An SQL expression for the oid of the PostgreSQL schema that has or gets our tables.
+pub(super) fn own_schema(prefix: &str) -> String {
+    match split_prefix(prefix) {
+        (Some(schema), _) => format!("to_regnamespace('\"{schema}\"')"),
+        (None, _) => format!(
+            "COALESCE((SELECT relnamespace FROM pg_class \
+             WHERE oid = to_regclass('{prefix}_namespaces')), \
+             (SELECT oid FROM pg_namespace WHERE nspname = current_schema()))"
+        ),
     }
 }
 

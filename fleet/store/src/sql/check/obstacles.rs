@@ -49,7 +49,7 @@ impl<DB: Engine> SqlClient<DB> {
     }
 
     /// Runs an arbitrary query, to see whether its table is missing.
-    async fn lacks_tables(&self, tables: &Tables) -> Result<bool, Fault> {
+    pub(super) async fn lacks_tables(&self, tables: &Tables) -> Result<bool, Fault> {
         Ok(self.query(&tables.statements.note, &[Value::Text(String::new())]).await?.is_none())
     }
 }

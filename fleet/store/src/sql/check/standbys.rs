@@ -1,4 +1,5 @@
-//! Compares PostgreSQL's `synchronous_standby_names` with the standbys that are connected.
+//! Checks PostgreSQL's connected standbys: whether they satisfy `synchronous_standby_names`, and
+//! whether renewals can cancel their queries.
 
 use super::Database;
 use crate::check::Finding;
@@ -7,6 +8,23 @@ use crate::sql::Engine;
 const TOPIC: &str = "replicas";
 
 impl<DB: Engine> Database<'_, DB> {
+    /// Reports standbys that do not tell the primary which old rows their queries need. Each renewal
+    /// leaves such a row, and its removal cancels long queries there, on any table.
+    pub(super) async fn standby_conflicts(&mut self) -> Option<Finding> {
+        // A standby with a replication slot reports to that slot.
+        let without_feedback = "CAST(count(*) AS text) FROM pg_stat_replication \
+            WHERE backend_xmin IS NULL AND NOT EXISTS (SELECT 1 FROM pg_replication_slots \
+            WHERE active_pid = pid AND (slot_type = 'logical' OR xmin IS NOT NULL))";
+        let count = self.try_select(without_feedback).await.filter(|count| count != "0")?;
+
+        let fact = format!(
+            "{count} without hot_standby_feedback; idgen's renewals can cancel long queries on such \
+             a standby, also pg_dump"
+        );
+        let remedy = "if it runs such queries, turn hot_standby_feedback on there";
+        Some(Finding::ok(TOPIC, fact).with_remedy(remedy))
+    }
+
     /// `count` standbys are connected. An ordinary role sees their names, but not their state.
     pub(super) async fn synchronous_standbys(&mut self, count: &str, setting: &str) -> Finding {
         let sql = "SELECT application_name FROM pg_stat_replication";

@@ -43,6 +43,22 @@ pub(super) const SYNCHRONOUS: &str = "synchronous";
 /// The fact that is true if the server's settings keep every commit through a crash.
 const SAFE: &str = "safe";
 
+/// The recorded facts of each engine, apart from [`TOKEN`]. A build with only one engine must still
+/// recognise the other's evidence.
+const POSTGRES_FACTS: &[&str] = &[
+    "system",
+    "database",
+    "namespaces",
+    "nodes",
+    "sequences",
+    "row",
+    "timeline",
+    "recovery",
+    "logged",
+    "major",
+];
+const MYSQL_FACTS: &[&str] = &["id", "started", "created", "canary", "engine", "uuid", "replays"];
+
 /// An event that may have lost writes, with its description.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum LossEvent {
@@ -91,6 +107,9 @@ pub(crate) struct WriterFact {
 pub(crate) trait EvidenceSource {
     /// Queries whose answers together name the product and its version.
     const PRODUCT: &'static [&'static str] = &[];
+
+    /// The facts that this engine records.
+    const RECORDED_FACTS: &'static [&'static str] = &[];
 
     /// The fact that the write of the evidence itself changes, if there is one.
     const WRITER: Option<WriterFact> = None;
@@ -205,6 +224,16 @@ impl Evidence {
         visited_token == self.get(TOKEN)
     }
 
+    /// Whether these facts are those of a server with this identity.
+    pub(super) fn fits_identity(&self, identity: &str) -> bool {
+        // SQLite has no token.
+        let Some(token) = self.get(TOKEN) else { return true };
+        match self.get("id") {
+            Some(id) => identity == format!("{id}-{token}"),
+            None => identity.ends_with(token),
+        }
+    }
+
     /// See [`StoreClient::has_safe_settings`](crate::client::StoreClient::has_safe_settings).
     pub(super) fn has_safe_settings(&self) -> Option<bool> {
         // PostgreSQL writes true as `t`, and MySQL as `1`.
@@ -215,6 +244,10 @@ impl Evidence {
     /// and no operator has settled it yet.
     pub(super) fn has_suspicion(&self) -> bool {
         self.get(suspicion::KEY) == Some(suspicion::OPEN)
+    }
+
+    fn has_any(&self, facts: &[&str]) -> bool {
+        facts.iter().any(|fact| self.get(fact).is_some())
     }
 
     /// Whether both sides have this fact, with different values.
@@ -230,6 +263,19 @@ impl fmt::Display for Evidence {
     }
 }
 
+/// Compares the evidence of one token. Returns the event that may have lost writes, if any.
+pub(super) fn detect_loss<DB: EvidenceSource>(
+    recorded: &Evidence,
+    live: &Evidence,
+) -> Option<LossEvent> {
+    // The engines share no fact, so comparing their facts would show no difference.
+    let has_facts = recorded.has_any(POSTGRES_FACTS) || recorded.has_any(MYSQL_FACTS);
+    if has_facts && !recorded.has_any(DB::RECORDED_FACTS) {
+        return Some(LossEvent::Restore("the tables were copied from another kind of database"));
+    }
+    DB::detect_loss(recorded, live)
+}
+
 /// The name of a note's row in the table of namespaces.
 pub(super) fn note_name(key: &str) -> String {
     format!("{}/{key}", KeySpace::Notes.name())
@@ -242,4 +288,29 @@ pub(super) fn blind_spot_of_product(product: &str, prefix: &str) -> Option<Conce
     let name = names.find(|name| product.contains(&name.to_ascii_lowercase()))?;
     let fact = format!("a failover or a restored backup of {name} can go unnoticed");
     Some(Concern::new(fact, format!("after a restore, run `DELETE FROM {prefix}_server`")))
+}
+
+#[cfg(all(test, feature = "mysql", feature = "postgres"))]
+mod tests {
+    use sqlx::{MySql, Postgres};
+
+    use super::*;
+
+    #[test]
+    fn each_engine_lists_the_facts_that_it_records() {
+        let recorded = |probes: Vec<Probe>| {
+            Vec::from_iter(probes.into_iter().filter(Probe::is_recorded).map(|probe| probe.fact))
+        };
+        assert_eq!(recorded(Postgres::probes("idgen", "")), Postgres::RECORDED_FACTS);
+        assert_eq!(recorded(MySql::probes("idgen", "")), MySql::RECORDED_FACTS);
+    }
+
+    #[test]
+    fn only_evidence_without_a_fact_of_this_engine_is_a_copy() {
+        let live = Evidence::parse("token=7 system=1");
+        let is_copy = |text| detect_loss::<Postgres>(&Evidence::parse(text), &live).is_some();
+        assert!(is_copy("token=7 id=1 started=100"));
+        assert!(!is_copy("token=7 id=1 started=100 system=1"), "a release has merged it");
+        assert!(!is_copy("token=7"), "the server shows no fact");
+    }
 }

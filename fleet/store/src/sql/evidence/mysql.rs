@@ -30,6 +30,8 @@ impl EvidenceSource for MySql {
     const PRODUCT: &'static [&'static str] =
         &["SELECT VERSION()", "SHOW VARIABLES LIKE 'aurora_version'"];
 
+    const RECORDED_FACTS: &'static [&'static str] = super::MYSQL_FACTS;
+
     fn probes(prefix: &str, product: &str) -> Vec<Probe> {
         use Purpose::{Context, Guard, Record, RecordAndGuard, Show};
         let of_table = |column| {

@@ -56,6 +56,8 @@ impl EvidenceSource for Postgres {
         &["SELECT concat(version(), (SELECT max(CAST(proname AS text)) FROM pg_proc \
          WHERE proname = 'aurora_version'))"];
 
+    const RECORDED_FACTS: &'static [&'static str] = super::POSTGRES_FACTS;
+
     // `xmin` is the low 32 bits of the id of the transaction that wrote a row.
     const WRITER: Option<WriterFact> =
         Some(WriterFact { fact: "row", sql: "txid_current() % 4294967296" });

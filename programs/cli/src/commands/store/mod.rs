@@ -144,9 +144,17 @@ fn in_schema(store: RemoteStore, schema: Option<&str>) -> Result<RemoteStore, Fa
     store.in_schema(schema).map_err(|error| Failure::Usage(error.to_string()))
 }
 
+/// Warns before a command creates tables that can stop an app's logical replication.
+fn note_before_setup(store: &RemoteStore) {
+    if let Some(warning) = store.warning_before_setup() {
+        note(&warning);
+    }
+}
+
 fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
     let realm = ids.realm()?;
     let store = server(ids)?;
+    note_before_setup(&store);
     let done = store.init(&realm).map_err(|error| state::failure(&error))?;
     let address = deployed(&store)?;
     if done.is_restored && store.records().named_terms().place.is_none() {

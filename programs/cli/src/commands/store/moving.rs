@@ -34,6 +34,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             .tip("for the processes of a single machine, use sqlite:FILE?mode=rwc"));
     }
     let to = connect(&arguments.to)?;
+    super::note_before_setup(&to);
 
     let mut given = Vec::new();
     let moved = to.move_from_with_warnings(&from, |warning| {

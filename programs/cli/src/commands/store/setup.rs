@@ -13,7 +13,9 @@ use idgen::store::check::{Finding, Level, Restarts};
 use idgen::store::{RemoteStore, Setup};
 
 use super::answers::flags;
-use super::{deployed, in_schema, note_folder, note_loss, note_no_reserve, print};
+use super::{
+    deployed, in_schema, note_before_setup, note_folder, note_loss, note_no_reserve, print,
+};
 use crate::commands::nodes::{NodeIds, has_node_ids};
 use crate::exit::{Failure, complain, note};
 use crate::leases::state::{default_server, failure};
@@ -85,9 +87,10 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
     let failed = |error| failure(&error);
     store.create_file().map_err(failed)?;
-    let restarts = examine(&store)?;
+    let findings = examine(&store)?;
+    note_before_setup(&store);
     let realms = arguments.realms(&address)?;
-    let store = with_durability(store, &restarts, arguments.durable)?;
+    let store = with_durability(store, &findings, arguments.durable)?;
 
     let built_in = idgen::catalog().iter().chain(idgen::presets());
     let built_in =
@@ -154,24 +157,23 @@ impl Arguments {
 }
 
 /// Checks the server, and prints the findings that matter for the setup. Fails if any is a fault.
-fn examine(store: &RemoteStore) -> Result<Restarts, Failure> {
-    let mut findings = store.check();
-    let restarts = Restarts::of(&findings);
-
+fn examine(store: &RemoteStore) -> Result<Vec<Finding>, Failure> {
+    let findings = store.check();
     let has_lost_identity =
         findings.iter().any(|finding| finding.topic == "identity" && finding.level == Level::Fault);
-    findings.retain(|finding| matters_for_setup(finding, store, has_lost_identity));
-    for Finding { topic, level, fact, remedy, .. } in &findings {
-        let report = if *level == Level::Fault { complain } else { note };
-        let remedy = remedy.as_ref().map(|remedy| format!("; {remedy}")).unwrap_or_default();
-        report(&format!("{topic}: {fact}{remedy}"));
+
+    let mut has_fault = false;
+    for finding in &findings {
+        if matters_for_setup(finding, store, has_lost_identity) {
+            let Finding { topic, level, fact, remedy, .. } = finding;
+            let report = if *level == Level::Fault { complain } else { note };
+            let remedy = remedy.as_ref().map(|remedy| format!("; {remedy}")).unwrap_or_default();
+            report(&format!("{topic}: {fact}{remedy}"));
+            has_fault |= *level == Level::Fault;
+        }
     }
 
-    if findings.iter().any(|finding| finding.level == Level::Fault) {
-        Err(Failure::Reported)
-    } else {
-        Ok(restarts)
-    }
+    if has_fault { Err(Failure::Reported) } else { Ok(findings) }
 }
 
 /// Returns whether the setup should report a finding of the check.
@@ -196,7 +198,7 @@ fn matters_for_setup(finding: &Finding, store: &RemoteStore, has_lost_identity: 
 /// sequences.
 fn with_durability(
     store: RemoteStore,
-    restarts: &Restarts,
+    findings: &[Finding],
     is_wanted: bool,
 ) -> Result<RemoteStore, Failure> {
     // If the address already has `durable=true` or a fleet, the operator has made this choice
@@ -204,12 +206,23 @@ fn with_durability(
     let is_settled =
         idgen::sequence::SequenceStore::is_durable(&store) || store.fleet_id().is_some();
 
-    match restarts {
+    let is_unknown = findings
+        .iter()
+        .any(|finding| finding.topic == "durability" && finding.level == Level::Unknown);
+
+    match Restarts::of(findings) {
+        Restarts::Lossy(change) if is_wanted && is_unknown => {
+            return Err(Failure::data(
+                "--durable is not known to be safe, because the server does not show whether it \
+                 keeps every confirmed write",
+            )
+            .tip(change));
+        }
         Restarts::Lossy(change) if is_wanted => {
             return Err(Failure::data(
                 "--durable is not safe, because the server can lose confirmed writes",
             )
-            .tip(change.to_string()));
+            .tip(change));
         }
         Restarts::Durable if is_wanted => {
             note(&format!("sequences continue after a restart or a crash; {CAVEAT}"));

@@ -18,7 +18,7 @@ step_mysql() {
     new_mysql mysql IDGEN_TEST_MYSQL --disabled-storage-engines=MEMORY
     # The tests that every store passes. They are named after MariaDB.
     tests fleet/store --ignored --test-threads 6 mariadb:: mariadb_answer mariadb_connection
-    tests programs/cli --ignored a_setup_prepares_oracles_mysql
+    tests programs/cli --ignored a_setup_prepares_oracles_mysql the_privilege_that_it_lacks
     migrations_on_mysql 9
     ((thorough)) || return 0
 
@@ -84,7 +84,7 @@ step_kubernetes() {
     port=$(free_port)
     start_kubernetes "$data" "$port"
     proxy=$(free_port)
-    start proxy "${kubectl[@]}" proxy --port "$proxy"
+    start proxy "${kubectl[@]}" proxy --port "$proxy" --accept-hosts '^(localhost|127\.0\.0\.1|store\.test)$'
     wait_for proxy listens "$proxy"
     export IDGEN_TEST_KUBERNETES=kubernetes://127.0.0.1:$proxy
     tests fleet/store --ignored --test-threads 6 kubernetes --skip faults::

@@ -1,5 +1,5 @@
 # The step `stores`: tests leases of node ids on shared stores such as Redis and etcd. Also the
-# steps `checks`, `restores`, `settings` and `released`. Sourced by scripts/test.
+# steps `proxies`, `checks`, `restores`, `settings` and `released`. Sourced by scripts/test.
 
 step_stores() {
     start_redis
@@ -35,6 +35,26 @@ step_stores() {
     three_replicas
     run "$target_dir/debug/examples/dual_redis" "$IDGEN_TEST_REDIS"
     torture_over_servers
+}
+
+# step_proxies: tests what lies between idgen and its store, such as proxies and host names.
+step_proxies() {
+    ((EUID == 0)) || fail "only root can run a name server, which needs port 53"
+    need_debian postgresql '/usr/lib/postgresql/*/bin/initdb'
+    need_debian mariadb-server-core mariadb-install-db
+    need_debian mariadb-client-core my_print_defaults
+    need_debian redis-tools redis-check-rdb
+    need_debian etcd-server etcd
+    need_debian zookeeper /usr/share/zookeeper/bin/zkServer.sh
+    need_debian pgpool2 /usr/sbin/pgpool
+    need_debian nutcracker /usr/sbin/nutcracker
+    need_debian openssl openssl
+    need_debian util-linux unshare
+    need_debian mount mount
+    PATH=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1):$PATH:/usr/sbin
+    tests programs/cli --ignored --test-threads 3 store_access:: --skip eighty --skip oracles_mysql --skip kubernetes
+    # Eighty processes could make the requests of other tests time out.
+    tests programs/cli --ignored --test-threads 1 store_access::reserves::eighty
 }
 
 # step_checks: holds `idgen store check` against reality. The step `kubernetes` has that store's part.

@@ -50,6 +50,8 @@ mod sql;
 mod sql_times;
 #[cfg(unix)] // tests modes, limits and redirections in `sh`
 mod state_folder;
+#[cfg(all(target_os = "linux", feature = "stores", feature = "serve"))] // uses mount namespaces
+mod store_access;
 #[cfg(feature = "stores")]
 mod store_check;
 mod suggestions;

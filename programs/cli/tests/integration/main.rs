@@ -22,10 +22,13 @@ mod guesses;
 mod input;
 #[cfg(all(feature = "stores", feature = "serve"))]
 mod lent_sequences;
+mod lookalikes;
 #[cfg(feature = "migrate")]
 mod migrate;
 #[cfg(feature = "migrate")]
 mod migrate_killed;
+#[cfg(all(unix, feature = "migrate"))] // the rig starts servers only on Unix
+mod migrate_proxied;
 mod namespaces;
 #[cfg(unix)] // uses signals and libfaketime
 mod never_twice;

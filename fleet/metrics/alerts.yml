@@ -184,7 +184,8 @@ groups:
           summary: The sequence bits ran out in over 100 ticks per minute
           description: >-
             Callers are waiting for the next tick. Add replicas, lease a block of node ids, or
-            choose a layout for this rate with `idgen plan`.
+            plan a successor for this rate with `idgen plan --successor-of`. Any other new layout
+            can repeat the old ids.
 
       # This rule fires only at 100 calls a second or more. Infrequent calls are slow even when
       # nothing is wrong, because caches are cold and an idle lease has to wake up.
@@ -208,7 +209,8 @@ groups:
         annotations:
           summary: More than 80% of the id space is used
           description: >-
-            Plan the move to a layout with more tick bits before the layout's last day.
+            Before the layout's last day, plan a successor with `idgen plan --successor-of`. Any
+            other new layout can repeat the old ids.
 
       - alert: IdgenLayoutEnding
         expr: idgen_layout_end_timestamp_seconds - time() < 365 * 86400
@@ -216,7 +218,8 @@ groups:
         annotations:
           summary: A layout ends within a year
           description: >-
-            Move to another layout now. After the last day the generator issues no ids.
+            Plan a successor now, with `idgen plan --successor-of`. Any other new layout can repeat
+            the old ids. After the last day the generator issues no ids.
 
       - alert: IdgenRateHigh
         expr: rate(idgen_ids_total[1m]) > 10000000

@@ -205,8 +205,8 @@ impl fmt::Display for TickError {
         let why = if time < epoch { "before" } else { "too long after" };
         write!(
             f,
-            "{time} has no tick, because it is {why} the epoch {epoch}; check the clock or choose \
-             another epoch"
+            "{time} has no tick, because it is {why} the epoch {epoch}; check the clock; only if \
+             the scheme has issued no id, choose another epoch, or ids can repeat"
         )
     }
 }

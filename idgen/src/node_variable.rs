@@ -16,8 +16,9 @@ pub(crate) fn assigned_node(scheme: Scheme) -> Result<Option<u64>, OpenError> {
     match text.to_str().and_then(|text| text.trim().parse().ok()) {
         Some(node) if node <= last => Ok(Some(node)),
         _ => Err(OpenError::Setting(format!(
-            "{NODE_VARIABLE} is {text:?}, but a {} node id must be a number from 0 to {last}; set a \
-             different one for each process, or unset the variable",
+            "{NODE_VARIABLE} is {text:?}, but a {} node id must be a number from 0 to {last}; set \
+             a different one for each process; only if all machines share one store, unset the \
+             variable, or ids can repeat",
             scheme.name
         ))),
     }

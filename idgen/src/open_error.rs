@@ -38,7 +38,13 @@ impl fmt::Display for OpenError {
                 write!(f, "{error}; ")?;
                 if !cause.is_about_unused_folder() {
                     // A second folder would grant the same node ids.
-                    f.write_str("if another process uses that folder, make it writable for this user; otherwise ")?;
+                    write!(
+                        f,
+                        "{}, or stop the folder's processes and move it with its contents; an \
+                         empty folder repeats ids and numbers, so only if no process has used \
+                         that one, ",
+                        cause.remedy().unwrap_or_default()
+                    )?;
                 }
                 write!(f, "set {STATE_VARIABLE} to a writable folder that survives restarts")
             }

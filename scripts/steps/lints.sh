@@ -141,8 +141,9 @@ step_docs() {
     build_with_tests
     run python3 scripts/book/generate.py --check "$target_dir/debug/idgen"
     run python3 scripts/steps/pages.py
+    run python3 scripts/steps/advice.py
     check_book
-    lint_python scripts/steps/{names,structure}.py scripts/fixtures/surface.py scripts/platforms/trial.py \
+    lint_python scripts/steps/{advice,names,structure}.py scripts/fixtures/surface.py scripts/platforms/trial.py \
         testing/apps/{monitor/{outages,panels,rates},clients/django_cache,orm/neighbours}.py scripts/picture.py \
         scripts/book/*.py
     run ruff format --no-cache --line-length 120 --diff testing/apps/orm

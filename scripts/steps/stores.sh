@@ -23,7 +23,7 @@ step_stores() {
     ((!thorough)) || IDGEN_TEST_ACQUISITIONS=1000 \
         tests fleet/store --include-ignored --test-threads 1 many_clients "${debian[@]}"
     tests idgen --ignored ids::crowds::
-    tests programs/cli --ignored sequence::
+    tests programs/cli --ignored sequence:: first_advice::a_client
     need_debian faketime faketime
     # For a login that sends its password in the clear, as those by IAM do.
     need_debian mariadb-server /usr/lib/mysql/plugin/auth_pam_v1.so

@@ -65,6 +65,7 @@ step_lease() {
     local within=(unshare --map-root-user --mount
         bash -c 'mount -t tmpfs -o size=256k tmpfs "$0" && IDGEN_TEST_DISK=$0 "$@"' "$disk")
     tests fleet/lease --ignored disks::
+    tests programs/cli --ignored first_advice::a_full
     within=()
     tests idgen --ignored ids::jumps::
     if ((thorough)); then

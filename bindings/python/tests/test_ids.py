@@ -186,7 +186,7 @@ def test_every_call_has_a_form_for_await():
 
 
 def test_a_sequence_continues_without_a_gap_after_closing(tmp_path):
-    with pytest.raises(idgen.InvalidError, match="no sequence 'invoices'"):
+    with pytest.raises(idgen.InvalidError, match="no sequence 'invoices' in "):
         idgen.Sequence("invoices", tmp_path)
     with idgen.Sequence("invoices", tmp_path, create_at=1000) as invoices:
         assert (invoices.next(), invoices.take(3), invoices.take_texts(1)) == (1000, range(1001, 1004), ["1004"])

@@ -134,10 +134,13 @@ impl Error {
     /// Adds the remedies for a folder that cannot be used.
     pub(crate) fn of_folder(mut self, remedy: Option<&str>) -> Self {
         if let Some(remedy) = remedy {
-            let others =
-                "set IDGEN_STATE to a folder that survives restarts, or IDGEN_STORE to a server";
-            self.message =
-                format!("{self}; {remedy}, or if no other process uses it, {others}").into();
+            self.message = format!(
+                "{self}; {remedy}, or stop its processes and move the folder with its contents; \
+                 only if it has no sequences and no other process uses it, set IDGEN_STATE to a \
+                 folder that survives restarts, or IDGEN_STORE to a server, because otherwise ids \
+                 and numbers can repeat"
+            )
+            .into();
         }
         self
     }

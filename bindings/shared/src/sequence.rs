@@ -90,6 +90,12 @@ impl Sequence {
             metrics::of_process().sequence_open_failed(name);
         }
         let sequence = sequence.map_err(|error| {
+            // A missing IDGEN_STORE is likelier than a missing sequence, so name the place.
+            if matches!(error, sequence::Error::Unknown { .. }) {
+                let flag = if place.folder().is_some() { "--state" } else { "--store" };
+                return Error::invalid(error.message_for(flag, &place.to_string()));
+            }
+
             let is_disk =
                 place.folder().is_some() && matches!(error, sequence::Error::Unavailable(_));
             Error::from(error).of_folder(is_disk.then_some("make it writable"))

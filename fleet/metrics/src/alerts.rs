@@ -222,7 +222,8 @@ const RULES: &[Rule] = &[
         severity: Severity::Warning,
         summary: "The sequence bits ran out in over 100 ticks per minute",
         advice: "Callers are waiting for the next tick. Add replicas, lease a block of node ids, \
-                 or choose a layout for this rate with `idgen plan`.",
+            or plan a successor for this rate with `idgen plan --successor-of`. Any other new \
+            layout can repeat the old ids.",
         check: |all| generators(all, |generator| generator.history.last(MINUTE).overflows > 100),
     },
     Rule {
@@ -237,14 +238,16 @@ const RULES: &[Rule] = &[
         name: "IdgenIdSpaceLow",
         severity: Severity::Warning,
         summary: "More than 80% of the id space is used",
-        advice: "Plan the move to a layout with more tick bits before the layout's last day.",
+        advice: "Before the layout's last day, plan a successor with `idgen plan --successor-of`. \
+            Any other new layout can repeat the old ids.",
         check: |all| generators(all, |generator| generator.space_used > Some(0.8)),
     },
     Rule {
         name: "IdgenLayoutEnding",
         severity: Severity::Warning,
         summary: "A layout ends within a year",
-        advice: "Move to another layout now. After the last day the generator issues no ids.",
+        advice: "Plan a successor now, with `idgen plan --successor-of`. Any other new layout can \
+            repeat the old ids. After the last day the generator issues no ids.",
         check: |all| generators(all, |generator| ends_soon(generator, all.clock.now)),
     },
     Rule {

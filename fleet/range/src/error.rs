@@ -170,7 +170,13 @@ impl Error {
 
         match self {
             Self::Unknown { name } => {
-                format!("there is no sequence '{name}'; create it with {}", create(name, ""))
+                let is_place_known = place != StoreArgument::UNKNOWN.place;
+                let searched = if is_place_known { format!(" in {place}") } else { String::new() };
+                format!(
+                    "there is no sequence '{name}'{searched}; check that this is the right store, \
+                     because a second sequence repeats numbers; only if it is new, create it with {}",
+                    create(name, "")
+                )
             }
             Self::Exists { name } => {
                 format!(

@@ -30,7 +30,11 @@ const ADVICE: &[(&[&str], Advice)] = &[
     (&["connection refused"], Unreached),
     (
         &["unable to open database file"],
-        Text("correct the path; `idgen store setup` creates a new file, and so does ?mode=rwc"),
+        Text(
+            "correct the path, and make it absolute; a second store repeats ids, so only for a new \
+             fleet, create the file with `idgen store setup` and an address without fleet=, or \
+             with ?mode=rwc",
+        ),
     ),
     (
         &["unsupportedcertversion"],
@@ -203,8 +207,9 @@ const NO_GATEWAY: &str = "this port has no JSON gateway, which idgen needs; etcd
 const SLOW_LOOKUP: &str = "check this machine's DNS servers, or wait longer by adding \
     connect_timeout=30 to the address";
 
-pub(crate) const NO_REPLICAS: &str = "connect replicas to this server with REPLICAOF, or lower its \
-    min-replicas-to-write";
+pub(crate) const NO_REPLICAS: &str = "if a failover has replaced this server, use the new \
+    primary; otherwise connect replicas to it with REPLICAOF; two primaries repeat ids, so only \
+    if no replica can have been promoted, lower its min-replicas-to-write";
 
 pub(crate) const NO_SPACE: &str = "compact and defragment etcd, or raise its --quota-backend-bytes; \
     then run `etcdctl alarm disarm`; start etcd with --auto-compaction-retention=1h, or it fills \

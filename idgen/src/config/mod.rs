@@ -254,7 +254,8 @@ fn check_time(layout: &Layout, base: &Timebase, end_tick: u64, faults: &mut Vec<
             let last = base.time_of(end_tick - 1);
             let message = format!(
                 "the layout {layout} has expired: its last tick began at {last}, before now \
-                 ({now}); use more tick bits or a later epoch"
+                 ({now}); run `idgen plan --successor-of`; only if it has issued no id, use more \
+                 tick bits or a later epoch, or ids can repeat"
             );
             faults.push(Fault::new("scheme.epoch", message, EPOCH_EXAMPLE));
         }

@@ -34,7 +34,8 @@ impl Place {
             // that as unset would put each replica on its own folder.
             Some(address) if address.trim().is_empty() => Err(OpenError::Setting(format!(
                 "{STORE_VARIABLE} is empty; set it to the address of the store that all replicas \
-                 share, or unset it to use the state folder"
+                 share; only if no other machine generates these ids, unset it to use the state \
+                 folder, or they can repeat"
             ))),
             Some(address) => Self::server(&address),
             None => {

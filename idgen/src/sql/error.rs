@@ -36,7 +36,10 @@ pub enum SqlError {
     },
     /// The node id or the layout would set the sign bit of an id, or the script's counter would not
     /// fit in a `BIGINT`.
-    #[error("{scheme} ids with this node id would be negative as BIGINT; choose a lower node id")]
+    #[error(
+        "{scheme} ids with this node id would be negative as BIGINT; choose a lower node id \
+        that no other machine uses"
+    )]
     Negative {
         /// The name of the scheme.
         scheme: Name,

@@ -390,8 +390,9 @@ fn place(arguments: &Arguments) -> Result<Place, Error> {
         // A deployment template leaves the flag empty if its value is missing. If each replica then
         // used its own folder, they would issue the same numbers.
         (Some(address), _) if address.trim().is_empty() => Err(Error::usage(
-            "--store is empty; set it to the address of the store that all replicas share, or \
-             omit it to use a state folder (--state DIR)",
+            "--store is empty; set it to the address of the store that all replicas share; only \
+             if no other machine generates these ids, omit it to use a state folder (--state \
+             DIR), or they can repeat",
         )),
         (Some(address), _) => Place::server(address).map_err(Error::usage),
         (None, Some(folder)) => {

@@ -51,7 +51,10 @@ impl GrantedNodes {
         let nodes = nodes.unwrap_or(Nodes::All);
         let range = nodes.of(layout).map_err(|why| {
             let change = Remedy::Range(None).text(&flag());
-            let way = format!("use another scheme or store, or change the range with {change}");
+            let way = format!(
+                "correct the scheme or the address; ids repeat if two stores grant \
+                the same node id, so only if no other store does, change the range with {change}"
+            );
             Remedy::Redeploy
                 .error(place, format!("grants only {}, but {why}; {way}", nodes.option()))
         })?;

@@ -150,18 +150,22 @@ impl FleetTerms {
         // words that precede it in the advice.
         let command = match term {
             Term::Id if store.id.is_none() => {
-                Some((Remedy::Recover, "if the store has lost its data, run"))
+                Some((Remedy::Recover, ", or if the store has lost its data, run"))
             }
-            Term::Nodes => Some((Remedy::Range(self.nodes), "change the store's range with")),
+            Term::Nodes => Some((
+                Remedy::Range(self.nodes),
+                "; ids repeat if two stores grant the same node id, so only if no other store grants \
+                 these, change the store's range with",
+            )),
             Term::Reserve if store.reserve.is_none() => {
-                Some((Remedy::Reserve(self.reserve), "set the reserve aside with"))
+                Some((Remedy::Reserve(self.reserve), ", or set the reserve aside with"))
             }
             _ => None,
         };
 
         let advice = match &command {
             Some((remedy, words)) => {
-                format!("correct the address, or {words} {}", remedy.text(flag))
+                format!("correct the address{words} {}", remedy.text(flag))
             }
             None => Remedy::Redeploy.text(flag),
         };

@@ -240,8 +240,9 @@ fn resolve_kind<'a>(old: Option<&'a Record>, wanted: Option<&'a Kind>) -> Result
     match (old, wanted) {
         (Some(Record { name, kind, .. }), Some(wanted)) if kind != wanted => Err(Error::BadValue {
             why: format!(
-                "the sequence '{name}' is {kind}, and cannot become {wanted}; keep its kind, or \
-                 create a sequence with another name"
+                "the sequence '{name}' is {kind}, and cannot become {wanted}; keep its kind; only \
+                 if the numbers of both are never mixed, create a sequence with another name, or \
+                 they can repeat"
             ),
         }),
         (Some(old), _) => Ok(&old.kind),

@@ -84,7 +84,8 @@ pub(crate) fn of_database(file: &Path) -> Vec<Finding> {
         Finding::fault(
             TOPIC,
             fact,
-            "change the folder's owner or its mode, or choose a different location",
+            "change the folder's owner or its mode, or stop all processes and move the store with \
+             its contents",
         )
     } else {
         rights_in(file)
@@ -98,7 +99,12 @@ fn rights_in(path: &Path) -> Finding {
     let shown = existing.display();
     if !may_use(existing) {
         let fact = format!("this user may not write to {shown}");
-        Finding::fault(TOPIC, fact, "change its owner or its mode, or choose a different location")
+        Finding::fault(
+            TOPIC,
+            fact,
+            "change its owner or its mode, or stop all processes and move \
+            the store with its contents",
+        )
     } else if existing == path {
         Finding::ok(TOPIC, "this user may write")
     } else {

@@ -252,7 +252,7 @@ fn replication(replicas: &str, min_replicas: Option<&str>) -> Finding {
         ("0", Some(min_replicas)) => Finding::fault(
             "replicas",
             format!("none connected, and the server refuses writes without {min_replicas}"),
-            "start a replica, or lower min-replicas-to-write",
+            advice::NO_REPLICAS,
         ),
         (_, None) => Finding::unknown(
             "replicas",

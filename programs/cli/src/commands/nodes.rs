@@ -395,7 +395,7 @@ fn release(arguments: &Release) -> Result<(), Failure> {
         (None, false) => place.remote().map_or(Ok(false), |store| store.release(&realm, block)),
         (None, _) => {
             return Err(Failure::usage("--forget works only with a state folder")
-                .tip("on a server, use another node id"));
+                .tip("on a server, use another node id that no other machine uses"));
         }
     };
 

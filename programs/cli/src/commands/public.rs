@@ -199,8 +199,10 @@ fn setup_failure(error: Error) -> Failure {
              digits, two for each byte"
         ),
     };
-    Failure::usage(problem)
-        .tip(format!("set {KEYS_VARIABLE} to your key; `idgen public key` creates a new one"))
+    Failure::usage(problem).tip(format!(
+        "set {KEYS_VARIABLE} to your key; only if you have published no id, create a \
+            key with `idgen public key`, or those ids are lost"
+    ))
 }
 
 /// Returns whether an argument contains a key. Error messages quote arguments, so they would leak

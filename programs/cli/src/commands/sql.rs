@@ -233,7 +233,10 @@ fn postgres(
              fail",
             scheme.name
         ))
-        .tip("choose a scheme with a later epoch or more tick bits"));
+        .tip(
+            "only if the scheme has issued no id, choose a scheme with a later epoch or more \
+            tick bits, or ids can repeat",
+        ));
     }
 
     if has_node_field && let Some(warning) = leases.warning(&scheme.layout, &[node], "--node") {

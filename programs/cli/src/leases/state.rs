@@ -48,8 +48,10 @@ pub(crate) fn server(address: &str) -> Result<Place, Failure> {
             true => format!("unset {STORE_VARIABLE}"),
             false => "omit the address".into(),
         };
-        return Err(Failure::usage("this build of idgen cannot use a shared store")
-            .tip(format!("{INSTALL_FULL_BUILD}, or {folder} to use a folder")));
+        return Err(Failure::usage("this build of idgen cannot use a shared store").tip(format!(
+            "{INSTALL_FULL_BUILD}; only if no other machine generates these ids, \
+                {folder} to use a folder, or they can repeat"
+        )));
     }
     Place::server(address).map_err(|error| Failure::Usage(error.to_string()))
 }
@@ -110,7 +112,8 @@ impl State {
         if self.is_variable_blank() && !HAS_NOTED_BLANK.swap(true, Relaxed) {
             note(&format!(
                 "{STORE_VARIABLE} is empty, so node ids and numbers are unique only within {}; \
-                 set it to the address of a server, or unset it",
+                 set it to the address of a server; only if no other machine generates these ids, \
+                 unset it, or they can repeat",
                 folder.display()
             ));
         }
@@ -141,8 +144,8 @@ impl State {
             return Ok(());
         }
         Err(Failure::usage(format!("{STORE_VARIABLE} is empty")).tip(
-            "set it to the address of a server; to use a folder instead, unset it or pass --state \
-             DIR",
+            "set it to the address of a server; only if no other machine generates these ids, \
+             unset it or pass --state DIR to use a folder, or they can repeat",
         ))
     }
 
@@ -253,8 +256,9 @@ fn failure_or(error: &StoreError, alternative: &str) -> Failure {
             )
         }
         StoreError::Io { .. } => failure.tip(format!(
-            "{}. If you cannot, pass another --state DIR, with a --node that no process in the \
-             old folder uses{alternative}",
+            "{}, or stop the folder's processes and move it with its contents. An empty folder \
+             repeats ids and numbers, so only if this one has no sequences, pass another --state \
+             DIR, with a --node that no process in the old folder uses{alternative}",
             error.remedy().unwrap_or_default()
         )),
         _ => failure,

@@ -10,6 +10,8 @@ mod every_tool;
 mod exports;
 mod fast_columns;
 mod first_start;
+#[cfg(all(unix, feature = "stores"))]
+mod first_advice;
 // These tests use signals, pseudo-terminals and Unix servers.
 #[cfg(all(unix, feature = "stores", feature = "serve"))]
 mod fleet_changes;

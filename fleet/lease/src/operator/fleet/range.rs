@@ -168,7 +168,9 @@ fn check_range_may_change(
             let over = UnixTime::from_seconds(over.cast_signed());
             format!("has a reserve whose windows last until {over}; after that time, repeat")
         }
-        Some(_) => "has a reserve; end it first with".into(),
+        Some(_) => "has a reserve, and loses its protection against outages as soon as that ends; \
+            only if the range must change, end it first with"
+            .into(),
     };
     Err(error_with_remedy(store, &why, Remedy::Reserve(None)))
 }

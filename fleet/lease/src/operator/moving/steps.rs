@@ -373,7 +373,8 @@ fn check_reserve_is_unused(to: &Client, namespaces: &[Name]) -> Result<(), Store
     for &name in namespaces.iter().filter(|&&name| Reserve::is_namespace(name)) {
         if to.contents(name)?.is_some_and(|contents| !contents.nodes.is_empty()) {
             let why = "has used its reserve, so it cannot take the source's range; use a new \
-                store, or add nodes=all if no other store makes these ids";
+                store, or add nodes=all only if no other store generates these ids, because \
+                otherwise they can repeat";
             return Err(Remedy::Redeploy.error(&to.place(), why));
         }
     }

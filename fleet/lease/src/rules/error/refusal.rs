@@ -21,7 +21,7 @@ impl Refusal {
     pub(super) const fn advice(self) -> &'static str {
         match self {
             Self::TooFarAhead { .. } => "check the clock (date -u) here and on the store's host",
-            Self::Exhausted => "use another node id",
+            Self::Exhausted => "use another node id that no other machine uses",
         }
     }
 }

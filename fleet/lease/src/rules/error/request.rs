@@ -40,8 +40,9 @@ pub enum StoreError {
     },
     /// Another process holds the node id.
     #[error(
-        "{what} of {namespace} is held by another process{pid} ({place}); choose another node id, \
-         or leave it unset to get a free one{advice}",
+        "{what} of {namespace} is held by another process{pid} ({place}); wait for that process, \
+         or choose another node id that no other machine uses; only if all machines share this \
+         store, leave it unset to get a free one, or ids can repeat{advice}",
         pid = .process.map(|process| format!(", {process}")).unwrap_or_default(),
         advice = advice_if_own(*.process)
     )]
@@ -83,8 +84,9 @@ pub enum StoreError {
     },
     /// The namespace belongs to a scheme with another layout, epoch or tick.
     #[error(
-        "namespace {namespace} has {theirs} ({}), not {ours}; use another namespace for this \
-         scheme",
+        "namespace {namespace} has {theirs} ({}), not {ours}; restore the earlier layout, epoch \
+         and tick, or replace them with `idgen plan --successor-of`; the ids of two namespaces \
+         can repeat each other, so only if they are never mixed, use another namespace",
         .path.display()
     )]
     Foreign {
@@ -100,9 +102,9 @@ pub enum StoreError {
     /// A node id cannot be released, because its record has reserved ticks that are still in the
     /// future. Ids with those ticks may exist, and the next holder could repeat them.
     #[error(
-        "{what} may have issued ids up to {until}, which is ahead of the clock; use another node \
-         id until then, or, if those ids were never used, forget them with `idgen node release \
-         {release} --yes --forget`"
+        "{what} may have issued ids up to {until}, which is ahead of the clock; until then, use \
+         another node id that no other machine uses; those ids can repeat if you forget them, so \
+         only if they were never used, run `idgen node release {release} --yes --forget`"
     )]
     Ahead {
         /// The node id, or the block.
@@ -372,7 +374,8 @@ fn remedy_for_damage(path: &Path) -> &'static str {
         "stop all processes that use the folder, make sure that the clock is right, and remove \
          the record; ids then begin one longest window later"
     } else {
-        "use another node id, or release this one with `idgen node release`"
+        "use another node id that no other machine uses, or release this one with `idgen node \
+         release`"
     }
 }
 

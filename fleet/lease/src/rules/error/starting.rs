@@ -126,7 +126,7 @@ fn seconds(time: Duration) -> String {
 const fn why_early(recorded: bool) -> &'static str {
     if recorded {
         "an earlier process reserved ids up to that time, so the clock was set back or is not \
-         advancing; correct the clock, use another node id, or wait"
+         advancing; correct the clock, wait, or use another node id that no other machine uses"
     } else {
         "ids of a new store begin one longest window after it was created, so that they cannot \
          repeat ids from a deleted store; wait, or correct the clock if it was set back or is not \

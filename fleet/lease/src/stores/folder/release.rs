@@ -81,8 +81,9 @@ impl<D: Disk> FileStore<D> {
                 let is_damaged = recorded.is_none() && folders.recorded_blocks()?.contains(&block);
                 if is_damaged && is_short_counter(&realm.describe(), now) {
                     let why = format!(
-                        "has a damaged record for {block}, whose counter would restart at 0 and repeat \
-                         ids; use another node id, or pass --forget if none of its ids were stored"
+                        "has a damaged record for {block}, whose counter would restart at 0 and \
+                         repeat ids; use another node id that no other machine uses, or pass \
+                         --forget only if none of its ids were stored"
                     );
                     return Err(StoreError::fleet(&self.place(), why));
                 }

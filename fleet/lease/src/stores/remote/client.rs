@@ -495,8 +495,9 @@ impl Client {
         // layout is too small for that.
         if had_loss && is_counter && record.incarnation.begins(realm, &record.margins) == 0 {
             let why = "the server may have lost writes, and these ids have no timestamp and too \
-                few tick bits to skip the lost range; use a state folder, or run \
-                `idgen store init` before a namespace's first use";
+                few tick bits to skip the lost range; ids repeat if the counter starts over, so \
+                only if the namespace has issued none, use a state folder, or run `idgen store \
+                init` before a namespace's first use";
             return Err(self.namespaces.server_error("read node ids", why));
         }
         Ok(())

@@ -219,7 +219,8 @@ fn list(site: &Site, all: &[Status], json: bool) -> Result<(), Failure> {
     } else if all.is_empty() {
         let place = &site.place;
         note(&format!(
-            "{place} has no sequences; create one with {}",
+            "{place} has no sequences; a second sequence repeats numbers, so only if no other \
+             store has yours, create one with {}",
             site.command(&Remedy::Create("NAME".into()))
         ));
     }

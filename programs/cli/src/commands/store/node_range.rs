@@ -43,10 +43,17 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let place = state.real_store()?;
     let records = place.records();
     let failed = |error| state::failure(&error);
+    let present = records.fleet().map_err(failed)?.nodes.unwrap_or(Nodes::All);
     let Some(nodes) = *nodes else {
-        let present = records.fleet().map_err(failed)?.nodes.unwrap_or(Nodes::All);
         return print(&format!("{place} grants {}\n", present.option()));
     };
+
+    if may_gain_node_ids(present, nodes) {
+        note(&format!(
+            "the range {nodes} has node ids that {present} lacks; ids repeat if another store or \
+             system uses them"
+        ));
+    }
 
     let effects = fleet::effects(records, nodes).map_err(failed)?;
     let consequences = consequences(&effects, nodes != Nodes::All);
@@ -71,6 +78,15 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         note(deployment(store, &deployed(store)?).trim_end());
     }
     Ok(())
+}
+
+fn may_gain_node_ids(old: Nodes, new: Nodes) -> bool {
+    match (old, new) {
+        (Nodes::All, _) => false,
+        (Nodes::Range(first, last), Nodes::Range(from, to)) => from < first || to > last,
+        // A datacenter's node ids depend on the layout.
+        _ => old != new,
+    }
 }
 
 /// Lists the namespaces and the holders that a change would stop. `restricts` is true if the change

@@ -24,6 +24,9 @@ mod names;
 mod new_columns;
 mod outcome;
 mod primary_keys;
+#[cfg(test)]
+#[cfg(all(feature = "postgres", feature = "mysql"))]
+mod tests;
 
 pub(crate) use foreign_keys::follow_twins;
 
@@ -172,23 +175,7 @@ pub(crate) async fn differences(
     }
     comparison.damaged = plan.backlog_of(&damaged);
 
-    // Some comparisons depend on the differences found so far. For example, an index may only be
-    // dropped if no remaining foreign key needs it.
-    found.extend(comparison.foreign_keys());
-    found.extend(comparison.indexes(&found));
-    found.extend(comparison.primary_keys());
-    found.extend(comparison.taken_names(&found));
-    found.extend(comparison.columns());
-    found.extend(comparison.losses());
-    found.extend(comparison.definitions());
-
-    // The last phase cannot go back, so nothing may keep it from ending.
-    if state.is_contracting() {
-        for difference in &mut found {
-            difference.blocks = None;
-        }
-    }
-    Ok(found)
+    Ok(comparison.with_other_differences(found))
 }
 
 /// Which originals or twins should exist in the present phase.
@@ -216,6 +203,27 @@ struct Comparison<'a> {
 }
 
 impl Comparison<'_> {
+    /// Adds all other differences to those `found` in the new columns. This needs no query.
+    fn with_other_differences(&self, mut found: Vec<Difference>) -> Vec<Difference> {
+        // Some comparisons depend on the differences found so far. For example, an index may only be
+        // dropped if no remaining foreign key needs it.
+        found.extend(self.foreign_keys());
+        found.extend(self.indexes(&found));
+        found.extend(self.primary_keys());
+        found.extend(self.taken_names(&found));
+        found.extend(self.columns());
+        found.extend(self.losses());
+        found.extend(self.definitions());
+
+        // The last phase cannot go back, so nothing may keep it from ending.
+        if self.state.is_contracting() {
+            for difference in &mut found {
+                difference.blocks = None;
+            }
+        }
+        found
+    }
+
     /// The presence of the twins of indexes and of NOT NULL.
     fn expected_twins(&self) -> Presence {
         let state = self.state;

@@ -80,7 +80,7 @@ impl Comparison<'_> {
     /// Returns the difference for a new column that does not exist under its planned name. If the
     /// app has only renamed the column, it still has its ids, and an adoption must not create a
     /// second one.
-    fn missing_column(&self, number: usize, lacks_trigger: bool) -> Difference {
+    pub(super) fn missing_column(&self, number: usize, lacks_trigger: bool) -> Difference {
         // On some engines, a column can only be dropped with its triggers, which a rename keeps.
         let has_kept_triggers =
             self.triggers_need_columns() && self.state.under_way.is_none() && !lacks_trigger;

@@ -325,21 +325,24 @@ async fn lock_migration(session: &mut Session, name: &str) -> Result<(), Error> 
 }
 
 /// Checks that apps may see the new ids of this migration.
-fn check_phase(State { plan, phase, under_way, .. }: &State) -> Result<(), Error> {
-    let name = plan.name.clone();
+fn check_phase(state: &State) -> Result<(), Error> {
+    let State { plan, phase, .. } = state;
+    let name = &plan.name;
     if plan.widens() {
         return Err(Error::Schema(format!("{name} keeps its ids and names, so it needs no views")));
     }
 
-    match under_way {
-        Some(to) => Err(Error::UnderWay { name, to: *to, way: "advance or roll back" }),
-        None if plan.unfinished_adoption().is_some() => Err(Error::Schema(format!(
+    state.check_idle()?;
+    if plan.unfinished_adoption().is_some() {
+        return Err(Error::Schema(format!(
             "an adoption was interrupted, so rows of {name} may lack new ids; run `idgen migrate \
              adopt` again first"
-        ))),
-        None if *phase < Phase::Verified => Err(Error::Schema(format!(
-            "{name} is at {phase}, so apps must not see its new ids yet; advance to verified first"
-        ))),
-        None => Ok(()),
+        )));
     }
+    if *phase < Phase::Verified {
+        return Err(Error::Schema(format!(
+            "{name} is at {phase}, so apps must not see its new ids yet; advance to verified first"
+        )));
+    }
+    Ok(())
 }

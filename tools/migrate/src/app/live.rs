@@ -200,10 +200,7 @@ impl Live {
                 connection.sent = totals;
             }
             // The migration's own locks may block the report, which does not count as silence.
-            Err(error)
-                if has_reported_recently
-                    && state.under_way.is_some()
-                    && error.is_lock_timeout() => {}
+            Err(error) if has_reported_recently && !state.is_idle() && error.is_lock_timeout() => {}
             Err(error) => return Err(error),
         }
         Ok(Seen { at, ..seen })

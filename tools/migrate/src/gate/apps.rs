@@ -100,7 +100,7 @@ pub(crate) async fn no_instance_remains(
 /// a healthy instance from reporting, which would make the instance look gone.
 fn silent_millis(state: &State, instance: &Instance, now: i64) -> i64 {
     let (began, ended) = state.steps_millis;
-    let ended = if state.under_way.is_some() { now } else { ended };
+    let ended = if state.is_idle() { ended } else { now };
     let blocked = ended.saturating_sub(began.max(instance.seen_millis)).max(0);
     now.saturating_sub(instance.seen_millis).saturating_sub(blocked)
 }

@@ -12,11 +12,12 @@ use crate::{Error, Phase};
 
 /// Lists the tables that are rebuilt, or gain or lose columns, when the migration enters or leaves
 /// `phase`. If an earlier attempt has failed, any table may be the cause.
-pub(crate) fn altered_tables(State { plan, under_way, .. }: &State, phase: Phase) -> Vec<usize> {
+pub(crate) fn altered_tables(state: &State, phase: Phase) -> Vec<usize> {
+    let plan = &state.plan;
     let is_altered = |table: &usize| match phase {
         Phase::Expanded | Phase::Contracted => true,
         Phase::Constrained if plan.table_copies().is_some() => true,
-        Phase::Constrained | Phase::Swapped if under_way.is_some() => true,
+        Phase::Constrained | Phase::Swapped if !state.is_idle() => true,
         Phase::Constrained => plan.carriers_of(*table).any(|carrier| !carrier.column.nullable),
         Phase::Swapped => plan.primaries().any(|key| key.table == *table),
         _ => false,

@@ -34,7 +34,7 @@ use crate::options::Options;
 use crate::schema::keys::VIEW_SCHEMA;
 use crate::schema::{Carrier, Plan};
 use crate::session::Session;
-use crate::store::{self, State};
+use crate::store::{self, Activity, State};
 use crate::{Error, Phase, millis, plural, survey, verify};
 
 /// Runs the checks that must pass before the migration enters the phase `to`. The slow checks that
@@ -356,7 +356,11 @@ async fn other_checks_for_rollback(
     if state.plan.has_phase(Phase::DualWrite) {
         checks.push(apps::instances_follow_phase(session, state, options).await?);
     }
-    if state.phase == Phase::Swapped || state.under_way == Some(Phase::Swapped) {
+    let is_entering_swapped = matches!(
+        state.activity(),
+        Activity::Advancing(Phase::Swapped) | Activity::RollingBack(Phase::Swapped)
+    );
+    if state.phase == Phase::Swapped || is_entering_swapped {
         checks.push(objects::key_dependents(session, &state.plan, Side::New).await?);
     }
 

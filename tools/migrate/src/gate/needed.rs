@@ -69,8 +69,7 @@ fn needed_columns(state: &State, to: Option<Phase>) -> Vec<(usize, String)> {
 
     // A missing new column is normally left to an adoption. But none can run during an unfinished
     // phase change, so the operator must bring the column back then.
-    let needs_new =
-        state.has_new_ids() && plan.table_copies().is_none() && state.under_way.is_some();
+    let needs_new = state.has_new_ids() && plan.table_copies().is_none() && !state.is_idle();
     for carrier in &plan.carriers {
         columns.push((carrier.table, carrier.column.name.clone()));
         if needs_new {

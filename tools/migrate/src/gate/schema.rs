@@ -63,7 +63,7 @@ pub(super) async fn check_for_rollback(
 
     let mut differences = survey::differences(session, state, &catalog).await?;
     differences.retain(|difference| difference.remedy != Remedy::Automatic);
-    if state.under_way.is_none() {
+    if state.is_idle() {
         let blocking = differences
             .iter()
             .filter(|difference| difference.blocks_rollback_from.contains(&state.phase));
@@ -171,7 +171,7 @@ fn advice(state: &State, difference: &Difference) -> Option<String> {
     let plan = &state.plan;
     let can_adopt = plan.method().adoption_steps().is_some();
     let adopt = adopt_command(plan);
-    let first = if state.under_way.is_some() { "roll back the unfinished phase and " } else { "" };
+    let first = if state.is_idle() { "" } else { "roll back the unfinished phase and " };
 
     let blocks_rollback = difference.blocks_rollback_from.iter().any(|phase| *phase <= state.phase);
     let only_changes_index = matches!(difference.edit, Some(Edit::Index { .. }))

@@ -228,12 +228,13 @@ impl Migration {
     /// Returns the engine's steps for an adoption, or `None` if it can only restore. Fails if the
     /// phase allows no adoption.
     fn adoption_steps(&self) -> Result<Option<&'static dyn Adopting>, Error> {
-        let State { plan, phase, under_way, .. } = &self.state;
-        let name = plan.name.clone();
-        let why = match (*under_way, *phase) {
-            (Some(to), _) => return Err(Error::UnderWay { name, to, way: "advance or roll back" }),
-            (_, Phase::Planned) => "has changed nothing yet: forget it, and start again",
-            (_, Phase::Contracted) => "has ended, so all references hold new ids",
+        self.state.check_idle()?;
+
+        let State { plan, phase, .. } = &self.state;
+        let name = &plan.name;
+        let why = match phase {
+            Phase::Planned => "has changed nothing yet: forget it, and start again",
+            Phase::Contracted => "has ended, so all references hold new ids",
             _ => return Ok(plan.method().adoption_steps()),
         };
         Err(Error::Schema(format!("{name} {why}")))

@@ -172,12 +172,8 @@ impl Migration {
 
     async fn remove(mut self, outcome: MappingOutcome) -> Result<(), Error> {
         self.lock_and_reload().await?;
+        self.state.check_idle()?;
         let phase = self.state.phase;
-        if let Some(to) = self.state.under_way {
-            let name = self.state.plan.name.clone();
-            let way = "advance or roll back";
-            return Err(Error::UnderWay { name, to, way });
-        }
         if !matches!(phase, Phase::Planned | Phase::Contracted) {
             return Err(Error::Exists { name: self.state.plan.name.clone(), phase });
         }

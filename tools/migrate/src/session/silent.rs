@@ -53,7 +53,7 @@ pub(super) struct Watched {
 }
 
 /// What the server says about a connection.
-enum Activity {
+enum Liveness {
     Working,
     Idle,
     Gone,
@@ -71,18 +71,18 @@ impl Watched {
     ///
     /// The future is boxed because its type is recursive: this function runs a query, every query
     /// calls `in_time`, and `in_time` calls this function.
-    fn activity(&self) -> Pin<Box<dyn Future<Output = Result<Activity, Error>> + Send + '_>> {
+    fn liveness(&self) -> Pin<Box<dyn Future<Output = Result<Liveness, Error>> + Send + '_>> {
         Box::pin(async {
             let mut session =
                 Session::connect(&self.address).await?.answering_within(CHECK_INTERVAL);
             let Some(queries) = &session.connection.facts().connection else {
-                return Ok(Activity::Working);
+                return Ok(Liveness::Working);
             };
 
             Ok(match session.row(queries.is_idle, &[self.id.into()]).await? {
-                None => Activity::Gone,
-                Some(row) if row.0 == [Value::Integer(1)] => Activity::Idle,
-                Some(_) => Activity::Working,
+                None => Liveness::Gone,
+                Some(row) if row.0 == [Value::Integer(1)] => Liveness::Idle,
+                Some(_) => Liveness::Working,
             })
         })
     }
@@ -95,11 +95,11 @@ impl Watched {
 
         while failed_checks < MAX_FAILED_CHECKS {
             tokio::time::sleep(CHECK_INTERVAL).await;
-            let activity = self.activity().await;
+            let liveness = self.liveness().await;
 
             // The server is idle once it has sent the last row, which may still be on its way.
             let rows = self.rows.load(Ordering::Relaxed);
-            let is_idle = matches!(activity, Ok(Activity::Idle));
+            let is_idle = matches!(liveness, Ok(Liveness::Idle));
             if is_idle && rows_when_idle == Some(rows) {
                 return self.with_advice(
                     "no answer, although the server shows the session as idle, so the network has \
@@ -108,8 +108,8 @@ impl Watched {
             }
             rows_when_idle = is_idle.then_some(rows);
 
-            failed_checks = match activity {
-                Ok(Activity::Gone) => return UNREACHABLE.into(),
+            failed_checks = match liveness {
+                Ok(Liveness::Gone) => return UNREACHABLE.into(),
                 Err(error) if error.is_connection_lost() => failed_checks + 1,
                 // The server answered, so it can be reached.
                 Ok(_) | Err(_) => 0,

@@ -51,7 +51,45 @@ pub struct State {
     pub steps_millis: (i64, i64),
 }
 
+/// What a migration is doing. [`State::under_way`] is its stored form.
+///
+/// In all but `Idle`, steps are running, or were interrupted and may be half done.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Activity {
+    /// It rests in its phase.
+    Idle,
+    /// It is entering this phase, which is not the last one.
+    Advancing(Phase),
+    /// It is entering the last phase, which drops the old ids and has no way back.
+    Contracting,
+    /// It is undoing an unfinished advance, and stays in its phase.
+    UndoingAdvance,
+    /// It is going back to this phase.
+    RollingBack(Phase),
+}
+
 impl State {
+    pub(crate) fn activity(&self) -> Activity {
+        match self.under_way {
+            None => Activity::Idle,
+            Some(to) if to.is_destructive() => Activity::Contracting,
+            Some(to) if to > self.phase => Activity::Advancing(to),
+            Some(to) if to == self.phase => Activity::UndoingAdvance,
+            Some(to) => Activity::RollingBack(to),
+        }
+    }
+
+    /// Whether no phase change is unfinished.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.activity() == Activity::Idle
+    }
+
+    /// Fails if a phase change is unfinished.
+    pub(crate) fn check_idle(&self) -> Result<(), Error> {
+        let Some(to) = self.under_way else { return Ok(()) };
+        Err(Error::UnderWay { name: self.plan.name.clone(), to, way: "advance or roll back" })
+    }
+
     /// The next phase, or `None` if the plan ends with the current phase.
     pub(crate) fn next(&self) -> Option<Phase> {
         self.plan.phases().find(|phase| *phase > self.phase)
@@ -63,13 +101,11 @@ impl State {
     /// the rollback only undoes that move. No rollback is possible once the migration has begun to
     /// drop the old ids.
     pub(crate) fn way_back(&self) -> Option<(Phase, Phase)> {
-        match self.under_way {
-            Some(to) if to.is_destructive() => None,
-            // An advance is unfinished, or is being undone. Both lead from the next phase back to
-            // this one.
-            Some(to) if to >= self.phase => Some((self.next()?, self.phase)),
-            _ if self.phase.is_destructive() => None,
-            _ => {
+        match self.activity() {
+            Activity::Contracting => None,
+            Activity::Advancing(_) | Activity::UndoingAdvance => Some((self.next()?, self.phase)),
+            Activity::Idle | Activity::RollingBack(_) if self.phase.is_destructive() => None,
+            Activity::Idle | Activity::RollingBack(_) => {
                 let previous = self.plan.phases().take_while(|phase| *phase < self.phase).last()?;
                 Some((self.phase, previous))
             }
@@ -79,7 +115,11 @@ impl State {
     /// The target phase of an unfinished rollback. The rollback must be finished before the
     /// migration does anything else.
     pub(crate) fn unfinished_rollback(&self) -> Option<Phase> {
-        self.under_way.filter(|to| *to <= self.phase)
+        match self.activity() {
+            Activity::RollingBack(to) => Some(to),
+            Activity::UndoingAdvance => Some(self.phase),
+            Activity::Idle | Activity::Advancing(_) | Activity::Contracting => None,
+        }
     }
 
     /// Whether every table has its new columns, under the names with which they were created. This
@@ -104,12 +144,12 @@ impl State {
 
     /// Whether a step of the migration may have changed the schema.
     pub(crate) fn has_begun(&self) -> bool {
-        self.phase > Phase::Planned || self.under_way.is_some()
+        self.phase > Phase::Planned || !self.is_idle()
     }
 
     /// Whether the migration has started to drop the old ids.
     pub(crate) fn is_contracting(&self) -> bool {
-        self.under_way.is_some_and(Phase::is_destructive)
+        self.activity() == Activity::Contracting
     }
 }
 

@@ -16,10 +16,10 @@ pub(crate) async fn missing_in_current_phase(
         return Ok(Vec::new());
     }
 
-    let State { plan, phase, under_way, .. } = state;
+    let State { plan, phase, .. } = state;
     // Between two phases, the triggers of either one may be in place.
     let (later, earlier) = match state.way_back() {
-        Some(phases) if under_way.is_some() => phases,
+        Some(phases) if !state.is_idle() => phases,
         _ => (*phase, *phase),
     };
     lacking(session, plan, plan.method().expected_triggers(plan, [earlier, later])).await

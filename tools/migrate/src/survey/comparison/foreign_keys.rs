@@ -1,302 +1,221 @@
-//! Compares the foreign keys between columns of ids.
+//! Decides how the migration follows what the app has done to a foreign key between ids.
 //!
-//! The `ObjectState` of a foreign key says whether the app has kept, removed, renamed or changed
-//! it.
+//! `foreign_key_pairs.rs` finds the two sides of each planned foreign key: the original and its
+//! twin. Three steps then lead from such a [`Pair`] to a [`Difference`]:
+//!
+//! 1. If the twin is gone, find out why ([`MissingTwin`]). The app may not have meant to drop it.
+//! 2. Name what the app has done ([`Situation`]), unless the two sides contradict each other.
+//! 3. Choose the edit of the plan, and the repairs of the side that the app has not changed.
 
-use super::outcome::{
-    Changed, Found, ObjectState, Outcome, choose_side, final_name, renames, take_matches,
-};
+use super::foreign_key_pairs::{ForeignKeys, Pair, describe};
+use super::outcome::{Changed, ObjectState, Outcome, choose_side, final_name, renames};
 use super::{Addition, Comparison, Difference, Presence, Remedy};
 use crate::Phase;
-use crate::engine::{Side, dialect};
-use crate::schema::{
-    Catalog, Edit, FoundReference, Index, Plan, Reference, Repair, reference_fact,
-};
+use crate::schema::{Catalog, Edit, Plan, Reference, Repair, reference_fact};
+
+/// Why the twin of a foreign key is gone.
+enum MissingTwin {
+    /// The server has dropped it with its new column.
+    WentWithColumn,
+    /// The app has dropped it, and has put the successor on the old columns.
+    OriginalRedefined,
+    /// The migration had dropped the original. The app has then dropped the twin, and has added the
+    /// planned foreign key to the old columns again.
+    OriginalAddedAgain,
+    /// Nothing else explains it, so the app no longer wants this foreign key.
+    Unwanted,
+}
+
+/// What the app has done to a planned foreign key. A redefinition holds the new definition, in
+/// terms of the old columns.
+enum Situation {
+    OriginalDropped,
+    TwinDropped,
+    BothDropped,
+    Renamed { changed: Changed, chosen: String },
+    OriginalRedefined(Reference),
+    TwinRedefined(Reference),
+    BothRedefined(Reference),
+}
+
+impl Situation {
+    /// Names the situation in which the `changed` side has this state. `None` if it is unchanged.
+    fn of(changed: Changed, state: ObjectState<Reference>) -> Option<Self> {
+        use ObjectState::{Kept, Removed, Renamed};
+
+        Some(match (changed, state) {
+            (_, Kept) => return None,
+            (Changed::Original, Removed) => Self::OriginalDropped,
+            (Changed::Twin, Removed) => Self::TwinDropped,
+            (Changed::Both, Removed) => Self::BothDropped,
+            (_, Renamed(chosen)) => Self::Renamed { changed, chosen },
+            (_, ObjectState::Changed { now, .. }) => match changed {
+                Changed::Original => Self::OriginalRedefined(now.planned?),
+                Changed::Twin => Self::TwinRedefined(now.planned?),
+                Changed::Both => Self::BothRedefined(now.planned?),
+            },
+        })
+    }
+}
 
 impl Comparison<'_> {
     pub(super) fn foreign_keys(&self) -> Vec<Difference> {
-        let mut differences = Vec::new();
-        // The names of the originals that belong to a planned foreign key, with their tables.
-        let mut matched = Vec::new();
-        // On SQLite, the comparison of each table's SQL covers its planned foreign keys.
-        if !self.has_table_sql() {
-            for table in 0..self.plan.tables.len() {
-                let planned =
-                    Vec::from_iter(self.plan.references.iter().filter(|key| key.table == table));
-                let (of_originals, names) = self.states_of_originals(table, &planned);
-                matched.extend(names.into_iter().map(|name| (table, name)));
-                differences.extend(self.planned_foreign_keys(table, &planned, of_originals));
-            }
-        }
+        let ForeignKeys { pairs, added } = self.match_foreign_keys();
 
-        for added in self.catalog.references.iter().filter(|key| self.is_added(key, &matched)) {
-            differences.push(Difference::added(Addition::foreign_key(
-                &self.catalog.tables[added.table],
-                &added.name,
-            )));
+        let mut differences = Vec::new();
+        for mut pair in pairs {
+            self.ignore_unintended_removal(&mut pair);
+            differences.extend(self.foreign_key_difference(pair));
+        }
+        for key in added {
+            let addition = Addition::foreign_key(&self.catalog.tables[key.table], &key.name);
+            differences.push(Difference::added(addition));
         }
         differences
     }
 
-    /// Compares the planned foreign keys of a table with their originals and their twins.
-    fn planned_foreign_keys(
-        &self,
-        table: usize,
-        planned: &[&Reference],
-        of_originals: Vec<ObjectState<Reference>>,
-    ) -> Vec<Difference> {
-        let expected =
-            planned.iter().map(|key| (self.plan.twin_name(&key.name), definition(self.plan, key)));
-        let mut unmatched = find_twins(self.plan, self.catalog, table);
-        let of_twins =
-            take_matches(&Vec::from_iter(expected), &mut unmatched, self.expected_twin_keys());
-
-        let mut differences = Vec::new();
-        for ((planned, original), twin) in planned.iter().zip(of_originals).zip(of_twins) {
-            let (original, twin) = self.ignore_unintended_removal(planned, original, twin);
-            let mut unplanned = unmatched.iter().filter_map(|found| found.planned.as_ref());
-            let has_successor = unplanned.any(|key| key.columns == planned.columns);
-            let blocks_rollback_from = match twin {
-                // The app has replaced the twin with another foreign key on the same columns. A
-                // rollback would leave the original, which enforces the old rule.
-                ObjectState::Removed if has_successor => &[Phase::Constrained],
-                _ => self.blocks_rollback_from(planned, &original, &twin),
-            };
-
-            let difference = self.foreign_key_difference(planned, original, twin);
-            differences.extend(
-                difference
-                    .map(|difference| difference.blocking_rollback_from(blocks_rollback_from)),
-            );
+    /// Counts a missing twin as unchanged unless the app meant to drop the foreign key. Otherwise an
+    /// adoption would drop the original too, and nothing would enforce the reference.
+    fn ignore_unintended_removal(&self, pair: &mut Pair<'_>) {
+        if !matches!(pair.twin, ObjectState::Removed) {
+            return;
         }
-        differences
-    }
 
-    /// Returns the state of the original of each planned foreign key of a table, and the names that
-    /// these originals have now.
-    fn states_of_originals(
-        &self,
-        table: usize,
-        planned: &[&Reference],
-    ) -> (Vec<ObjectState<Reference>>, Vec<String>) {
-        let presence = self.expected_original_keys();
-        let mut unmatched = find_originals(self.plan, self.catalog, table);
-        let mut names = Vec::from_iter(unmatched.iter().map(|found| found.name.clone()));
-        let expected = planned.iter().map(|key| (key.name.clone(), definition(self.plan, key)));
-        let mut object_states = take_matches(&Vec::from_iter(expected), &mut unmatched, presence);
-
-        for (planned, object_state) in planned.iter().zip(&mut object_states) {
-            // The migration may have dropped this original itself. If the app has since added a
-            // foreign key on the same columns, that counts as a change of the original.
-            if presence == Presence::Uncertain && !names.contains(&planned.name) {
-                *object_state = take_replacement(self.plan, planned, &mut unmatched);
+        match self.explain_missing_twin(pair) {
+            MissingTwin::Unwanted => {}
+            MissingTwin::WentWithColumn | MissingTwin::OriginalRedefined => {
+                pair.twin = ObjectState::Kept;
+            }
+            // The original needs a new twin, just like a redefined one.
+            MissingTwin::OriginalAddedAgain => {
+                let now = describe(self.plan, pair.planned.clone());
+                pair.original = ObjectState::Changed { before: "its twin".into(), now };
+                pair.twin = ObjectState::Kept;
             }
         }
-
-        names.retain(|name| !unmatched.iter().any(|found| found.name == *name));
-        (object_states, names)
     }
 
-    /// Says whether the originals should exist. On PostgreSQL, the transaction that moves the
-    /// primary keys also drops them.
-    fn expected_original_keys(&self) -> Presence {
-        let is_on_old_ids = |primary: &Index| {
-            let found = self.catalog.index(&self.plan.tables[primary.table], &primary.name);
-            found.is_some_and(|found| self.has_old_ids(found.table, &found.columns))
-        };
+    fn explain_missing_twin(&self, Pair { planned, original, .. }: &Pair<'_>) -> MissingTwin {
+        let table = &self.plan.tables[planned.table];
+        let is_added_again = self.may_have_dropped_original_keys()
+            && self.catalog.foreign_key(table, &planned.name).is_some();
 
-        // The swap may have been interrupted after that transaction, before the phase was recorded.
-        let has_moved_keys = self.state.under_way == Some(Phase::Swapped)
-            && !self.plan.primaries().any(is_on_old_ids);
-        let has_swapped = self.state.phase >= Phase::Swapped || has_moved_keys;
-        match has_swapped && dialect(self.plan.engine).facts().swap_drops_index {
-            true => Presence::Uncertain,
-            false => self.expected_originals(),
+        match original {
+            _ if self.damaged.references.contains(planned) => MissingTwin::WentWithColumn,
+            ObjectState::Changed { .. } => MissingTwin::OriginalRedefined,
+            ObjectState::Kept if is_added_again => MissingTwin::OriginalAddedAgain,
+            _ => MissingTwin::Unwanted,
         }
     }
 
-    /// Says whether the twins should exist. A widening has none before its last phase.
-    fn expected_twin_keys(&self) -> Presence {
-        if self.plan.widens() {
-            return Presence::None;
-        }
-        match self.expected_twins() {
-            // The swap adds the foreign keys of partitioned tables in several steps.
-            Presence::All if self.state.under_way.is_some() => Presence::Uncertain,
-            presence => presence,
-        }
-    }
+    /// Returns the difference for one planned foreign key, if it has one.
+    fn foreign_key_difference(&self, pair: Pair<'_>) -> Option<Difference> {
+        let blocked_rollbacks = self.blocked_rollbacks(&pair);
+        let Pair { planned, original, twin, .. } = pair;
+        let subjects = [&planned.name, &self.plan.twin_name(&planned.name)]
+            .map(|name| reference_fact(name, &self.plan.tables[planned.table]));
 
-    /// Whether a foreign key of the catalog refers to old ids, and the plan lacks it.
-    fn is_added(&self, found: &FoundReference, matched: &[(usize, String)]) -> bool {
-        let whole = self.catalog.top_level_table(found.table);
-        let table = self.plan.number_of(self.catalog, whole);
-        let is_planned = |key: &Reference| Some(key.table) == table && key.columns == found.columns;
-        // SQLite's foreign keys have made-up names, and those of a partition have names of their
-        // own. So these are matched by their columns, and all others by name.
-        let is_known = match self.has_table_sql() || whole != found.table {
-            true => self.plan.references.iter().any(is_planned),
-            false => {
-                matched.iter().any(|(number, name)| Some(*number) == table && *name == found.name)
+        let difference = match choose_side(self.plan, &subjects, original, twin) {
+            Outcome::Unchanged => self.validation_difference(planned)?,
+            Outcome::Conflict(conflict) => *conflict,
+            Outcome::Follow(changed, state) => {
+                let [of_original, of_twin] = subjects;
+                let subject = if changed == Changed::Twin { of_twin } else { of_original };
+                let adoption = Difference::new(subject, state.describe(), Remedy::Adopt);
+                self.follow_foreign_key(adoption, planned, Situation::of(changed, state)?)
             }
         };
-
-        // The check for foreign keys outside the migration reports those of other partitioned
-        // tables.
-        let is_outside = self.catalog.is_partitioned(found.table)
-            && !self.plan.holds_old_ids(&self.catalog.tables[whole], &found.columns);
-        self.has_old_ids(found.to, &found.to_columns) && !is_known && !is_outside
+        Some(difference.blocking_rollback_from(blocked_rollbacks))
     }
 
-    /// Corrects the states if the twin is gone although the app did not mean to drop the foreign
-    /// key. Otherwise an adoption would drop the original too, and nothing would enforce the
-    /// reference.
-    fn ignore_unintended_removal(
-        &self,
-        planned: &Reference,
-        original: ObjectState<Reference>,
-        twin: ObjectState<Reference>,
-    ) -> (ObjectState<Reference>, ObjectState<Reference>) {
-        let is_added_again = self.expected_original_keys() == Presence::Uncertain
-            && self.catalog.foreign_key(&self.plan.tables[planned.table], &planned.name).is_some();
-        match (original, twin) {
-            // The twin went with a dropped new column.
-            (original, ObjectState::Removed) if self.damaged.references.contains(planned) => {
-                (original, ObjectState::Kept)
-            }
-            // The app has dropped the twin, and has put the successor on the old columns.
-            (original @ ObjectState::Changed { .. }, ObjectState::Removed) => {
-                (original, ObjectState::Kept)
-            }
-            // The migration had dropped the original. The app has then dropped the twin, and has
-            // added the planned foreign key to the old columns again. That one needs a new twin.
-            (ObjectState::Kept, ObjectState::Removed) if is_added_again => {
-                let now = describe(self.plan, planned.clone());
-                (ObjectState::Changed { before: "its twin".into(), now }, ObjectState::Kept)
-            }
-            object_states => object_states,
-        }
-    }
-
-    /// Returns the phases whose rollback these changes block. If the swap has dropped the
-    /// originals, its rollback creates them again from the plan. It can use a changed definition,
-    /// but would not find a foreign key whose name has changed.
-    fn blocks_rollback_from(
-        &self,
-        planned: &Reference,
-        original: &ObjectState<Reference>,
-        twin: &ObjectState<Reference>,
-    ) -> &'static [Phase] {
-        let is_recreated = self.expected_original_keys() == Presence::Uncertain;
-        match (original, twin) {
-            (_, ObjectState::Renamed(_)) if is_recreated => &[Phase::Swapped],
-            (ObjectState::Changed { now, .. }, _) if is_recreated && now.name != planned.name => {
-                &[Phase::Swapped]
-            }
-            (ObjectState::Changed { now, .. }, ObjectState::Changed { now: twin, .. }) => {
-                if now.common_definition == twin.common_definition {
-                    &[]
-                } else {
-                    &[Phase::Constrained, Phase::Swapped]
-                }
-            }
-            _ => twin.blocks_rollback_from(),
-        }
-    }
-
-    /// Returns the difference for one planned foreign key, given what has become of both its sides.
-    fn foreign_key_difference(
-        &self,
-        planned: &Reference,
-        original: ObjectState<Reference>,
-        twin: ObjectState<Reference>,
-    ) -> Option<Difference> {
-        let Reference { table, ref name, .. } = *planned;
-        let twin_name = self.plan.twin_name(name);
-        let subjects =
-            [name, &twin_name].map(|name| reference_fact(name, &self.plan.tables[table]));
-        let (changed, object_state) = match choose_side(self.plan, &subjects, original, twin) {
-            Outcome::Unchanged => return self.validation_difference(planned),
-            Outcome::Conflict(conflict) => return Some(*conflict),
-            Outcome::Follow(changed, object_state) => (changed, object_state),
-        };
-
-        let [original_subject, twin_subject] = subjects;
-        let subject = if changed == Changed::Twin { twin_subject } else { original_subject };
-        self.follow_foreign_key(subject, planned, changed, object_state)
-    }
-
-    /// Works out how the plan and the other side must follow the `object_state` of the `changed` side.
+    /// Adds to `difference` how an adoption changes the plan and the database in this situation.
     fn follow_foreign_key(
         &self,
-        subject: String,
+        mut difference: Difference,
         planned: &Reference,
-        changed: Changed,
-        object_state: ObjectState<Reference>,
-    ) -> Option<Difference> {
+        situation: Situation,
+    ) -> Difference {
         let Reference { table, ref name, .. } = *planned;
         let twin_name = self.plan.twin_name(name);
-        let mut difference = Difference::new(subject, object_state.describe(), Remedy::Adopt);
+        let drop_original = Repair::DropForeignKey { table, name: name.clone() };
+        let drop_twin = Repair::DropForeignKey { table, name: twin_name.clone() };
+        let is_renamed = matches!(situation, Situation::Renamed { .. });
 
-        // The app may have dropped the twin, and reused its name for the changed original. Dropping
-        // the twin by name would then drop the app's new foreign key.
-        let has_twin_name =
-            matches!(&object_state, ObjectState::Changed { now, .. } if now.name == twin_name);
-        // The foreign key on the side that the app has not changed.
-        let outdated = match changed {
-            Changed::Original if has_twin_name => None,
-            Changed::Original => Some(twin_name),
-            Changed::Twin => Some(name.clone()),
-            Changed::Both => None,
-        };
-        let drop_outdated = outdated.map(|name| Repair::DropForeignKey { table, name });
-
-        let now = match object_state {
-            // `Kept` does not occur here, because the caller has returned for an unchanged foreign
-            // key.
-            ObjectState::Kept | ObjectState::Removed => {
-                if changed == Changed::Twin {
-                    difference.drops = Some(format!("the foreign key {name}"));
-                }
-                difference.repairs.early.extend(drop_outdated);
+        let repairs = &mut difference.repairs;
+        let now = match situation {
+            Situation::OriginalDropped => {
+                repairs.early.push(drop_twin);
                 None
             }
-            ObjectState::Renamed(chosen) => {
+            Situation::TwinDropped => {
+                repairs.early.push(drop_original);
+                difference.drops = Some(format!("the foreign key {name}"));
+                None
+            }
+            Situation::BothDropped => None,
+            Situation::Renamed { changed, chosen } => {
                 for (from, to) in renames(self.plan, changed, name, &chosen) {
-                    difference.repairs.early.push(Repair::RenameForeignKey { table, from, to });
+                    repairs.early.push(Repair::RenameForeignKey { table, from, to });
                 }
                 Some(Reference { name: final_name(self.plan, changed, &chosen), ..planned.clone() })
             }
-            ObjectState::Changed { now, .. } => {
-                difference.repairs.early.extend(drop_outdated);
-                let mut now = now.planned?;
-                if changed == Changed::Original {
-                    // The changed original is planned like an added one, and so gets a new twin.
-                    difference.addition =
-                        Some(Addition::foreign_key(&self.plan.tables[table], &now.name));
-                } else {
-                    now.name.clone_from(name);
+            Situation::OriginalRedefined(now) => {
+                // The app may have dropped the twin, and reused its name for the original. Dropping
+                // the twin by name would then drop the app's new foreign key.
+                if now.name != twin_name {
+                    repairs.early.push(drop_twin);
                 }
-                if changed == Changed::Twin && self.expected_original_keys() == Presence::All {
-                    let create = Repair::CreateForeignKey { table, name: name.clone() };
-                    difference.repairs.late.push(create);
-                }
-
-                // Earlier releases did not record which columns SET NULL clears. If only that
-                // differs from their plan, the app may have changed nothing, so it must not block a
-                // phase.
-                let differs_only_in_details =
-                    *planned == Reference { cleared: Vec::new(), ..now.clone() };
-                if !self.plan_has_all_details() && differs_only_in_details {
-                    difference = difference.into_warning();
-                }
+                // The original is planned like an added one, and so gets a new twin.
+                let addition = Addition::foreign_key(&self.plan.tables[table], &now.name);
+                difference.addition = Some(addition);
                 Some(now)
             }
+            Situation::TwinRedefined(now) => {
+                repairs.early.push(drop_original);
+                if !self.may_have_dropped_original_keys() {
+                    repairs.late.push(Repair::CreateForeignKey { table, name: name.clone() });
+                }
+                Some(Reference { name: name.clone(), ..now })
+            }
+            Situation::BothRedefined(now) => Some(Reference { name: name.clone(), ..now }),
         };
+        repairs.replaces_triggers = true;
 
-        difference.repairs.replaces_triggers = true;
-        difference.edit = Some(Edit::ForeignKey { table, name: name.clone(), now });
-        Some(difference)
+        if !is_renamed && now.as_ref().is_some_and(|now| self.may_be_unchanged(planned, now)) {
+            difference = difference.into_warning();
+        }
+        Difference { edit: Some(Edit::ForeignKey { table, name: name.clone(), now }), ..difference }
+    }
+
+    /// Whether the app may have changed nothing, although `now` differs from the plan. Earlier
+    /// releases did not record which columns SET NULL clears.
+    fn may_be_unchanged(&self, planned: &Reference, now: &Reference) -> bool {
+        !self.plan_has_all_details() && *planned == Reference { cleared: Vec::new(), ..now.clone() }
+    }
+
+    /// Returns the phases that a rollback must not leave while this pair differs from the plan.
+    fn blocked_rollbacks(&self, pair: &Pair<'_>) -> &'static [Phase] {
+        // If the swap has dropped the originals, its rollback creates them again from the plan. It
+        // can use a changed definition, but would not find a foreign key whose name has changed.
+        let needs_planned_names = self.may_have_dropped_original_keys();
+
+        match (&pair.original, &pair.twin) {
+            // The app has replaced the twin with another foreign key on the same columns. A
+            // rollback would leave the original, which enforces the old rule.
+            (_, ObjectState::Removed) if pair.has_rival_twin => &[Phase::Constrained],
+            (_, ObjectState::Renamed(_)) if needs_planned_names => &[Phase::Swapped],
+            (ObjectState::Changed { now, .. }, _)
+                if needs_planned_names && now.name != pair.planned.name =>
+            {
+                &[Phase::Swapped]
+            }
+            // If both sides have the app's new rule, either one may stay.
+            (ObjectState::Changed { now, .. }, ObjectState::Changed { now: twin, .. }) => {
+                let agree = now.common_definition == twin.common_definition;
+                if agree { &[] } else { &[Phase::Constrained, Phase::Swapped] }
+            }
+            (_, twin) => twin.blocks_rollback_from(),
+        }
     }
 
     /// Returns a difference if the app has validated a foreign key whose twin is NOT VALID.
@@ -331,72 +250,5 @@ pub(crate) fn follow_twins(plan: &mut Plan, catalog: &Catalog) {
             let now = Reference { name: name.clone(), ..plan.reference_on_old_columns(&twin) };
             plan.apply(&Edit::ForeignKey { table, name, now: Some(now) });
         }
-    }
-}
-
-/// Looks in `unmatched` for a foreign key that replaces `planned`, and removes it from that list.
-///
-/// Once the migration has dropped an original, the app can change it only by adding a new one,
-/// perhaps under another name. So any foreign key from the same columns to the same table counts.
-fn take_replacement(
-    plan: &Plan,
-    planned: &Reference,
-    unmatched: &mut Vec<Found<Reference>>,
-) -> ObjectState<Reference> {
-    let is_successor = |found: &mut Found<Reference>| {
-        found
-            .planned
-            .as_ref()
-            .is_some_and(|key| key.columns == planned.columns && key.to == planned.to)
-    };
-    match unmatched.extract_if(.., is_successor).next() {
-        Some(now) => ObjectState::Changed { before: definition(plan, planned), now },
-        None => ObjectState::Kept,
-    }
-}
-
-fn definition(plan: &Plan, reference: &Reference) -> String {
-    reference.definition(&plan.tables[reference.to])
-}
-
-/// The foreign keys of `plan.tables[table]` that lead from ids to ids of this `side`, and that need
-/// no further column to be migrated.
-fn between_ids(plan: &Plan, catalog: &Catalog, table: usize, side: Side) -> Vec<Reference> {
-    let all = catalog.references.iter().filter_map(|key| plan.reference_from(catalog, key));
-    all.filter(|key| key.table == table && links_ids(plan, key, side)).collect()
-}
-
-/// Whether a foreign key points to ids of this `side`, and only from columns that hold such ids.
-fn links_ids(plan: &Plan, key: &Reference, side: Side) -> bool {
-    let holds_ids = |table, column: &String| {
-        plan.carriers_of(table).any(|carrier| side.column(carrier) == column)
-    };
-
-    let points_to_ids = key.to_columns.iter().any(|to| holds_ids(key.to, to));
-    let mut pairs = key.columns.iter().zip(&key.to_columns);
-    let needs_further_column =
-        pairs.any(|(from, to)| holds_ids(key.to, to) && !holds_ids(key.table, from));
-    points_to_ids && !needs_further_column
-}
-
-/// Describes a table's foreign keys between old ids.
-fn find_originals(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Reference>> {
-    let originals = between_ids(plan, catalog, table, Side::Old);
-    originals.into_iter().map(|original| describe(plan, original)).collect()
-}
-
-/// Like `find_originals`, for the new ids. The definitions name the old columns.
-fn find_twins(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Reference>> {
-    let twins = between_ids(plan, catalog, table, Side::New);
-    twins.iter().map(|twin| describe(plan, plan.reference_on_old_columns(twin))).collect()
-}
-
-fn describe(plan: &Plan, reference: Reference) -> Found<Reference> {
-    let definition = definition(plan, &reference);
-    Found {
-        name: reference.name.clone(),
-        common_definition: definition.clone(),
-        definition,
-        planned: Some(reference),
     }
 }

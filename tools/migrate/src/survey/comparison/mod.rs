@@ -18,6 +18,7 @@
 
 mod columns;
 mod copies;
+mod foreign_key_pairs;
 mod foreign_keys;
 mod indexes;
 mod names;
@@ -37,7 +38,7 @@ use crate::check::LOST;
 use crate::schema::keys::WHOLE_DEFINITIONS;
 use crate::schema::{Backlog, Catalog, Edit, Finding, Plan, Repairs, TableId, index_fact};
 use crate::session::Session;
-use crate::store::State;
+use crate::store::{Activity, State};
 use crate::{Error, Phase};
 
 /// A change of the schema since the plan was made, and what the migration does about it.
@@ -226,18 +227,15 @@ impl Comparison<'_> {
 
     /// The presence of the twins of indexes and of NOT NULL.
     fn expected_twins(&self) -> Presence {
-        let state = self.state;
-        let were_created = state.phase >= Phase::Constrained;
-        let may_be_half_created = state.phase == Phase::Backfilled && state.under_way.is_some();
-        let may_be_half_dropped =
-            were_created && (state.is_contracting() || state.unfinished_rollback().is_some());
-
-        if may_be_half_created || may_be_half_dropped {
-            Presence::Uncertain
-        } else if were_created {
-            Presence::All
-        } else {
-            Presence::None
+        let were_created = self.state.phase >= Phase::Constrained;
+        match self.state.activity() {
+            Activity::Idle | Activity::Advancing(_) if were_created => Presence::All,
+            // A rollback or the last phase may have dropped some.
+            _ if were_created => Presence::Uncertain,
+            Activity::Idle => Presence::None,
+            // An advance to `constrained` may have created some.
+            _ if self.state.phase == Phase::Backfilled => Presence::Uncertain,
+            _ => Presence::None,
         }
     }
 

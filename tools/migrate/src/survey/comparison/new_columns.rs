@@ -83,7 +83,7 @@ impl Comparison<'_> {
     pub(super) fn missing_column(&self, number: usize, lacks_trigger: bool) -> Difference {
         // On some engines, a column can only be dropped with its triggers, which a rename keeps.
         let has_kept_triggers =
-            self.triggers_need_columns() && self.state.under_way.is_none() && !lacks_trigger;
+            self.triggers_need_columns() && self.state.is_idle() && !lacks_trigger;
         let was_renamed =
             has_kept_triggers || self.has_complete_twin(&self.plan.backlog_of(&[number]));
 

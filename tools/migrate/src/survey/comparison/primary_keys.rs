@@ -80,8 +80,7 @@ impl Comparison<'_> {
         // The phase does not always tell on which side the key is. An unfinished phase may have
         // moved it, an adoption moves the key of a restored column, and SQLite's steps create the
         // whole table.
-        let may_be_on_either_side =
-            is_damaged || self.state.under_way.is_some() || self.has_table_sql();
+        let may_be_on_either_side = is_damaged || !self.state.is_idle() || self.has_table_sql();
         let is_in_place = |found: &FoundIndex| {
             if may_be_on_either_side {
                 let in_old_names = self.plan.old_columns(planned.table, &found.columns);

@@ -3,7 +3,6 @@
 use crate::Phase;
 use crate::engine::dialect;
 use crate::schema::{Breakage, Carrier, Kind, Plan};
-use crate::session::Engine;
 
 impl Plan {
     /// Lists the kinds of queries that will fail unless the app is changed. The list is sorted by
@@ -41,7 +40,8 @@ impl Plan {
 
         // With AUTO_INCREMENT or a rowid, inserting NULL already generates a key, so nothing
         // changes.
-        let null_counts = key.column.is_identity() && self.engine != Engine::Postgres;
+        let null_counts =
+            key.column.is_identity() && dialect(self.engine).facts().null_generates_key;
         if !null_counts {
             let what =
                 format!("an INSERT with NULL as {} gets a key instead of an error", name(key));

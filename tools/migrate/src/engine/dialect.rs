@@ -15,6 +15,7 @@ use super::rehearsing::Rehearsing;
 use super::repairing::Repairing;
 use super::row_locations::RowLocations;
 use super::step::Step;
+use super::storage_classes::StorageClasses;
 use super::tokens::Syntax;
 use super::viewing::Viewing;
 use crate::schema::{Carrier, Column, Kind, Plan, Reference, Table};
@@ -39,6 +40,16 @@ pub(crate) trait Dialect: Reader + Numbers + Repairing + Sync {
     /// the old column names. `None` if the engine does not support it.
     fn viewing(&self) -> Option<&'static dyn Viewing> {
         None
+    }
+
+    /// Returns `None` if a column can only hold values of its declared type.
+    fn storage_classes(&self) -> Option<&'static dyn StorageClasses> {
+        None
+    }
+
+    /// Whether a column can only hold values of its declared type.
+    fn enforces_types(&self) -> bool {
+        self.storage_classes().is_none()
     }
 
     /// Returns a query for the GRANTs that the migrated table's owner lacks to dump its database.
@@ -337,8 +348,11 @@ pub(crate) struct Facts {
     /// Whether a statement that waits for a table lock always blocks other clients. If true, all
     /// later statements on the table queue behind it, even if it waits for only a weak lock.
     pub(crate) queues: bool,
-    /// Whether a column can only hold values of its declared type.
-    pub(crate) enforces_types: bool,
+    /// Whether inserting NULL into an auto-incrementing key generates a key, instead of failing.
+    pub(crate) null_generates_key: bool,
+    /// Whether [`Dialect::write`] fails for a number that the column's type cannot hold, even in a
+    /// comparison.
+    pub(crate) casts_check_range: bool,
     /// Whether changes of the schema can be part of a transaction.
     pub(crate) ddl_in_transactions: bool,
     /// Whether two tables of a schema may have indexes with the same name.

@@ -16,6 +16,8 @@ mod dialect;
 pub(crate) mod expected;
 mod fired;
 mod ids;
+#[cfg(test)]
+mod isolation;
 pub(crate) mod lookup;
 pub(crate) mod mapping;
 #[cfg(feature = "mysql")]
@@ -37,6 +39,7 @@ mod side;
 #[cfg(feature = "sqlite")]
 mod sqlite;
 mod step;
+mod storage_classes;
 mod table_copies;
 pub(crate) mod text_repair;
 mod tokens;
@@ -55,6 +58,7 @@ pub(crate) use rehearsing::{Blocking, statements};
 pub(crate) use shape::{Twin, in_old_names, original_shape};
 pub(crate) use side::Side;
 pub use step::{Lock, Step, Work};
+pub(crate) use storage_classes::{ChangedValues, StorageClasses};
 
 // `store/pinned.rs` pins the stored names of each engine's keys.
 #[cfg(test)]

@@ -185,7 +185,7 @@ pub(crate) fn row_check_names(state: &State, from: Phase, to: Phase) -> Vec<&'st
     }
 
     let begins_last_phase = to == Phase::Contracted && !state.is_contracting();
-    if begins_last_phase && !dialect(state.plan.engine).facts().enforces_types {
+    if begins_last_phase && !dialect(state.plan.engine).enforces_types() {
         names.push(STORAGE);
     }
     names
@@ -258,8 +258,10 @@ pub(crate) async fn run_row_checks(
     if asks(CONVERSION) {
         checks.extend(survey::conversion::checks(session, &state.plan, state.phase).await?);
     }
-    if asks(STORAGE) {
-        checks.push(storage::check(session, &state.plan).await?);
+    if asks(STORAGE)
+        && let Some(classes) = session.sql().storage_classes()
+    {
+        checks.push(storage::check(session, &state.plan, classes).await?);
     }
     if asks(UNLINKED) {
         checks.push(objects::no_unlinked_references(session, &state.plan).await?);

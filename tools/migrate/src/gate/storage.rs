@@ -4,23 +4,27 @@
 //! of the same UUID, so other clients do not find the row.
 
 use crate::check::{Check, STORAGE};
-use crate::engine::{dialect, keeps_value_condition};
+use crate::engine::{StorageClasses, dialect, keeps_value_condition};
 use crate::schema::Plan;
 use crate::session::Session;
 use crate::{Error, plural};
 
 /// Checks the new key and all references to it.
-pub(super) async fn check(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
+pub(super) async fn check(
+    session: &mut Session,
+    plan: &Plan,
+    classes: &dyn StorageClasses,
+) -> Result<Check, Error> {
     let sql = dialect(plan.engine);
-    let class = if plan.target.is_uuid() { "blob" } else { "integer" };
+    let class = classes.of_new_ids(&plan.target);
 
     // The key comes first, so the triggers find it when a reference is repaired.
     let mut found = Vec::new();
-    let mut repairs = String::new();
+    let mut repairs = Vec::new();
     for carrier in &plan.carriers {
         let table = sql.table(plan, carrier.table);
         let new = sql.quote(&carrier.new);
-        let mut is_wrong = format!("typeof({new}) NOT IN ('{class}', 'null')");
+        let mut is_wrong = classes.has_other_class(&new, class);
         if let Some(is_no_id) =
             keeps_value_condition(plan, carrier, &|name| sql.quote(name), &carrier.new)
         {
@@ -30,19 +34,16 @@ pub(super) async fn check(session: &mut Session, plan: &Plan) -> Result<Check, E
         let count =
             session.number(&format!("SELECT count(*) FROM {table} WHERE {is_wrong}"), &[]).await?;
         if count > 0 {
-            let bytes = format!("unhex({new}, '-')");
             found.push(format!("{} of {table}.{new}", plural::rows(count)));
-            repairs += &format!(
-                "UPDATE {table} SET {new} = {bytes} WHERE {is_wrong} AND length({bytes}) = 16; "
-            );
+            repairs.push(classes.convert_uuids(&table, &new, &is_wrong));
         }
     }
 
     let advice = if plan.target.is_uuid() {
+        let script = classes.without_foreign_keys(&repairs);
         format!(
             "make every client write 16 bytes (docs/guides/migration/sqlite.md#uuids), and run \
-             `PRAGMA foreign_keys = OFF; BEGIN; {repairs}COMMIT; PRAGMA foreign_keys = ON` with \
-             SQLite 3.41 or later"
+             `{script}` with SQLite 3.41 or later"
         )
     } else {
         "make every client write integers, and replace these values with the ids' numbers".into()

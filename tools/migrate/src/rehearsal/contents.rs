@@ -112,11 +112,9 @@ fn compared_values(plan: &Plan, table: &Table, column: &str) -> Option<String> {
     let mut carriers = plan.carriers_of(plan.table_number(table)?);
     let carrier = carriers.find(|carrier| carrier.column.name == column)?;
     let is_copied = keeps_value_condition(plan, carrier, &|name| sql.quote(name), column)?;
-    let text = if sql.facts().enforces_types {
-        sql.read(&quoted, carrier.column.kind)
-    } else {
-        // SQLite's column may also hold BLOBs, which are not valid text.
-        format!("iif(typeof({quoted}) = 'blob', quote({quoted}), CAST({quoted} AS TEXT))")
+    let text = match sql.storage_classes() {
+        Some(classes) => classes.read_any(&quoted),
+        None => sql.read(&quoted, carrier.column.kind),
     };
     Some(format!("CASE WHEN {is_copied} THEN {text} END"))
 }

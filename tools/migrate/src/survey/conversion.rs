@@ -5,37 +5,28 @@
 //! comparison converts the text in the same way.
 
 use idgen_core::shell::quoted;
-use serde::Deserialize;
 
 use super::text_references::GUIDE;
 use crate::check::{CONVERSION, Check};
-use crate::engine::{dialect, keeps_value_condition};
+use crate::engine::{ChangedValues, dialect, keeps_value_condition};
 use crate::schema::{Carrier, Finding, Plan};
 use crate::session::Session;
 use crate::{Error, Phase, plural};
 
 /// Lists the columns from which SQLite copies ids of other tables into another type.
 pub(crate) fn columns(plan: &Plan) -> Vec<&Carrier> {
+    let Some(classes) = dialect(plan.engine).storage_classes() else { return Vec::new() };
     // UUIDs get a BLOB column, which converts nothing.
-    if dialect(plan.engine).facts().enforces_types || plan.target.is_uuid() {
+    if plan.target.is_uuid() {
         return Vec::new();
     }
 
     let is_converted = |carrier: &&Carrier| {
         plan.is_polymorphic(carrier)
-            && keeps_text(&carrier.column.sql_type)
+            && classes.keeps_text(&carrier.column.sql_type)
             && plan.has_old_ids(carrier.table)
     };
     plan.carriers.iter().filter(is_converted).collect()
-}
-
-/// Returns whether a column of this type stores `'007'` as it is. By SQLite's rules for type
-/// affinity, every other column already converts it to a number.
-fn keeps_text(sql_type: &str) -> bool {
-    let sql_type = sql_type.to_ascii_uppercase();
-    let has_no_affinity = matches!(&*sql_type, "" | "ANY") || sql_type.contains("BLOB");
-    let is_text = ["CHAR", "CLOB", "TEXT"].iter().any(|word| sql_type.contains(word));
-    !sql_type.contains("INT") && (has_no_affinity || is_text)
 }
 
 /// Returns a finding for each converted column. It stops the plan if a value would change.
@@ -84,35 +75,20 @@ pub(crate) async fn checks(
     Ok(checks)
 }
 
-/// The row of the query in [`describe_changes`].
-#[derive(Deserialize)]
-struct Changes {
-    row_count: i64,
-    original: String,
-    converted: String,
-}
-
 /// Says how many values would read differently as text, with an example. `None` if none would.
 async fn describe_changes(
     session: &mut Session,
     plan: &Plan,
     carrier: &Carrier,
 ) -> Result<Option<String>, Error> {
-    // The new column may not exist yet, so the query imitates it. A value equals its own cast only
-    // if all of it is a number, and an INT column stores a whole number as an integer.
     let sql = dialect(plan.engine);
-    let query = format!(
-        "SELECT count(*) OVER () AS row_count, original, converted FROM (\
-            SELECT CAST(v AS TEXT) AS original, CAST(iif(n = CAST(n AS INTEGER), CAST(n AS INTEGER), n) AS TEXT) AS converted \
-            FROM (SELECT {old} AS v, CAST({old} AS NUMERIC) AS n FROM {table} WHERE {is_copied}) WHERE v = n) \
-         WHERE original <> converted COLLATE BINARY LIMIT 1",
-        old = sql.quote(&carrier.column.name),
-        table = sql.table(plan, carrier.table),
-        is_copied = copied_rows(plan, carrier)
-    );
+    let Some(classes) = sql.storage_classes() else { return Ok(None) };
+    let table = sql.table(plan, carrier.table);
+    let old = sql.quote(&carrier.column.name);
+    let query = classes.changed_values(&table, &old, &copied_rows(plan, carrier));
 
     let changes = session.row_as(&query, &[]).await?;
-    Ok(changes.map(|Changes { row_count, original, converted }| {
+    Ok(changes.map(|ChangedValues { row_count, original, converted }| {
         format!(
             "{name} becomes an INT column, which changes the id of another table in {rows}, such as \
              '{original}' to {converted}",

@@ -262,7 +262,7 @@ pub(super) fn misfit(plan: &Plan, column: &Column, is_polymorphic: bool) -> Opti
     // Only the type of the new column matters here, so it needs no name.
     let new = sql.new_column(&plan.target, "");
 
-    if !sql.facts().enforces_types {
+    if !sql.enforces_types() {
         None
     } else if column.kind != key.kind {
         let cause = format!(

@@ -121,7 +121,7 @@ const MIN_DIGITS: usize = 12;
 pub(super) fn short_key_finding(plan: &Plan) -> Option<Finding> {
     let key = &plan.key().column;
     let table = &plan.root().name;
-    let enforced = dialect(plan.engine).facts().enforces_types;
+    let enforced = dialect(plan.engine).enforces_types();
     let generates_ids = enforced && !plan.keep_key && key.default.is_none();
     let room = key.room()?;
     if !generates_ids || room >= MIN_DIGITS {

@@ -203,7 +203,7 @@ pub(super) async fn advice_on_random_uuids(
 
 /// Whether a column can hold a time. If the engine does not enforce types, any column can.
 pub(super) fn can_hold_time(engine: Engine, column: &Column) -> bool {
-    !dialect(engine).facts().enforces_types || matches!(column.kind, Kind::Integer | Kind::Time)
+    !dialect(engine).enforces_types() || matches!(column.kind, Kind::Integer | Kind::Time)
 }
 
 /// Checks that every row has an old id. A UNIQUE column, unlike a primary key, can contain NULL.
@@ -315,7 +315,7 @@ async fn check_times_in_old_ids(
         let is_narrow = key.kind == Kind::Integer && edge > sql.greatest(&key).unsigned_abs();
         // The key's type cannot hold this id, and PostgreSQL would fail to cast it in the query
         // below. Other engines can compare such numbers, and then report the rows.
-        if is_narrow && plan.engine == Engine::Postgres {
+        if is_narrow && sql.facts().casts_check_range {
             return Err(Error::Schema(format!(
                 "{key} is too narrow for ids of {scheme}; use --created or --key-order instead of --from",
                 key = key.name,

@@ -48,7 +48,7 @@ pub(super) async fn sample(
     let key = &plan.key().column;
     let kind = if is_list(column) {
         Kind::Other
-    } else if sql.facts().enforces_types {
+    } else if sql.enforces_types() {
         column.kind
     } else if key.kind == Kind::Bytes {
         // On SQLite, any column may hold values of the key's kind.
@@ -57,11 +57,11 @@ pub(super) async fn sample(
         Kind::Text
     };
 
-    let mut value = sql.read("s.v", kind);
-    if kind == Kind::Text && !sql.facts().enforces_types {
+    let value = match sql.storage_classes() {
         // The bytes of a UUID are not valid text, and would make the column unreadable.
-        value = format!("iif(typeof(s.v) = 'blob' AND length(s.v) = 16, quote(s.v), {value})");
-    }
+        Some(classes) if kind == Kind::Text => classes.read_text_or_uuid("s.v"),
+        _ => sql.read("s.v", kind),
+    };
     let short = if kind == Kind::Integer || is_list(column) {
         "1 = 1".into()
     } else {

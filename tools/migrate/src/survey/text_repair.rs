@@ -202,7 +202,7 @@ fn check_columns(repair: &TextRepair<'_>) -> Result<(), Error> {
 /// Fails if a column is too short. Outside strict mode, MariaDB would silently cut the ids.
 async fn check_lengths(session: &mut Session, repair: &TextRepair<'_>) -> Result<(), Error> {
     let TextRepair { plan, table, column, spare, forms, direction, .. } = repair;
-    if !session.sql().facts().enforces_types {
+    if !session.sql().enforces_types() {
         return Ok(());
     }
 

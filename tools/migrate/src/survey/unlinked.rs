@@ -221,7 +221,7 @@ fn has_fitting_type(plan: &Plan, column: &Column) -> bool {
     match column.kind {
         Kind::Time => false,
         _ if is_text(column) => true,
-        kind if kind == key.kind || !sql.facts().enforces_types => true,
+        kind if kind == key.kind || !sql.enforces_types() => true,
         kind => kind == Kind::Uuid && key.kind != Kind::Integer,
     }
 }

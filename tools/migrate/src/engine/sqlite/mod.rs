@@ -19,6 +19,7 @@ mod rehearsing;
 mod rekey;
 mod search_indexes;
 mod steps;
+mod storage_classes;
 mod table;
 mod text_repair;
 mod tokens;
@@ -29,6 +30,7 @@ use super::dialect::{Dialect, Facts, Link, millis_of_number};
 use super::method::Method;
 use super::row_locations::RowLocations;
 use super::step::Step;
+use super::storage_classes::StorageClasses;
 use super::tokens::Syntax;
 use crate::schema::{Column, Kind, Plan};
 use crate::target::Lanes;
@@ -62,7 +64,8 @@ static FACTS: Facts = Facts {
     compares_rows: true,
     writes_alone: true,
     queues: false,
-    enforces_types: false,
+    null_generates_key: true,
+    casts_check_range: false,
     ddl_in_transactions: true,
     indexes_are_named_by_table: false,
     references_are_named_by_table: true,
@@ -83,6 +86,10 @@ impl Dialect for Sqlite {
 
     fn new_ids(&self) -> &'static dyn Method {
         &new_ids::NewIds
+    }
+
+    fn storage_classes(&self) -> Option<&'static dyn StorageClasses> {
+        Some(&Sqlite)
     }
 
     /// Leaves a name unquoted if possible, and otherwise uses backticks. Double quotes are unsafe:

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use crate::backfill::digest;
 use crate::check::{DUPLICATES, FENCE, MISSING, ORDER, REFERENCES};
 use crate::engine::{Lock, Step, Work, and_refers, dialect, keeps_value_condition};
-use crate::schema::Plan;
 use crate::schema::keys::VIEWS_MAKE_IDS;
+use crate::schema::{Plan, ROOT};
 use crate::session::Session;
 use crate::target::{Lanes, Maker};
 use crate::{Error, plural, store};
@@ -162,9 +162,9 @@ pub(crate) fn to_verify(plan: &Plan) -> Vec<Step> {
     let shown = |title: String, sql| Step::shown(title, Lock::None, vec![sql]).doing(Work::Read);
     let root = &plan.root().name;
     let mut steps = vec![
-        shown(format!("count the rows and ids of {root}"), key_counts_query(plan)).on([0]),
+        shown(format!("count the rows and ids of {root}"), key_counts_query(plan)).on([ROOT]),
         shown(format!("compare the order of {root}"), out_of_order_query(plan, EditedRows::Skip))
-            .on([0]),
+            .on([ROOT]),
     ];
     for (number, carrier) in plan.carriers.iter().enumerate().skip(1) {
         let table = &plan.tables[carrier.table].name;
@@ -173,7 +173,7 @@ pub(crate) fn to_verify(plan: &Plan) -> Vec<Step> {
     }
     steps.push(
         shown(format!("compute the digests of all id pairs in {root}"), id_pairs_query(plan))
-            .on([0]),
+            .on([ROOT]),
     );
     steps
 }
@@ -193,7 +193,7 @@ struct KeyCounts {
 /// Returns SQL that counts the rows, the new ids, and the distinct new ids.
 fn key_counts_query(plan: &Plan) -> String {
     let sql = dialect(plan.engine);
-    let table = sql.table(plan, 0);
+    let table = sql.table(plan, ROOT);
     let new = sql.quote(&plan.key().new);
     format!(
         "SELECT count(*) AS row_count, count({new}) AS filled, \
@@ -229,7 +229,7 @@ fn out_of_order_query(plan: &Plan, edited: EditedRows) -> String {
         "SELECT count(*) FROM (SELECT {quoted} AS n, lag({quoted}) OVER (ORDER BY {order}) AS earlier \
          FROM {table} WHERE {quoted} < {limit}{and_unedited}) w WHERE w.n <= w.earlier",
         order = columns.join(", "),
-        table = sql.table(plan, 0),
+        table = sql.table(plan, ROOT),
         limit = sql.write("?", &new),
         and_unedited = if edited == EditedRows::Skip { and_unedited } else { String::new() }
     )
@@ -268,7 +268,7 @@ fn reference_counts_query(plan: &Plan, number: usize) -> String {
     let sql = dialect(plan.engine);
     let carrier = &plan.carriers[number];
     let child = sql.table(plan, carrier.table);
-    let root = sql.table(plan, 0);
+    let root = sql.table(plan, ROOT);
     let reference = sql.quote(&carrier.column.name);
     let new = sql.quote(&carrier.new);
     let root_old = sql.quote(&plan.key().column.name);
@@ -392,8 +392,10 @@ pub(crate) async fn pairs(
 pub(crate) async fn count_unpaired(session: &mut Session, plan: &Plan) -> Result<i64, Error> {
     let sql = dialect(plan.engine);
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| sql.quote(name));
-    let query =
-        format!("SELECT count(*) FROM {} WHERE {old} IS NULL OR {new} IS NULL", sql.table(plan, 0));
+    let query = format!(
+        "SELECT count(*) FROM {} WHERE {old} IS NULL OR {new} IS NULL",
+        sql.table(plan, ROOT)
+    );
     session.number(&query, &[]).await
 }
 
@@ -416,6 +418,6 @@ fn id_pairs_query(plan: &Plan) -> String {
          WHERE {old_id} IS NOT NULL AND {new_id} IS NOT NULL",
         old_text = sql.read(&old_id, key.column.kind),
         new_text = sql.read(&new_id, new.kind),
-        table = sql.table(plan, 0)
+        table = sql.table(plan, ROOT)
     )
 }

@@ -34,8 +34,8 @@ use crate::check::{Check, MISSING};
 use crate::engine::{and_refers, dialect};
 use crate::options::Options;
 use crate::plural;
-use crate::schema::Plan;
 use crate::schema::keys::UNPLANNED_ROWS;
+use crate::schema::{KEY, Plan};
 use crate::session::{Address, Session};
 use crate::store::{self, Chunk, State};
 use crate::survey::HISTORY_ADVICE;
@@ -310,7 +310,7 @@ pub(crate) async fn count_unfilled(
         table = sql.table(plan, carrier.table),
         new = sql.quote(&carrier.new)
     );
-    if number > 0 {
+    if number != KEY {
         let refers = and_refers(plan, carrier, &|column| sql.quote(column));
         query += &format!(" AND {} IS NOT NULL{refers}", sql.quote(&carrier.column.name));
     }
@@ -320,7 +320,7 @@ pub(crate) async fn count_unfilled(
 /// Whether the backfill generates the ids of the column `plan.carriers[number]`. It does so only for
 /// the key, and not in a widening.
 pub(crate) fn generates_ids(plan: &Plan, number: usize) -> bool {
-    number == 0 && !plan.widens()
+    number == KEY && !plan.widens()
 }
 
 /// Whether the backfill fills this column with ids that exist already.

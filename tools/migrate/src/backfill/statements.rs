@@ -3,7 +3,7 @@
 use super::rows::{self, OLD_ID};
 use crate::Error;
 use crate::engine::{Link, Lock, NUMBERED, Step, Work, between, dialect, keeps_value_condition};
-use crate::schema::{Column, Plan};
+use crate::schema::{Column, Plan, ROOT};
 use crate::store;
 
 /// A query that selects a chunk's rows in order, and the layout of its result.
@@ -53,7 +53,7 @@ fn in_order(plan: &Plan, fields: &[String], and: &str, order: &str) -> String {
 /// Returns SQL that selects from the rows without a new id.
 fn select_unfilled(plan: &Plan, fields: &str, and: &str) -> String {
     let sql = dialect(plan.engine);
-    let table = sql.table(plan, 0);
+    let table = sql.table(plan, ROOT);
     let new = sql.quote(&plan.key().new);
     format!("SELECT {fields} FROM {table} c WHERE c.{new} IS NULL{and}")
 }
@@ -93,7 +93,7 @@ fn with_link(plan: &Plan, number: usize, statement: impl Fn(&Link<'_>) -> String
         reference: &quote(&carrier.column.name),
         new: &quote(&carrier.new),
         touched: &plan.tables[carrier.table].touched,
-        root: &sql.table(plan, 0),
+        root: &sql.table(plan, ROOT),
         root_old: &quote(&plan.key().column.name),
         root_new: &quote(&plan.key().new),
         // The condition for values that are copied unchanged, such as the ids of other tables.
@@ -111,7 +111,7 @@ pub(crate) fn to_plan(plan: &Plan) -> Vec<Step> {
     let title =
         format!("read {} once in order, to decide the new id of each row", plan.root().name);
     let sql = vec![planning_query(plan), store::insert_chunk_sql(dialect(plan.engine))];
-    vec![Step::shown(title, Lock::None, sql).on([0]).doing(Work::Read)]
+    vec![Step::shown(title, Lock::None, sql).on([ROOT]).doing(Work::Read)]
 }
 
 /// Returns the steps of the backfill, to be shown to the operator. For each column of ids, a step

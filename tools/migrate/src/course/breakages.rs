@@ -2,7 +2,7 @@
 
 use crate::Phase;
 use crate::engine::dialect;
-use crate::schema::{Breakage, Carrier, Kind, Plan};
+use crate::schema::{Breakage, Carrier, Kind, Plan, ROOT};
 
 impl Plan {
     /// Lists the kinds of queries that will fail unless the app is changed. The list is sorted by
@@ -26,7 +26,7 @@ impl Plan {
 
         let mut all = self.method().breakages(self);
         let key = self.key();
-        let moves_no_key = self.keeps_rowid() && self.primaries().all(|index| index.table == 0);
+        let moves_no_key = self.keeps_rowid() && self.primaries().all(|index| index.table == ROOT);
         all.push(Breakage {
             name: "catalog-key",
             from: if moves_no_key { Phase::Contracted } else { Phase::Swapped },

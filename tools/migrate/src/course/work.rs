@@ -2,7 +2,7 @@
 
 use crate::backfill;
 use crate::engine::Step;
-use crate::schema::Plan;
+use crate::schema::{KEY, Plan};
 use crate::verify;
 use crate::{Error, Phase};
 
@@ -10,7 +10,7 @@ use crate::{Error, Phase};
 /// Parameters appear as `?`.
 pub(crate) fn work(plan: &Plan, to: Phase) -> Result<Vec<Step>, Error> {
     Ok(match to {
-        Phase::Backfilling if backfill::generates_ids(plan, 0) => backfill::to_plan(plan),
+        Phase::Backfilling if backfill::generates_ids(plan, KEY) => backfill::to_plan(plan),
         Phase::Backfilled => backfill::to_fill(plan)?,
         Phase::Verified => verify::to_verify(plan),
         _ => Vec::new(),

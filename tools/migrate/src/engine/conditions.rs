@@ -1,7 +1,7 @@
 //! Builds the SQL conditions that the triggers of all engines share.
 
 use super::{Dialect, Side};
-use crate::schema::{Carrier, Column, Declared, Kind, Plan, Reference};
+use crate::schema::{Carrier, Column, Declared, Kind, Plan, ROOT, Reference};
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
@@ -128,7 +128,7 @@ impl Lookup {
         Self {
             given_column: sql.quote(given_column),
             derived_column: sql.quote(given.other().column(carrier)),
-            root: sql.table(plan, 0),
+            root: sql.table(plan, ROOT),
             given_key: sql.quote(given.column(plan.key())),
             derived_key: sql.quote(given.other().column(plan.key())),
             keeps_value: keeps_value_condition(plan, carrier, &cell, given_column),

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 
 use super::dialect;
-use crate::schema::Plan;
+use crate::schema::{Plan, ROOT};
 use crate::session::Session;
 use crate::{Error, fnv};
 
@@ -41,7 +41,7 @@ pub(crate) fn select(plan: &Plan) -> String {
     format!(
         "SELECT {old_id} AS old_id, {new} AS new_id FROM {root} WHERE {old} IS NOT NULL",
         old_id = sql.without_domain(&old, &plan.key().column),
-        root = sql.table(plan, 0)
+        root = sql.table(plan, ROOT)
     )
 }
 

@@ -5,7 +5,7 @@
 use crate::check::{Check, DEPENDENTS, SEQUENCE};
 use crate::engine::{dialect, made_by_trigger};
 use crate::schema::keys::VIEW_SCHEMA;
-use crate::schema::{Kind, Plan};
+use crate::schema::{Kind, Plan, ROOT};
 use crate::session::Session;
 use crate::store::State;
 use crate::survey::{conflict, sharing};
@@ -30,7 +30,7 @@ pub(super) async fn sequence_numbers_as_new_ids(
         return Ok(None);
     }
 
-    let table = sql.table(plan, 0);
+    let table = sql.table(plan, ROOT);
     let greatest = sql.read(&format!("max({})", sql.quote(&key.column.name)), Kind::Integer);
     let greatest = session.number(&format!("SELECT {greatest} FROM {table}"), &[]).await?;
 

@@ -32,7 +32,7 @@ use crate::check::{
 use crate::engine::{Mismatch, Side, dialect, made_by_trigger};
 use crate::options::Options;
 use crate::schema::keys::VIEW_SCHEMA;
-use crate::schema::{Carrier, Plan};
+use crate::schema::{Carrier, KEY, Plan, ROOT};
 use crate::session::Session;
 use crate::store::{self, Activity, State};
 use crate::{Error, Phase, millis, plural, survey, verify};
@@ -212,7 +212,7 @@ fn row_checks_of_all_engines(state: &State, from: Phase, to: Phase) -> &'static 
         Phase::Contracted if !state.is_contracting() => &[MISSING, REFERENCES, UNLINKED],
         // An interrupted last phase is being resumed. References can still be compared as long as
         // the migrated table (table 0) has its old ids.
-        Phase::Contracted if !state.plan.widens() && state.plan.has_old_ids(0) => &[REFERENCES],
+        Phase::Contracted if !state.plan.widens() && state.plan.has_old_ids(ROOT) => &[REFERENCES],
         _ => &[],
     }
 }
@@ -408,7 +408,7 @@ async fn rows_have_new_ids(
     // reference back. In a partitioned table, the usual cause is a newly attached partition
     // instead.
     let is_partitioned = state.plan.is_partitioned(state.plan.carriers[number].table);
-    let may_be_cleared = number > 0 && state.phase >= Phase::Constrained && !is_partitioned;
+    let may_be_cleared = number != KEY && state.phase >= Phase::Constrained && !is_partitioned;
     // A missing trigger needs an adoption too, because it prevents a rollback to `backfilling`.
     let needs_adoption = missing > 0
         && (may_be_cleared
@@ -548,7 +548,7 @@ async fn inserted_without_new_id(
 
     let query = format!(
         "SELECT count(*) FROM {table} WHERE {column} >= {least_id} AND {is_from_trigger}",
-        table = sql.table(plan, 0),
+        table = sql.table(plan, ROOT),
         column = sql.quote(&new.name),
         least_id = sql.write("?", &new),
         is_from_trigger = made_by_trigger(sql, &lanes, &new)?

@@ -3,7 +3,7 @@
 
 use crate::Phase;
 use crate::engine::dialect;
-use crate::schema::{self, Catalog, Plan, full_name};
+use crate::schema::{self, Catalog, Plan, ROOT, full_name};
 use crate::store::State;
 
 const RECREATE_ADVICE: &str = "create it again as it was, or give it its name back; if a table is \
@@ -25,7 +25,7 @@ pub(super) fn dropped_objects(
     let mut gone = schema::gone(plan, catalog, &needed_columns(state, to));
     if gone.is_empty() && state.has_new_ids() && !plan.widens() {
         // An adoption can restore the new column of a reference, but not the new ids of the key.
-        let key = schema::gone(plan, catalog, &[(0, plan.key().new.clone())]);
+        let key = schema::gone(plan, catalog, &[(ROOT, plan.key().new.clone())]);
         if !key.is_empty() {
             return Some((key, state.advice_on_lost_key()));
         }
@@ -105,7 +105,7 @@ fn needed_columns(state: &State, to: Option<Phase>) -> Vec<(usize, String)> {
         }
     }
     if needs_time {
-        columns.extend(plan.order_columns().iter().map(|column| (0, column.name.clone())));
+        columns.extend(plan.order_columns().iter().map(|column| (ROOT, column.name.clone())));
     }
 
     // The backfill finds the rows of each referring table by its key.

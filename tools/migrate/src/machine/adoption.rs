@@ -10,7 +10,9 @@ use super::restoration::flag_unplanned_rows;
 use super::{Differences, Migration};
 use crate::engine::Step;
 use crate::engine::adopting::Adopting;
-use crate::schema::{ADOPTING, Catalog, Extent, Finding, Index, Plan, REPAIRS, Repair, Repairs};
+use crate::schema::{
+    ADOPTING, Catalog, Extent, Finding, Index, KEY, Plan, REPAIRS, Repair, Repairs,
+};
 use crate::session::Session;
 use crate::store::{self, State};
 use crate::survey::{self, Difference, Links, Remedy, sharing};
@@ -252,7 +254,7 @@ impl Migration {
         let has_columns = !backlog.carriers.is_empty();
 
         // Add the columns and triggers. The chunks of a restored reference must be filled again.
-        for number in repairs.restored.iter().filter(|number| **number > 0) {
+        for number in repairs.restored.iter().filter(|number| **number != KEY) {
             store::delete_chunks_of_pass(
                 &mut self.session,
                 &plan.name,

@@ -20,7 +20,7 @@ use crate::evidence::Evidence;
 use crate::gate;
 use crate::options::Options;
 use crate::schema::keys::{TRIGGER_DIGEST, UNPLANNED_ROWS};
-use crate::schema::{Plan, check_name};
+use crate::schema::{KEY, Plan, check_name};
 use crate::session::{Address, Session, without_password};
 use crate::status::{self, Status};
 use crate::store::{self, Note, State, Transition};
@@ -348,7 +348,7 @@ impl Migration {
     async fn backfill(&mut self, to: Phase, evidence: &mut Evidence) -> Result<(), Error> {
         let plan = self.state.plan.clone();
         match to {
-            Phase::Backfilling if backfill::generates_ids(&plan, 0) => {
+            Phase::Backfilling if backfill::generates_ids(&plan, KEY) => {
                 backfill::plan_key(&mut self.session, &plan, &self.options).await?;
                 self.options.crash_point("key planned")?;
             }

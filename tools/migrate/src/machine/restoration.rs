@@ -10,13 +10,10 @@ use super::{Differences, Migration};
 use crate::check::{Check, REFERENCES};
 use crate::engine::{Mismatch, Step, Work};
 use crate::schema::keys::UNPLANNED_ROWS;
-use crate::schema::{ADOPTING, Carrier, Catalog, Edit, Plan, REPAIRS, Repairs};
+use crate::schema::{ADOPTING, Carrier, Catalog, Edit, KEY, Plan, REPAIRS, Repairs};
 use crate::store;
 use crate::survey::{Links, Remedy, has_backfilled_ids};
 use crate::{Error, Phase, backfill, gate, plural, runner};
-
-/// The position of the migrated key in `plan.carriers`.
-const KEY: usize = 0;
 
 /// How many rows a message lists for each column.
 const LISTED_ROWS: usize = 10;

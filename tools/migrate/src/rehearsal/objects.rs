@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Difference, gets_new_ids};
 use crate::Error;
 use crate::engine::dialect;
-use crate::schema::{Plan, TableId, full_name};
+use crate::schema::{KEY, Plan, TableId, full_name};
 use crate::session::Session;
 
 /// The objects of a catalog, by the names that the report gives them.
@@ -35,7 +35,7 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Objects, 
         let carrier = plan.carriers.iter().position(|carrier| {
             carrier.column.name == column.name && plan.tables[carrier.table].is_same(whole)
         });
-        let is_new_key = carrier == Some(0) && !plan.widens();
+        let is_new_key = carrier == Some(KEY) && !plan.widens();
 
         for (part, text, is_planned) in [
             ("type", column.sql_type.as_str(), carrier.is_some()),

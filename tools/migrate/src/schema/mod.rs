@@ -8,8 +8,8 @@
 //!
 //! ## Tables and columns
 //!
-//! - A table is given by its position in `plan.tables`, where 0 is the migrated table.
-//! - A *carrier* is a column that holds migrated ids: the key (`plan.carriers[0]`), or a reference
+//! - A table is given by its position in `plan.tables`, where [`ROOT`] is the migrated table.
+//! - A *carrier* is a column that holds migrated ids: the key (`plan.carriers[KEY]`), or a reference
 //!   to it. Its `number` is its position in `plan.carriers`.
 //! - A *declared* reference has no foreign key: the operator has named it, and it may also hold
 //!   values that are not ids.
@@ -88,7 +88,7 @@ pub use fingerprint::Fingerprint;
 pub(crate) use fingerprint::{column_fact, full_name, index_fact, reference_fact};
 pub(crate) use found::{FoundDefinition, FoundIndex, FoundReference, FoundTables, TableId};
 pub(crate) use name::{check_name, words_of};
-pub(crate) use plan::{KEPT, LONGEST_SUFFIX, suffixed};
+pub(crate) use plan::{KEPT, KEY, LONGEST_SUFFIX, ROOT, suffixed};
 pub use plan::{Order, Plan};
 pub(crate) use revision::{Edit, PlannedIndex, REPAIRS, Repair, Repairs};
 pub(crate) use setting::{Setting, Settings};

@@ -12,6 +12,12 @@ use crate::Phase;
 use crate::session::Engine;
 use crate::target::Target;
 
+/// The position of the migrated table in `plan.tables`.
+pub(crate) const ROOT: usize = 0;
+
+/// The position of the migrated key in `plan.carriers`. The other carriers refer to it.
+pub(crate) const KEY: usize = 0;
+
 /// The greatest length of a suffix, in bytes. A whole name may have 63 bytes, and `suffixed` needs
 /// 9 of them for the hash that it adds when it shortens a name.
 pub(crate) const LONGEST_SUFFIX: usize = 54;
@@ -121,7 +127,7 @@ impl Plan {
     /// If the plan was made by hand and has no table.
     #[must_use]
     pub fn root(&self) -> &Table {
-        &self.tables[0]
+        &self.tables[ROOT]
     }
 
     /// The migrated key.
@@ -130,7 +136,7 @@ impl Plan {
     /// If the plan was made by hand and `carriers` is empty.
     #[must_use]
     pub fn key(&self) -> &Carrier {
-        &self.carriers[0]
+        &self.carriers[KEY]
     }
 
     /// The columns of this table that hold migrated ids.
@@ -236,9 +242,9 @@ impl Plan {
         // The index must be on the migrated table, and be a plain list of exactly these columns.
         // One with a `SHAPE` has more, such as a condition or a sort order.
         let serves = |index: &Index| {
-            index.table == 0
+            index.table == ROOT
                 && index.columns.iter().eq(columns.iter().copied())
-                && !self.has(SHAPE.of(0, &index.name))
+                && !self.has(SHAPE.of(ROOT, &index.name))
         };
         if self.indexes.iter().any(serves) {
             None

@@ -5,7 +5,7 @@
 //! index.
 
 use super::keys::{KEPT_NAME, MARK, SHAPE, TWIN_NAME, VARIANT};
-use super::{Catalog, Index, Plan, Reference};
+use super::{Catalog, Index, Plan, ROOT, Reference};
 
 impl Plan {
     /// The indexes that the phase `constrained` adds.
@@ -75,7 +75,7 @@ impl Plan {
     pub(crate) fn backfill_index(&self) -> Option<Index> {
         let (name, columns) = self.order_index()?;
         let columns = columns.into_iter().map(String::from).collect();
-        Some(Index { table: 0, name, columns, primary: false, unique: false, constraint: false })
+        Some(Index { table: ROOT, name, columns, primary: false, unique: false, constraint: false })
     }
 
     /// Returns the SQL that follows the table name in the definition of the index `twin`. Returns

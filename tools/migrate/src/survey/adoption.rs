@@ -14,7 +14,7 @@ use crate::check::ON_UPDATE;
 use crate::engine::dialect;
 use crate::schema::keys::{IDENTITY_INDEX, NEEDS_LOCK, NOT_VALID};
 use crate::schema::{
-    ADOPTING, Backlog, Carrier, Catalog, Extent, Plan, REPAIRS, Repair, Repairs, TableId,
+    ADOPTING, Backlog, Carrier, Catalog, Extent, Plan, REPAIRS, ROOT, Repair, Repairs, TableId,
 };
 use crate::session::Session;
 use crate::store::State;
@@ -268,7 +268,7 @@ async fn add_trigger_findings(
         let carriers = backlog.carriers.iter().filter(|carrier| carrier.table == table);
         let alone = Plan {
             tables: vec![plan.tables[table].clone()],
-            carriers: carriers.map(|carrier| Carrier { table: 0, ..carrier.clone() }).collect(),
+            carriers: carriers.map(|carrier| Carrier { table: ROOT, ..carrier.clone() }).collect(),
             references: Vec::new(),
             ..plan.clone()
         };

@@ -5,7 +5,7 @@ use crate::Error;
 use crate::check::{Check, REFERENCES};
 use crate::engine::dialect;
 use crate::plural;
-use crate::schema::{Finding, Plan, Reference};
+use crate::schema::{Finding, Plan, ROOT, Reference};
 use crate::session::Session;
 
 /// Adds a finding for each foreign key that has dangling references.
@@ -48,7 +48,7 @@ pub(crate) async fn dangling_indirectly(
 
 /// Whether the backfill looks up the row to which this foreign key points.
 fn is_looked_up(plan: &Plan, Reference { to, to_columns, .. }: &Reference) -> bool {
-    !plan.widens() && *to == 0 && *to_columns == [plan.key().column.name.as_str()]
+    !plan.widens() && *to == ROOT && *to_columns == [plan.key().column.name.as_str()]
 }
 
 /// Whether rows may keep violating a foreign key, as NOT VALID allows. They may not if the backfill

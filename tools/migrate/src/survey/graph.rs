@@ -15,7 +15,7 @@ use crate::engine::{Twin, dialect};
 use crate::schema::keys::{SHAPE, WHOLE_DEFINITIONS};
 use crate::schema::{
     Carrier, Catalog, Column, Extent, Finding, Fingerprint, FoundIndex, FoundReference,
-    LONGEST_SUFFIX, Order, Plan, PlannedIndex, Table, TableId, outside_partitioned, suffixed,
+    LONGEST_SUFFIX, Order, Plan, PlannedIndex, ROOT, Table, TableId, outside_partitioned, suffixed,
 };
 use crate::session::Engine;
 use crate::store::State;
@@ -34,7 +34,7 @@ pub(super) fn graph(
 
     let tables = graph.tables(0);
     let mut plan = Plan {
-        name: wish.name.clone().unwrap_or_else(|| tables[0].name.clone()),
+        name: wish.name.clone().unwrap_or_else(|| tables[ROOT].name.clone()),
         engine,
         target: wish.target.clone(),
         suffix: wish.suffix.clone(),

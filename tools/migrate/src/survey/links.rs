@@ -10,7 +10,7 @@ use crate::check::TYPES;
 use crate::engine::{dialect, keeps_value_condition, type_constant};
 use crate::schema::keys::DISMISSED;
 use crate::schema::{
-    Carrier, Catalog, Column, DECLARED, Declared, Finding, Kind, Plan, Risk, Table, TableId,
+    Carrier, Catalog, Column, DECLARED, Declared, Finding, Kind, Plan, ROOT, Risk, Table, TableId,
 };
 use crate::session::Session;
 use crate::{Error, plural, schema};
@@ -396,8 +396,11 @@ async fn zero_is_none(
         return Ok(false);
     }
 
-    let query =
-        format!("SELECT count(*) FROM {} WHERE {} = 0", sql.table(plan, 0), sql.quote(&key.name));
+    let query = format!(
+        "SELECT count(*) FROM {} WHERE {} = 0",
+        sql.table(plan, ROOT),
+        sql.quote(&key.name)
+    );
     Ok(session.number(&query, &[]).await? == 0)
 }
 
@@ -416,7 +419,7 @@ pub(super) async fn count_dangling(
          AND NOT EXISTS (SELECT 1 FROM {root} p WHERE p.{key} = {old})",
         table = sql.table(plan, carrier.table),
         and_is_id = is_no_id.map(|is_no_id| format!(" AND NOT {is_no_id}")).unwrap_or_default(),
-        root = sql.table(plan, 0),
+        root = sql.table(plan, ROOT),
         key = sql.quote(&plan.key().column.name),
         old = cell(&carrier.column.name)
     );

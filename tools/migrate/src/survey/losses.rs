@@ -8,7 +8,7 @@ use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
 use crate::engine::{OUTDATED, RECREATED, SAFEGUARD, Side, Twin, UNREAD, dialect};
 use crate::schema::{
-    Carrier, Catalog, Column, Finding, FoundReference, Index, Plan, Reference, TableId,
+    Carrier, Catalog, Column, Finding, FoundReference, Index, KEY, Plan, ROOT, Reference, TableId,
 };
 use crate::session::Session;
 
@@ -63,12 +63,12 @@ pub(super) fn without_twin(
         Finding::stop(LOST, what)
     }));
 
-    let key = &carriers[0].column;
+    let key = &carriers[KEY].column;
     if !plan.widens()
         && let Some(default) = key.constant_default()
     {
         let name = &key.name;
-        let table = &tables[0].name;
+        let table = &tables[ROOT].name;
         let what = format!(
             "the key {name} of {table} has the default {default}, which gives every row the same \
              old id: {}",

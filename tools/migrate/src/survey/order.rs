@@ -9,7 +9,7 @@ use serde::Deserialize;
 use super::rows::can_hold_time;
 use super::{Wish, overlap};
 use crate::engine::dialect;
-use crate::schema::{Column, Finding, Kind, Order, Plan, words_of};
+use crate::schema::{Column, Finding, Kind, Order, Plan, ROOT, words_of};
 use crate::session::Session;
 use crate::{Error, millis, plural};
 
@@ -223,7 +223,7 @@ async fn reason_to_skip(
     let query = format!(
         "SELECT count(*) AS row_count, count({at}) AS with_time, \
          count(CASE WHEN {at} BETWEEN ? AND ? THEN 1 END) AS plausible FROM {}",
-        sql.table(plan, 0)
+        sql.table(plan, ROOT)
     );
     let counts = session.row_as(&query, &[from.into(), to.into()]).await?;
     let Some(TimeCounts { row_count, with_time, plausible }) = counts else { return Ok(None) };

@@ -8,7 +8,7 @@ use idgen_core::UnixTime;
 
 use crate::check::{Check, OVERLAP};
 use crate::engine::dialect;
-use crate::schema::{Kind, Plan};
+use crate::schema::{Kind, Plan, ROOT};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, millis, plural};
@@ -32,7 +32,7 @@ pub(super) async fn earliest_millis(session: &mut Session, plan: &Plan) -> Resul
 
     let sql = session.sql();
     let greatest = sql.read(&format!("max({})", sql.quote(&plan.key().column.name)), Kind::Integer);
-    let query = format!("SELECT {greatest} FROM {}", sql.table(plan, 0));
+    let query = format!("SELECT {greatest} FROM {}", sql.table(plan, ROOT));
     // An empty table has no key, and a negative key equals no new id.
     let greatest = session.text(&query, &[]).await?.and_then(|key| key.parse().ok()).unwrap_or(0);
     Ok(millis_beyond_keys(&plan.target.lanes()?, greatest))
@@ -73,12 +73,12 @@ fn first_millis_above(lanes: &Lanes, number: u128) -> i64 {
 /// Returns a warning if the new ids of some rows are the old ids of others. That happens with very
 /// large keys, and in the plans of earlier releases.
 pub(crate) async fn warning(session: &mut Session, plan: &Plan) -> Result<Option<Check>, Error> {
-    if !can_overlap(plan) || !plan.has_old_ids(0) {
+    if !can_overlap(plan) || !plan.has_old_ids(ROOT) {
         return Ok(None);
     }
 
     let sql = dialect(plan.engine);
-    let table = sql.table(plan, 0);
+    let table = sql.table(plan, ROOT);
     let old = sql.quote(&plan.key().column.name);
     let new = sql.quote(&plan.key().new);
     let query = format!(

@@ -11,7 +11,7 @@ use crate::check::OUTLYING;
 use crate::engine::dialect;
 use crate::plural;
 use crate::schema::keys::{NARROW_SEQUENCE, NEARLY_FULL};
-use crate::schema::{Column, Finding, Kind, Order, Plan};
+use crate::schema::{Column, Finding, Kind, Order, Plan, ROOT};
 use crate::session::{Engine, Session};
 use crate::target::Lanes;
 
@@ -24,9 +24,9 @@ pub(super) async fn count_and_check_rows(
     plan: &mut Plan,
 ) -> Result<(), Error> {
     let sql = dialect(plan.engine);
-    let table = sql.table(plan, 0);
+    let table = sql.table(plan, ROOT);
     let rows = session.number(&format!("SELECT count(*) FROM {table}"), &[]).await?;
-    plan.tables[0].rows = rows;
+    plan.tables[ROOT].rows = rows;
 
     // Count a referring table's rows only if its estimate is 0. The database has no estimate for a
     // table that was never analysed.
@@ -84,7 +84,7 @@ async fn check_creation_times(
          count(CASE WHEN {at} < ? THEN 1 END) AS too_early, \
          count(CASE WHEN {at} > ? THEN 1 END) AS too_late FROM {table}",
         at = sql.millis(&sql.quote(&column.name), column),
-        table = sql.table(plan, 0)
+        table = sql.table(plan, ROOT)
     );
     // `from` may be slightly after the epoch, but a time in between is no sign of a wrong column.
     let plausible = [plan.target.epoch_millis.into(), to.into()];
@@ -186,7 +186,7 @@ pub(super) async fn advice_on_random_uuids(
     }
 
     let old = sql.read(&sql.quote(&key.name), key.kind);
-    let query = format!("SELECT {old} FROM {} LIMIT 1", sql.table(plan, 0));
+    let query = format!("SELECT {old} FROM {} LIMIT 1", sql.table(plan, ROOT));
     let Some(id) = session.text(&query, &[]).await? else { return Ok(None) };
 
     // The 13th digit of a UUID is its version.
@@ -216,7 +216,7 @@ pub(crate) async fn check_old_ids(session: &mut Session, plan: &Plan) -> Result<
     let key = &plan.key().column.name;
     let query = format!(
         "SELECT count(*) FROM {table} WHERE {column} IS NULL",
-        table = sql.table(plan, 0),
+        table = sql.table(plan, ROOT),
         column = sql.quote(key)
     );
     match session.number(&query, &[]).await? {
@@ -241,7 +241,7 @@ pub(crate) async fn has_backfilled_ids(session: &mut Session, plan: &Plan) -> Re
 
     let query = format!(
         "SELECT 1 FROM {table} WHERE {old} IS NOT NULL AND {new} < {limit} LIMIT 1",
-        table = sql.table(plan, 0),
+        table = sql.table(plan, ROOT),
         old = sql.quote(&key.column.name),
         new = sql.quote(&key.new),
         limit = sql.constant(&limit, &sql.new_column(&plan.target, &key.new))
@@ -255,13 +255,13 @@ pub(crate) async fn repeated_keys(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Option<String>, Error> {
-    if !plan.is_partitioned(0) || plan.widens() {
+    if !plan.is_partitioned(ROOT) || plan.widens() {
         return Ok(None);
     }
 
     let sql = dialect(plan.engine);
     let key = &plan.key().column;
-    let table = sql.table(plan, 0);
+    let table = sql.table(plan, ROOT);
     let quoted = sql.quote(&key.name);
     let query = format!(
         "SELECT {} FROM {table} GROUP BY {quoted} HAVING count({quoted}) > 1 LIMIT 1",
@@ -297,7 +297,7 @@ async fn check_times_in_old_ids(
     (from, to): (i64, i64),
 ) -> Result<(), Error> {
     let sql = dialect(plan.engine);
-    let table = sql.table(plan, 0);
+    let table = sql.table(plan, ROOT);
     let key = plan.key().column.clone();
     let quoted = sql.quote(&key.name);
     let tick = |millis| source.timebase().nearest_tick(UnixTime::from_millis(millis));

@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use crate::Error;
 use crate::engine::dialect;
-use crate::schema::{Column, Kind, Plan, Table, words_of};
+use crate::schema::{Column, Kind, Plan, ROOT, Table, words_of};
 use crate::session::Session;
 
 /// How many rows of a column are read.
@@ -120,7 +120,7 @@ async fn old_ids(
     plan: &Plan,
     values: impl Iterator<Item = &str>,
 ) -> Result<BTreeSet<String>, Error> {
-    let root = dialect(plan.engine).table(plan, 0);
+    let root = dialect(plan.engine).table(plan, ROOT);
     ids_in(session, &root, &plan.key().column, values).await
 }
 
@@ -189,7 +189,7 @@ pub(super) async fn maximum_is_near_last_id(
 ) -> Result<bool, Error> {
     let sql = dialect(plan.engine);
     let key = sql.quote(&plan.key().column.name);
-    let root = sql.table(plan, 0);
+    let root = sql.table(plan, ROOT);
     let query = format!(
         "SELECT (SELECT min({key}) FROM {root}) AS least_key, \
          (SELECT max({key}) FROM {root}) AS greatest_key, \

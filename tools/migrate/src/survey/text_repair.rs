@@ -12,7 +12,7 @@ use super::sample::is_uuid;
 use super::text_references::{GUIDE, is_text};
 use crate::Error;
 use crate::engine::text_repair::{Direction, Form, Forms, TextRepair};
-use crate::schema::{Carrier, Catalog, Column, Kind, Order, Plan, Table};
+use crate::schema::{Carrier, Catalog, Column, Kind, Order, Plan, ROOT, Table};
 use crate::session::Session;
 
 /// How many old ids are read to see whether they are UUIDs.
@@ -358,7 +358,7 @@ async fn trigger_warnings(
     // The engines find the triggers that fire when a plan's new columns change. So ask about a plan
     // whose new columns are those that the script assigns.
     let assigned = [*column].into_iter().chain(*spare).map(|column| Carrier {
-        table: 0,
+        table: ROOT,
         column: column.clone(),
         new: column.name.clone(),
     });

@@ -11,7 +11,7 @@ use super::text_repair::read_forms;
 use crate::check::{Check, UNLINKED};
 use crate::engine::text_repair::{Form, Forms, Search};
 use crate::engine::{Side, mapping};
-use crate::schema::{Catalog, Column, Kind, Plan};
+use crate::schema::{Catalog, Column, Kind, Plan, ROOT};
 use crate::session::Session;
 use crate::store::State;
 use crate::{Error, Phase};
@@ -137,7 +137,8 @@ async fn least_new_id(session: &mut Session, plan: &Plan) -> Result<Option<u128>
     }
 
     let sql = session.sql();
-    let query = format!("SELECT min({}) FROM {}", sql.quote(&plan.key().new), sql.table(plan, 0));
+    let query =
+        format!("SELECT min({}) FROM {}", sql.quote(&plan.key().new), sql.table(plan, ROOT));
     Ok(session.text(&query, &[]).await?.map(|id| id.parse().unwrap_or(0)))
 }
 

@@ -18,7 +18,7 @@ use super::{Dialect, MariaDb, is_unsigned};
 use crate::engine::Step;
 use crate::engine::conditions::Stage;
 use crate::engine::numbers::Numbers;
-use crate::schema::{Carrier, Column, Kind, Plan};
+use crate::schema::{Carrier, Column, Kind, Plan, ROOT};
 
 /// The default that marks a new id as left out. No scheme generates this value.
 pub(super) fn for_new_id(plan: &Plan) -> String {
@@ -76,7 +76,7 @@ pub(super) fn replace_with_null(plan: &Plan, table: usize, stage: Stage) -> Stri
 
         let Some(blank) = for_old_id(&carrier.column) else { continue };
         let is_left_out = if carrier != plan.key() {
-            let root = MariaDb.table(plan, 0);
+            let root = MariaDb.table(plan, ROOT);
             let key = MariaDb.quote(&plan.key().column.name);
             format!(
                 "NEW.{new} IS NOT NULL OR NOT EXISTS (SELECT 1 FROM {root} r WHERE r.{key} = NEW.{old})"
@@ -84,7 +84,7 @@ pub(super) fn replace_with_null(plan: &Plan, table: usize, stage: Stage) -> Stri
         } else if stage == Stage::Swapped {
             format!(
                 "NOT EXISTS (SELECT 1 FROM {} r WHERE r.{old} = NEW.{old} AND r.{new} = coalesce(NEW.{new}, r.{new}))",
-                MariaDb.table(plan, 0)
+                MariaDb.table(plan, ROOT)
             )
         } else {
             // Before the swap, the old key has no blank.

@@ -15,7 +15,7 @@ use super::{Dialect, MariaDb, blanks, checks, defaults, flavor, mapping, trigger
 use crate::Error;
 use crate::engine::step::yields_no_row;
 use crate::engine::{Side, Step, lookup};
-use crate::schema::{Carrier, Index, Plan};
+use crate::schema::{Carrier, Index, Plan, ROOT};
 use crate::target::Lanes;
 
 /// Returns the steps that give each table the triggers that outlive its old columns.
@@ -34,7 +34,7 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         (0..plan.tables.len()).filter_map(|table| checks::replace(plan, table)).collect();
     let key_default = defaults::of_new_key(plan, lanes)?;
 
-    if plan.has_old_ids(0) && lookup::is_offered(plan) {
+    if plan.has_old_ids(ROOT) && lookup::is_offered(plan) {
         let title = format!("let {} read the mapping", lookup::view(plan));
         steps.push(Step {
             transaction: false,
@@ -86,7 +86,7 @@ fn old_indexes(plan: &Plan, table: usize) -> Vec<String> {
             false => names.push(index.name.clone()),
         }
     }
-    if table == 0
+    if table == ROOT
         && let Some((name, _)) = plan.order_index()
     {
         names.push(name);
@@ -102,7 +102,7 @@ fn drop_columns(plan: &Plan, table: usize, mut changes: Vec<String>, algorithm: 
 
     // If a trigger is missing, new ids or the mapping may be stale, so the step must fail.
     let mut needed = vec![triggers::expected(plan, table)];
-    if table == 0 {
+    if table == ROOT {
         needed.push(mapping::expected_triggers(plan));
     }
     let step = column_change_step(plan, table, title, changes, algorithm).relying_on(plan, &needed);

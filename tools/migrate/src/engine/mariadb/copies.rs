@@ -8,7 +8,7 @@ use super::lookup::describes_table;
 use super::{catalog, flavor};
 use crate::check::{DEPENDENTS, LOCKED};
 use crate::schema::keys::NEEDS_LOCK;
-use crate::schema::{Finding, Order, Plan};
+use crate::schema::{Finding, Order, Plan, ROOT};
 use crate::session::Session;
 use crate::{Error, Phase};
 
@@ -201,7 +201,7 @@ async fn inspect_generated_columns(
     let mut reasons = Vec::new();
     for row in session.rows_as(&query, &[]).await? {
         let GeneratedColumn { column_name: generated, is_stored, is_indexed } = row;
-        let is_creation_time = table == 0
+        let is_creation_time = table == ROOT
             && matches!(&plan.order, Order::Time { column, .. } if column.name == generated);
         let subject = format!("column {generated} of {name}");
 

@@ -7,7 +7,7 @@ use super::positions::Uuid;
 use crate::Error;
 use crate::check::DEFAULTS;
 use crate::engine::ids;
-use crate::schema::{Column, Finding, Kind, Plan};
+use crate::schema::{Column, Finding, Kind, Plan, ROOT};
 use crate::target::Lanes;
 
 /// Returns, as SQL, the value that a trigger sees in this column if an INSERT leaves the column
@@ -46,7 +46,7 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
 
 /// Whether the operator has given the new key a default.
 pub(super) fn operator_gave_one(plan: &Plan) -> bool {
-    let added = plan.text_of(ADDED_CLAUSES.of(0, &plan.key().new));
+    let added = plan.text_of(ADDED_CLAUSES.of(ROOT, &plan.key().new));
     added.is_some_and(|added| added.starts_with(" DEFAULT "))
 }
 

@@ -9,7 +9,7 @@ use crate::Error;
 use crate::check::{DEPENDENTS, READERS};
 use crate::engine::fired::{self, Fired, Firing};
 use crate::engine::reader::{Answer, Dependents, Reader, SAFEGUARD};
-use crate::schema::{Catalog, Column, FoundIndex, Plan, Reference, suffixed};
+use crate::schema::{Catalog, Column, FoundIndex, Plan, ROOT, Reference, suffixed};
 use crate::session::Session;
 
 /// Selects the server's time zone if it differs from UTC in winter or in summer.
@@ -231,7 +231,7 @@ fn handled_index_names(plan: &Plan, table: usize) -> impl Iterator<Item = String
     let each = of_table.flat_map(|index| {
         [index.name.clone(), plan.twin_name(&index.name), plan.kept_name(&index.name)]
     });
-    let order_index = if table == 0 { plan.order_index() } else { None };
+    let order_index = if table == ROOT { plan.order_index() } else { None };
     each.chain(order_index.map(|(name, _)| name))
 }
 

@@ -11,7 +11,7 @@ use super::triggers::{self, OUTLIVES_COLUMNS};
 use super::{Dialect, INNODB, MariaDb, own_name};
 use crate::engine::expected::Expected;
 use crate::engine::{Step, Work, mapping};
-use crate::schema::Plan;
+use crate::schema::{Plan, ROOT};
 
 /// The events of the triggers, in the order of their creation. If the INSERT trigger existed
 /// without the DELETE trigger, a deleted row would leave its pair behind. For the same reason, they
@@ -19,7 +19,7 @@ use crate::schema::Plan;
 const EVENTS: [&str; 3] = ["DELETE", "UPDATE", "INSERT"];
 
 fn trigger(plan: &Plan, event: &str) -> String {
-    triggers::name(plan, 0, &format!("map_{}", event.to_lowercase()))
+    triggers::name(plan, ROOT, &format!("map_{}", event.to_lowercase()))
 }
 
 /// The table in which the comparison collects the pairs that no row has any more.
@@ -29,7 +29,7 @@ fn stale_pairs_table(plan: &Plan) -> String {
 
 /// Returns the steps that fill the mapping, and keep it complete from then on.
 pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
-    if !plan.has_old_ids(0) {
+    if !plan.has_old_ids(ROOT) {
         return Vec::new();
     }
     let copy = format!(
@@ -37,13 +37,13 @@ pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
         mapping = mapping::table(plan),
         pairs = mapping::select(plan)
     );
-    let copy = Step::online(mapping::TITLE, vec![copy]).on([0]).doing(Work::Index);
+    let copy = Step::online(mapping::TITLE, vec![copy]).on([ROOT]).doing(Work::Index);
     vec![copy, create_triggers(plan), compare_and_repair(plan)]
 }
 
 fn create_triggers(plan: &Plan) -> Step {
     let table = mapping::table(plan);
-    let root = MariaDb.table(plan, 0);
+    let root = MariaDb.table(plan, ROOT);
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| MariaDb.quote(name));
 
     let delete = format!("DELETE FROM {table} WHERE old_id = OLD.{old};\n");
@@ -61,14 +61,14 @@ fn create_triggers(plan: &Plan) -> Step {
             MariaDb.quote(&trigger(plan, event))
         )
     });
-    exclusive_step(0, "create the triggers that keep the mapping complete", each.collect())
+    exclusive_step(ROOT, "create the triggers that keep the mapping complete", each.collect())
 }
 
 /// Finds the differences without locks, and then writes only those pairs.
 fn compare_and_repair(plan: &Plan) -> Step {
     let table = mapping::table(plan);
     let stale = stale_pairs_table(plan);
-    let root = MariaDb.table(plan, 0);
+    let root = MariaDb.table(plan, ROOT);
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| MariaDb.quote(name));
 
     let drop = format!("DROP TABLE IF EXISTS {stale}");
@@ -90,18 +90,20 @@ fn compare_and_repair(plan: &Plan) -> Step {
         ),
         drop,
     ];
-    Step::online("compare the mapping with the rows, and repair it", sql).on([0]).doing(Work::Read)
+    Step::online("compare the mapping with the rows, and repair it", sql)
+        .on([ROOT])
+        .doing(Work::Read)
 }
 
 /// The triggers that keep the mapping complete, from [`prepare`] on.
 pub(super) fn expected_triggers(plan: &Plan) -> Expected {
     let names = EVENTS.map(|event| vec![trigger(plan, event)]);
-    Expected::of_table(plan, 0, triggers_of(&plan.root().name), names.into())
+    Expected::of_table(plan, ROOT, triggers_of(&plan.root().name), names.into())
 }
 
 pub(super) fn drop_triggers(plan: &Plan) -> Step {
     let each = EVENTS.iter().rev().map(|event| triggers::drop(&trigger(plan, event)));
-    exclusive_step(0, "drop the triggers that keep the mapping complete", each.collect())
+    exclusive_step(ROOT, "drop the triggers that keep the mapping complete", each.collect())
 }
 
 /// Returns the step that drops what [`prepare`] has left, if the last phase did not follow.
@@ -112,5 +114,5 @@ pub(super) fn discard(plan: &Plan) -> Step {
             .map(|table| format!("DROP TABLE IF EXISTS {table}")),
     );
     let name = format!("idgen_migrate_{}", mapping::name(plan));
-    exclusive_step(0, mapping::DISCARDING, sql).only_if(&has_table(&name))
+    exclusive_step(ROOT, mapping::DISCARDING, sql).only_if(&has_table(&name))
 }

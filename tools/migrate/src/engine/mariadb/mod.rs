@@ -37,7 +37,7 @@ use super::method::Method;
 use super::reader::Answer;
 use super::step::Step;
 use super::tokens::Syntax;
-use crate::schema::{Column, Kind, Plan, suffixed};
+use crate::schema::{Column, Kind, Plan, ROOT, suffixed};
 use crate::session::Session;
 use crate::target::Lanes;
 use flavor::flavor;
@@ -171,7 +171,7 @@ impl Dialect for MariaDb {
         format!(
             "UPDATE JSON_TABLE(?, '$[*]' COLUMNS (o VARCHAR(3072) CHARACTER SET utf8mb4 PATH '$[0]', n VARCHAR(40) PATH '$[1]')) v \
              STRAIGHT_JOIN {table} t ON t.{old_name} = {old_id} SET t.{new_name} = {new_id}{keep_timestamps} WHERE t.{new_name} IS NULL",
-            table = self.table(plan, 0),
+            table = self.table(plan, ROOT),
             old_id = self.write("v.o", old),
             new_id = self.write("v.n", new),
             keep_timestamps = keep_timestamps("t", &plan.root().touched),

@@ -14,7 +14,7 @@ use crate::engine::method::Method;
 use crate::engine::reader::{Answer, Dependents};
 use crate::engine::{Step, programs};
 use crate::schema::keys::{IS_MYSQL, LACKS_VIEW_RIGHTS};
-use crate::schema::{Breakage, Carrier, Column, Finding, Kind, Plan, Repair};
+use crate::schema::{Breakage, Carrier, Column, Finding, Kind, Plan, ROOT, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -159,7 +159,7 @@ impl Method for NewIds {
 
     fn restore_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         let mut steps = last_triggers(plan, lanes)?;
-        if plan.has_old_ids(0) {
+        if plan.has_old_ids(ROOT) {
             steps.push(triggers::complete_keys(plan)?);
         }
         Ok(steps)

@@ -8,7 +8,7 @@ use super::{Dialect, INNODB, MariaDb, flavor, own_name};
 use crate::engine::ids::{self, Pieces};
 use crate::engine::numbers::Numbers;
 use crate::schema::keys::NEARLY_FULL;
-use crate::schema::{Kind, Plan, suffixed};
+use crate::schema::{Kind, Plan, ROOT, suffixed};
 
 /// How many times a trigger tries to generate an unused old id before it raises an error. The limit
 /// applies only if the ids come from the app's own DEFAULT, which might return used ids forever.
@@ -101,7 +101,7 @@ fn assignment(plan: &Plan) -> Option<String> {
 /// the migration may have generated the same ids.
 fn until_unused(plan: &Plan, body: &str) -> String {
     let old = MariaDb.quote(&plan.key().column.name);
-    let root = MariaDb.table(plan, 0);
+    let root = MariaDb.table(plan, ROOT);
     format!(
         "REPEAT {body};\nUNTIL NOT EXISTS (SELECT 1 FROM {root} r WHERE r.{old} = NEW.{old}) END REPEAT;\n"
     )

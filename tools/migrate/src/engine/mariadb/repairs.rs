@@ -6,7 +6,7 @@ use super::constraints::{add_reference, drop_reference, rename_reference, set_nu
 use super::indexes::{drop_index_named, rename_index, shaped_index};
 use super::lookup::{has_index, has_reference};
 use crate::engine::{Step, original_shape};
-use crate::schema::{Plan, Reference, Repair};
+use crate::schema::{KEY, Plan, Reference, Repair};
 
 pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
     let name_of = |table: usize| &plan.tables[table].name;
@@ -40,7 +40,7 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
         Repair::SetNullable { carrier: number, ref column } => {
             let carrier = &plan.carriers[number];
             let mut steps = vec![set_nullable(plan, carrier, column)];
-            let is_reference = number > 0;
+            let is_reference = number != KEY;
             if is_reference {
                 steps.extend(blanks::set_on_old_columns(plan, std::slice::from_ref(carrier)));
             }

@@ -19,7 +19,7 @@ use crate::engine::expected::Expected;
 use crate::engine::method::COMPLETING_KEYS;
 use crate::engine::{Side, Step};
 use crate::schema::keys::UNPLANNED_ROWS;
-use crate::schema::{Carrier, Plan, suffixed};
+use crate::schema::{Carrier, Plan, ROOT, suffixed};
 use crate::target::Lanes;
 
 /// The names of all our triggers begin with this.
@@ -64,8 +64,8 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Step {
     }
 
     // If the step of `complete_keys` was interrupted, its temporary trigger still exists.
-    if table == 0 && plan.has(UNPLANNED_ROWS) {
-        names.push(name(plan, 0, "fill"));
+    if table == ROOT && plan.has(UNPLANNED_ROWS) {
+        names.push(name(plan, ROOT, "fill"));
     }
 
     let title = title_with_table("drop the triggers of", plan, table);
@@ -85,8 +85,8 @@ pub(super) fn expected(plan: &Plan, table: usize) -> Expected {
 /// turns foreign key checks off: a referring row may hold the blank too, and its foreign key would
 /// then refuse the change.
 pub(super) fn complete_keys(plan: &Plan) -> Result<Step, Error> {
-    let root = MariaDb.table(plan, 0);
-    let trigger = name(plan, 0, "fill");
+    let root = MariaDb.table(plan, ROOT);
+    let trigger = name(plan, ROOT, "fill");
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| MariaDb.quote(name));
     let lacks_id =
         |row: &str| format!("{row}.{new} IS NULL OR {row}.{new} = {}", blanks::for_new_id(plan));
@@ -102,7 +102,7 @@ pub(super) fn complete_keys(plan: &Plan) -> Result<Step, Error> {
     let update =
         format!("UPDATE {root} c SET c.{old} = c.{old}{keep_timestamps} WHERE {}", lacks_id("c"));
     let step =
-        exclusive_step(0, COMPLETING_KEYS, vec![drop(&trigger), create, update, drop(&trigger)]);
+        exclusive_step(ROOT, COMPLETING_KEYS, vec![drop(&trigger), create, update, drop(&trigger)]);
 
     // The step must also run if an interrupted attempt has left the trigger behind.
     let is_needed = format!(
@@ -177,7 +177,7 @@ fn create(
     let clear_blanks = declarations.to_owned() + &blanks::replace_with_null(plan, table, stage);
     let mut insert = clear_blanks.clone();
     let mut update = declarations.to_owned();
-    if table == 0 {
+    if table == ROOT {
         insert += &insert_key(plan, lanes, stage)?;
         update += &update_key(plan, lanes, stage)?;
     }
@@ -382,7 +382,7 @@ fn derive_id_from(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> 
 
     // A row that refers to itself is not in the table yet, so take the id from NEW.
     let self_reference_branch = match carrier.table {
-        0 => format!(
+        ROOT => format!(
             "ELSEIF NEW.{given_column} = NEW.{given_key} THEN SET NEW.{derived_column} = NEW.{derived_key};\n"
         ),
         _ => String::new(),

@@ -12,8 +12,8 @@
 use super::names::{changed, create_function, object_name, trigger_name};
 use super::{Dialect, Postgres};
 use crate::engine::conditions::Stage;
-use crate::schema::Plan;
 use crate::schema::keys::VIEW_SCHEMA;
+use crate::schema::{KEY, Plan, ROOT};
 
 /// The name suffixes of the two triggers. They fire in this order, and before the trigger `update`.
 pub(super) const EVENTS: [&str; 2] = ["both", "cleared"];
@@ -28,7 +28,7 @@ pub(super) fn triggers(plan: &Plan, i: usize, stage: Stage) -> Vec<String> {
     if stage != Stage::Enforced {
         return Vec::new();
     }
-    if i == 0 {
+    if i == KEY {
         return refuse_other_key(plan, schema);
     }
 
@@ -62,7 +62,7 @@ pub(super) fn triggers(plan: &Plan, i: usize, stage: Stage) -> Vec<String> {
 /// Returns the statements that create a trigger which refuses a change of the new key. It applies
 /// only to clients that have the view schema in their search path.
 fn refuse_other_key(plan: &Plan, schema: &str) -> Vec<String> {
-    let function = function(plan, 0);
+    let function = function(plan, KEY);
     let key = plan.key();
     let message = format!(
         "{} of {} cannot change before the phase swapped",
@@ -77,9 +77,9 @@ fn refuse_other_key(plan: &Plan, schema: &str) -> Vec<String> {
     let trigger = format!(
         "CREATE TRIGGER {name} BEFORE UPDATE OF {new} ON {table} FOR EACH ROW \
          WHEN ({new_changed} AND {schema} = ANY (current_schemas(false))) EXECUTE FUNCTION {function}()",
-        name = Postgres.quote(&trigger_name(plan, 0, EVENTS[0])),
+        name = Postgres.quote(&trigger_name(plan, KEY, EVENTS[0])),
         new = Postgres.quote(&key.new),
-        table = Postgres.table(plan, 0),
+        table = Postgres.table(plan, ROOT),
         new_changed = changed(&key.new),
         schema = Postgres.literal(schema)
     );

@@ -17,7 +17,7 @@ use crate::engine::conditions::Stage;
 use crate::engine::missing::lacking;
 use crate::engine::{Side, Step, lookup};
 use crate::schema::keys::KEPT_NAME;
-use crate::schema::{Index, Plan};
+use crate::schema::{Index, Plan, ROOT};
 use crate::target::Lanes;
 
 pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
@@ -100,7 +100,7 @@ fn rename_spare_index(plan: &Plan, primary: &Index) -> Option<String> {
 /// Returns the step that creates the triggers again, if the app or an earlier release has dropped
 /// one and left the old columns.
 pub(super) fn restore_triggers(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
-    let root = Postgres.table(plan, 0);
+    let root = Postgres.table(plan, ROOT);
     let old = Postgres.quote(&plan.key().column.name);
     let mut sql = lock_all(plan);
     sql.extend(triggers::functions(plan, lanes, Stage::Swapped)?);
@@ -123,7 +123,7 @@ pub(super) fn restore_triggers(plan: &Plan, lanes: &Lanes) -> Result<Step, Error
 
     // Skip the step if the old ids are gone, or no trigger is missing.
     let mut done = is_contracted(plan);
-    if plan.has_old_ids(0) {
+    if plan.has_old_ids(ROOT) {
         let expected = expected::of_new_ids(plan, [Stage::Swapped; 2]);
         done += &format!(" OR NOT EXISTS ({})", lacking(plan, &expected));
     }

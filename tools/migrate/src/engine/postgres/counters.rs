@@ -5,7 +5,7 @@
 use super::names::literals;
 use crate::Error;
 use crate::check::READERS;
-use crate::schema::Plan;
+use crate::schema::{KEY, Plan};
 use crate::session::Session;
 
 /// Lists the sequence of an identity, and the objects on which the column's default depends.
@@ -52,7 +52,7 @@ pub(super) async fn owned(session: &mut Session, plan: &Plan) -> Result<Vec<Stri
 async fn among(session: &mut Session, plan: &Plan, objects: &str) -> Result<Vec<String>, Error> {
     let query = format!(
         "SELECT s.relname::text FROM pg_attribute a, pg_class s WHERE {} AND s.relkind = 'S' AND s.oid IN {objects}",
-        is_column(plan, 0)
+        is_column(plan, KEY)
     );
     session.texts(&query).await
 }

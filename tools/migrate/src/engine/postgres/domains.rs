@@ -4,7 +4,7 @@ use super::late::late_carriers;
 use super::{old_ids, settle};
 use crate::Error;
 use crate::check::{DOMAINS, LATE};
-use crate::schema::{Finding, Plan};
+use crate::schema::{Finding, KEY, Plan};
 use crate::session::Session;
 
 /// Adds a finding for each domain that refuses a value that the migration needs to write.
@@ -48,7 +48,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
             continue;
         }
 
-        let gets_placeholder = i > 0 && !column.nullable;
+        let gets_placeholder = i != KEY && !column.nullable;
         if gets_placeholder && refuses(session, kind, &settle::stand_in(column, "1")).await? {
             let what = format!(
                 "{named}, which refuses the placeholder that triggers write while the referenced \

@@ -9,8 +9,8 @@ use super::triggers::always_enabled_names;
 use super::{Dialect, Postgres, clearing, partitions, rekey};
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
-use crate::schema::Plan;
 use crate::schema::keys::VIEW_SCHEMA;
+use crate::schema::{KEY, Plan};
 
 /// Lists the triggers that exist in both stages, for the tables that have their old ids. The earlier
 /// stage comes first.
@@ -25,7 +25,7 @@ pub(super) fn of_new_ids(plan: &Plan, stages: [Stage; 2]) -> Vec<Expected> {
             usual.append(&mut always);
         }
 
-        let is_key = i == 0;
+        let is_key = i == KEY;
         match stages {
             [Stage::Swapped, _] if is_key => usual.extend(rekey::created_names(plan)),
             // With a view schema, each reference has the triggers of `clearing.rs`. For

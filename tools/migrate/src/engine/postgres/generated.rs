@@ -8,7 +8,7 @@ use crate::Error;
 use crate::check::DEPENDENTS;
 use crate::engine::conditions;
 use crate::engine::tokens::{Token, tokens_of};
-use crate::schema::{Finding, Order, Plan};
+use crate::schema::{Finding, Order, Plan, ROOT};
 use crate::session::Session;
 
 /// Lists the migrated table's columns whose `attgenerated` is in the SQL list `ways`. The possible
@@ -17,7 +17,7 @@ async fn columns(session: &mut Session, plan: &Plan, ways: &str) -> Result<Vec<S
     let query = format!(
         "SELECT attname::text FROM pg_attribute WHERE attrelid = to_regclass({}) AND attnum > 0 \
          AND attgenerated IN ({ways}) ORDER BY attnum",
-        table_literal(plan, 0)
+        table_literal(plan, ROOT)
     );
     session.texts(&query).await
 }

@@ -9,7 +9,7 @@ use super::names::{do_block, literals, positions};
 use super::template::fill;
 use super::{Dialect, Postgres, next};
 use crate::Error;
-use crate::schema::{Plan, suffixed};
+use crate::schema::{Plan, ROOT, suffixed};
 use crate::target::Lanes;
 
 /// Returns the statements for the transaction that drops the triggers. That transaction has locked
@@ -28,7 +28,7 @@ pub(super) fn statements(plan: &Plan, lanes: &Lanes) -> Result<Vec<String>, Erro
     let code = fill(
         include_str!("sql/key_default.sql"),
         &[
-            ("table", &Postgres.table(plan, 0)),
+            ("table", &Postgres.table(plan, ROOT)),
             ("table_literal", &table_literal),
             ("column", &Postgres.quote(&key.new)),
             ("column_literal", &column_literal),

@@ -12,8 +12,8 @@ use super::steps::is_contracted;
 use super::{Dialect, Postgres, expected, partitions};
 use crate::engine::expected::Expected;
 use crate::engine::{Step, Work, lookup, mapping};
-use crate::schema::Plan;
 use crate::schema::keys::PARTITIONED;
+use crate::schema::{KEY, Plan, ROOT};
 
 /// The name suffixes of the trigger for inserts and deletions, and of the trigger for updates.
 const EVENTS: [&str; 2] = ["log", "log_update"];
@@ -45,11 +45,11 @@ pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
         ),
         format!("INSERT INTO {table} {select} ON CONFLICT DO NOTHING"),
     ];
-    let update = Step::online(title, update).on([0]);
+    let update = Step::online(title, update).on([ROOT]);
 
     // A partitioned table's unique indexes must include its partition key, so the same old id may
     // occur in two rows.
-    let key = if plan.is_partitioned(0) { "old_id, new_id" } else { "old_id" };
+    let key = if plan.is_partitioned(ROOT) { "old_id, new_id" } else { "old_id" };
     let create = vec![
         format!("CREATE TABLE {table} AS {select}"),
         format!("ALTER TABLE {table} ADD PRIMARY KEY ({key})"),
@@ -59,18 +59,18 @@ pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
     vec![
         start_log(plan).unless(&contracted),
         update.unless(format!("{contracted} OR NOT {}", exists(&table))),
-        create.on([0]).doing(Work::Index).unless(format!("{contracted} OR {}", exists(&table))),
+        create.on([ROOT]).doing(Work::Index).unless(format!("{contracted} OR {}", exists(&table))),
     ]
 }
 
 fn start_log(plan: &Plan) -> Step {
-    let root = Postgres.table(plan, 0);
+    let root = Postgres.table(plan, ROOT);
     let log = log_table(plan);
     let function = function(plan);
     let key = plan.key();
     let old = Postgres.quote(&key.column.name);
 
-    let mut sql = lock(plan, &[0]);
+    let mut sql = lock(plan, &[ROOT]);
     sql.extend(end_log(plan));
     sql.push(format!("CREATE UNLOGGED TABLE {log} (old_id {})", key.column.stored_type()));
 
@@ -83,19 +83,19 @@ fn start_log(plan: &Plan) -> Step {
     for (event, writes, when) in
         [(on_insert_or_delete, "INSERT OR DELETE", ""), (on_update, "UPDATE", &if_ids_change)]
     {
-        let name = Postgres.quote(&trigger_name(plan, 0, event));
+        let name = Postgres.quote(&trigger_name(plan, KEY, event));
         sql.push(format!(
             "CREATE TRIGGER {name} AFTER {writes} ON {root} FOR EACH ROW{when} EXECUTE FUNCTION {function}()"
         ));
         // The log must also have the writes of clients that turn ordinary triggers off.
         sql.push(format!("ALTER TABLE {root} ENABLE ALWAYS TRIGGER {name}"));
     }
-    Step::exclusive(format!("log the ids that change in {}", plan.root().name), sql).on([0])
+    Step::exclusive(format!("log the ids that change in {}", plan.root().name), sql).on([ROOT])
 }
 
 /// The triggers that fill the log, from [`prepare`] on.
 pub(super) fn expected_triggers(plan: &Plan) -> Expected {
-    expected::in_modes(plan, 0, Vec::new(), &EVENTS.map(|event| trigger_name(plan, 0, event)))
+    expected::in_modes(plan, KEY, Vec::new(), &EVENTS.map(|event| trigger_name(plan, KEY, event)))
 }
 
 /// The statements that drop the log, its function, and with that its triggers.
@@ -115,8 +115,8 @@ pub(super) fn complete(plan: &Plan) -> Vec<String> {
     let mut sql = Vec::new();
 
     // No trigger has seen the rows of a partition that was attached during the copy.
-    if let Some(earlier_partitions) = plan.text_of(PARTITIONED.of(0)) {
-        let leaves = partitions::leaves(plan, 0);
+    if let Some(earlier_partitions) = plan.text_of(PARTITIONED.of(ROOT)) {
+        let leaves = partitions::leaves(plan, ROOT);
         let earlier_partitions = Postgres.literal(earlier_partitions);
         let insert = Postgres.literal(&format!("INSERT INTO {log} SELECT {old} FROM "));
         sql.push(execute_for_each(
@@ -161,9 +161,9 @@ fn grant_to_readers(plan: &Plan) -> String {
 
 /// Returns the step that drops what [`prepare`] has left, if the last phase did not follow.
 pub(super) fn discard(plan: &Plan) -> Step {
-    let mut sql = lock(plan, &[0]);
+    let mut sql = lock(plan, &[ROOT]);
     sql.extend(end_log(plan));
     sql.push(format!("DROP TABLE IF EXISTS {}", mapping::table(plan)));
-    let step = Step::exclusive(mapping::DISCARDING, sql).on([0]);
+    let step = Step::exclusive(mapping::DISCARDING, sql).on([ROOT]);
     step.only_if(&format!("SELECT WHERE {}", exists(&log_table(plan))))
 }

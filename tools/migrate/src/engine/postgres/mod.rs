@@ -63,7 +63,7 @@ use super::row_locations::RowLocations;
 use super::step::Step;
 use super::tokens::Syntax;
 use super::viewing::Viewing;
-use crate::schema::{Column, Kind, Plan, Reference};
+use crate::schema::{Column, Kind, Plan, ROOT, Reference};
 use crate::target::Lanes;
 
 /// PostgreSQL's SQL.
@@ -224,7 +224,7 @@ impl Dialect for Postgres {
     }
 
     fn assign(&self, plan: &Plan, new: &Column) -> String {
-        let to = self.table(plan, 0);
+        let to = self.table(plan, ROOT);
         let old = &plan.key().column;
         let old_name = self.quote(&old.name);
         let new_name = self.quote(&new.name);

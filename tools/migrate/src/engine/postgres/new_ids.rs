@@ -12,7 +12,7 @@ use crate::engine::expected::Expected;
 use crate::engine::method::{COMPLETING_KEYS, Method};
 use crate::engine::reader::{Answer, Dependents};
 use crate::engine::{Step, Work, programs};
-use crate::schema::{Breakage, Finding, Index, Plan, Reference, Repair};
+use crate::schema::{Breakage, Finding, Index, Plan, ROOT, Reference, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase, plural};
@@ -138,11 +138,11 @@ impl Method for NewIds {
     /// Only new ids can be missing, so the phase does not matter: once the new id is the primary
     /// key, the server lets no row lack either id.
     fn complete_keys(&self, plan: &Plan, _: Phase) -> Result<Vec<Step>, Error> {
-        let root = Postgres.table(plan, 0);
+        let root = Postgres.table(plan, ROOT);
         let new = Postgres.quote(&plan.key().new);
         let next = names::next_function(plan);
         let sql = vec![format!("UPDATE {root} SET {new} = {next}() WHERE {new} IS NULL")];
-        Ok(vec![Step::online(COMPLETING_KEYS, sql).on([0]).doing(Work::Read)])
+        Ok(vec![Step::online(COMPLETING_KEYS, sql).on([ROOT]).doing(Work::Read)])
     }
 
     fn subscriber_steps(&self, plan: &Plan, phase: Phase) -> Option<String> {

@@ -2,7 +2,7 @@
 
 use super::{Dialect, Postgres, names};
 use crate::engine::ids;
-use crate::schema::{Kind, Plan};
+use crate::schema::{Kind, Plan, ROOT};
 
 /// Where a trigger gets an old id from.
 enum Maker<'a> {
@@ -67,7 +67,7 @@ pub(super) fn create_sequence(plan: &Plan) -> Vec<String> {
     }
 
     let sequence = names::old_ids(plan);
-    let root = Postgres.table(plan, 0);
+    let root = Postgres.table(plan, ROOT);
     let old = Postgres.quote(&plan.key().column.name);
     vec![
         format!("CREATE SEQUENCE IF NOT EXISTS {sequence} AS bigint INCREMENT BY -1"),

@@ -4,7 +4,7 @@
 use super::names::{is_migration_trigger, old_ids, positions, table_literal, view_positions};
 use super::{Dialect, Postgres, SCHEMA, key_default};
 use crate::engine::mapping;
-use crate::schema::Plan;
+use crate::schema::{Plan, ROOT};
 
 /// See [`Dialect::grants_for_dump`].
 ///
@@ -33,7 +33,7 @@ pub(super) fn grants_for_dump(plan: &Plan) -> String {
             AND NOT has_table_privilege(who, c.oid, 'SELECT')",
         audit = Postgres.own_name("audit"),
         migration = Postgres.literal(&plan.name),
-        table = table_literal(plan, 0)
+        table = table_literal(plan, ROOT)
     )
 }
 
@@ -46,7 +46,7 @@ pub(super) fn other_ledger_readers(plan: &Plan) -> String {
          WHERE n.nspname = '{SCHEMA}' AND c.relname = 'ledger' AND a.privilege_type = 'SELECT' \
          AND a.grantee NOT IN (0, c.relowner) AND NOT has_table_privilege(a.grantee, c.oid, 'INSERT') \
          AND NOT has_table_privilege(a.grantee, to_regclass({table}), 'SELECT') ORDER BY 1",
-        table = table_literal(plan, 0)
+        table = table_literal(plan, ROOT)
     )
 }
 
@@ -58,7 +58,7 @@ pub(super) fn of_functions(plan: &Plan) -> String {
          AND (starts_with(proname, {prefix}) \
          OR p.oid IN (SELECT tgfoid FROM pg_trigger g WHERE tgrelid = to_regclass({table}) AND {is_ours}))",
         prefix = Postgres.literal(&format!("{}_", plan.name)),
-        table = table_literal(plan, 0),
+        table = table_literal(plan, ROOT),
         is_ours = is_migration_trigger()
     )
 }

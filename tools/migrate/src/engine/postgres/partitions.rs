@@ -10,7 +10,7 @@ use super::{Dialect, Postgres};
 use crate::Error;
 use crate::check::DEPENDENTS;
 use crate::schema::keys::{PARTITIONED, SHAPE};
-use crate::schema::{Finding, Plan};
+use crate::schema::{Finding, Plan, ROOT};
 use crate::session::Session;
 
 /// Returns a subquery that lists a table or an index, and its partitions of all levels. `name` is
@@ -66,12 +66,12 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 pub(super) fn inspect(plan: &mut Plan) {
     let key = &plan.key().column.name;
     let is_indexed = plan.indexes.iter().any(|index| {
-        let shape = plan.text_of(SHAPE.of(0, &index.name));
+        let shape = plan.text_of(SHAPE.of(ROOT, &index.name));
         let is_partial = shape.is_some_and(|shape| shape.contains(" WHERE "));
-        index.table == 0 && index.columns[0] == *key && !is_partial
+        index.table == ROOT && index.columns[0] == *key && !is_partial
     });
 
-    if plan.is_partitioned(0) && !is_indexed {
+    if plan.is_partitioned(ROOT) && !is_indexed {
         let what = format!(
             "no index of {} begins with {key}, so the triggers would read the whole table for each \
              reference: create an index on {key} first",

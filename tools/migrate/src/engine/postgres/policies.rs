@@ -11,7 +11,7 @@ use crate::Error;
 use crate::engine::SAFEGUARD;
 use crate::engine::reader::Dependents;
 use crate::engine::tokens::{Token, tokens_of};
-use crate::schema::{Carrier, Plan};
+use crate::schema::{Carrier, Plan, ROOT};
 use crate::session::Session;
 
 /// A policy that uses an old column.
@@ -272,7 +272,7 @@ async fn new_id(session: &mut Session, plan: &Plan, old: &str) -> Result<String,
     let query = format!(
         "SELECT {new_key}::text FROM {table} WHERE {old_key} = {old_id}",
         new_key = Postgres.quote(&key.new),
-        table = Postgres.table(plan, 0),
+        table = Postgres.table(plan, ROOT),
         old_key = Postgres.quote(&key.column.name),
         old_id = Postgres.constant(old, &key.column)
     );

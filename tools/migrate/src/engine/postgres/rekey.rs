@@ -11,7 +11,7 @@ use super::names::{changed, create_function, object_name, trigger_name};
 use super::{Dialect, Postgres};
 use crate::engine::conditions::others_not_null;
 use crate::engine::on_update::{OnUpdate, on_update};
-use crate::schema::{Plan, Reference};
+use crate::schema::{KEY, Plan, ROOT, Reference};
 
 /// When a trigger fires.
 #[derive(Clone, Copy, PartialEq)]
@@ -52,13 +52,13 @@ const CHANGED: &str = "idgen_migrate.rekeyed";
 fn possible_triggers(plan: &Plan) -> Vec<Trigger> {
     let mut all = Vec::new();
     for timing in Timing::ALL {
-        let name = trigger_name(plan, 0, timing.suffix());
+        let name = trigger_name(plan, KEY, timing.suffix());
         all.push(Trigger { name, timing, for_moved_rows: false });
     }
 
-    if plan.is_partitioned(0) {
+    if plan.is_partitioned(ROOT) {
         for timing in Timing::ALL {
-            let name = trigger_name(plan, 0, &format!("{}_moved", timing.suffix()));
+            let name = trigger_name(plan, KEY, &format!("{}_moved", timing.suffix()));
             all.push(Trigger { name, timing, for_moved_rows: true });
         }
     }
@@ -92,7 +92,7 @@ pub(super) fn created_names(plan: &Plan) -> Vec<String> {
 pub(super) fn note_changed_old_id(plan: &Plan) -> String {
     let new = Postgres.quote(&plan.key().new);
     let note = format!("\n        PERFORM set_config('{CHANGED}', NEW.{new}::text, true);");
-    if plan.is_partitioned(0) { note } else { String::new() }
+    if plan.is_partitioned(ROOT) { note } else { String::new() }
 }
 
 /// The statements that create the functions.
@@ -122,7 +122,7 @@ pub(super) fn drop_functions(plan: &Plan) -> impl Iterator<Item = String> {
 
 /// The statements that create the triggers of the migrated table.
 pub(super) fn triggers(plan: &Plan) -> Vec<String> {
-    let root = Postgres.table(plan, 0);
+    let root = Postgres.table(plan, ROOT);
     let new = Postgres.quote(&plan.key().new);
 
     let mut sql = Vec::new();
@@ -170,7 +170,7 @@ fn emulated_action(plan: &Plan, reference: &Reference, old: &str, new: &str) -> 
     let id = Postgres.quote(&key.column.name);
     let id_new = Postgres.quote(&key.new);
     let table = Postgres.table(plan, reference.table);
-    let root = Postgres.table(plan, 0);
+    let root = Postgres.table(plan, ROOT);
     let not_null =
         others_not_null(reference, old, &|column| format!("t.{}", Postgres.quote(column)));
     let old = Postgres.quote(old);

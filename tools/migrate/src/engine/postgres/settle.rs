@@ -27,7 +27,7 @@ use crate::Error;
 use crate::engine::Side;
 use crate::engine::conditions::{self, Stage};
 use crate::engine::numbers::Numbers;
-use crate::schema::{Carrier, Column, Kind, Plan};
+use crate::schema::{Carrier, Column, KEY, Kind, Plan, ROOT};
 use crate::session::Session;
 
 /// The setting that holds `pg_trigger_depth()` while the AFTER trigger updates a row. The app's
@@ -69,7 +69,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 /// the phase `constrained` on, every referring column needs it. Before that, only columns with a
 /// deferrable foreign key do.
 pub(super) fn is_needed(plan: &Plan, i: usize, stage: Stage) -> bool {
-    let is_reference = i > 0;
+    let is_reference = i != KEY;
     is_reference && (stage != Stage::Filling || late_carriers(plan)[i])
 }
 
@@ -184,7 +184,7 @@ fn create_settling_function(plan: &Plan, i: usize, carrier: &Carrier, stage: Sta
         ("table", &Postgres.table(plan, carrier.table)),
         ("old", &Postgres.quote(&carrier.column.name)),
         ("new", &Postgres.quote(&carrier.new)),
-        ("root", &Postgres.table(plan, 0)),
+        ("root", &Postgres.table(plan, ROOT)),
         ("id", &Postgres.quote(&plan.key().column.name)),
         ("id_new", &Postgres.quote(&plan.key().new)),
         ("is_this_row", &this_row(plan, carrier)),

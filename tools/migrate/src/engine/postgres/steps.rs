@@ -16,7 +16,7 @@ use super::{
 use crate::Error;
 use crate::engine::conditions::Stage;
 use crate::engine::{Side, Step};
-use crate::schema::{Carrier, Index, Plan};
+use crate::schema::{Carrier, Index, Plan, ROOT};
 use crate::target::Lanes;
 
 // ---- expanded ----------------------------------------------------------------------
@@ -351,7 +351,7 @@ pub(super) fn lacks_column(plan: &Plan, table: usize, column: &str) -> String {
 
 /// A query that yields 1 once the old ids are gone. The migrated table loses them last.
 pub(super) fn is_contracted(plan: &Plan) -> String {
-    lacks_column(plan, 0, &plan.key().column.name)
+    lacks_column(plan, ROOT, &plan.key().column.name)
 }
 
 /// Renames the columns and their NOT NULL constraints. The last phase has renamed everything else.
@@ -361,5 +361,5 @@ pub(super) fn rename(plan: &Plan) -> Vec<Step> {
     sql.extend((0..plan.carriers.len()).map(|carrier| rename_not_null(plan, carrier, Side::Old)));
     sql.push(routines::recompile());
     let step = Step::exclusive("give the new columns the old names", sql).on(0..plan.tables.len());
-    vec![step.unless(lacks_column(plan, 0, &plan.key().new))]
+    vec![step.unless(lacks_column(plan, ROOT, &plan.key().new))]
 }

@@ -11,7 +11,7 @@ use super::{Dialect, Postgres, clearing, generated, next, old_ids, rekey, settle
 use crate::Error;
 use crate::engine::Side;
 use crate::engine::conditions::{self, Lookup, Stage};
-use crate::schema::{Carrier, Plan};
+use crate::schema::{Carrier, KEY, Plan, ROOT};
 use crate::target::Lanes;
 
 /// Returns the statements that create the functions and sequences that the triggers use. What the
@@ -63,7 +63,7 @@ pub(super) fn triggers(plan: &Plan, table: usize, stage: Stage) -> Vec<String> {
             continue;
         }
 
-        if i == 0 {
+        if i == KEY {
             sql.push(edited_trigger(plan));
         }
         sql.extend(completing_triggers(plan, i, stage));
@@ -80,7 +80,7 @@ pub(super) fn triggers(plan: &Plan, table: usize, stage: Stage) -> Vec<String> {
         }
     }
 
-    if table == 0 && stage == Stage::Swapped {
+    if table == ROOT && stage == Stage::Swapped {
         sql.extend(rekey::triggers(plan));
     }
     sql
@@ -89,7 +89,7 @@ pub(super) fn triggers(plan: &Plan, table: usize, stage: Stage) -> Vec<String> {
 /// Creates the trigger that calls the function of [`create_edited_function`].
 fn edited_trigger(plan: &Plan) -> String {
     // An update that moves a row to another partition fires no AFTER UPDATE trigger.
-    let (when, moves) = if plan.is_partitioned(0) {
+    let (when, moves) = if plan.is_partitioned(ROOT) {
         ("BEFORE", generated::may_move(plan))
     } else {
         ("AFTER", conditions::changes_order(plan, changed))
@@ -97,8 +97,8 @@ fn edited_trigger(plan: &Plan) -> String {
     format!(
         "CREATE TRIGGER {name} {when} UPDATE ON {table} FOR EACH ROW \
          WHEN (OLD.{new} IS NOT NULL AND ({moves})) EXECUTE FUNCTION {function}()",
-        name = Postgres.quote(&trigger_name(plan, 0, "edited")),
-        table = Postgres.table(plan, 0),
+        name = Postgres.quote(&trigger_name(plan, KEY, "edited")),
+        table = Postgres.table(plan, ROOT),
         new = Postgres.quote(&plan.key().new),
         function = edited_function(plan)
     )
@@ -107,7 +107,7 @@ fn edited_trigger(plan: &Plan) -> String {
 /// Creates the INSERT and the UPDATE trigger that fill in the missing id of `plan.carriers[i]`.
 fn completing_triggers(plan: &Plan, i: usize, stage: Stage) -> [String; 2] {
     let carrier = &plan.carriers[i];
-    let is_key = i == 0;
+    let is_key = i == KEY;
     let insert_when = if is_key {
         format!(" WHEN ({})", key_insert_condition(plan, stage))
     } else {
@@ -138,7 +138,7 @@ fn completing_triggers(plan: &Plan, i: usize, stage: Stage) -> [String; 2] {
 /// The triggers of `plan.carriers[i]` that must also fire for the writes of a subscription.
 pub(super) fn always_enabled_names(plan: &Plan, i: usize, stage: Stage) -> Vec<String> {
     let mut names = vec![trigger_name(plan, i, "insert"), trigger_name(plan, i, "update")];
-    if i == 0 {
+    if i == KEY {
         names.push(trigger_name(plan, i, "edited"));
     }
     if settle::is_needed(plan, i, stage) {
@@ -209,7 +209,7 @@ pub(super) fn possible_names(plan: &Plan, table: usize) -> Vec<String> {
         triggers.extend(clearing::EVENTS.map(|event| trigger_name(plan, i, event)));
         triggers.push(settling_trigger(plan, i));
     }
-    if table == 0 {
+    if table == ROOT {
         triggers.extend(rekey::trigger_names(plan));
     }
     triggers
@@ -257,7 +257,7 @@ fn create_key_function(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Strin
             ],
         ),
     };
-    Ok(create_function(&function_name(plan, 0), next::DECLARATIONS, &(body + "\n")))
+    Ok(create_function(&function_name(plan, KEY), next::DECLARATIONS, &(body + "\n")))
 }
 
 /// Returns SQL that creates the trigger function for a referring column. A reference has an old id
@@ -318,7 +318,7 @@ fn derive_id_from(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> 
 
     // A row that refers to itself is not in the table yet, so take the id from NEW.
     let self_reference_branch = match carrier.table {
-        0 => format!(
+        ROOT => format!(
             "ELSIF NEW.{given_column} = NEW.{given_key} THEN NEW.{derived_column} := NEW.{derived_key}; "
         ),
         _ => String::new(),

@@ -26,7 +26,7 @@ use crate::engine::expected::Expected;
 use crate::engine::method::Method;
 use crate::engine::reader::{self, Answer, Dependents};
 use crate::engine::{Side, Step, programs};
-use crate::schema::{Breakage, Carrier, Finding, Index, Plan, Repair};
+use crate::schema::{Breakage, Carrier, Finding, Index, KEY, Plan, ROOT, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -122,7 +122,7 @@ impl Method for WiderKey {
     fn has_dropped_nothing(&self, plan: &Plan) -> Option<String> {
         Some(format!(
             "SELECT 1 WHERE to_regprocedure({function}) IS NOT NULL OR NOT EXISTS ({is_replaced})",
-            function = Postgres.literal(&format!("{}()", function_name(plan, 0))),
+            function = Postgres.literal(&format!("{}()", function_name(plan, KEY))),
             is_replaced = is_replaced(plan)
         ))
     }
@@ -157,7 +157,7 @@ fn twin_indexes(plan: &Plan) -> impl Iterator<Item = Index> {
 
 /// A query that yields 1 once the copies have replaced the columns.
 fn is_replaced(plan: &Plan) -> String {
-    steps::lacks_column(plan, 0, &plan.key().new)
+    steps::lacks_column(plan, ROOT, &plan.key().new)
 }
 
 /// A query that yields 1 if the planner has statistics of the key.

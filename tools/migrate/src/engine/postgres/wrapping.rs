@@ -11,7 +11,7 @@ use super::{Dialect, Postgres};
 use crate::engine::Step;
 use crate::engine::numbers::Numbers;
 use crate::schema::keys::NARROW_SEQUENCE;
-use crate::schema::{Kind, Plan};
+use crate::schema::{Kind, Plan, ROOT};
 use crate::session::Session;
 use crate::{Error, Phase};
 
@@ -54,7 +54,8 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
         return Ok(());
     }
 
-    let values = [Postgres.table(plan, 0).into(), key.name.as_str().into(), greatest(plan).into()];
+    let values =
+        [Postgres.table(plan, ROOT).into(), key.name.as_str().into(), greatest(plan).into()];
     // The query misses a sequence that the migration has changed, because its minimum is negative.
     let owned = session.row_as::<OwnedSequence>(OWNED, &values).await?;
     let unchanged = owned.filter(|sequence| !sequence.seqcycle);
@@ -80,7 +81,7 @@ pub(super) fn allow_negative_ids(plan: &Plan, to: Phase) -> Option<Step> {
     let top = greatest(plan);
     let sql = format!("ALTER SEQUENCE {name} MINVALUE {} MAXVALUE {top} CYCLE", -top - 1);
     let title = format!("let {name} continue with negative numbers when it runs out");
-    Some(Step::exclusive(title, vec![sql]).on([0]))
+    Some(Step::exclusive(title, vec![sql]).on([ROOT]))
 }
 
 /// Returns the step that restores the sequence. A sequence that has wrapped stays as it is, because
@@ -91,5 +92,5 @@ pub(super) fn restore_sequence_bounds(plan: &Plan) -> Option<Step> {
         "BEGIN IF (SELECT last_value FROM {name}) >= {least} THEN \
          ALTER SEQUENCE {name} MINVALUE {least} MAXVALUE {most} NO CYCLE; END IF; END"
     ));
-    Some(Step::exclusive(format!("restore the bounds of {name}"), vec![sql]).on([0]))
+    Some(Step::exclusive(format!("restore the bounds of {name}"), vec![sql]).on([ROOT]))
 }

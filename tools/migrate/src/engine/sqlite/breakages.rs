@@ -1,7 +1,7 @@
 //! The statements of an unchanged app that behave differently during a migration on SQLite.
 
 use crate::Phase;
-use crate::schema::{Breakage, Plan, Reference};
+use crate::schema::{Breakage, Plan, ROOT, Reference};
 
 /// Lists the warnings that apply to this plan, in the order of the phases in which they begin.
 pub(super) fn all(plan: &Plan) -> Vec<Breakage> {
@@ -16,7 +16,8 @@ pub(super) fn all(plan: &Plan) -> Vec<Breakage> {
     let what = format!("REPLACE gives a row of {table} another new id: use an upsert");
     add("replace", Phase::Expanded, what);
 
-    let may_come_first = |reference: &&Reference| reference.table == 0 || reference.is_deferred();
+    let may_come_first =
+        |reference: &&Reference| reference.table == ROOT || reference.is_deferred();
     if let Some(reference) = plan.references.iter().find(may_come_first) {
         let what = format!(
             "a row that is written before its parent, as {} allows, lacks the parent's new id: run \

@@ -7,7 +7,7 @@ use super::parser::parse;
 use super::{Dialect, Sqlite, table};
 use crate::Error;
 use crate::plural;
-use crate::schema::{Column, Finding, Kind, Order, Plan, Table};
+use crate::schema::{Column, Finding, Kind, Order, Plan, ROOT, Table};
 use crate::session::Session;
 
 /// Adds each table's size and the kinds of its values to the plan, and checks that the tables can
@@ -140,7 +140,7 @@ async fn kind_of_ids(session: &mut Session, plan: &Plan) -> Result<Kind, Error> 
     }
 
     let key = Sqlite.quote(&plan.key().column.name);
-    let root = Sqlite.table(plan, 0);
+    let root = Sqlite.table(plan, ROOT);
     let stored = format!(
         "SELECT DISTINCT typeof({key}) AS storage_class, \
          CASE typeof({key}) WHEN 'blob' THEN length({key}) END AS blob_length FROM {root}"
@@ -271,7 +271,7 @@ async fn check_times(session: &mut Session, plan: &mut Plan) -> Result<(), Error
     let Order::Time { column, .. } = &plan.order else { return Ok(()) };
     let name = column.name.clone();
     let column = Sqlite.quote(&column.name);
-    let root = Sqlite.table(plan, 0);
+    let root = Sqlite.table(plan, ROOT);
 
     // Tell formats apart by their length, and by the character between the date and the time.
     let formats = format!(

@@ -32,7 +32,7 @@ use super::row_locations::RowLocations;
 use super::step::Step;
 use super::storage_classes::StorageClasses;
 use super::tokens::Syntax;
-use crate::schema::{Column, Kind, Plan};
+use crate::schema::{Column, Kind, Plan, ROOT};
 use crate::target::Lanes;
 
 /// SQLite's SQL.
@@ -162,7 +162,7 @@ impl Dialect for Sqlite {
     }
 
     fn assign(&self, plan: &Plan, new: &Column) -> String {
-        let to = self.table(plan, 0);
+        let to = self.table(plan, ROOT);
         let new_name = self.quote(&new.name);
         format!(
             "UPDATE {to} AS t SET {new_name} = v.n \

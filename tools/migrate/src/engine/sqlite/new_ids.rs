@@ -11,7 +11,7 @@ use crate::engine::missing;
 use crate::engine::reader::{Answer, Dependents, Reader};
 use crate::engine::{Lock, Step, Work, cascade_order, programs};
 use crate::schema::keys::KEEPS_OLD_KEYS;
-use crate::schema::{Breakage, Catalog, Finding, FoundReference, Index, Plan};
+use crate::schema::{Breakage, Catalog, Finding, FoundReference, Index, Plan, ROOT};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -103,7 +103,7 @@ impl Method for NewIds {
     fn complete_keys(&self, plan: &Plan, phase: Phase) -> Result<Vec<Step>, Error> {
         let step =
             Step::exclusive(COMPLETING_KEYS, triggers::complete_keys(plan, Stage::of(phase))?);
-        Ok(vec![Step { lock: Lock::Writers, ..step }.on([0]).doing(Work::Read)])
+        Ok(vec![Step { lock: Lock::Writers, ..step }.on([ROOT]).doing(Work::Read)])
     }
 
     /// The last phase is one transaction, so it has dropped nothing if the old key still exists.
@@ -112,7 +112,7 @@ impl Method for NewIds {
     fn has_dropped_nothing(&self, plan: &Plan) -> Option<String> {
         let lacking = missing::lacking(plan, &triggers::expected(plan));
         let condition = format!("AND EXISTS ({lacking})");
-        Some(steps::column_exists(plan, 0, &plan.key().column.name, &condition))
+        Some(steps::column_exists(plan, ROOT, &plan.key().column.name, &condition))
     }
 
     fn restore(

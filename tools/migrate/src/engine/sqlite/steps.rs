@@ -27,7 +27,7 @@ use super::{Dialect, Sqlite, index, triggers};
 use crate::engine::conditions::{Stage, and_refers};
 use crate::engine::step::yields_no_row;
 use crate::engine::{Lock, Side, Step, Work, lookup, mapping, missing};
-use crate::schema::{Catalog, Index, Made, Plan};
+use crate::schema::{Catalog, Index, Made, Plan, ROOT};
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
@@ -97,12 +97,12 @@ pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
 
 pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
     let Some(IndexSql { name, sql }) = order_index(plan) else { return Vec::new() };
-    vec![index_step(0, &name, sql).unless(exists("index", &name))]
+    vec![index_step(ROOT, &name, sql).unless(exists("index", &name))]
 }
 
 pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
     let Some(IndexSql { name, .. }) = order_index(plan) else { return Vec::new() };
-    vec![write_blocking_step(format!("drop index {name}"), vec![drop_index(&name)]).on([0])]
+    vec![write_blocking_step(format!("drop index {name}"), vec![drop_index(&name)]).on([ROOT])]
 }
 
 /// The name and the SQL of the index by which the backfill reads old rows in order.
@@ -136,7 +136,7 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
     let mut sql: Vec<_> = order_index(plan).iter().map(|index| drop_index(&index.name)).collect();
     sql.extend(triggers::drop_counters(plan));
     let title = "drop the triggers' counters and the backfill's index";
-    steps.push(Step::exclusive(title, sql).on([0]));
+    steps.push(Step::exclusive(title, sql).on([ROOT]));
     steps
 }
 
@@ -182,7 +182,7 @@ pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Er
 /// strategies.
 pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     let mut sql =
-        triggers::create_old_id_counter(plan, table::definition(plan, 0)?.autoincrements());
+        triggers::create_old_id_counter(plan, table::definition(plan, ROOT)?.autoincrements());
     sql.extend(recreate_all_tables(plan, Form::Both)?);
     sql.extend(all_triggers(plan, lanes, Stage::Swapped)?);
     sql.extend(compile_checks(plan, Side::Old));
@@ -265,7 +265,7 @@ pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
     sql.extend(compile_checks(plan, Side::New));
 
     let title = "recreate all tables without the old ids";
-    let has_old_key = column_exists(plan, 0, &plan.key().column.name, "");
+    let has_old_key = column_exists(plan, ROOT, &plan.key().column.name, "");
 
     // The step must also fail if a trigger is missing. That query has a second column, with advice,
     // so the list of losses is padded with NULL for the UNION.
@@ -335,7 +335,7 @@ pub(super) fn restore(
 pub(super) fn rename(plan: &Plan) -> Vec<Step> {
     let sql = plan.carriers.iter().map(|carrier| Sqlite.rename_statement(plan, carrier));
     let step = Step::exclusive("give the new columns the old names", sql.collect());
-    vec![step.on(all_tables(plan)).unless(column_exists(plan, 0, &plan.key().column.name, ""))]
+    vec![step.on(all_tables(plan)).unless(column_exists(plan, ROOT, &plan.key().column.name, ""))]
 }
 
 /// A query that yields 1 if the keys are on this side: `New` after the swap, and `Old` before it.
@@ -352,8 +352,8 @@ fn keys_are_on(plan: &Plan, side: Side) -> String {
     }
 
     // Otherwise, check which of the two columns is in the primary key.
-    if plan.primaries().any(|primary| primary.table == 0) {
-        return column_exists(plan, 0, side.column(plan.key()), "AND pk > 0");
+    if plan.primaries().any(|primary| primary.table == ROOT) {
+        return column_exists(plan, ROOT, side.column(plan.key()), "AND pk > 0");
     }
 
     // The migrated column is not the primary key, so only the insert trigger shows the swap: from
@@ -361,7 +361,7 @@ fn keys_are_on(plan: &Plan, side: Side) -> String {
     let not = if side == Side::New { "" } else { "NOT " };
     format!(
         "SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND name = {trigger} AND {not}instr(sql, {sets_old_id}) > 0",
-        trigger = Sqlite.literal(&triggers::trigger_name(plan, 0, "insert")),
+        trigger = Sqlite.literal(&triggers::trigger_name(plan, ROOT, "insert")),
         sets_old_id = Sqlite.literal(&format!("SET {} =", Sqlite.quote(&plan.key().column.name)))
     )
 }
@@ -440,7 +440,7 @@ fn copy_autoincrement(plan: &Plan, table: usize, replacement: &str) -> Vec<Strin
     let replacement = Sqlite.literal(replacement);
     let mut counters =
         vec![format!("SELECT seq FROM sqlite_sequence WHERE name IN ({name}, {replacement})")];
-    if table == 0 {
+    if table == ROOT {
         // After the swap, our triggers may have generated old ids from a counter of their own.
         counters.push(triggers::last_old_id(plan));
     }

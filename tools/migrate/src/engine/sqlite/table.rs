@@ -8,7 +8,7 @@ use crate::Error;
 use crate::engine::shape::twin_of_check;
 use crate::engine::tokens::Token;
 use crate::schema::keys::KEEPS_OLD_KEYS;
-use crate::schema::{Carrier, Made, Plan, Reference};
+use crate::schema::{Carrier, Made, Plan, ROOT, Reference};
 
 /// The name of the constraint that keeps the new ids unique while the old key stays the rowid.
 ///
@@ -92,7 +92,7 @@ pub(super) fn create(
 
 /// Whether this is the migrated table after a swap that has left the old key as its rowid.
 pub(super) fn keeps_rowid(plan: &Plan, table: usize, form: Form) -> bool {
-    table == 0 && form == Form::Both && plan.keeps_rowid()
+    table == ROOT && form == Form::Both && plan.keeps_rowid()
 }
 
 /// Returns the foreign keys that stay on the old ids after the swap. They have no ON DELETE or ON
@@ -111,7 +111,7 @@ fn old_foreign_keys(plan: &Plan, table: usize) -> Vec<String> {
         let key = Sqlite.foreign_key(plan, reference);
         if reference.is_deferred() {
             kept.push(format!("{key} DEFERRABLE INITIALLY DEFERRED"));
-        } else if table == 0 {
+        } else if table == ROOT {
             kept.push(key);
         }
     }

@@ -1,7 +1,7 @@
 //! Finds what the app has changed in its schema during a migration.
 //!
 //! A migration adds a new column beside each old column of ids. [`crate::schema::Carrier`]
-//! describes such a pair, and `plan.carriers[0]` is the migrated key. Each index or constraint on
+//! describes such a pair, and `plan.key()` is the migrated key. Each index or constraint on
 //! old columns, an *original*, gets a copy on the new columns, its *twin*. The last phase drops the
 //! old columns with the originals. So if the app changes only an original, the migration would undo
 //! that change.

@@ -11,14 +11,11 @@
 use super::{Comparison, Difference, Presence, Remedy};
 use crate::engine::{Step, and_refers, dialect, keeps_value_condition};
 use crate::schema::{
-    Backlog, Carrier, Column, Edit, FoundIndex, Index, Reference, Repair, column_fact,
+    Backlog, Carrier, Column, Edit, FoundIndex, Index, KEY, ROOT, Reference, Repair, column_fact,
 };
 use crate::session::Session;
 use crate::survey::{has_backfilled_ids, triggers};
 use crate::{Error, Phase, store};
-
-/// The position of the migrated key in `plan.carriers`. The other columns refer to it.
-const KEY: usize = 0;
 
 impl Comparison<'_> {
     /// Returns the number of each new column that has a difference, with that difference.
@@ -223,7 +220,7 @@ impl Comparison<'_> {
     fn wrong_ids_query(&self, carrier: &Carrier) -> String {
         let sql = dialect(self.plan.engine);
         let key = self.plan.key();
-        let root = sql.table(self.plan, 0);
+        let root = sql.table(self.plan, ROOT);
         let new = sql.quote(&carrier.new);
         if carrier == key {
             return format!("SELECT 1 FROM {root} GROUP BY {new} HAVING count({new}) > 1 LIMIT 1");

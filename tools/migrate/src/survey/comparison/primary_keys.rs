@@ -6,7 +6,7 @@ use super::outcome::Found;
 use super::{Comparison, Difference, Presence, Remedy};
 use crate::Phase;
 use crate::engine::dialect;
-use crate::schema::{Edit, FoundIndex, Index, Plan, PlannedIndex, Repair, index_fact};
+use crate::schema::{Edit, FoundIndex, Index, Plan, PlannedIndex, ROOT, Repair, index_fact};
 use crate::survey::sharing;
 
 impl Comparison<'_> {
@@ -17,7 +17,7 @@ impl Comparison<'_> {
     /// Whether this index of `plan.tables[table]` keeps the new ids unique while the old key stays
     /// SQLite's rowid.
     pub(super) fn is_beside_rowid(&self, table: usize, index: &FoundIndex) -> bool {
-        let is_on_new_key = table == 0 && index.columns == [self.plan.key().new.as_str()];
+        let is_on_new_key = table == ROOT && index.columns == [self.plan.key().new.as_str()];
         self.plan.keeps_rowid() && index.constraint && is_on_new_key
     }
 

@@ -35,7 +35,7 @@ use crate::engine::step::yields_no_row;
 use crate::engine::table_copies::TableCopies;
 use crate::engine::{Step, programs};
 use crate::schema::keys::NEEDS_LOCK;
-use crate::schema::{Breakage, Finding, Plan};
+use crate::schema::{Breakage, Finding, Plan, ROOT};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase, fnv};
@@ -160,7 +160,7 @@ fn object_prefix(plan: &Plan, kind: &str) -> String {
 
 /// A query that yields 1 once the copies have replaced the tables.
 fn is_exchanged(plan: &Plan) -> String {
-    yields_no_row(&has_table(&copy(plan, 0)))
+    yields_no_row(&has_table(&copy(plan, ROOT)))
 }
 
 /// Whether the operator has accepted that the server copies a table while it is locked.

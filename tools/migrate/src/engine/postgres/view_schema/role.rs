@@ -10,7 +10,7 @@ use crate::Error;
 use crate::engine::Dialect;
 use crate::engine::postgres::Postgres;
 use crate::engine::viewing::Scope;
-use crate::schema::suffixed;
+use crate::schema::{ROOT, suffixed};
 use crate::session::Session;
 
 /// The settings that hold a list of names. SET takes each name as a value of its own.
@@ -140,7 +140,7 @@ fn create_role(role: &Role) -> Vec<String> {
 /// Returns the owner of the first migrated table, or the operator if the migrations are forgotten.
 async fn owner(session: &mut Session, scope: &Scope) -> Result<String, Error> {
     let first = scope.migrations.iter().find(|running| running.is_shown);
-    let table = first.map(|running| Postgres.table(&running.plan, 0));
+    let table = first.map(|running| Postgres.table(&running.plan, ROOT));
     let query = "SELECT coalesce((SELECT pg_get_userbyid(relowner) FROM pg_class \
         WHERE oid = to_regclass(?::text)), current_user)::text";
     session.rows(query, &[table.into()]).await?.iter().map(|row| row.text(0)).collect()

@@ -1,7 +1,7 @@
 //! The two counters from which triggers generate new ids and old ids.
 
 use super::super::{Dialect, Sqlite};
-use crate::schema::{Kind, Order, Plan};
+use crate::schema::{Kind, Order, Plan, ROOT};
 use crate::target::Lanes;
 
 /// The name of the counter table for new ids. Its only row holds the tick and sequence of the
@@ -62,7 +62,7 @@ pub(in crate::engine::sqlite) fn create_old_id_counter(
     plan: &Plan,
     autoincrements: bool,
 ) -> Vec<String> {
-    let root = Sqlite.table(plan, 0);
+    let root = Sqlite.table(plan, ROOT);
     let id = Sqlite.quote(&plan.key().column.name);
     let Some(direction) = direction(plan) else { return Vec::new() };
 

@@ -9,7 +9,7 @@ use crate::Error;
 use crate::engine::conditions::{self, Stage};
 use crate::engine::ids::{self, Pieces};
 use crate::engine::sqlite::keys::UTF16;
-use crate::schema::{Kind, Plan};
+use crate::schema::{Kind, Plan, ROOT};
 use crate::target::Lanes;
 
 /// Returns an SQL condition that selects the recursion marker in the table `edited`.
@@ -38,7 +38,7 @@ pub(super) fn client_changes_new_id(plan: &Plan) -> String {
 /// Returns statements that restore a row's new id if an update has changed it. They must be the
 /// first statements in the trigger.
 fn restore_new_id(plan: &Plan) -> [String; 3] {
-    let root = Sqlite.table(plan, 0);
+    let root = Sqlite.table(plan, ROOT);
     let new = Sqlite.quote(&plan.key().new);
     let name = Sqlite.literal(&plan.name);
     let edited = Sqlite.own_name("edited");
@@ -123,7 +123,7 @@ pub(super) fn give_missing_ids(
 /// the trigger uses the rowid as the old id, unless that could repeat an earlier old id. For
 /// example, if the rowid is 90 but old ids have already reached 100, the trigger uses 101.
 fn generate_old_id(plan: &Plan, old: &str) -> Vec<String> {
-    let root = Sqlite.table(plan, 0);
+    let root = Sqlite.table(plan, ROOT);
     let missing = format!("NEW.{old} IS NULL");
     let set = |value: &str| {
         format!("UPDATE {root} SET {old} = {value} WHERE {missing} AND rowid = NEW.rowid")
@@ -158,7 +158,7 @@ fn generate_old_id(plan: &Plan, old: &str) -> Vec<String> {
 /// The first statement increments the triggers' counter. If the counter is behind the clock, it
 /// jumps to the current tick instead. The second statement builds the id from the counter.
 fn give_id(plan: &Plan, lanes: &Lanes, condition: &str) -> Result<[String; 2], Error> {
-    let root = Sqlite.table(plan, 0);
+    let root = Sqlite.table(plan, ROOT);
     let new = Sqlite.quote(&plan.key().new);
     let id = ids::of_position(&Sqlite, lanes, &Hex { is_utf16: plan.has(UTF16) })?;
     let position = id_counter(plan);

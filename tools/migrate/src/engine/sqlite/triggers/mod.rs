@@ -27,7 +27,7 @@ use super::{Dialect, Sqlite, changed, rekey};
 use crate::Error;
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
-use crate::schema::{Carrier, Order, Plan};
+use crate::schema::{Carrier, Order, Plan, ROOT};
 use crate::target::Lanes;
 
 fn name(plan: &Plan, table: usize, event: &str) -> String {
@@ -63,8 +63,8 @@ pub(super) fn expected(plan: &Plan) -> Vec<Expected> {
 pub(super) fn complete_keys(plan: &Plan, stage: Stage) -> Result<Vec<String>, Error> {
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| Sqlite.quote(name));
     let body = key::give_missing_ids(plan, &plan.target.lanes()?, stage)?;
-    let root = Sqlite.table(plan, 0);
-    let trigger = name(plan, 0, "fill");
+    let root = Sqlite.table(plan, ROOT);
+    let trigger = name(plan, ROOT, "fill");
     Ok(vec![
         format!(
             "CREATE TRIGGER {trigger} AFTER UPDATE OF {old} ON {root} BEGIN {}; END",
@@ -99,7 +99,7 @@ pub(super) fn triggers(
     stage: Stage,
 ) -> Result<Vec<String>, Error> {
     let mut bodies = Bodies::default();
-    if table == 0 {
+    if table == ROOT {
         key::add_statements(plan, lanes, stage, &mut bodies)?;
     }
 
@@ -111,7 +111,7 @@ pub(super) fn triggers(
     for carrier in &others {
         references::add_lookups(plan, lanes, carrier, stage, &mut bodies);
     }
-    if table == 0 && stage == Stage::Swapped {
+    if table == ROOT && stage == Stage::Swapped {
         bodies.update.extend(rekey::statements(plan));
     }
     for carrier in others {
@@ -139,7 +139,7 @@ fn refuse_null(plan: &Plan, carrier: &Carrier) -> String {
 /// Whether the creation time is a generated column.
 fn time_is_computed(plan: &Plan) -> Result<bool, Error> {
     let Order::Time { column, .. } = &plan.order else { return Ok(false) };
-    let found = definition(plan, 0)?;
+    let found = definition(plan, ROOT)?;
     Ok(found
         .clauses()
         .any(|(columns, clause)| clause.rule == Rule::Generated && columns.contains(&column.name)))
@@ -163,7 +163,7 @@ fn update_filter(plan: &Plan, table: usize, stage: Stage) -> Result<Filter, Erro
 
     // Before the swap, the trigger also undoes a change of the new key. The backfill only fills
     // that key in, and must not fire the trigger, so a WHEN clause excludes its updates.
-    if table == 0 && stage != Stage::Swapped {
+    if table == ROOT && stage != Stage::Swapped {
         let others: Vec<_> = columns.iter().map(|name| changed(name)).collect();
         filter.when =
             format!(" WHEN {} OR ({})", others.join(" OR "), key::client_changes_new_id(plan));
@@ -172,7 +172,7 @@ fn update_filter(plan: &Plan, table: usize, stage: Stage) -> Result<Filter, Erro
 
     // The trigger must fire when the row's creation time changes. If that time is a generated
     // column, `UPDATE OF` never matches it, even if its value changes.
-    let needs_every_update = table == 0 && time_is_computed(plan)?;
+    let needs_every_update = table == ROOT && time_is_computed(plan)?;
     if !needs_every_update {
         filter.of_columns = format!(" OF {}", Sqlite.quote_all(&columns));
     }
@@ -182,7 +182,7 @@ fn update_filter(plan: &Plan, table: usize, stage: Stage) -> Result<Filter, Erro
 /// The columns whose updates fire a table's trigger in every stage.
 fn watched_columns(plan: &Plan, table: usize) -> Vec<String> {
     let mut columns = Vec::new();
-    if table == 0 {
+    if table == ROOT {
         if let Order::Time { column, .. } = &plan.order {
             columns.push(column.name.clone());
         }

@@ -10,7 +10,7 @@ use super::counters::advance_id_counter;
 use super::{Bodies, refuse_null};
 use crate::engine::Side;
 use crate::engine::conditions::{self, Lookup, Stage};
-use crate::schema::{Carrier, Plan};
+use crate::schema::{Carrier, Plan, ROOT};
 use crate::target::Lanes;
 
 /// Adds the statements that look up a reference's new id from its old id, and vice versa.
@@ -107,7 +107,7 @@ fn is_cleared_by_trigger(plan: &Plan, carrier: &Carrier, side: Side) -> String {
         "NEW.{column} IS NULL AND {correct_id} IS NULL AND EXISTS (SELECT 1 FROM {root} r WHERE r.{key} = OLD.{column})",
         column = Sqlite.quote(side.column(carrier)),
         correct_id = id_derived_from(plan, carrier, side.other()),
-        root = Sqlite.table(plan, 0),
+        root = Sqlite.table(plan, ROOT),
         key = Sqlite.quote(side.column(plan.key()))
     )
 }
@@ -194,7 +194,7 @@ fn refusal(plan: &Plan, carrier: &Carrier, stage: Stage) -> Option<String> {
     let new = Sqlite.quote(&carrier.new);
     let incomplete = match stage {
         Stage::Filling => format!("{old} IS NULL AND {new} IS NOT NULL"),
-        _ if is_deferred || carrier.table == 0 => return None,
+        _ if is_deferred || carrier.table == ROOT => return None,
         _ => format!("({old} IS NULL) <> ({new} IS NULL)"),
     };
 

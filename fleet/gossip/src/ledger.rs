@@ -41,8 +41,7 @@ pub(crate) struct Ledger {
     member: u64,
     claims: BTreeMap<u64, Own>,
     last_serial: u64,
-    /// By our serial number, and the other's member id and serial number.
-    conflicts: BTreeMap<(u64, u64, u64), Record>,
+    conflicts: BTreeMap<ConflictKey, Record>,
     /// The number of conflicts ever found.
     pub(crate) found: u64,
     /// Conflicts that the operator has yet to be told of.
@@ -65,15 +64,40 @@ struct Own {
     taken: u64,
     /// The store keeps the block for us at least until this monotonic time.
     confirmed: Duration,
-    /// If the store took the block from a live holder: the end of that holder's ticks, and the
-    /// monotonic time until which it may still announce the block.
-    inherited: Option<(u64, Duration)>,
+    /// Set if the store took the block from a live holder.
+    inherited: Option<Takeover>,
     /// Whether the lease has released the block. A claim that gives way ends earlier, while the
     /// lease still has the block.
     is_closed: bool,
-    /// Set once the claim has given way: the older member's address, and the tick at which that
-    /// member's claim ended, or `None` while it lasts. We must not take the block again until then.
-    barred_by: Option<(SocketAddr, Option<u64>)>,
+    /// Set once the claim has given way. We must not take the block again until the older claim
+    /// has ended.
+    barred_by: Option<OlderClaim>,
+}
+
+/// What we know of the live holder from which the store took a block.
+#[derive(Clone, Copy)]
+struct Takeover {
+    /// The tick at which that holder's ticks end, and ours begin.
+    begins: u64,
+    /// The monotonic time until which that holder may still announce the block.
+    until: Duration,
+}
+
+/// The claim to which one of ours has given way.
+#[derive(Clone, Copy)]
+struct OlderClaim {
+    holder: SocketAddr,
+    /// The tick at which it ended, or `None` while it lasts.
+    end: Option<u64>,
+}
+
+/// Identifies the two claims of a conflict. It sorts by our claim first, so a full ledger forgets
+/// the conflicts of our oldest claim.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct ConflictKey {
+    our_serial: u64,
+    their_member: u64,
+    their_serial: u64,
 }
 
 struct Record {
@@ -140,7 +164,9 @@ impl Ledger {
     /// until then, our claim is announced as unconfirmed, and gives way only to a member that has
     /// ticks from `begins` on.
     pub(crate) fn inherit(&mut self, serial: u64, begins: u64, until: Duration) {
-        self.claims.entry(serial).and_modify(|own| own.inherited = Some((begins, until)));
+        self.claims
+            .entry(serial)
+            .and_modify(|own| own.inherited = Some(Takeover { begins, until }));
     }
 
     /// Adds a window to a claim, unless the claim has ended.
@@ -163,7 +189,7 @@ impl Ledger {
 
     /// The older member, if this claim has given way to one.
     pub(crate) fn yielded_to(&self, serial: u64) -> Option<SocketAddr> {
-        Some(self.claims.get(&serial)?.barred_by?.0)
+        Some(self.claims.get(&serial)?.barred_by?.holder)
     }
 
     /// The older member to which we have lost one of these node ids, if it may still use it.
@@ -215,31 +241,37 @@ impl Ledger {
             must_ask |= both_hold && !is_proven;
 
             // Of two members that both hold the node id, the newer one gives way.
-            if is_proven && seniority(&ours, self.member) > seniority(theirs, member.id) {
+            if is_proven && Seniority::of(&ours, self.member) > Seniority::of(theirs, member.id) {
                 own.claim.state = State::Ended;
                 own.claim.yielded_to = Some((member.id, theirs.serial));
-                own.barred_by = Some((member.address, None));
+                own.barred_by = Some(OlderClaim { holder: member.address, end: None });
                 self.has_changed = true;
             }
 
             // The claim that we gave way to has ended, so the block is usable after its last tick.
             if ours.yielded_to == Some((member.id, theirs.serial)) && theirs.has_ended() {
-                own.barred_by = Some((member.address, Some(theirs.ticks.end)));
+                own.barred_by =
+                    Some(OlderClaim { holder: member.address, end: Some(theirs.ticks.end) });
             }
 
+            let key = ConflictKey {
+                our_serial: ours.serial,
+                their_member: member.id,
+                their_serial: theirs.serial,
+            };
             if is_proven
                 || ours.shares_ticks(theirs)
                 || theirs.yielded_to == Some((self.member, ours.serial))
-                || self.conflicts.contains_key(&(ours.serial, member.id, theirs.serial))
+                || self.conflicts.contains_key(&key)
             {
                 let conflict = Conflict::between(own.realm, &own.claim, theirs, member.address);
-                duplicates.push((ours.serial, conflict));
+                duplicates.push((key, conflict));
             }
         }
 
-        for (serial, conflict) in duplicates {
-            self.record((serial, member.id, theirs.serial), theirs.clone(), conflict);
-            self.update_conflicts(serial);
+        for (key, conflict) in duplicates {
+            self.record(key, theirs.clone(), conflict);
+            self.update_conflicts(key.our_serial);
         }
         must_ask
     }
@@ -251,21 +283,23 @@ impl Ledger {
     /// Computes the conflicts of one of our claims again.
     fn update_conflicts(&mut self, serial: u64) {
         let Some(own) = self.claims.get(&serial) else { return };
-        let records = self.conflicts.range((serial, 0, 0)..=(serial, u64::MAX, u64::MAX));
+        let records = self.conflicts.iter().filter(|(key, _)| key.our_serial == serial);
         let updated = records.map(|(&key, Record { theirs, conflict })| {
-            (key, theirs.clone(), Conflict::between(own.realm, &own.claim, theirs, conflict.other))
+            let conflict = Conflict::between(own.realm, &own.claim, theirs, conflict.other);
+            (key, Record { theirs: theirs.clone(), conflict })
         });
-        for (key, theirs, conflict) in updated.collect::<Vec<_>>() {
+        for (key, Record { theirs, conflict }) in updated.collect::<Vec<_>>() {
             self.record(key, theirs, conflict);
         }
     }
 
     /// Stores a conflict. It is news when it is found, when it gets a span, and when it is over.
-    fn record(&mut self, key: (u64, u64, u64), theirs: Claim, conflict: Conflict) {
-        let stage = |conflict: &Conflict| (conflict.span.is_some(), conflict.is_over);
-        let before = self.conflicts.get(&key).map(|record| stage(&record.conflict));
-        if before != Some(stage(&conflict)) {
-            let is_collision = conflict.span.is_some() && before.is_none_or(|before| !before.0);
+    fn record(&mut self, key: ConflictKey, theirs: Claim, conflict: Conflict) {
+        let before = self.conflicts.get(&key).map(|record| &record.conflict);
+        let had_span = before.is_some_and(|before| before.span.is_some());
+        let has_span = conflict.span.is_some();
+        if had_span != has_span || before.is_none_or(|before| before.is_over != conflict.is_over) {
+            let is_collision = has_span && !had_span;
             self.news.push(News { conflict: conflict.clone(), is_collision });
         }
 
@@ -299,21 +333,31 @@ impl Own {
     /// Returns the tick at which the previous holder's ticks end, for as long as that holder may
     /// still announce the block. See `Ledger::inherit`.
     fn heir_from(&self, now: Now) -> Option<u64> {
-        self.inherited.filter(|&(_, until)| now.monotonic < until).map(|(begins, _)| begins)
+        let Takeover { begins, until } = self.inherited?;
+        (now.monotonic < until).then_some(begins)
     }
 
     /// Returns the member that this claim gave way to, while we must not take the block again. That
     /// lasts until the member has announced the end of its claim, and our clock has reached that
     /// tick.
     fn bar(&self, now: Now) -> Option<SocketAddr> {
-        let (member, end) = self.barred_by?;
-        (end.is_none() || self.realm.tick_at(now.wall) < end).then_some(member)
+        let OlderClaim { holder, end } = self.barred_by?;
+        (end.is_none() || self.realm.tick_at(now.wall) < end).then_some(holder)
     }
 }
 
-/// Returns a sort key in which the older claim is less. A claim with a window is older than any
+/// A sort key in which the older claim is less. A claim with a window is older than any
 /// claim without one; then the start time decides, and then the member id. Both members use the
 /// announced values, so they agree on the order even if their clocks differ.
-fn seniority(claim: &Claim, member: u64) -> (bool, i64, u64) {
-    (claim.ticks.is_empty(), claim.since, member)
+#[derive(PartialEq, PartialOrd)]
+struct Seniority {
+    lacks_window: bool,
+    since: i64,
+    member: u64,
+}
+
+impl Seniority {
+    fn of(claim: &Claim, member: u64) -> Self {
+        Self { lacks_window: claim.ticks.is_empty(), since: claim.since, member }
+    }
 }

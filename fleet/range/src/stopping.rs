@@ -70,7 +70,7 @@ pub fn stop_outdated(store: &dyn SequenceStore) -> Result<(), Error> {
     // The store's own record is written last, so it tells later callers that the work is done.
     let store_entry = store.read(STORE_KEY)?;
     let is_done = History::from_entry(&store_entry)?.is_some_and(|store_record| {
-        store_record.stopped && store_record.incarnation == store_entry.incarnation
+        store_record.stopped && store_record.incarnation.is_current(&store_entry)
     });
     if is_done {
         return Ok(());

@@ -11,10 +11,60 @@ use super::{Decoded, decode, random};
 use crate::error::{Error, Loss};
 use crate::store::{Entry, SequenceStore};
 
-/// The placeholder incarnation of a record that was stopped as a precaution, because the server has
-/// [unsafe settings](Entry::is_unsafe). It distinguishes this stop from a proven loss, which also
-/// sets `stopped` but writes the real incarnation. Earlier releases see only `stopped`.
-const UNSAFE: &str = "unsafe";
+/// The incarnation that a record notes: that of the store, or a placeholder that differs from it.
+/// It is stored as a plain string.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "String", into = "String")]
+pub(crate) enum Incarnation {
+    /// What the store reported at the last write.
+    Reported(String),
+    /// The record was stopped as a precaution, because the server has
+    /// [unsafe settings](Entry::is_unsafe). A proven loss also sets `stopped`, but notes the real
+    /// incarnation. Earlier releases see only `stopped`.
+    Unsafe,
+    /// The record was created in a store that had been restored from a backup.
+    Restored,
+}
+
+// Stored text: the placeholders are in the records of every release.
+impl Incarnation {
+    const UNSAFE: &str = "unsafe";
+    const RESTORED: &str = "restored";
+
+    /// Returns the store's incarnation at the time when it read `entry`.
+    pub(crate) fn of(entry: &Entry) -> Self {
+        entry.incarnation.clone().into()
+    }
+
+    /// Whether the store still had this incarnation when it read `entry`.
+    pub(crate) fn is_current(&self, entry: &Entry) -> bool {
+        self.as_str() == entry.incarnation
+    }
+
+    fn as_str(&self) -> &str {
+        match self {
+            Self::Reported(text) => text,
+            Self::Unsafe => Self::UNSAFE,
+            Self::Restored => Self::RESTORED,
+        }
+    }
+}
+
+impl From<String> for Incarnation {
+    fn from(text: String) -> Self {
+        match text.as_str() {
+            Self::UNSAFE => Self::Unsafe,
+            Self::RESTORED => Self::Restored,
+            _ => Self::Reported(text),
+        }
+    }
+}
+
+impl From<Incarnation> for String {
+    fn from(incarnation: Incarnation) -> Self {
+        incarnation.as_str().into()
+    }
+}
 
 /// The fields that reveal lost writes. They are part of each sequence's record. The store also has
 /// one record about itself, with only these fields.
@@ -25,10 +75,10 @@ pub(crate) struct History {
     pub(crate) term: u64,
     /// Whether an operator began this term. If not, a program created the record on first use.
     pub(crate) by_operator: bool,
-    /// Whether a process has seen that the store lost writes, or has [`UNSAFE`] settings.
+    /// Whether a process has seen that the store lost writes, or has unsafe settings.
     pub(crate) stopped: bool,
     /// The store's incarnation at the last write.
-    pub(crate) incarnation: String,
+    pub(crate) incarnation: Incarnation,
     /// The store's [last restore](Entry::restore) at the last write. Earlier releases of idgen drop
     /// this field when they rewrite the record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -83,7 +133,7 @@ impl History {
             term,
             by_operator: false,
             stopped: false,
-            incarnation: entry.incarnation.clone(),
+            incarnation: Incarnation::of(entry),
             restore: entry.restore,
             stamp: term,
             seal: None,
@@ -98,7 +148,7 @@ impl History {
             term: 1,
             by_operator: true,
             stopped: false,
-            incarnation: String::new(),
+            incarnation: Incarnation::Reported(String::new()),
             restore: None,
             stamp: 1,
             seal: None,
@@ -110,12 +160,11 @@ impl History {
     /// A new record about a store that has none.
     ///
     /// If the store was restored from a backup, that backup may predate all its sequences. The
-    /// record then gets a made-up incarnation and no `restore`, so that its verdict reports the
-    /// restore.
+    /// record then gets a placeholder and no `restore`, so that its verdict reports the restore.
     pub(crate) fn of_blank_store(entry: &Entry) -> Result<Self, Error> {
         let new = Self::begun_by_first_use(entry)?;
         Ok(match entry.restore {
-            Some(_) => Self { incarnation: "restored".into(), restore: None, ..new },
+            Some(_) => Self { incarnation: Incarnation::Restored, restore: None, ..new },
             None => new,
         })
     }
@@ -141,13 +190,13 @@ impl History {
 
     /// Whether a process has recorded its proof of a loss.
     pub(crate) fn has_proven_loss(&self) -> bool {
-        self.stopped && self.incarnation != UNSAFE
+        self.stopped && self.incarnation != Incarnation::Unsafe
     }
 
     /// Whether the server has changed since this record, which was read as `entry`, was written. A
     /// sealed record gets no more writes, so later incarnations cannot have lost any.
     pub(crate) fn is_outdated(&self, entry: &Entry) -> bool {
-        self.incarnation != entry.incarnation && !self.is_sealed()
+        !self.incarnation.is_current(entry) && !self.is_sealed()
     }
 
     /// What the store has kept of this record, which was read as `entry`.
@@ -157,7 +206,7 @@ impl History {
             Sign::None
         } else if entry.restore.is_some() && entry.restore != self.restore {
             Sign::Restore
-        } else if entry.is_unsafe || self.incarnation == UNSAFE {
+        } else if entry.is_unsafe || self.incarnation == Incarnation::Unsafe {
             Sign::UnsafeChange
         } else {
             Sign::Change
@@ -175,7 +224,7 @@ impl History {
         Ok(Self {
             // A stop for unsafe settings ends with this write. A stop for a proven loss stays.
             stopped: self.has_proven_loss(),
-            incarnation: entry.incarnation.clone(),
+            incarnation: Incarnation::of(entry),
             restore: entry.restore,
             stamp: random()?,
             seal: None,
@@ -185,7 +234,7 @@ impl History {
 
     /// The fields for a write that keeps the record stopped after the settings are corrected.
     pub(crate) fn marked_unsafe(&self) -> Result<Self, Error> {
-        Ok(Self { stopped: true, incarnation: UNSAFE.into(), stamp: random()?, ..*self })
+        Ok(Self { stopped: true, incarnation: Incarnation::Unsafe, stamp: random()?, ..*self })
     }
 
     /// The fields for a write that tells all other processes about a loss.
@@ -200,5 +249,22 @@ impl History {
     /// missing.
     pub(crate) const fn is_recreated(&self, known_term: u64) -> bool {
         self.term != known_term && !self.by_operator
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reference_incarnations_are_stored_as_plain_strings() {
+        for (incarnation, json) in [
+            (Incarnation::Reported("7:1".into()), r#""7:1""#),
+            (Incarnation::Unsafe, r#""unsafe""#),
+            (Incarnation::Restored, r#""restored""#),
+        ] {
+            assert_eq!(serde_json::to_string(&incarnation).unwrap(), json);
+            assert_eq!(serde_json::from_str::<Incarnation>(json).unwrap(), incarnation);
+        }
     }
 }

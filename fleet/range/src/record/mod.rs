@@ -348,7 +348,7 @@ mod tests {
     fn longest(kind: Kind, granted: Vec<u64>) -> Record {
         let (term, stamp, restore, origin) = (u64::MAX, u64::MAX, Some(u64::MAX), Some(u64::MAX));
         let (by_operator, stopped, seal) = (false, false, Some(Seal::Sealed));
-        let incarnation = "i".repeat(100);
+        let incarnation = "i".repeat(100).into();
         let history = History {
             term,
             by_operator,

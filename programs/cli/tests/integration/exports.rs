@@ -243,7 +243,9 @@ fn a_guess_that_rejects_most_rows_gives_way_to_text() {
 
 #[test]
 fn a_sparse_column_of_rounded_ids_names_the_cause() {
-    expect("verify --column id", "n,id\n1,\n2,\n3,1.76349E+18\n", 1, "1.76349E+18");
+    let table = "n,id\n1,\n2,\n3,1.76349E+18\n";
+    let output = expect("verify --column id", table, 1, "1.76349E+18");
+    assert!(output.contains("spreadsheet") && output.contains("rounded"), "{output}");
 }
 
 #[test]

@@ -35,7 +35,12 @@ fn twenty_holders_leave_room_for_a_large_block() {
     let machine = Machine::new();
     let flags = format!("--store {}", machine.init(&machine.sqlite("store")));
     let _holders = [(); 20].map(|()| machine.stream(&flags));
-    let _blocks = [(); 2].map(|()| machine.stream(&format!("--block 8 {flags}")));
+
+    // A block of 8 bits is a quarter of the node ids. If the holders were scattered over all
+    // quarters, these two processes would find no free block.
+    let mut blocks = [(); 2].map(|()| machine.stream(&format!("--block 8 {flags}")));
+    let quarters = blocks.each_mut().map(|block| node_of(block.next().unwrap()) >> 8);
+    assert_ne!(quarters[0], quarters[1]);
 }
 
 #[test]

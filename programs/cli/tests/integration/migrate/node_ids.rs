@@ -127,20 +127,36 @@ fn the_printed_steps_narrow_a_store_with_a_reserve() {
     assert!(store.contains("nodes=0-1021&outage=1s&reserve=25"), "{store}");
 }
 
-#[test]
-fn the_function_of_idgen_sql_is_held_against_the_store() {
+/// Runs `idgen sql snowflake` with a store that leases the node ids 0 to 999, and returns its
+/// standard error.
+#[track_caller]
+fn sql_with_a_store(flags: &str, code: i32) -> String {
     let database = Database::with(TABLE);
     let store = store(&database, "nodes=0-999");
-    let sql = |node: &str, code| {
-        let output = command(&format!("sql snowflake{node} --store {store}")).run();
-        output.exits(code).stderr
-    };
-    assert!(sql("", 2).contains("prefer 1000..=1023"));
-    assert_eq!(sql(" --node 1000", 0), "");
-    let warning = sql(" --node 7", 0);
+    command(&format!("sql snowflake{flags} --store {store}")).run().exits(code).stderr
+}
+
+#[test]
+fn idgen_sql_without_a_node_id_suggests_those_outside_the_store() {
+    let error = sql_with_a_store("", 2);
+    assert!(error.contains("prefer 1000..=1023"), "{error}");
+}
+
+#[test]
+fn idgen_sql_is_silent_about_a_node_id_outside_the_store() {
+    assert_eq!(sql_with_a_store(" --node 1000", 0), "");
+}
+
+#[test]
+fn idgen_sql_warns_of_a_node_id_that_the_store_may_lease() {
+    let warning = sql_with_a_store(" --node 7", 0);
     for part in ["may lease 7", "node ids from 1000..=1023", "store range 8-999", "sonyflake"] {
         assert!(warning.contains(part), "{part}: {warning}");
     }
+}
+
+#[test]
+fn idgen_sql_warns_if_it_knows_no_store() {
     assert!(run("sql snowflake --node 7", 0).contains("no --store was passed"));
 }
 

@@ -2,9 +2,11 @@
 //! statement would wait for its answer forever.
 
 use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+
+use tokio::sync::OnceCell;
 
 use super::{Address, Session, Value};
 use crate::Error;
@@ -49,7 +51,7 @@ pub(super) struct Watched {
     /// How many rows have arrived. Only the task that awaits a statement reads and writes it.
     rows: AtomicU64,
     /// Why the connection is lost. Later statements, such as a ROLLBACK, fail at once.
-    loss: OnceLock<String>,
+    loss: OnceCell<String>,
 }
 
 /// What the server says about a connection.
@@ -61,7 +63,7 @@ enum Liveness {
 
 impl Watched {
     pub(super) fn new(address: Address, id: i64, end: &'static str) -> Self {
-        Self { address, id, end, rows: AtomicU64::new(0), loss: OnceLock::new() }
+        Self { address, id, end, rows: AtomicU64::new(0), loss: OnceCell::new() }
     }
 
     /// Asks the server, over a second connection, what the watched connection is doing.
@@ -147,7 +149,10 @@ pub(super) async fn in_time<T, E: From<Silent>>(
             tokio::select! {
                 biased;
                 ended = work => ended,
-                why = watched.lost() => Err(Silent(watched.loss.get_or_init(|| why).clone()).into()),
+                why = watched.lost() => {
+                    let why = watched.loss.get_or_init(|| async { why }).await;
+                    Err(Silent(why.clone()).into())
+                }
             }
         }
     }

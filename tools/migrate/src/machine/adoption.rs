@@ -10,7 +10,9 @@ use super::restoration::flag_unplanned_rows;
 use super::{Differences, Migration};
 use crate::engine::Step;
 use crate::engine::adopting::Adopting;
-use crate::schema::{ADOPTING, Catalog, Extent, Finding, Index, Plan, REPAIRS, Repair, Repairs};
+use crate::schema::{
+    ADOPTING, Catalog, Extent, Finding, Index, KEY, Plan, REPAIRS, Repair, Repairs,
+};
 use crate::session::Session;
 use crate::store::{self, State};
 use crate::survey::{self, Difference, Links, Remedy, sharing};
@@ -228,12 +230,13 @@ impl Migration {
     /// Returns the engine's steps for an adoption, or `None` if it can only restore. Fails if the
     /// phase allows no adoption.
     fn adoption_steps(&self) -> Result<Option<&'static dyn Adopting>, Error> {
-        let State { plan, phase, under_way, .. } = &self.state;
-        let name = plan.name.clone();
-        let why = match (*under_way, *phase) {
-            (Some(to), _) => return Err(Error::UnderWay { name, to, way: "advance or roll back" }),
-            (_, Phase::Planned) => "has changed nothing yet: forget it, and start again",
-            (_, Phase::Contracted) => "has ended, so all references hold new ids",
+        self.state.check_idle()?;
+
+        let State { plan, phase, .. } = &self.state;
+        let name = &plan.name;
+        let why = match phase {
+            Phase::Planned => "has changed nothing yet: forget it, and start again",
+            Phase::Contracted => "has ended, so all references hold new ids",
             _ => return Ok(plan.method().adoption_steps()),
         };
         Err(Error::Schema(format!("{name} {why}")))
@@ -251,7 +254,7 @@ impl Migration {
         let has_columns = !backlog.carriers.is_empty();
 
         // Add the columns and triggers. The chunks of a restored reference must be filled again.
-        for number in repairs.restored.iter().filter(|number| **number > 0) {
+        for number in repairs.restored.iter().filter(|number| **number != KEY) {
             store::delete_chunks_of_pass(
                 &mut self.session,
                 &plan.name,

@@ -12,7 +12,7 @@ use super::sample::is_uuid;
 use super::text_references::{GUIDE, is_text};
 use crate::Error;
 use crate::engine::text_repair::{Direction, Form, Forms, TextRepair};
-use crate::schema::{Carrier, Catalog, Column, Kind, Order, Plan, Table};
+use crate::schema::{Carrier, Catalog, Column, Kind, Order, Plan, ROOT, Table};
 use crate::session::Session;
 
 /// How many old ids are read to see whether they are UUIDs.
@@ -202,7 +202,7 @@ fn check_columns(repair: &TextRepair<'_>) -> Result<(), Error> {
 /// Fails if a column is too short. Outside strict mode, MariaDB would silently cut the ids.
 async fn check_lengths(session: &mut Session, repair: &TextRepair<'_>) -> Result<(), Error> {
     let TextRepair { plan, table, column, spare, forms, direction, .. } = repair;
-    if !session.sql().facts().enforces_types {
+    if !session.sql().enforces_types() {
         return Ok(());
     }
 
@@ -358,7 +358,7 @@ async fn trigger_warnings(
     // The engines find the triggers that fire when a plan's new columns change. So ask about a plan
     // whose new columns are those that the script assigns.
     let assigned = [*column].into_iter().chain(*spare).map(|column| Carrier {
-        table: 0,
+        table: ROOT,
         column: column.clone(),
         new: column.name.clone(),
     });

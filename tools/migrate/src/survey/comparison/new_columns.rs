@@ -11,14 +11,11 @@
 use super::{Comparison, Difference, Presence, Remedy};
 use crate::engine::{Step, and_refers, dialect, keeps_value_condition};
 use crate::schema::{
-    Backlog, Carrier, Column, Edit, FoundIndex, Index, Reference, Repair, column_fact,
+    Backlog, Carrier, Column, Edit, FoundIndex, Index, KEY, ROOT, Reference, Repair, column_fact,
 };
 use crate::session::Session;
 use crate::survey::{has_backfilled_ids, triggers};
 use crate::{Error, Phase, store};
-
-/// The position of the migrated key in `plan.carriers`. The other columns refer to it.
-const KEY: usize = 0;
 
 impl Comparison<'_> {
     /// Returns the number of each new column that has a difference, with that difference.
@@ -80,10 +77,10 @@ impl Comparison<'_> {
     /// Returns the difference for a new column that does not exist under its planned name. If the
     /// app has only renamed the column, it still has its ids, and an adoption must not create a
     /// second one.
-    fn missing_column(&self, number: usize, lacks_trigger: bool) -> Difference {
+    pub(super) fn missing_column(&self, number: usize, lacks_trigger: bool) -> Difference {
         // On some engines, a column can only be dropped with its triggers, which a rename keeps.
         let has_kept_triggers =
-            self.triggers_need_columns() && self.state.under_way.is_none() && !lacks_trigger;
+            self.triggers_need_columns() && self.state.is_idle() && !lacks_trigger;
         let was_renamed =
             has_kept_triggers || self.has_complete_twin(&self.plan.backlog_of(&[number]));
 
@@ -223,7 +220,7 @@ impl Comparison<'_> {
     fn wrong_ids_query(&self, carrier: &Carrier) -> String {
         let sql = dialect(self.plan.engine);
         let key = self.plan.key();
-        let root = sql.table(self.plan, 0);
+        let root = sql.table(self.plan, ROOT);
         let new = sql.quote(&carrier.new);
         if carrier == key {
             return format!("SELECT 1 FROM {root} GROUP BY {new} HAVING count({new}) > 1 LIMIT 1");

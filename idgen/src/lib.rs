@@ -169,9 +169,12 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! Advance one phase at a time with [`try_set_phase`](dual::Dual::try_set_phase), and let every
-//! instance of the app catch up before the next step. Existing records get their new ids from a
-//! [`Backfill`](dual::Backfill). The [`dual`] module lists the steps.
+//! The phases are `planned`, `expanded`, `dual-write`, `backfilling`, `backfilled`, `constrained`,
+//! `verified`, `reading-new`, `swapped`, `old-writes-stopped` and `contracted`, and `phase.next()`
+//! returns the following one. Advance one phase at a time with
+//! [`try_set_phase`](dual::Dual::try_set_phase), and let every instance of the app catch up before
+//! the next step. Existing records get their new ids from a [`Backfill`](dual::Backfill). The
+//! [`dual`] module lists the steps.
 //!
 //! # Testing uniqueness
 //!

@@ -12,7 +12,7 @@ from pathlib import Path
 
 # Steps that leave records behind, or loosen a guard.
 RISKY = re.compile(
-    r"\b(unset|lower (its|the|it)\b|create (it with|one with|it empty|the file with|a sequence)\b|creates a new|--forget|reserve off \{"
+    r"\b(unset|lower (its|the|it)\b|create (it with|one with|it empty|a sequence)\b|` creates (a|the)|--forget|reserve off \{"
     r"|(use|choose|pass|or) (another|a different|a new) (namespace|folder|store|file|range|layout|location|epoch"
     r"|--state|node id(?! that no other))|change the (store's )?range|IDGEN_STATE\)? to|(set|pass) .*writable folder"
     r"|to use a (state )?folder|a later epoch|with `idgen plan`)",

@@ -31,9 +31,9 @@ const ADVICE: &[(&[&str], Advice)] = &[
     (
         &["unable to open database file"],
         Text(
-            "correct the path, and make it absolute; a second store repeats ids, so only for a new \
-             fleet, create the file with `idgen store setup` and an address without fleet=, or \
-             with ?mode=rwc",
+            "correct the path, and make it absolute; a second store repeats ids, so only for a \
+             new fleet, `idgen store setup` creates the file if the address has no fleet=, and so \
+             does ?mode=rwc",
         ),
     ),
     (

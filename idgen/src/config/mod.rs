@@ -159,29 +159,29 @@ fn check_each(
 ) {
     while let Err(error) = check(&settings) {
         // The setting to blame is the one without which this error disappears.
-        let blamed = without_each(settings).into_iter().find(|(_, rest)| check(rest) != Err(error));
-        let (BuildError::NoSetting { .. }, Some((key, rest))) = (error, blamed) else {
+        let rest = without_each(settings).into_iter().find(|rest| check(rest) != Err(error));
+        let (BuildError::NoSetting { .. }, Some(rest)) = (error, rest) else {
             return faults.push(Fault::new("generator", error, "[generator]"));
         };
 
-        faults.push(Fault::new(key, error, NO_EXAMPLE));
+        faults.push(Fault::new("generator", error, NO_EXAMPLE));
         settings = rest;
     }
 }
 
-/// Returns each key of the `generator` table, and the settings without that key.
-fn without_each(settings: Settings) -> [(&'static str, Settings); 5] {
+/// Returns the settings without each key of the `generator` table in turn.
+fn without_each(settings: Settings) -> [Settings; 5] {
     let without = |clear: fn(&mut Settings)| {
         let mut rest = settings;
         clear(&mut rest);
         rest
     };
     [
-        ("generator.node", without(|rest| rest.node = None)),
-        ("generator.block-bits", without(|rest| rest.block_bits = 0)),
-        ("generator.max-drift", without(|rest| rest.max_drift = None)),
-        ("generator.max-wait", without(|rest| rest.max_wait = None)),
-        ("generator.spread", without(|rest| rest.spread = false)),
+        without(|rest| rest.node = None),
+        without(|rest| rest.block_bits = 0),
+        without(|rest| rest.max_drift = None),
+        without(|rest| rest.max_wait = None),
+        without(|rest| rest.spread = false),
     ]
 }
 

@@ -162,8 +162,8 @@ fn each_setting_that_a_scheme_lacks_is_listed_without_an_example() {
         let text = format!("[scheme]\n{scheme}\n[generator]\nnode = 8\nblock-bits = 2");
         let error = validate_config(&text).unwrap_err();
 
-        let paths: Vec<_> = error.faults().iter().map(|fault| fault.path.as_str()).collect();
-        assert_eq!(paths, ["generator.node", "generator.block-bits"], "{error}");
+        let [node, block] = error.faults() else { panic!("{error}") };
+        assert!(node.message.contains("no node id") && block.message.contains("block"), "{error}");
         assert!(!error.to_string().contains("for example"), "{error}");
     }
 }

@@ -9,9 +9,9 @@ mod doubts;
 mod every_tool;
 mod exports;
 mod fast_columns;
-mod first_start;
 #[cfg(all(unix, feature = "stores"))]
 mod first_advice;
+mod first_start;
 // These tests use signals, pseudo-terminals and Unix servers.
 #[cfg(all(unix, feature = "stores", feature = "serve"))]
 mod fleet_changes;

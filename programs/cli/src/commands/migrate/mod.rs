@@ -216,8 +216,8 @@ fn phase(name: &str) -> Result<Phase, String> {
 ///
 /// Another system may already have stored some of those ids. A later migration computes the ids
 /// afresh from the rows that exist by then, so it may give a stored id to a different row.
-const REUSED: &str =
-    "the next attempt may give one of them to another row, so remove them from other systems";
+const REUSED: &str = "the next attempt may give one of them to another row, so remove them from other systems, and \
+     those of deleted rows from dismissed text columns";
 
 /// Classifies an error as bad usage or bad data, which have different exit codes.
 fn failure(error: Error) -> Failure {

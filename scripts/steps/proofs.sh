@@ -103,5 +103,5 @@ step_mutants() {
     ((status == 0 || status == 2 || status == 3)) || fail "cargo-mutants has failed"
     # This mutant changes nothing, but the settings cannot exclude its kind.
     ! grep -v 'delete field word from struct Cursor' "$target_dir/mutants.out/missed.txt" ||
-        fail "these mutants have survived; docs/concepts/testing.md says what to do"
+        fail "these mutants have survived; contributing/testing.md says what to do"
 }

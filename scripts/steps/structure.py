@@ -15,7 +15,7 @@ Problems = Iterator[tuple[str, str]]
 MOST_WORDS = 4000
 INDEX = "docs/SUMMARY.md"
 COMMANDS = "docs/reference/commands/"
-ARCHITECTURE = "docs/concepts/architecture.md"
+ARCHITECTURE = "contributing/architecture.md"
 # The layers of the diagram in the architecture, lowest first. Each has a pattern for the folders of
 # each of its boxes.
 LAYERS = [

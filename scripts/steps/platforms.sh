@@ -32,7 +32,7 @@ check_binaries() {
     done
     size=$(stat -c %s "$built/$(library python)")
     echo "$platform: the wheel's library has $size bytes"
-    ((!thorough || size <= 13000000)) || fail "that is over 13 MB; see docs/reference/systems.md"
+    ((!thorough || size <= 13000000)) || fail "that is over 13 MB; see contributing/testing.md"
     for file in idgen $(library c) $(library python) $(library node) $(library java); do
         case $triple in
             *-linux-gnu)

@@ -1,4 +1,4 @@
-// Uses the book in Chromium: its search and its sidebar. Saves screenshots of the first page and the pictures.
+// Uses the book in Chromium: its search, sidebar, tables and links. Saves screenshots of the first page and the pictures.
 //
 // usage: browse.mjs BOOK_URL CHROMIUM FOLDER
 
@@ -17,27 +17,46 @@ const SEARCHES = {
   Rails: "guides/migration/orms",
 };
 
+// A search for the fixed words of each error must lead to the page that lists its remedy.
+const ERRORS = [
+  "has no record of the fleet",
+  "this store is already set up",
+  "the user may not create them",
+  "is sealed, because its fleet has moved",
+  "the server may be a copy of the store",
+  "is held by another process",
+  "IDGEN_STORE is empty",
+  "clock regressed or is behind",
+  "sequence exhausted up to tick",
+  "cannot renew the window",
+  "ids have come to an end",
+  "IdgenLeaseFailing",
+];
+
+const MOST_SIDEBAR_ENTRIES = 25;
+
 // The entries of the sidebar to click, and a text on the page that they lead to.
 const TASKS = [
   [["Installation"], "cargo install"],
-  [["Backfill: ids for a given time"], "--times"],
-  [["Storing ids in databases"], "Primary key column types"],
-  [["Converting ids"], "idgen convert uuid ulid"],
-  [["Finding duplicates and gaps"], "idgen verify"],
-  [["Assigning worker IDs across machines and pods"], "kind: Deployment"],
-  [["Disaster recovery: crash, failover or restore"], "idgen store recover"],
-  [["Deploying with systemd, Docker or Kubernetes"], "Behind a proxy"],
-  [["Migrating ids with zero downtime", "Rehearsing a migration on a copy"], "idgen migrate rehearse"],
-  [["Python"], "import idgen"],
-  [["Subcommands and flags", "idgen generate"], "--max-drift"],
+  [["User guide", "Backfill: ids for a given time"], "--times"],
+  [["User guide", "Storing ids in databases"], "Primary key column types"],
+  [["User guide", "Converting ids"], "idgen convert uuid ulid"],
+  [["User guide", "Finding duplicates and gaps"], "idgen verify"],
+  [["Operations", "Assigning worker IDs across machines and pods"], "kind: Deployment"],
+  [["Operations", "Disaster recovery: crash, failover or restore"], "idgen store recover"],
+  [["Operations", "Deploying with systemd, Docker or Kubernetes"], "Behind a proxy"],
+  [["Migrations", "Migrating ids with zero downtime", "Rehearsing a migration on a copy"], "idgen migrate rehearse"],
+  [["User guide", "Python"], "import idgen"],
+  [["Reference", "Subcommands and flags", "idgen generate"], "--max-drift"],
 ];
 
 const PICTURES = { first: "index", outage: "guides/outages", versions: "guides/migration" };
 const SCREENS = { desktop: { width: 1280, height: 900 }, phone: { width: 375, height: 800 } };
 
 async function search(page) {
-  for (const [word, wanted] of Object.entries(SEARCHES)) {
-    await page.goto(`${book}/index.html?search=${word}`);
+  const errors = ERRORS.map((words) => [words, "guides/troubleshooting"]);
+  for (const [word, wanted] of [...Object.entries(SEARCHES), ...errors]) {
+    await page.goto(`${book}/index.html?search=${encodeURIComponent(word)}`);
     const results = page.locator("#mdbook-searchresults a");
     await results.first().waitFor();
     const first = await results.evaluateAll((links) => links.slice(0, 3).map((link) => link.pathname));
@@ -57,6 +76,35 @@ async function followSidebar(page) {
   }
 }
 
+async function countSidebar(page) {
+  await page.goto(`${book}/index.html`);
+  const entries = await page.locator("#mdbook-sidebar li:visible").count();
+  console.log(`the sidebar has ${entries} entries`);
+  assert.ok(entries <= MOST_SIDEBAR_ENTRIES, "the sidebar is too long");
+}
+
+async function readEveryPage(page) {
+  await page.goto(`${book}/index.html`);
+  const links = page.locator("#mdbook-sidebar ol.chapter > li:not(:last-child) a[href$='.html']");
+  const addresses = new Set(await links.evaluateAll((all) => all.map((link) => link.href)));
+  assert.ok(addresses.size > MOST_SIDEBAR_ENTRIES, "the sidebar lacks the folded pages");
+
+  const faults = [];
+  const isAnyCutOff = (tables) => tables.some((table) => table.scrollWidth > table.clientWidth);
+  for (const address of addresses) {
+    await page.goto(address);
+    if (await page.locator(".table-wrapper").evaluateAll(isAnyCutOff)) faults.push(`${address} cuts a table off`);
+    if (await page.locator("a[href^='file:']").count()) faults.push(`${address} links to a local file`);
+  }
+  assert.deepEqual(faults, []);
+  console.log(`the tables of ${addresses.size} pages fit`);
+}
+
+async function followMovedPage(page) {
+  await page.goto(`${book}/concepts/architecture.html#code-map`, { waitUntil: "commit" });
+  await page.waitForURL("**/contributing/architecture.html#code-map");
+}
+
 async function photograph(page, name) {
   for (const [picture, path] of Object.entries(PICTURES)) {
     await page.goto(`${book}/${path}.html`);
@@ -74,6 +122,9 @@ try {
   const page = await browser.newPage({ viewport: SCREENS.desktop });
   await search(page);
   await followSidebar(page);
+  await countSidebar(page);
+  await followMovedPage(page);
+  await readEveryPage(await browser.newPage({ viewport: { width: 1366, height: 768 } }));
   for (const [screen, viewport] of Object.entries(SCREENS)) {
     for (const colorScheme of ["light", "dark"]) {
       await photograph(await browser.newPage({ viewport, colorScheme }), `${screen}-${colorScheme}`);

@@ -1,4 +1,5 @@
-# The manual as a book: the part of the step `docs` that builds it, and the step `book`. Sourced by scripts/test.
+# The manual as a book: the part of the step `docs` that builds it, and the steps `book` and `sessions`.
+# Sourced by scripts/test.
 
 # Installs the programs of scripts/book/tools.txt, and sets `programs` to their folder. Without
 # micromamba, it compiles them.
@@ -13,7 +14,7 @@ need_book_tools() {
     fi
 }
 
-# Builds the book in $scratch/book. Its links to the code lead to this checkout.
+# Builds the book in $scratch/book. It has copies of the files that it links to.
 build_book() {
     need_debian python3 python3
     need_book_tools
@@ -42,4 +43,15 @@ step_book() {
     start book python3 -m http.server --bind 127.0.0.1 --directory "$scratch/book" "$port"
     wait_for book listens "$port"
     run node "$folder/browse.mjs" "http://127.0.0.1:$port" "$(command -v chromium)" "$target_dir/book-screenshots"
+}
+
+step_sessions() {
+    need_debian postgresql '/usr/lib/postgresql/*/bin/initdb'
+    need_debian curl curl
+    need_debian openssl openssl
+    enter_redis
+    build_with_tests
+    PATH=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1):$target_dir/debug:$PATH
+    mkdir -m 755 "$scratch/sessions"
+    run python3 -B testing/fleet/guides.py "$scratch/sessions"
 }

@@ -142,7 +142,7 @@ step_docs() {
     run python3 scripts/book/generate.py --check "$target_dir/debug/idgen"
     run python3 scripts/steps/pages.py
     check_book
-    lint_python scripts/steps/{names,structure}.py scripts/fixtures/surface.py scripts/platforms/trial.py \
+    lint_python scripts/steps/{names,settings,structure}.py scripts/fixtures/surface.py scripts/platforms/trial.py \
         testing/apps/{monitor/{outages,panels,rates},clients/django_cache,orm/neighbours}.py scripts/picture.py \
         scripts/book/*.py
     run ruff format --no-cache --line-length 120 --diff testing/apps/orm

@@ -3,7 +3,8 @@
 A page is any Markdown file of the repository, except the generated reference of the command. The
 script checks paths, tests and other names in the code, messages, and commands with their flags. It
 also checks the other way round, that each page exists that a source or a released program names.
-It reads sources and builds nothing. It also runs the checks of structure.py. book.sh checks the links.
+It reads sources and builds nothing. It also runs the checks of structure.py and settings.py.
+book.sh checks the links.
 """
 
 import json
@@ -14,6 +15,7 @@ import tomllib
 from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
 
+import settings
 import structure
 
 
@@ -119,6 +121,7 @@ def missing_messages(text):
 
 
 MESSAGES = re.sub(r"\\\n\s*", "", "\n".join(text for path, text in CODE.items() if "/src/" in path))
+MESSAGES = MESSAGES.replace("{STORE_VARIABLE}", "IDGEN_STORE")
 
 
 # ---- commands --------------------------------------------------------------------------
@@ -219,7 +222,10 @@ def missing_pages(pages: dict[str, str]) -> structure.Problems:
     redirects = tomllib.loads(Path("docs/book.toml").read_text())["output"]["html"]["redirect"]
     for page, text in pages.items():
         stub = STUB.fullmatch(text)
-        if stub and redirects.get(page.removeprefix("docs").replace(".md", ".html")) != stub[1].replace(".md", ".html"):
+        # If a page has left the book, scripts/book/links.py forwards its readers.
+        if not stub or not (Path(page).parent / stub[1]).resolve().is_relative_to(Path("docs").resolve()):
+            continue
+        if redirects.get(page.removeprefix("docs").replace(".md", ".html")) != stub[1].replace(".md", ".html"):
             yield page, f"docs/book.toml does not redirect it to {stub[1]}"
     for found in git("grep", "-I", "docs/.*[.]md", "--", ":!*.md").stdout.splitlines():
         path, line = found.split(":", 1)
@@ -255,7 +261,13 @@ def main():
                 count += 1
     # The contents do not list the stubs.
     in_book = {page: text for page, text in pages.items() if not STUB.fullmatch(text)}
-    for page, problem in (*missing_pages(pages), *wrong_titles(pages), *structure.problems(in_book)):
+    sources = CODE | texts(r"^bindings/.*\.(go|java|py|ts)$")
+    for page, problem in (
+        *missing_pages(pages),
+        *wrong_titles(pages),
+        *structure.problems(in_book),
+        *settings.problems(pages, sources),
+    ):
         print(f"{page}: {problem}", file=sys.stderr)
         count += 1
     if count:

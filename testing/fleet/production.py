@@ -1,4 +1,4 @@
-"""Five replicas on PostgreSQL go through docs/start/production.md, with that page's commands.
+"""Five replicas on PostgreSQL go through docs/start/production.md, with that page's commands and output.
 
 usage: production.py SCRATCH_FOLDER
 
@@ -16,11 +16,13 @@ from pathlib import Path
 from lenders import exchange
 from processes import Process, free_port, report, running_in, wait_until
 from servers import Postgres
-from shops import Done, PostgresDatabase, password_option, printed_address, shell, succeeded
+from sessions import DOCS, sessions_of
+from shops import Done, PostgresDatabase, from_guide, password_option, printed_address, shell, succeeded
 
-PAGE = (Path(__file__).absolute().parents[2] / "docs/start/production.md").read_text()
-BLOCKS: list[str] = re.findall(r"```sh\n(.*?) *```", PAGE, re.DOTALL)
-COMMANDS = [line.strip() for block in BLOCKS for line in block.splitlines()]
+PAGE = DOCS / "start/production.md"
+BLOCKS: list[str] = re.findall(r"```sh\n(.*?) *```", PAGE.read_text(), re.DOTALL)
+SHOWN = {command.line: command for session in sessions_of(PAGE) for command in session}
+COMMANDS = [*SHOWN, *(line.strip() for block in BLOCKS for line in block.splitlines())]
 unused = set(COMMANDS)
 
 
@@ -72,11 +74,18 @@ def main() -> None:
     server = Postgres("postgres")
     database = PostgresDatabase(server, "orders")
 
-    setup = command("idgen store setup").replace("app@db/shop", f"orders@127.0.0.1:{server.port}/orders")
-    store = printed_address(shell(setup.replace("password-file=/run/secrets/db", password_option())))
+    setup = command("idgen store setup")
+    place = f"orders@127.0.0.1:{server.port}/orders"
+    done = shell(setup.replace("app@db/shop", place).replace("password-file=/run/secrets/db", password_option()))
+    SHOWN[setup].compare(done.stderr + done.stdout.replace(place, "app@db/shop"))
+    store = printed_address(done)
 
     def run(start: str) -> Done:
-        return succeeded(shell(command(start), IDGEN_STORE=store))
+        line = command(start)
+        done = succeeded(shell(f"{line} 2>&1", IDGEN_STORE=store))
+        if line in SHOWN:
+            SHOWN[line].compare(done.stdout)
+        return done
 
     run("idgen store check")
     run("idgen generate")
@@ -105,7 +114,7 @@ def main() -> None:
 
     for replica in replicas:
         replica.stop()
-    succeeded(database.run(command("pg_restore")))
+    succeeded(database.run(from_guide("pg_restore --clean --if-exists -d shop shop.dump")))
     run("idgen store recover")
     run("idgen store check")
     for replica in replicas:

@@ -21,7 +21,7 @@ const SEARCHES = {
 const ERRORS = [
   "has no record of the fleet",
   "this store is already set up",
-  "the user may not create them",
+  "missing tables: the user may not create them",
   "is sealed, because its fleet has moved",
   "the server may be a copy of the store",
   "is held by another process",

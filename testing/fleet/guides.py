@@ -130,7 +130,8 @@ def with_copy(terminal: Terminal) -> None:
 
 
 def with_full_key(terminal: Terminal) -> None:
-    terminal.ask(f"{SHOP}; SELECT setval('orders_id_seq', 2000000000)")
+    terminal.ask("CREATE TABLE orders (id bigserial PRIMARY KEY); SELECT setval('orders_id_seq', 2000000000)")
+    terminal.ask("CREATE TABLE order_lines (order_id int REFERENCES orders)")
     terminal.run("export IDGEN_DATABASE=postgres://app@db/shop")
 
 
@@ -163,6 +164,7 @@ PREPARATIONS: dict[str, Callable[[Terminal], None]] = {
     "guides/migration/bigint.md": with_full_key,
     "guides/migration/node-ids.md": lambda terminal: with_store(terminal, "--no-reserve"),
     "guides/migration/rehearsal.md": with_copy,
+    "guides/outages.md": lambda terminal: with_store(terminal, "--no-reserve"),
     "guides/own-scheme.md": with_scheme_file,
     "guides/recovery.md": with_crashed_store,
     "guides/sql.md": with_uuid_column,

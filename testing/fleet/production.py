@@ -116,7 +116,8 @@ def main() -> None:
         replica.stop()
     succeeded(database.run(from_guide("pg_restore --clean --if-exists -d shop shop.dump")))
     run("idgen store recover")
-    run("idgen store check")
+    # The page shows the check's output after the setup, which differs from that after a recovery.
+    succeeded(shell(command("idgen store check"), IDGEN_STORE=store))
     for replica in replicas:
         replica.start()
     all_serve_once(replicas, "idgen_lease_healthy", "1")

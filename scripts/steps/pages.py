@@ -164,7 +164,9 @@ def missing_flags(line):
 
 
 def missing_commands(text):
-    lines = [inside for language, inside in BLOCK.findall(text) if language in ("sh", "console", "text", "")]
+    lines = [inside for language, inside in BLOCK.findall(text) if language in ("sh", "text", "")]
+    # The other lines of a session are its output.
+    lines += re.findall(r"^\$ (.*)", text, re.MULTILINE)
     lines += re.findall(r"^ {4}\S.*", BLOCK.sub("", text), re.MULTILINE) + code_spans(text)
     for line in "\n".join(lines).replace("\\\n", " ").splitlines():
         for command in re.findall(r"(?<![\w/.-])(?<!-p )idgen ([a-z-][^|;()>#`]*)", line):

@@ -2,8 +2,7 @@
 
 use crate::Phase;
 use crate::engine::dialect;
-use crate::schema::{Breakage, Carrier, Kind, Plan};
-use crate::session::Engine;
+use crate::schema::{Breakage, Carrier, Kind, Plan, ROOT};
 
 impl Plan {
     /// Lists the kinds of queries that will fail unless the app is changed. The list is sorted by
@@ -27,7 +26,7 @@ impl Plan {
 
         let mut all = self.method().breakages(self);
         let key = self.key();
-        let moves_no_key = self.keeps_rowid() && self.primaries().all(|index| index.table == 0);
+        let moves_no_key = self.keeps_rowid() && self.primaries().all(|index| index.table == ROOT);
         all.push(Breakage {
             name: "catalog-key",
             from: if moves_no_key { Phase::Contracted } else { Phase::Swapped },
@@ -41,7 +40,8 @@ impl Plan {
 
         // With AUTO_INCREMENT or a rowid, inserting NULL already generates a key, so nothing
         // changes.
-        let null_counts = key.column.is_identity() && self.engine != Engine::Postgres;
+        let null_counts =
+            key.column.is_identity() && dialect(self.engine).facts().null_generates_key;
         if !null_counts {
             let what =
                 format!("an INSERT with NULL as {} gets a key instead of an error", name(key));

@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use crate::Error;
 use crate::engine::dialect;
-use crate::schema::{Column, Kind, Plan, Table, words_of};
+use crate::schema::{Column, Kind, Plan, ROOT, Table, words_of};
 use crate::session::Session;
 
 /// How many rows of a column are read.
@@ -48,7 +48,7 @@ pub(super) async fn sample(
     let key = &plan.key().column;
     let kind = if is_list(column) {
         Kind::Other
-    } else if sql.facts().enforces_types {
+    } else if sql.enforces_types() {
         column.kind
     } else if key.kind == Kind::Bytes {
         // On SQLite, any column may hold values of the key's kind.
@@ -57,11 +57,11 @@ pub(super) async fn sample(
         Kind::Text
     };
 
-    let mut value = sql.read("s.v", kind);
-    if kind == Kind::Text && !sql.facts().enforces_types {
+    let value = match sql.storage_classes() {
         // The bytes of a UUID are not valid text, and would make the column unreadable.
-        value = format!("iif(typeof(s.v) = 'blob' AND length(s.v) = 16, quote(s.v), {value})");
-    }
+        Some(classes) if kind == Kind::Text => classes.read_text_or_uuid("s.v"),
+        _ => sql.read("s.v", kind),
+    };
     let short = if kind == Kind::Integer || is_list(column) {
         "1 = 1".into()
     } else {
@@ -120,7 +120,7 @@ async fn old_ids(
     plan: &Plan,
     values: impl Iterator<Item = &str>,
 ) -> Result<BTreeSet<String>, Error> {
-    let root = dialect(plan.engine).table(plan, 0);
+    let root = dialect(plan.engine).table(plan, ROOT);
     ids_in(session, &root, &plan.key().column, values).await
 }
 
@@ -189,7 +189,7 @@ pub(super) async fn maximum_is_near_last_id(
 ) -> Result<bool, Error> {
     let sql = dialect(plan.engine);
     let key = sql.quote(&plan.key().column.name);
-    let root = sql.table(plan, 0);
+    let root = sql.table(plan, ROOT);
     let query = format!(
         "SELECT (SELECT min({key}) FROM {root}) AS least_key, \
          (SELECT max({key}) FROM {root}) AS greatest_key, \

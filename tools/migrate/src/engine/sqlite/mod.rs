@@ -19,6 +19,7 @@ mod rehearsing;
 mod rekey;
 mod search_indexes;
 mod steps;
+mod storage_classes;
 mod table;
 mod text_repair;
 mod tokens;
@@ -29,8 +30,9 @@ use super::dialect::{Dialect, Facts, Link, millis_of_number};
 use super::method::Method;
 use super::row_locations::RowLocations;
 use super::step::Step;
+use super::storage_classes::StorageClasses;
 use super::tokens::Syntax;
-use crate::schema::{Column, Kind, Plan};
+use crate::schema::{Column, Kind, Plan, ROOT};
 use crate::target::Lanes;
 
 /// SQLite's SQL.
@@ -62,7 +64,8 @@ static FACTS: Facts = Facts {
     compares_rows: true,
     writes_alone: true,
     queues: false,
-    enforces_types: false,
+    null_generates_key: true,
+    casts_check_range: false,
     ddl_in_transactions: true,
     indexes_are_named_by_table: false,
     references_are_named_by_table: true,
@@ -83,6 +86,10 @@ impl Dialect for Sqlite {
 
     fn new_ids(&self) -> &'static dyn Method {
         &new_ids::NewIds
+    }
+
+    fn storage_classes(&self) -> Option<&'static dyn StorageClasses> {
+        Some(&Sqlite)
     }
 
     /// Leaves a name unquoted if possible, and otherwise uses backticks. Double quotes are unsafe:
@@ -155,7 +162,7 @@ impl Dialect for Sqlite {
     }
 
     fn assign(&self, plan: &Plan, new: &Column) -> String {
-        let to = self.table(plan, 0);
+        let to = self.table(plan, ROOT);
         let new_name = self.quote(&new.name);
         format!(
             "UPDATE {to} AS t SET {new_name} = v.n \

@@ -1,7 +1,7 @@
 //! Finds what the app has changed in its schema during a migration.
 //!
 //! A migration adds a new column beside each old column of ids. [`crate::schema::Carrier`]
-//! describes such a pair, and `plan.carriers[0]` is the migrated key. Each index or constraint on
+//! describes such a pair, and `plan.key()` is the migrated key. Each index or constraint on
 //! old columns, an *original*, gets a copy on the new columns, its *twin*. The last phase drops the
 //! old columns with the originals. So if the app changes only an original, the migration would undo
 //! that change.
@@ -18,12 +18,16 @@
 
 mod columns;
 mod copies;
+mod foreign_key_pairs;
 mod foreign_keys;
 mod indexes;
 mod names;
 mod new_columns;
 mod outcome;
 mod primary_keys;
+#[cfg(test)]
+#[cfg(all(feature = "postgres", feature = "mysql"))]
+mod tests;
 
 pub(crate) use foreign_keys::follow_twins;
 
@@ -34,7 +38,7 @@ use crate::check::LOST;
 use crate::schema::keys::WHOLE_DEFINITIONS;
 use crate::schema::{Backlog, Catalog, Edit, Finding, Plan, Repairs, TableId, index_fact};
 use crate::session::Session;
-use crate::store::State;
+use crate::store::{Activity, State};
 use crate::{Error, Phase};
 
 /// A change of the schema since the plan was made, and what the migration does about it.
@@ -172,23 +176,7 @@ pub(crate) async fn differences(
     }
     comparison.damaged = plan.backlog_of(&damaged);
 
-    // Some comparisons depend on the differences found so far. For example, an index may only be
-    // dropped if no remaining foreign key needs it.
-    found.extend(comparison.foreign_keys());
-    found.extend(comparison.indexes(&found));
-    found.extend(comparison.primary_keys());
-    found.extend(comparison.taken_names(&found));
-    found.extend(comparison.columns());
-    found.extend(comparison.losses());
-    found.extend(comparison.definitions());
-
-    // The last phase cannot go back, so nothing may keep it from ending.
-    if state.is_contracting() {
-        for difference in &mut found {
-            difference.blocks = None;
-        }
-    }
-    Ok(found)
+    Ok(comparison.with_other_differences(found))
 }
 
 /// Which originals or twins should exist in the present phase.
@@ -216,20 +204,38 @@ struct Comparison<'a> {
 }
 
 impl Comparison<'_> {
+    /// Adds all other differences to those `found` in the new columns. This needs no query.
+    fn with_other_differences(&self, mut found: Vec<Difference>) -> Vec<Difference> {
+        // Some comparisons depend on the differences found so far. For example, an index may only be
+        // dropped if no remaining foreign key needs it.
+        found.extend(self.foreign_keys());
+        found.extend(self.indexes(&found));
+        found.extend(self.primary_keys());
+        found.extend(self.taken_names(&found));
+        found.extend(self.columns());
+        found.extend(self.losses());
+        found.extend(self.definitions());
+
+        // The last phase cannot go back, so nothing may keep it from ending.
+        if self.state.is_contracting() {
+            for difference in &mut found {
+                difference.blocks = None;
+            }
+        }
+        found
+    }
+
     /// The presence of the twins of indexes and of NOT NULL.
     fn expected_twins(&self) -> Presence {
-        let state = self.state;
-        let were_created = state.phase >= Phase::Constrained;
-        let may_be_half_created = state.phase == Phase::Backfilled && state.under_way.is_some();
-        let may_be_half_dropped =
-            were_created && (state.is_contracting() || state.unfinished_rollback().is_some());
-
-        if may_be_half_created || may_be_half_dropped {
-            Presence::Uncertain
-        } else if were_created {
-            Presence::All
-        } else {
-            Presence::None
+        let were_created = self.state.phase >= Phase::Constrained;
+        match self.state.activity() {
+            Activity::Idle | Activity::Advancing(_) if were_created => Presence::All,
+            // A rollback or the last phase may have dropped some.
+            _ if were_created => Presence::Uncertain,
+            Activity::Idle => Presence::None,
+            // An advance to `constrained` may have created some.
+            _ if self.state.phase == Phase::Backfilled => Presence::Uncertain,
+            _ => Presence::None,
         }
     }
 

@@ -25,7 +25,7 @@ Examples:
   idgen sequence next orders -n 3
   idgen sequence set orders 5000
   idgen sequence create codes --cycle 1..9999 --reuse-after 12h
-  idgen sequence create invoices --format 'INV-{date}-{n:05}' --zone UTC
+  idgen sequence create tickets --format 'T-{date}-{n:05}' --zone UTC
   idgen sequence list
   idgen sequence from-redis redis://cache order:id --store postgres://app@db/shop
 

@@ -99,9 +99,11 @@ groups:
         annotations:
           summary: A sequence cannot reserve numbers
           description: >-
-            If the store is down, restore it before the buffers run dry. If the sequence is
-            stopped, run idgen store recover. If it is exhausted, set a higher --limit.
-            Pass the program's --store or --state to each command.
+            If the store is down, restore it before the buffers run dry. A backup repeats numbers,
+            so run idgen store recover on it before clients connect. If the sequence is stopped, run
+            idgen store recover. If it is exhausted, set a higher --limit, but only if the columns
+            can hold the numbers and no other site issues them, or they repeat. Pass the program's
+            --store or --state to each command.
 
       - alert: IdgenConfigurationUnsettled
         expr: idgen_configuration_unsettled == 1
@@ -120,7 +122,8 @@ groups:
         annotations:
           summary: Ids come from the reserve
           description: >-
-            Restore the store before the reserve ends. Do not restart the process, because it cannot
+            Restore the store before the reserve ends. A backup can repeat ids, so run idgen store
+            recover on it before clients connect. Do not restart the process, because it cannot
             start without the store.
 
       - alert: IdgenReserveLow
@@ -130,8 +133,8 @@ groups:
         annotations:
           summary: Less than half of the reserve is left
           description: >-
-            If the store is down, restore it. If it has lost writes, the reserve recovers by itself.
-            Otherwise use idgen node list to check that the reserve has a free node id.
+            If the store is down, bring it back. If it has lost writes, the reserve recovers by
+            itself. Otherwise use idgen node list to check that the reserve has a free node id.
 
       - alert: IdgenStoreClockOffset
         expr: abs(idgen_store_clock_offset_seconds) > 2
@@ -161,7 +164,8 @@ groups:
           summary: Members use one namespace with different layouts or epochs
           description: >-
             Unless one layout is the successor of the other, their ids can be equal. Give all
-            members the same scheme.
+            members the same scheme: the one that issued the existing ids, or its successor. Any
+            other can repeat them.
 
       # All replicas of a job draw from the same sequence, so their rates add up.
       - alert: IdgenSequenceRunwayShort

@@ -15,7 +15,7 @@ RISKY = re.compile(
     r"\b(unset|lower (its|the|it)\b|create (it with|one with|it empty|a sequence)\b|` creates (a|the)|--forget|reserve off \{"
     r"|(use|choose|pass|or) (another|a different|a new) (namespace|folder|store|file|range|layout|location|epoch"
     r"|--state|node id(?! that no other))|change the (store's )?range|IDGEN_STATE\)? to|(set|pass) .*writable folder"
-    r"|to use a (state )?folder|a later epoch|with `idgen plan`)",
+    r"|to use a (state )?folder|a later epoch|with `idgen plan`|higher --limit)",
     re.IGNORECASE,
 )
 CONDITION = re.compile(r"\bonly (if|for|after)\b", re.IGNORECASE)
@@ -34,6 +34,8 @@ HARMLESS: dict[str, str] = {
     "set {STATE_VARIABLE} to a writable folder": "the condition precedes it, unless the folder is unused",
     "pass --state DIR with a writable folder": "it is advised only for an unused folder",
     "unset {STORE_VARIABLE}": "the tip that contains it has the condition",
+    "pass a higher --limit": "the old counter has issued that number already",
+    "add a higher --limit after": "the sequence has issued that number already",
     "choose another file": "it is about a file that the command would overwrite",
     "unset it to serve without a token": "a token guards no record",
     "without a backup, create it empty": "restoring the table is advised first, and the migration then starts over",

@@ -148,9 +148,11 @@ const RULES: &[Rule] = &[
         name: "IdgenSequenceFailing",
         severity: Severity::Critical,
         summary: "A sequence cannot reserve numbers",
-        advice: "If the store is down, restore it before the buffers run dry. If the sequence is \
-                 stopped, run idgen store recover. If it is exhausted, set a higher --limit. \
-                 Pass the program's --store or --state to each command.",
+        advice: "If the store is down, restore it before the buffers run dry. A backup repeats \
+            numbers, so run idgen store recover on it before clients connect. If the sequence is \
+            stopped, run idgen store recover. If it is exhausted, set a higher --limit, but only \
+            if the columns can hold the numbers and no other site issues them, or they repeat. \
+            Pass the program's --store or --state to each command.",
         check: |all| sequences(all, |sequence| sequence.state != State::Ready),
     },
     Rule {
@@ -165,8 +167,9 @@ const RULES: &[Rule] = &[
         name: "IdgenReserveInUse",
         severity: Severity::Warning,
         summary: "Ids come from the reserve",
-        advice: "Restore the store before the reserve ends. Do not restart the process, because \
-                 it cannot start without the store.",
+        advice: "Restore the store before the reserve ends. A backup can repeat ids, so run idgen \
+            store recover on it before clients connect. Do not restart the process, because it \
+            cannot start without the store.",
         check: |all| {
             generators(all, |generator| {
                 generator.reserve().is_some_and(|reserve| reserve.is_in_use)
@@ -177,9 +180,9 @@ const RULES: &[Rule] = &[
         name: "IdgenReserveLow",
         severity: Severity::Warning,
         summary: "Less than half of the reserve is left",
-        advice: "If the store is down, restore it. If it has lost writes, the reserve recovers by \
-                 itself. Otherwise use idgen node list to check that the reserve has a free node \
-                 id.",
+        advice: "If the store is down, bring it back. If it has lost writes, the reserve recovers \
+            by itself. Otherwise use idgen node list to check that the reserve has a free node \
+            id.",
         check: |all| {
             generators(all, |generator| {
                 generator.reserve().is_some_and(|reserve| reserve.left < reserve.outage / 2)
@@ -207,7 +210,8 @@ const RULES: &[Rule] = &[
         severity: Severity::Warning,
         summary: "Members use one namespace with different layouts or epochs",
         advice: "Unless one layout is the successor of the other, their ids can be equal. Give \
-                 all members the same scheme.",
+            all members the same scheme: the one that issued the existing ids, or its successor. \
+            Any other can repeat them.",
         check: |all| firing(all.gossip.as_ref()?.mixed_namespaces.iter().map(String::as_str)),
     },
     Rule {

@@ -149,9 +149,11 @@ impl FleetTerms {
         // The command that would change the store to match the address, if there is one, and the
         // words that precede it in the advice.
         let command = match term {
-            Term::Id if store.id.is_none() => {
-                Some((Remedy::Recover, ", or if the store has lost its data, run"))
-            }
+            Term::Id if store.id.is_none() => Some((
+                Remedy::Recover,
+                ", or if the store has lost its data and no other copy of it is in use (two \
+                 stores repeat ids), run",
+            )),
             Term::Nodes => Some((
                 Remedy::Range(self.nodes),
                 "; ids repeat if two stores grant the same node id, so only if no other store grants \

@@ -105,8 +105,12 @@ impl State {
 
         let folder = self.state.clone().or_else(idgen::state_folder).ok_or_else(|| {
             let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
-            Failure::usage(format!("{home} is not set, so there is no default state folder"))
-                .tip(format!("pass --state DIR{alternative}"))
+            Failure::usage(format!("{home} is not set, so there is no default state folder")).tip(
+                format!(
+                    "pass --state DIR with the folder of this machine's other processes \
+                    (ids repeat if a node id is also used without that folder){alternative}"
+                ),
+            )
         })?;
 
         if self.is_variable_blank() && !HAS_NOTED_BLANK.swap(true, Relaxed) {

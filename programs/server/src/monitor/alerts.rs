@@ -26,7 +26,7 @@ const NOT_READY: Alert = Alert::new(
     "IdgenNotReady",
     Severity::Critical,
     "This replica is not ready",
-    "Send clients to another replica. If the store has failed, restore the store.",
+    "Send clients to another replica. If the store has failed, bring it back.",
 );
 const STARTING: Alert = Alert::new(
     "IdgenStarting",

@@ -59,7 +59,8 @@ pub enum StoreError {
     /// No node id is free. Each one is either held by a process or has an unreadable record.
     #[error(
         "all node ids of {namespace} are held{} ({place}); wait until one of the processes exits, \
-         or use a layout with more node bits",
+         or use a layout with more node bits from `idgen plan --successor-of`; any other new \
+         layout can repeat the old ids",
         except_damaged(*.damaged)
     )]
     NoneFree {
@@ -72,8 +73,8 @@ pub enum StoreError {
     },
     /// A record cannot be read.
     #[error(
-        "the record {path} is damaged: {why}; copy it from the second folder if there is one, or \
-         {remedy}",
+        "the record {path} is damaged: {why}; copy it from the second folder if there is one and \
+         every run has used it (an older copy repeats ids), or {remedy}",
         path = .path.display(), remedy = remedy_for_damage(.path)
     )]
     Damaged {

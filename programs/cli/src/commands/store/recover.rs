@@ -252,6 +252,8 @@ fn rehearse(site: &Site, recovery: &Recovery, answers: &Answers) -> Result<Vec<S
         if found.may_be_intact() {
             tip += ". Only if the store has lost no writes, pass --nothing-was-lost instead";
         }
+        tip += ". If your data was restored too, also check logs and other systems, or later \
+                numbers can repeat";
         let problem = "nothing has changed, because the greatest issued number is missing";
         return Err(Failure::usage(format!("{problem} for: {listed}")).tip(tip));
     }

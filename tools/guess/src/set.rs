@@ -25,7 +25,7 @@ use std::ptr;
 use idgen_core::Scheme;
 use idgen_core::layout::{Layout, Parts};
 
-use crate::habits::{either, values_of};
+use crate::habits::{Period, either, values_of};
 use crate::member::{Member, Single};
 use crate::reading::{Evidence, Reading};
 use crate::spelling::Spelling;
@@ -98,8 +98,24 @@ impl Origins {
             groups[usize::from(is_stray)].push(*id);
         }
 
-        let [main, mut strays] = groups.map(|ids| Group::new(&ids).into_origins());
-        favour(&mut strays, &main);
+        let [main, mut strays] = groups.each_ref().map(|ids| Group::new(ids));
+        let main_sample = main.sample.clone();
+        let main = main.into_origins();
+
+        // A new node id speaks against a common origin, unless the main group's node ids are random.
+        let mut shared = Vec::new();
+        for origin in &main {
+            let nodes = FieldValues::nodes(&main_sample, origin);
+            if strays.has_nodes_among(&nodes, origin) {
+                strays.allow_backdating(origin);
+                shared.push(origin);
+            } else if nodes.look_random(node_bits(origin)) {
+                shared.push(origin);
+            }
+        }
+
+        let mut strays = strays.into_origins();
+        favour(&mut strays, &shared);
         Self { by_group: [main, strays], is_stray }
     }
 
@@ -152,6 +168,21 @@ impl<'s, 'm> Group<'s, 'm> {
         MainPeriod::of(&self.sample, favourite, STRAY_COST + WEIGHTS_COST)
     }
 
+    /// Whether each id of the sample has one of these node ids, if it is read like `origin`.
+    fn has_nodes_among(&self, nodes: &FieldValues, origin: &Reading<'_>) -> bool {
+        let own = FieldValues::nodes(&self.sample, origin);
+        own.0.iter().all(|&(node, _)| nodes.0.iter().any(|&(other, _)| other == node))
+    }
+
+    /// Makes `origin` possible for the group even if an id would be backdated in it.
+    fn allow_backdating(&mut self, origin: &Reading<'_>) {
+        let mut readings = self.sample.iter().flat_map(|id| &id.readings);
+        if let Some(reading) = readings.find(|own| own.is_like(origin) && is_backdated(own)) {
+            self.origins.retain(|other| !other.is_like(origin));
+            self.origins.push(reading.clone());
+        }
+    }
+
     /// Returns the origins with their probabilities.
     fn into_origins(self) -> Vec<Reading<'static>> {
         let Self { ids, sample, mut origins, .. } = self;
@@ -174,14 +205,36 @@ impl<'s, 'm> Group<'s, 'm> {
     }
 }
 
-/// Updates the origins of a set's strays, which probably have the format of the main group, however
-/// rare that format is elsewhere. Strays whose bits speak clearly against it keep their own format.
-fn favour(strays: &mut [Reading<'static>], main: &[Reading<'static>]) {
+/// Updates the origins of a set's strays. `shared` has those origins of the main group in which the
+/// node ids of both groups agree. The strays probably have such a format, however rare it is
+/// elsewhere. Strays whose bits speak clearly against it keep their own format.
+fn favour(strays: &mut [Reading<'static>], shared: &[&Reading<'static>]) {
     scale(strays, |origin| {
-        let share =
-            main.iter().find(|other| other.is_like(origin)).map_or(0.0, |other| other.probability);
-        1.0 + share * (origin.evidence.prior + WEIGHTS_COST + STRAY_COST).exp2()
+        let Some(main) = shared.iter().find(|main| main.is_like(origin)) else { return 1.0 };
+        let mut saved_bits = origin.evidence.prior + WEIGHTS_COST + STRAY_COST;
+
+        // A backdated id may have any tick before those of the main group, with equal probability.
+        if is_backdated(origin)
+            && let Some((_, tick_cost)) = origin.evidence.tick
+            && let Some((main_tick, _)) = main.evidence.tick
+        {
+            saved_bits += tick_cost - (main_tick as f64 + 1.0).log2();
+        }
+        1.0 + main.probability * saved_bits.exp2()
     });
+}
+
+/// Whether the id is older than its format, which is one that idgen's users generate. They may have
+/// given an old record an id with its original time. Only a node id can support that.
+fn is_backdated(reading: &Reading<'_>) -> bool {
+    let is_too_early = reading.evidence.period == Some(Period::TooEarly);
+    is_too_early && reading.format.habits.is_ours && node_bits(reading) > 0
+}
+
+/// Returns the width of the node id in a reading's evidence.
+fn node_bits(reading: &Reading<'_>) -> u32 {
+    let Some(Scheme { layout, .. }) = &reading.format.scheme else { return 0 };
+    reading.format.habits.apparent.unwrap_or(layout).node_bits()
 }
 
 /// Multiplies the odds of each origin by a factor.
@@ -500,6 +553,19 @@ enum Likeness {
 }
 
 impl FieldValues {
+    /// Returns the node ids of those ids that can be read like `origin`, even at an implausible time.
+    fn nodes(sample: &[&Single], origin: &Reading<'_>) -> Self {
+        let readings = sample.iter().flat_map(|id| &id.readings);
+        let alike = readings.filter(|reading| reading.is_like(origin));
+        Self(alike.map(|reading| reading.evidence.node).collect())
+    }
+
+    /// Whether the values of a field of this width look random: neither the format's habits nor
+    /// repeated values save a bit per id.
+    fn look_random(&self, bits: u32) -> bool {
+        self.cost(Likeness::Equal) > self.random_cost(bits.saturating_sub(1))
+    }
+
     /// Returns the cost of the values, in bits. They can be explained in two ways, and the result
     /// allows for both:
     ///

@@ -29,6 +29,12 @@ fn true_times(name: &str, ids: &[String]) -> Vec<Option<UnixTime>> {
     ids.iter().map(|id| read(find(name)?, id.as_str().into(), NOW)?.time).collect()
 }
 
+/// Returns the ranking of a stray in a set with these other ids, on 2027-01-04.
+fn ranking_among(others: &[&str], stray: &str) -> Vec<Reading<'static>> {
+    let ids: Vec<_> = others.iter().chain([&stray]).map(|&id| id.into()).collect();
+    Guesser::at(UnixTime::from_seconds(1_799_020_800)).rank_each(&ids).pop().unwrap()
+}
+
 /// Generates ids of a public system within one day.
 fn of_day(name: &str, start: u128, count: usize, random: &mut Random) -> Vec<String> {
     let (.., make) = PUBLIC.iter().find(|system| system.0 == name).unwrap();
@@ -127,6 +133,67 @@ fn far_ids_of_another_system_keep_their_own_times() {
 
     let expected = [true_times("twitter", &tweets), true_times("discord", &messages)].concat();
     assert_eq!(guessed_times(&[tweets, messages].concat()), expected);
+}
+
+#[test]
+fn a_stray_of_another_node_keeps_its_own_format() {
+    // Node 350, and a Discord id of node 32.
+    let tweets = [
+        "1605292519733977090",
+        "1605132062289158145",
+        "1605255487666118657",
+        "1606002122243301377",
+        "1606457215296069633",
+        "1605462734551769088",
+        "1606088513883070464",
+        "1605867729751236609",
+    ];
+    assert_eq!(ranking_among(&tweets, "175928847299117063")[0].format.name(), "discord");
+
+    // Node 32, and a tweet of node 38.
+    let messages = [
+        "1321021094974586881",
+        "1320053941744041986",
+        "1319969345375436802",
+        "1319684413742776321",
+        "1319523101180035072",
+        "1319511517636460546",
+        "1320673371167522816",
+        "1320312614273810434",
+    ];
+    assert_eq!(ranking_among(&messages, "266031293945503744")[0].format.name(), "twitter");
+}
+
+#[test]
+fn a_stray_of_the_same_node_may_be_older_than_our_scheme() {
+    // Node 3, in December 2026.
+    let snowflakes = [
+        "922342511983210498",
+        "922776323204591617",
+        "923393587863891970",
+        "922801977480458241",
+        "922796983188467714",
+        "922769769042554881",
+        "922929648126406656",
+        "923214271859404802",
+    ];
+    let best = &ranking_among(&snowflakes, "134080277143105536")[0];
+    assert_eq!(best.format.name(), "snowflake");
+    assert_eq!(best.time, Some(UnixTime::from_millis(1_609_804_029_162)));
+
+    // The same time on node 4.
+    assert_ne!(ranking_among(&snowflakes, "134080277143109632")[0].format.name(), "snowflake");
+}
+
+#[test]
+fn a_stray_needs_no_known_node_if_the_nodes_are_random() {
+    let mut random = Random::new(177);
+    for _ in 0..50 {
+        let mut ids = of_day("instagram", JANUARY_2020, 8, &mut random);
+        ids.extend(of_day("instagram", JUNE_2017, 1, &mut random));
+        let rankings = Guesser::at(NOW).rank_each(&texts(&ids));
+        assert_eq!(rankings[8][0].format.name(), "instagram", "{ids:?}");
+    }
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 import logging
 import sys
+from collections.abc import Iterator
 from contextvars import ContextVar
 from decimal import Decimal
 from functools import lru_cache
@@ -169,10 +170,14 @@ def as_text(field: Any) -> IdField:
     return text
 
 
+def large_numbers(body: object) -> Iterator[int]:
+    return iter(_native.integers_above(SAFE_INTEGER, body))
+
+
 def parse(request: Request) -> Any:
     body, files = usual_parse(request)
     if "json" in (request.content_type or ""):
-        sent.set({id(number): number for number in _native.integers_above(SAFE_INTEGER, body)})
+        sent.set({id(number): number for number in large_numbers(body)})
     return body, files
 
 

@@ -101,7 +101,8 @@ class OwnBeansTest {
     @Test
     void aSequenceBeanIsExportedBesideThoseThatSpringOpensLater() {
         Consumer<GenericApplicationContext> beans = context -> List.of("own", "both").forEach(name ->
-            context.registerBean(name, Sequence.class, () -> Sequence.builder(name).store(folder.toString()).createAt(1).open()));
+            context.registerBean(name, Sequence.class,
+                () -> Sequence.builder(name).store(folder.toString()).createAt(1).open()));
 
         try (var context = start(beans)) {
             context.getBean(Generators.class).sequence("both").nextLong();

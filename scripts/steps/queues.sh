@@ -125,9 +125,19 @@ report() {
     local verdict=ok
     ((is_alone)) || { heading "the output of $1" && cat "$log"; }
     (($2 == 0)) || verdict="FAILED with status $2. Run it alone: scripts/test $(form '' '--thorough ')$1"
-    (($2 == 0)) || touch "$common/failed"
+    (($2 == 0)) || record_failure "$1"
     echo "==== $1: $verdict ($3 s)"
     printf '%5d s  %-10s %s\n' "$3" "$1" "$verdict" >>"$common/summary"
+}
+
+# record_failure NAME: keeps the step's panics and last lines for the end, where other output cannot bury them.
+record_failure() {
+    touch "$common/failed"
+    ((is_alone)) || {
+        heading "from the output of $1"
+        grep -a -m 5 -A 4 'panicked at' "$log" || true
+        tail -n 15 "$log"
+    } | cut -c -500 >>"$common/failed"
 }
 
 # run_step NAME: runs a step in a subshell, with its own variables and scratch folder.
@@ -180,6 +190,7 @@ finish() {
 
 print_results() {
     local name
+    [[ ! -e $common/failed ]] || cat "$common/failed"
     heading "$SECONDS s in all, the slowest step first"
     touch "$common/summary"
     sort -rn "$common/summary"

@@ -375,8 +375,8 @@ impl Table {
             match self.guessed_line(cell.as_bytes()) {
                 None if self.cells_above.contains(&cell) => return false,
                 None => self.guessed.push((number, cell)),
-                Some(_) if is_wide() => return false,
-                Some(_) => {} // two short titles may begin with the same word
+                Some(_) if is_wide() && !self.is_header_below_short_titles(number) => return false,
+                Some(_) => {} // a short title may begin with the same word as another, or as the header
             }
         }
 
@@ -412,11 +412,21 @@ impl Table {
         }
 
         // Any string can be a duplicate. Other callers lose nothing unless the cell may be an id.
+        let has_known_header = header.is_some() && *header_evidence == HeaderEvidence::Known;
         let cell = match self.may_seek_duplicates {
+            true if has_known_header => self.column.cell(line),
             true => self.column.any_cell(line),
             false => self.column.cell(line).filter(|cell| is_single(cell)),
         };
         cell.filter(|cell| !cell.is_empty())
+    }
+
+    /// Whether this line is a clear header, and no title above it has as many cells as a row.
+    fn is_header_below_short_titles(&self, number: u64) -> bool {
+        let Column { header, header_evidence, count, .. } = &self.column;
+        let is_header = header.as_ref().is_some_and(|(at, _)| *at == number);
+        let has_short_titles = *count > 1 && self.wide_title.is_none();
+        is_header && *header_evidence == HeaderEvidence::Strong && has_short_titles
     }
 
     fn is_below_header(&self, number: u64) -> bool {

@@ -92,7 +92,8 @@ pub(crate) fn is_only_row_count(line: &str) -> bool {
     let is_duration = (rest.starts_with(" (") || rest.starts_with(", "))
         && rest.matches('(').count() == 1
         && (rest.ends_with(" sec)") || rest.ends_with(" seconds)"));
-    is_duration || matches!(rest, "" | "." | ")")
+    let is_clickhouses = rest.starts_with(". Elapsed: ");
+    is_duration || is_clickhouses || matches!(rest, "" | "." | ")")
 }
 
 fn after_row_count(line: &str) -> Option<&str> {

@@ -44,6 +44,22 @@ fn a_row_without_an_id_keeps_its_line() {
 }
 
 #[test]
+fn hand_written_rules_footers_and_titles_are_no_rows() {
+    let rows = "1724551110456266752,a\n1724551436676648961,b\n";
+    for table in [
+        format!("id,note\n{rows}-----,-----\n"),
+        format!("id,note\n{rows}2 rows in set, 1 warning (0.00 sec)\n"),
+        format!("id,note\n{rows}2 rows in set. Elapsed: 0.002 sec. Processed 2 rows, 16 B\n"),
+        format!("Order\nOrder,Date\n{rows}"),
+        "| id | note |\n| --- | --- |\n| 7 | a |\n| --- | --- |\n| 8 | b |\n".into(),
+    ] {
+        run("verify --scheme twitter --column 1", &table).exits(0);
+    }
+
+    run("verify --scheme text --column id", "2024\nid,n\n2023,a\n2024,b\n").exits(0);
+}
+
+#[test]
 fn a_title_or_a_guessed_header_hides_no_duplicate() {
     let guests = "customer,city\nguest,Rome\nguest,Oslo\n1041,Bern\n1042,Riga\n";
     expect(BY_NUMBER, guests, 1, "a duplicate of line 2");

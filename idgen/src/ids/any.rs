@@ -347,7 +347,6 @@ impl AnyIds {
         self.try_without_values().map(|word| self.id(word))
     }
 
-    /// Creates a handle that is not measured.
     /// Returns an unmeasured clone with this data.
     fn with_data(&self, data: Data) -> Self {
         Self {

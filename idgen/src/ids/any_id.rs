@@ -14,17 +14,25 @@ use idgen_lease::PerProcess;
 ///
 /// Ids of the same scheme are ordered by their integer values. Ids of different schemes are not
 /// comparable, so this type does not implement `Ord`. Sort a list with
-/// `sort_by_key(|id| id.word())`.
-#[derive(Clone, Copy, PartialEq, Eq)]
+/// `sort_by_key(|id| id.word())`. However, an old id that was read with a
+/// [successor's](crate::succession) file is comparable with the successor's ids.
+#[derive(Clone, Copy)]
 pub struct AnyId {
     word: u128,
     scheme: &'static Scheme,
+    /// For a predecessor's id, the scheme of the handle that has read it.
+    successor: Option<&'static Scheme>,
 }
 
 impl AnyId {
     #[inline]
     pub(super) const fn unchecked(word: u128, scheme: &'static Scheme) -> Self {
-        Self { word, scheme }
+        Self { word, scheme, successor: None }
+    }
+
+    /// Makes the id comparable with the ids of this scheme too.
+    pub(super) const fn succeeded_by(self, successor: &'static Scheme) -> Self {
+        Self { successor: Some(successor), ..self }
     }
 
     /// Returns the id as an integer. For a 64-bit scheme, the upper half is 0.
@@ -115,6 +123,14 @@ impl From<AnyId> for u128 {
     }
 }
 
+impl PartialEq for AnyId {
+    fn eq(&self, other: &Self) -> bool {
+        self.word == other.word && self.scheme == other.scheme
+    }
+}
+
+impl Eq for AnyId {}
+
 impl Hash for AnyId {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.word.hash(state);
@@ -122,10 +138,13 @@ impl Hash for AnyId {
 }
 
 /// Compares ids of the same scheme by their integer values. Ids of different schemes are not
-/// comparable.
+/// comparable, unless a handle with a successor's file has returned both.
 impl PartialOrd for AnyId {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        let is_alike = std::ptr::eq(self.scheme, other.scheme) || self.scheme == other.scheme;
+        let is_alike = std::ptr::eq(self.scheme, other.scheme)
+            || self.scheme == other.scheme
+            || self.successor == Some(other.scheme)
+            || other.successor == Some(self.scheme);
         is_alike.then(|| self.word.cmp(&other.word))
     }
 }

@@ -20,7 +20,7 @@ impl AnyIds {
         if let Some(word) = self.successions().find_map(|both| both.parse_in_range(text, None))
             && let Some(old) = self.earlier_scheme_of(word)
         {
-            return Ok(AnyId::unchecked(word, old));
+            return Ok(AnyId::unchecked(word, old).succeeded_by(self.scheme));
         }
 
         let scheme = self.scheme();
@@ -36,8 +36,11 @@ impl AnyIds {
     /// Returns an error if the integer is not a valid id of this scheme.
     pub fn id_of(&self, word: impl Into<u128>) -> Result<AnyId, WordError> {
         let word = word.into();
-        let scheme = self.earlier_scheme_of(word).unwrap_or_else(|| self.scheme());
-        scheme.layout.check(word).map(|()| AnyId::unchecked(word, scheme))
+        let id = match self.earlier_scheme_of(word) {
+            Some(old) => AnyId::unchecked(word, old).succeeded_by(self.scheme),
+            None => AnyId::unchecked(word, self.scheme()),
+        };
+        id.scheme().layout.check(word).map(|()| id)
     }
 
     /// Returns an id's timestamp and fields, like [`Ids::inspect`](crate::Ids::inspect). This is the

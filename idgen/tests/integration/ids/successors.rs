@@ -90,3 +90,15 @@ fn new_ids_are_in_the_range_of_the_successor() {
         assert_eq!(ids.parse(&id.to_string()).unwrap(), id);
     });
 }
+
+#[test]
+fn old_ids_are_comparable_with_new_ones() {
+    for_each_handle(|ids, both| {
+        let new = ids.generate().unwrap();
+        let word = u128::from(both.predecessor().last_id);
+        for old in [ids.id_of(word).unwrap(), ids.parse(&word.to_string()).unwrap()] {
+            assert_eq!(old.partial_cmp(&new), Some(word.cmp(&new.word())));
+            assert_eq!(new > old, both.keeps_order());
+        }
+    });
+}

@@ -22,6 +22,9 @@ pub(super) const COMMENT: &str = "/*NO LOAD BALANCE*/ ";
 /// functions to the primary.
 const SERVER: &str = "extract(epoch FROM pg_postmaster_start_time())::text";
 
+/// The SQLSTATE `insufficient_privilege`.
+const NO_PRIVILEGE: &str = "42501";
+
 /// How often to try, because Pgpool-II chooses a server at random: for each session, or with
 /// `statement_level_load_balance` for each statement. One try would refuse some sessions of a
 /// migration, after others have changed the schema.
@@ -51,7 +54,13 @@ pub(super) async fn connect_unbalanced(connector: &Connector) -> sqlx::Result<Pg
 /// Whether a single statement reaches another server than a message of several.
 async fn is_balanced(connection: &mut PgConnection) -> sqlx::Result<bool> {
     let several = format!("SELECT {SERVER}; SELECT 1");
-    let rows = connection.fetch_all(several.as_str()).await?;
+    let rows = match connection.fetch_all(several.as_str()).await {
+        // An administrator can revoke the function. `COMMENT` alone must then do.
+        Err(sqlx::Error::Database(error)) if error.code().as_deref() == Some(NO_PRIVILEGE) => {
+            return Ok(false);
+        }
+        rows => rows?,
+    };
     let primary: &str = rows.first().ok_or(sqlx::Error::RowNotFound)?.try_get(0)?;
 
     let single = format!("{COMMENT}SELECT {SERVER}");

@@ -20,7 +20,7 @@ pub(crate) use ledger::{
     insert_chunk_sql, insert_chunks,
 };
 pub use trail::Entry;
-pub(crate) use trail::{Forgotten, Note, forgotten, note, trail};
+pub(crate) use trail::{Forgotten, Note, forgotten, migration_names, note, trail};
 
 use serde::{Deserialize, Serialize};
 

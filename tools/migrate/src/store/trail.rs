@@ -90,6 +90,12 @@ pub(crate) async fn note(session: &mut Session, name: &str, entry: &Note) -> Res
     session.execute(&sql, &values).await.map(drop)
 }
 
+/// Returns the names of all migrations, including forgotten ones.
+pub(crate) async fn migration_names(session: &mut Session) -> Result<Vec<String>, Error> {
+    let query = format!("SELECT DISTINCT name FROM {}", session.sql().own_name("audit"));
+    session.texts(&query).await
+}
+
 /// A row of the query in [`trail`].
 #[derive(Deserialize)]
 struct EntryRow {

@@ -60,7 +60,11 @@ pub(crate) async fn script(
     check_transactions(session, &mut repair.table).await?;
     check_ids_are_distinct(session, &repair).await?;
 
-    let mut warnings = Vec::from_iter(check_type(session, &catalog, &repair).await?);
+    let mut warnings = Vec::from_iter(match check_type(session, &catalog, &repair).await {
+        // The operator may lack the privilege to read Django's content types.
+        Err(error @ Error::Database { .. }) => Some(format!("the type was not checked: {error}")),
+        checked => checked?,
+    });
     warnings.extend(check_dead_values(session, &repair).await?);
     warnings.extend(doubtful_values(session, &repair).await?);
     warnings.extend(trigger_warnings(session, &repair).await?);
@@ -275,8 +279,15 @@ async fn check_type(
     };
     let Meaning::Other(other) = &found.meaning else { return Ok(None) };
 
+    let all = read_types(session, catalog, plan, table, types, "1 = 1").await?;
+    let ours = all.into_iter().filter(|found| found.meaning == Meaning::Migrated);
+    let ours = Vec::from_iter(ours.filter_map(|found| found.value));
+
+    // A class can be named unlike its table. So if no type names the migrated table, this one may
+    // stand for it, unless it is a content type of Django, which also names its app.
+    let may_be_renamed = ours.is_empty() && found.model.is_none();
     let root = &plan.root().name;
-    if !found.clearly_names_other_table() {
+    if may_be_renamed || !found.clearly_names_other_table() {
         return Ok(Some(format!(
             "the {} '{value}' resembles the table {other}; run the script only if this type stands \
              for {root}, or it replaces the ids of that table",
@@ -293,9 +304,6 @@ async fn check_type(
         return Ok(Some(format!("{fault}; run it only to undo a repair with this type")));
     }
 
-    let all = read_types(session, catalog, plan, table, types, "1 = 1").await?;
-    let ours = all.into_iter().filter(|found| found.meaning == Meaning::Migrated);
-    let ours = Vec::from_iter(ours.filter_map(|found| found.value));
     let such_as = ours.first().map(|value| format!(", such as '{value}'")).unwrap_or_default();
     Err(Error::Schema(format!("{fault}; write the type that stands for {root}{such_as}")))
 }

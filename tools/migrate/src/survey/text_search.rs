@@ -11,9 +11,9 @@ use super::text_repair::read_forms;
 use crate::check::{Check, UNLINKED};
 use crate::engine::text_repair::{Form, Forms, Search};
 use crate::engine::{Side, mapping};
-use crate::schema::{Catalog, Column, Kind, Plan, ROOT};
+use crate::schema::{Catalog, Column, Kind, Plan, ROOT, Table};
 use crate::session::Session;
-use crate::store::State;
+use crate::store::{State, migration_names};
 use crate::{Error, Phase};
 
 /// How many rows of a type are looked up by their ids, before a slower query compares all of them.
@@ -51,10 +51,8 @@ pub(crate) async fn new_ids(session: &mut Session, state: &State) -> Result<Vec<
         let name = shortest_name(&catalog, table, column);
         let search = Search { plan, table, column, side: Side::New, pairs: &pairs, forms: &forms };
 
-        match find_matches(session, &catalog, &search).await {
-            Ok(matches) => {
-                checks.extend(matches.iter().map(|found| refusal(state, &name, found)));
-            }
+        match check_column(session, &catalog, state, &search).await {
+            Ok(found) => checks.extend(found),
             Err(error) if error.is_connection_lost() || error.is_retryable() => return Err(error),
             // The operator may lack the privilege to read this table, which proves no harm.
             Err(error) => {
@@ -69,12 +67,74 @@ pub(crate) async fn new_ids(session: &mut Session, state: &State) -> Result<Vec<
     Ok(checks)
 }
 
+/// Returns a failed check for each match, or only a warning if another table has the same ids.
+async fn check_column(
+    session: &mut Session,
+    catalog: &Catalog,
+    state: &State,
+    search: &Search<'_>,
+) -> Result<Vec<Check>, Error> {
+    let name = shortest_name(catalog, search.table, search.column);
+    let mut checks = Vec::new();
+    for found in find_matches(session, catalog, search).await? {
+        let has_type = found.argument != name;
+        let twin = if has_type { None } else { find_twin(session, catalog, search).await? };
+        checks.push(match twin {
+            Some(twin) => twin_warning(&state.plan, &name, twin),
+            None => refusal(state, &name, &found),
+        });
+    }
+    Ok(checks)
+}
+
+/// Finds another migrated table whose key has every matching value too. Two backfills give the same
+/// id to rows of the same time, such as a user and their team.
+async fn find_twin<'a>(
+    session: &mut Session,
+    catalog: &'a Catalog,
+    search: &Search<'_>,
+) -> Result<Option<&'a Table>, Error> {
+    let migrated = migration_names(session).await?;
+    let candidates = search.is_candidate();
+    let first_ids = session.texts(&search.first_ids_query(&candidates, FIRST_ROWS)).await?;
+
+    for (table, key) in catalog.all_columns() {
+        let is_other = migrated.contains(&table.name) && !table.is_same(search.plan.root());
+        if !is_other || !catalog.is_primary_key(table, key) {
+            continue;
+        }
+
+        // A lookup rules out most tables before the slow query, and those that we may not read.
+        let name = session.sql().name_of(table);
+        let common = ids_in(session, &name, key, first_ids.iter().map(String::as_str)).await;
+        if common.unwrap_or_default().is_empty() {
+            continue;
+        }
+        let query = search.any_match_query(&candidates, Some((table, key)));
+        if session.row(&query, &[]).await?.is_none() {
+            return Ok(Some(table));
+        }
+    }
+    Ok(None)
+}
+
+fn twin_warning(plan: &Plan, name: &str, twin: &Table) -> Check {
+    let found = format!(
+        "{name} holds ids that {root} and {twin} both have; if they refer to {root}, a rollback to \
+         planned cuts them off from their rows for good, so first undo them ({GUIDE})",
+        root = plan.root().name,
+        twin = twin.name
+    );
+    Check::new(UNLINKED, true, found)
+}
+
 fn refusal(state: &State, name: &str, Match { argument, doubt }: &Match) -> Check {
     let advance = if state.phase < Phase::Verified { " advance to verified first," } else { "" };
     let found = format!(
         "{name} holds new ids of {root}{doubt}, and a rollback to planned would cut them off from \
-         their rows for good; stop the app's next version,{advance} and run the SQL that \
-         `{repair} --undo` prints, with the --spare of an earlier repair if it had one ({GUIDE})",
+         their rows for good; unless they refer to another table with equal ids, stop the app's \
+         next version,{advance} and run the SQL that `{repair} --undo` prints, with the --spare of \
+         an earlier repair if it had one ({GUIDE})",
         root = state.plan.root().name,
         repair = repair_command(&state.plan, argument)
     );
@@ -187,7 +247,7 @@ async fn has_match(session: &mut Session, search: &Search<'_>, among: &str) -> R
     if ids.iter().any(|id| !ambiguous.contains(id)) {
         return Ok(true);
     }
-    Ok(has_more && session.row(&search.any_match_query(among), &[]).await?.is_some())
+    Ok(has_more && session.row(&search.any_match_query(among, None), &[]).await?.is_some())
 }
 
 /// Returns those of `values` that are the old, or the new, id of a row.

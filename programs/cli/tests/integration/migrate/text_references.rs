@@ -239,6 +239,44 @@ fn only_an_undo_takes_the_type_of_another_table(new_database: fn() -> Database) 
     database.assert_output(ROLL_BACK, 1, &["whose owner_type is people.Staff"]);
 }
 
+fn a_class_may_be_named_like_another_table(new_database: fn() -> Database) {
+    let site = Site::dismissed(new_database(), "snowflake");
+    site.database.run(
+        "CREATE TABLE stripe_customers (id INT PRIMARY KEY); \
+         UPDATE notes SET owner_type = 'customer' WHERE owner_type = 'User'",
+    );
+
+    let notes = site.repair("notes.owner_id:owner_type=customer");
+    assert!(notes.contains("resembles the table stripe_customers"), "{notes}");
+    site.assert_owners(&[&site.new_id("1"), "9", "2"]);
+}
+
+fn equal_ids_of_another_table_stop_no_rollback(new_database: fn() -> Database) {
+    let database = new_database();
+    database.run(
+        "CREATE TABLE teams (id INT PRIMARY KEY, created_at TIMESTAMP NOT NULL); \
+         CREATE TABLE users (id INT PRIMARY KEY, created_at TIMESTAMP NOT NULL); \
+         CREATE TABLE invoices (payer VARCHAR(40)); \
+         INSERT INTO users VALUES (1, '2024-01-01 00:00:00'), (2, '2024-02-02 00:00:00'); \
+         INSERT INTO teams SELECT * FROM users WHERE id = 1",
+    );
+    database.output("start teams --to snowflake", 0);
+    for command in [FINISH, "forget users"] {
+        database.output(&command.replace("users", "teams"), 0);
+    }
+    database.output("start users --to snowflake", 0);
+    database.output("advance users --to verified --dismiss invoices.payer", 0);
+
+    let site = Site { database };
+    let database = &site.database;
+    database.run(&format!("INSERT INTO invoices VALUES ('{}')", site.new_id("1")));
+    database.run(&format!("INSERT INTO invoices VALUES ('{}')", site.new_id("2")));
+    database.assert_output(ROLL_BACK, 1, &["invoices.payer holds new ids of users"]);
+
+    database.run(&format!("DELETE FROM invoices WHERE payer = '{}'", site.new_id("2")));
+    database.assert_output(ROLL_BACK, 0, &["ids that users and teams both have"]);
+}
+
 fn ids_of_deleted_rows_stay_without_a_spare(new_database: fn() -> Database) {
     for (scheme, changes_form) in [("snowflake", false), ("uuid-v7", true)] {
         let site = Site::dismissed(new_database(), scheme);
@@ -290,6 +328,8 @@ on_every_engine!(
     a_forgotten_repair_is_named_and_can_still_be_printed,
     a_repaired_column_gets_no_warning,
     only_an_undo_takes_the_type_of_another_table,
+    a_class_may_be_named_like_another_table,
+    equal_ids_of_another_table_stop_no_rollback,
     ids_of_deleted_rows_stay_without_a_spare
 );
 
@@ -306,4 +346,24 @@ fn a_column_that_cannot_be_read_stops_no_rollback() {
 
     let site = Site::new(owner, "--to snowflake --dismiss notes.owner_id --dismiss log.subject");
     site.database.assert_output(ROLL_BACK, 0, &["log.subject could not be searched"]);
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+fn a_repair_needs_no_privilege_for_its_checks() {
+    let admin = on_server("IDGEN_TEST_POSTGRES");
+    let name = admin.address.rsplit_once('/').unwrap().1.to_owned();
+    admin.run(&format!(
+        "CREATE ROLE {name} LOGIN; ALTER DATABASE {name} OWNER TO {name}; \
+         CREATE TABLE django_content_type (id INT PRIMARY KEY, app_label TEXT, model TEXT); \
+         CREATE TABLE log (content_type_id INT REFERENCES django_content_type, object_id TEXT); \
+         GRANT SELECT, UPDATE ON log TO {name}; \
+         REVOKE EXECUTE ON FUNCTION pg_postmaster_start_time FROM PUBLIC"
+    ));
+    let server = admin.address.split_once('@').unwrap().1;
+    let owner = Database { address: format!("postgres://{name}@{server}"), ..admin };
+
+    let site = Site::new(owner, "--to snowflake --accept unlinked");
+    let notes = site.repair("log.object_id:content_type_id=7");
+    assert!(notes.contains("the type was not checked"), "{notes}");
 }

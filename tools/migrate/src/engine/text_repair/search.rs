@@ -32,9 +32,9 @@ impl Search<'_> {
     }
 
     /// Returns a query that yields a row if any row that meets the condition `among` matches. It
-    /// reads all pairs.
-    pub(crate) fn any_match_query(&self, among: &str) -> String {
-        let sources = [
+    /// reads all pairs. A value that is also in the column `except` is no match.
+    pub(crate) fn any_match_query(&self, among: &str, except: Option<(&Table, &Column)>) -> String {
+        let mut sources = vec![
             format!(
                 "SELECT {id} AS id, 0 AS origin FROM {table} c WHERE {among}",
                 id = self.forms.normalized(&self.value()),
@@ -43,6 +43,12 @@ impl Search<'_> {
             self.ids_query(self.side, 1),
             self.ids_query(self.side.other(), 2),
         ];
+        if let Some((table, key)) = except {
+            let id = self.forms.text(&self.sql().read(&self.sql().quote(&key.name), key.kind));
+            let id = self.forms.normalized(&id);
+            sources.push(format!("SELECT {id}, 2 FROM {}", self.sql().name_of(table)));
+        }
+
         format!(
             "SELECT 1 FROM ({}) ids GROUP BY id HAVING min(origin) = 0 AND max(origin) = 1 LIMIT 1",
             sources.join(" UNION ALL ")

@@ -78,6 +78,12 @@ impl Host {
         self.options.get_application_name()
     }
 
+    /// Whether the login or the server's arguments set `application_name`, in any spelling.
+    pub(super) fn is_named(&self) -> bool {
+        let arguments = letters(self.options.get_options().unwrap_or_default());
+        self.application_name().is_some() || arguments.contains("applicationname")
+    }
+
     /// The host and the port.
     pub(super) fn server(&self) -> String {
         format!("{}:{}", self.options.get_host(), self.options.get_port())
@@ -234,16 +240,7 @@ fn options(address: &Address) -> Result<PgConnectOptions, Fault> {
             false => options.statement_cache_capacity(url_value.parse()?),
         };
     }
-
-    // A name in the login would override one among the server's arguments.
-    let has_name = options.get_application_name().is_some()
-        || options.get_options().is_some_and(names_application);
-    Ok(if has_name { options } else { options.application_name("idgen") })
-}
-
-/// Whether the server's arguments set `application_name`, in any spelling that the server accepts.
-fn names_application(arguments: &str) -> bool {
-    letters(arguments).contains("applicationname")
+    Ok(options)
 }
 
 /// The server's arguments. sqlx itself puts the process's PGOPTIONS before them.

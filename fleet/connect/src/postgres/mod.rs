@@ -49,6 +49,13 @@ impl Connector {
         self.hosts.first()?.application_name()
     }
 
+    /// The `application_name` that idgen's own connections show, if the address leaves it open.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn default_name(&self) -> Option<&'static str> {
+        if self.hosts.iter().any(Host::is_named) { None } else { Some("idgen") }
+    }
+
     /// A connector for each host alone, with the host's name and port.
     #[doc(hidden)]
     #[must_use]

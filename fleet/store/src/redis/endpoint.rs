@@ -100,6 +100,7 @@ impl Endpoint {
                 let key = format!("{tag}:{}", KeySpace::Notes.name());
                 // A redirect names an IP address, whose certificate may be for one of our hosts.
                 let redirect_dialer = Dialer::new(address, is_encrypted, &hosts)?;
+                let dialer = dialer.for_hosts(hosts.len());
                 Ok(Self { redirect_dialer, ..Self::from_parts(Kind::Cluster(key), hosts, dialer) })
             }
             _ => Ok(Self::from_parts(Kind::Direct, vec![dialer.host(&url)?], dialer)),

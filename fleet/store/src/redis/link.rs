@@ -46,6 +46,8 @@ struct Shared {
 /// Opens connections with the TLS settings of an address.
 #[derive(Clone)]
 pub(super) struct Dialer {
+    /// Whether the caller can try another host instead of waiting for a slow one.
+    has_other_hosts: bool,
     accepts_any_certificate: bool,
     #[cfg(feature = "tls")]
     tls: Option<tokio_rustls::TlsConnector>,
@@ -138,6 +140,7 @@ impl Dialer {
         let accepts_any_certificate = address.accepts_any_certificate();
         let certificates = Certificates::read(address, is_encrypted)?;
         Ok(Self {
+            has_other_hosts: false,
             accepts_any_certificate,
             #[cfg(feature = "tls")]
             tls: if is_encrypted {
@@ -146,6 +149,11 @@ impl Dialer {
                 None
             },
         })
+    }
+
+    /// Prepares for a caller that tries this many hosts in turn.
+    pub(super) fn for_hosts(self, count: usize) -> Self {
+        Self { has_other_hosts: count > 1, ..self }
     }
 
     /// The server of a URL, with its login and its database.
@@ -165,7 +173,11 @@ impl Dialer {
             _ => Vec::new(),
         };
 
-        let limit = request::connect_timeout(CONNECT_WITHIN);
+        // A dead host must not use up the whole `connect_timeout`.
+        let limit = match self.has_other_hosts {
+            true => CONNECT_WITHIN,
+            false => request::connect_timeout(CONNECT_WITHIN),
+        };
         let opened = tokio::time::timeout(limit, self.log_in(host, &addresses)).await;
         let mut link = opened.map_err(std::io::Error::from)??;
         link.connection.set_response_timeout(ANSWER_TIMEOUT);

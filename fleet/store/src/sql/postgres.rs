@@ -26,6 +26,11 @@ pub(crate) fn host(address: &Address) -> Result<OpenConnection<Postgres>, Fault>
     Ok(Arc::new(move |tag| {
         let connector = Arc::clone(&connector);
         Box::pin(async move {
+            if let Some(name) = connector.default_name() {
+                let login = tag.map_or(name.into(), login_name);
+                return name_unless_pooled(connector.connect_as(&login).await?, login, name).await;
+            }
+
             let Some(tag) = tag else { return connector.connect().await };
             // Log in under a random name, and then change to the user's. `old_backends` looks for
             // that name to tell whether a pooler is in between.
@@ -248,8 +253,21 @@ fn login_name(tag: u64) -> String {
     format!("idgen {tag:016x}")
 }
 
-/// Gives a connection the `application_name` that the user has asked for. A pooler keeps this
-/// setting for each of its clients, so no other client gets it.
+/// Gives a connection this `application_name`, if the server itself has received the name `login`.
+/// PgBouncer would leave our name on its backend, for the app's sessions that have no name.
+async fn name_unless_pooled(
+    mut connection: PgConnection,
+    login: String,
+    name: &str,
+) -> sqlx::Result<PgConnection> {
+    let rename = "SELECT set_config('application_name', $2, false) \
+        WHERE current_setting('application_name') = $1";
+    let names = [Value::Text(login), Value::Text(name.into())];
+    Postgres::batch(&mut connection, &[("RESET application_name", &[]), (rename, &names)]).await?;
+    Ok(connection)
+}
+
+/// Gives a connection the `application_name` that the user has asked for.
 async fn restore_application_name(
     mut connection: PgConnection,
     name: Option<&str>,

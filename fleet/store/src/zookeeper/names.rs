@@ -1,7 +1,7 @@
 //! Looks up the host names of an address for the client library.
 //!
 //! That library gives each host 2 s, including the lookup, and tries only the first address of a
-//! name if that drops packets. So where it would fail, it gets IP addresses in place of the name.
+//! name if that drops packets. So where it would fail, it gets an IP address in place of the name.
 
 use core::time::Duration;
 
@@ -11,7 +11,7 @@ use idgen_connect::lookup::{self, Found};
 use idgen_connect::with_port;
 use tokio::time::timeout;
 
-/// Once one host is known, how long to wait for the lookup of a further one.
+/// Once one host is known, how long to wait for a further one.
 const NEXT_WITHIN: Duration = Duration::from_millis(250);
 
 /// `list` has commas between the hosts, and so has the result.
@@ -19,25 +19,33 @@ pub(super) async fn resolved(list: &str) -> String {
     let mut hosts: Vec<_> = list.split(',').map(String::from).collect();
     let mut lookups = FuturesUnordered::new();
     for (index, host) in list.split(',').enumerate() {
-        lookups.push(async move { (index, find(host).await) });
+        lookups.push(async move { (index, replacement(host).await) });
     }
 
     let mut limit = Duration::MAX;
     while let Ok(Some((index, found))) = timeout(limit, lookups.next()).await {
-        // The library reports a host that has no address.
-        let Some(Found { addresses, was_slow }) = found else { continue };
-        limit = NEXT_WITHIN;
-
-        // A name is better otherwise, because the library looks it up again when it reconnects.
-        if addresses.len() > 1 || was_slow {
-            hosts[index] = Vec::from_iter(addresses.iter().map(ToString::to_string)).join(",");
+        // The library reports a host that has no address, or that refuses connections.
+        if let Some(host) = found {
+            hosts[index] = host;
+            limit = NEXT_WITHIN;
         }
     }
     hosts.join(",")
 }
 
-async fn find(host: &str) -> Option<Found> {
-    let host = with_port(host, 2_181);
-    let (name, port) = host.rsplit_once(':')?;
-    lookup::find(name, port.parse().ok()?).await.ok()
+/// Returns the host itself if the library can reach it, and otherwise its address that answers.
+async fn replacement(host: &str) -> Option<String> {
+    let host_and_port = with_port(host, 2_181);
+    let (name, port) = host_and_port.rsplit_once(':')?;
+    let Found { addresses, was_slow } = lookup::find(name, port.parse().ok()?).await.ok()?;
+
+    // The library would shuffle several addresses, and wait for each dead one.
+    let live = match addresses[..] {
+        [only] => only,
+        _ => lookup::connect_to_first(&addresses).await.ok()?.peer_addr().ok()?,
+    };
+
+    // A name is better, because the library looks it up again when it reconnects.
+    let is_name_enough = live == addresses[0] && !was_slow;
+    Some(if is_name_enough { host.into() } else { live.to_string() })
 }

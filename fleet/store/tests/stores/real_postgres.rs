@@ -40,6 +40,11 @@ fn pgbouncer_works_in_session_and_in_transaction_mode() {
             hold
         };
         thread::scope(|scope| [(); 8].map(|()| scope.spawn(take)).map(|it| it.join().unwrap()));
+
+        // The pooler would pass the name on to the app's sessions.
+        let named = "SELECT application_name FROM pg_stat_activity \
+            WHERE datname = current_database() AND application_name LIKE 'idgen%'";
+        assert_eq!(sql(&database, named), [""; 0]);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Redis and etcd as companies run them: in a cluster, with their own certificates, with logins.
 
 use std::fs;
+use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
@@ -10,6 +11,7 @@ use idgen_range::{Options, Sequences};
 use idgen_rig::{Etcd, Redis, free_port, server_folder, shell_as_server, wait_until};
 use idgen_store::RemoteStore;
 use idgen_store::check::Level;
+use idgen_testkit::Deadline;
 use tempfile::TempDir;
 
 use crate::{AskRedis, failure, realm, works};
@@ -183,6 +185,18 @@ fn a_cluster_of_redis_is_reached_through_any_of_its_servers() {
             .any(|it| it.as_ref().is_err_and(|it| it.to_string().contains("redis+cluster://")))
     );
     follows_a_migrating_slot(&servers, &store.durable());
+    skips_a_silent_server(&one);
+}
+
+fn skips_a_silent_server(address: &str) {
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let both = address.replace("//", &format!("//{},", silent.local_addr().unwrap()));
+
+    // The timeout is longer than the deadline.
+    let deadline = Deadline::start();
+    let store = RemoteStore::connect(&format!("{both}?connect_timeout=150")).unwrap();
+    assert_eq!(store.nodes(&realm()).unwrap().len(), 1);
+    deadline.check();
 }
 
 fn follows_a_migrating_slot(servers: &[Redis; 2], store: &RemoteStore) {

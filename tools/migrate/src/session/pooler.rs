@@ -42,7 +42,7 @@ pub(super) async fn connect_alone(connector: &Connector) -> sqlx::Result<PgConne
     }
 
     // Replace the random name with the one that the address asks for.
-    let wanted = connector.application_name().unwrap_or_default();
+    let wanted = connector.application_name().or(connector.default_name()).unwrap_or_default();
     sqlx::query("SELECT set_config('application_name', $1, false)")
         .bind(wanted)
         .persistent(false)

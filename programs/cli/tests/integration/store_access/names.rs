@@ -148,6 +148,28 @@ fn every_store_is_reached_despite_a_dead_address_and_a_dead_name_server() {
 }
 
 #[test]
+#[ignore = "needs ZooKeeper and root: scripts/test proxies"]
+fn zookeeper_uses_the_first_address_if_that_answers() {
+    let server = ZooKeeper::start();
+    let address = format!("zookeeper://127.0.0.1:{}", server.port);
+    let machine = Machine::new();
+    wait_until("the server serves", || {
+        machine.run(&format!("store check --store {address}")).is_ok()
+    });
+
+    let (network, _proxy) = Network::new(&address, false);
+    let later = TcpListener::bind((LIVE_HOST, server.port)).unwrap();
+    later.set_nonblocking(true).unwrap();
+
+    // The client library shuffles its hosts, so try often.
+    for _ in 0..10 {
+        let list = format!("sequence list --store zookeeper://{NAME}:{}", server.port);
+        network.command(&list).run().exits(0);
+        assert!(later.accept().is_err(), "the second address got a connection");
+    }
+}
+
+#[test]
 #[ignore = "needs Kubernetes and root: scripts/test --thorough kubernetes"]
 fn kubernetes_is_reached_despite_a_dead_address_and_a_dead_name_server() {
     let proxy = env::var("IDGEN_TEST_KUBERNETES").unwrap();

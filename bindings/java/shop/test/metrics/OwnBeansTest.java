@@ -100,17 +100,31 @@ class OwnBeansTest {
 
     @Test
     void aSequenceBeanIsExportedBesideThoseThatSpringOpensLater() {
-        Consumer<GenericApplicationContext> beans = context -> List.of("own", "both").forEach(name ->
-            context.registerBean(name, Sequence.class,
-                () -> Sequence.builder(name).store(folder.toString()).createAt(1).open()));
+        Consumer<GenericApplicationContext> beans = context -> {
+            context.registerBean("registry", MeterRegistry.class, () -> registry);
+            context.getBeanDefinition("binding").setDependsOn("registry");
+            List.of("own", "both", "a\\b").forEach(name -> addSequence(context, name));
+        };
 
         try (var context = start(beans)) {
             context.getBean(Generators.class).sequence("both").nextLong();
+            context.getBean(Generators.class).sequence("a\\b").nextLong();
             context.getBean("own", Sequence.class).nextLong();
 
             await().until(() -> numbers("own") == 1);
             assertThat(numbers("both")).isOne();
             assertThat(registry.get("idgen.sequence.ready").tag("sequence", "own").gauge().value()).isOne();
+            assertThat(registry.get("idgen.sequence.ready").gauges()).map(meter -> meter.getId().getTag("sequence"))
+                .containsExactlyInAnyOrder("own", "both", "a\\b");
+        }
+    }
+
+    @Test
+    void aRegistryThatIsNoBeanLeavesSequencesToTheApplication() {
+        try (var context = start(beans -> addSequence(beans, "late"))) {
+            context.getBean("late", Sequence.class).nextLong();
+            registry.counter("idgen.sequence.numbers", "sequence", "late").increment(3);
+            assertThat(registry.get("idgen.sequence.numbers").counter().count()).isEqualTo(3);
         }
     }
 
@@ -158,6 +172,11 @@ class OwnBeansTest {
 
     private double numbers(String sequence) {
         return registry.get("idgen.sequence.numbers").tag("sequence", sequence).functionCounter().count();
+    }
+
+    private static void addSequence(GenericApplicationContext context, String name) {
+        context.registerBean(name, Sequence.class,
+            () -> Sequence.builder(name).store(folder.toString()).createAt(1).open());
     }
 
     private static Ids.Builder builder(String scheme) {

@@ -53,6 +53,10 @@ final class OtherHandles {
     synchronized void update(Samples process) {
         Map<Tag, String> texts = process.byHandle();
         texts.keySet().removeAll(measured);
+        // Without a filter, ours could not make way for an application that exports its sequences itself.
+        if (mark.equals(Tags.empty())) {
+            texts.keySet().removeIf(label -> label.getKey().equals("sequence"));
+        }
         reading = new Reading(texts, System.nanoTime());
 
         for (Tag label : Set.copyOf(meters.keySet())) {

@@ -15,7 +15,8 @@ final class Samples {
     private static final Pattern SAMPLE = Pattern.compile("(?m)^(\\w+)(\\{.*})? (\\S+)$");
     private static final Pattern HELP = Pattern.compile("(?m)^# HELP (\\w+) (.*)$");
     private static final Pattern BOUND = Pattern.compile("[{,]le=\"([^\"]+)\"");
-    private static final Pattern OF_HANDLE = Pattern.compile("(?m)^\\w+\\{.*\\b(generator|sequence)=\"([^\"]+)\".*$");
+    private static final Pattern OF_HANDLE =
+        Pattern.compile("(?m)^\\w+\\{.*\\b(generator|sequence)=\"((?:[^\"\\\\]|\\\\.)+)\".*$");
 
     /** The names of the metrics that belong to a generator or a sequence. */
     final Set<String> handleMetrics = new LinkedHashSet<>();
@@ -56,8 +57,11 @@ final class Samples {
     /** Returns the lines of each generator and sequence, by its label, as a text for {@link #read}. */
     Map<Tag, String> byHandle() {
         Map<Tag, String> texts = new HashMap<>();
-        OF_HANDLE.matcher(text).results()
-            .forEach(line -> texts.merge(Tag.of(line.group(1), line.group(2)), "\n" + line.group(), String::concat));
+        OF_HANDLE.matcher(text).results().forEach(line -> {
+            // Prometheus escapes backslashes, quotes and line breaks as Java does.
+            Tag label = Tag.of(line.group(1), line.group(2).translateEscapes());
+            texts.merge(label, "\n" + line.group(), String::concat);
+        });
         return texts;
     }
 

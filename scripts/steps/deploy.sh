@@ -37,8 +37,8 @@ check_unit() {
     need_debian strace strace
     server_folder "$scratch/unit"
     sed "s|/usr/bin/idgen|$scratch/bin/idgen|; s|=/var/lib/idgen|=$scratch/unit/state|" deploy/idgen.service >"$unit"
-    # An unknown key is only a warning, so any output counts as a failure.
-    run systemd-analyze verify "$unit" 2>&1 | { ! grep -v '^+ '; } || fail "the unit has faults"
+    # An unknown key is only a warning, so any output counts as a failure, unless it is about Debian's units.
+    run systemd-analyze verify "$unit" 2>&1 | { ! grep -Ev '^(\+ |(/usr)?/lib/systemd/)'; } || fail "the unit has faults"
     run systemd-analyze security --offline=true --threshold=20 "$unit" | tail -n 1
 
     read -ra command < <(sed -n 's/^ExecStart=//p' "$unit")

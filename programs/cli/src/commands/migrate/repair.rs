@@ -36,8 +36,11 @@ async fn script(address: &str, arguments: &Arguments) -> Result<(String, Vec<Str
     let spare = spare.as_deref();
 
     let mut migration = match Migration::open(address, name, Options::default()).await {
-        Err(Error::Unknown { .. }) if !undo => {
+        Err(Error::Unknown { .. }) => {
             return match Migration::repair_script_after_forget(address, name, column, spare).await {
+                Ok(_) | Err(Error::Kept(_)) if *undo => Err(Failure::usage(escaped(&format!(
+                    "{name} has ended, so its old ids would match no row; keep the new ids"
+                )))),
                 // This has the exit code of any other name that leads to no migration.
                 Err(Error::Kept(why)) => Err(Failure::usage(escaped(&why))),
                 found => found.map_err(failure),

@@ -193,6 +193,7 @@ fn a_forgotten_repair_is_named_and_can_still_be_printed(new_database: fn() -> Da
         database.output("forget users", 0);
         site.repair(USERS);
         site.assert_owners(&[&new_id, "9", "2"]);
+        database.assert_output(&format!("repair users {USERS} --undo"), 2, &["keep the new ids"]);
 
         // Earlier releases stored no plan.
         let is_postgres = database.address.starts_with("postgres");

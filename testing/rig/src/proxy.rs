@@ -211,7 +211,7 @@ impl Route {
             false => (&connection.client, &connection.server),
         };
         _ = to.set_nodelay(true);
-        let split = self.split.lock().unwrap().clone().filter(|_| !is_answer);
+        let split = if is_answer { None } else { self.split.lock().unwrap().clone() };
         let mut splitter =
             split.map(|split| Splitter::new(&split, connection.number, from).unwrap());
         let (sender, on_the_way) = mpsc::channel::<(Duration, Vec<u8>)>();

@@ -211,7 +211,7 @@ impl Detector<'_, '_> {
         if let Some(key) = log_key
             && (has_pairs || column.is_err())
         {
-            let rival = column.ok().filter(|_| !is_expanded);
+            let rival = if is_expanded { None } else { column.ok() };
             let note = rival.and_then(|column| note_about_column(&column, head, key));
             return Ok(lines_of(Kind::Log { key: key.into(), is_found: false, note }, options));
         }

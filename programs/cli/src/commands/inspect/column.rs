@@ -74,7 +74,7 @@ impl Column {
         let time_in = |format: &Format| {
             let reading = idgen_guess::read(format, Text { id, form }, UnixTime::EPOCH)?;
             let own_form = format.scheme.map(|scheme| scheme.text);
-            reading.time.filter(|_| own_form.is_none() || own_form == form)
+            if own_form.is_none() || own_form == form { reading.time } else { None }
         };
         let time = time_in(format);
         let rival =

@@ -90,15 +90,19 @@ impl Column {
     /// That requires a table of several columns, and a line with all its cells.
     pub(crate) fn is_disguised_row(&self, line: &str, is_below_header: bool) -> bool {
         let cells = self.separator.cells(line);
-        let is_too_short = self.count == 1 || cells.len() < self.count;
-        if is_too_short || is_empty_row(line) || is_only_row_count(line) {
+        if self.count == 1 || cells.len() < self.count || is_empty_row(line) {
+            return false;
+        }
+
+        // A footer can have commas of its own, as in `2 rows in set, 1 warning (0.00 sec)`.
+        if self.separator == Separator::Byte(b',') && is_only_row_count(line) {
             return false;
         }
 
         // If only spaces separate the cells, the words of any footer would pass as cells.
         let is_spaced = matches!(self.separator, Separator::Aligned(_) | Separator::Blanks);
         if !is_rule(line) {
-            let is_marker = is_only_fence(line) || line == r"\.";
+            let is_marker = is_only_row_count(line) || is_only_fence(line) || line == r"\.";
             return !(is_spaced && is_marker);
         }
 

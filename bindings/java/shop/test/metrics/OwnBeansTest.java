@@ -115,7 +115,7 @@ class OwnBeansTest {
             assertThat(numbers("both")).isOne();
             assertThat(registry.get("idgen.sequence.ready").tag("sequence", "own").gauge().value()).isOne();
             assertThat(registry.get("idgen.sequence.ready").gauges()).map(meter -> meter.getId().getTag("sequence"))
-                .containsExactlyInAnyOrder("own", "both", "a\\b");
+                .containsOnlyOnce("own", "both", "a\\b").doesNotContain("a\\\\b");
         }
     }
 

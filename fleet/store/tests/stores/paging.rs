@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use idgen_range::SequenceStore;
-use idgen_rig::{Fate, Postgres, Proxy, Redis, wait_until};
+use idgen_rig::{Fate, Postgres, Proxy, Redis, free_port, wait_until};
 use idgen_store::check::Level;
 
 use crate::server::{Server, sql};
@@ -131,9 +131,10 @@ fn a_listing_restarts_if_the_identity_or_the_connection_changes() {
                 return Fate::Pass;
             }
 
-            // A promotion gives the server a new replication id.
+            // A promotion gives the server a new replication id. Its primary must not exist: a server
+            // that follows itself can become its own first replica, which hides the promotion.
             let server = server.upgrade().unwrap();
-            server.ask(&["REPLICAOF", "127.0.0.1", &server.port.to_string()]);
+            server.ask(&["REPLICAOF", "127.0.0.1", &free_port().to_string()]);
             server.ask(&["REPLICAOF", "NO", "ONE"]);
             fate
         });

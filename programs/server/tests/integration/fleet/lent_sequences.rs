@@ -303,7 +303,8 @@ fn a_sequence_that_the_server_has_stopped_is_stopped() {
     let shop = fleet.process(OPERATOR).create("shop", 1).unwrap();
     let direct = fleet.direct(patient());
     direct.open("shop").unwrap().take(1).unwrap();
-    fs::remove_dir_all(fleet.folder.path().join("state")).unwrap();
+    // The server would exit if its generator lost the folder while starting.
+    fs::remove_dir_all(fleet.folder.path().join("state/sequences.d")).unwrap();
     // The direct user records the loss.
     assert!(direct.status("shop").unwrap().is_stale());
     let error = shop.take(1).unwrap_err();

@@ -111,7 +111,10 @@ impl Column {
         match self.separator {
             _ if is_spaced => has_gap && line.trim() != line,
             _ if has_gap => true,
-            _ if line.contains("---") => false, // people draw rules anywhere
+            // People draw rules anywhere. Shorter runs may stand for missing values.
+            _ if ["---", "===", "───", "═══"].iter().any(|run| line.contains(run)) => {
+                false
+            }
             Separator::Bars { .. } => !is_below_header && line.trim().contains(' '),
             _ => !is_below_header,
         }

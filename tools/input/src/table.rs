@@ -375,7 +375,7 @@ impl Table {
             match self.guessed_line(cell.as_bytes()) {
                 None if self.cells_above.contains(&cell) => return false,
                 None => self.guessed.push((number, cell)),
-                Some(_) if is_wide() && !self.is_header_below_short_titles(number) => return false,
+                Some(_) if is_wide() && !self.may_repeat_title(number) => return false,
                 Some(_) => {} // a short title may begin with the same word as another, or as the header
             }
         }
@@ -421,12 +421,14 @@ impl Table {
         cell.filter(|cell| !cell.is_empty())
     }
 
-    /// Whether this line is a clear header, and no title above it has as many cells as a row.
-    fn is_header_below_short_titles(&self, number: u64) -> bool {
+    /// Whether this line is a clear header that may share its cell with a title. If any text is an id,
+    /// a title with as many cells as a row could be a duplicate of it.
+    fn may_repeat_title(&self, number: u64) -> bool {
         let Column { header, header_evidence, count, .. } = &self.column;
         let is_header = header.as_ref().is_some_and(|(at, _)| *at == number);
         let has_short_titles = *count > 1 && self.wide_title.is_none();
-        is_header && *header_evidence == HeaderEvidence::Strong && has_short_titles
+        let is_harmless = has_short_titles || self.content == Content::Ids;
+        is_header && *header_evidence == HeaderEvidence::Strong && is_harmless
     }
 
     fn is_below_header(&self, number: u64) -> bool {

@@ -84,16 +84,29 @@ pub(crate) fn is_row_count(line: &str) -> bool {
     after_row_count(line).is_some()
 }
 
-/// Whether the line is such a count and nothing else, apart from a duration such as `(0.01 sec)`.
+/// Whether the line is such a count and nothing else, apart from figures such as `(0.01 sec)`.
 pub(crate) fn is_only_row_count(line: &str) -> bool {
     let Some(rest) = after_row_count(line) else { return false };
 
-    // MySQL may count its warnings first.
-    let is_duration = (rest.starts_with(" (") || rest.starts_with(", "))
-        && rest.matches('(').count() == 1
-        && (rest.ends_with(" sec)") || rest.ends_with(" seconds)"));
-    let is_clickhouses = rest.starts_with(". Elapsed: ");
-    is_duration || is_clickhouses || matches!(rest, "" | "." | ")")
+    // A client's own comma is followed by one blank, as in `2 rows in set, 1 warning`.
+    let is_further_figure = |part: &str| part.starts_with(' ') && is_figures(part);
+    let mut parts = rest.split(',');
+    parts.next().is_some_and(|first| matches!(first, "" | "." | ")") || is_figures(first))
+        && parts.all(is_further_figure)
+}
+
+/// Whether the text has only numbers with the units and labels that SQL clients print in a footer.
+fn is_figures(text: &str) -> bool {
+    const WORDS: &str = "ms s sec seconds min hour hours warning warnings Elapsed Processed rows \
+        thousand million billion trillion B KB MB GB TB KiB MiB GiB TiB";
+    let is_known = |word: &&str| WORDS.split(' ').any(|known| known == *word);
+
+    let words = text.split([' ', '(', ')', '.', ':', '/']).filter(|word| !word.is_empty());
+    let words = Vec::from_iter(words);
+    !text.contains("  ")
+        && words.iter().all(|word| is_digits(word) || is_known(word))
+        && words.iter().any(|word| is_digits(word))
+        && words.last().is_some_and(is_known)
 }
 
 fn after_row_count(line: &str) -> Option<&str> {

@@ -12,15 +12,16 @@ const JANUARY_2020_MILLIS: u64 = 1_577_880_000_000;
 
 #[test]
 fn a_row_that_begins_like_a_footer_is_read() {
-    for start in ["1 row affected", "3 rows in settings page", "(3 rows)", "```"] {
+    let clickhouse = "1 row in set. Elapsed: 0.002 sec.";
+    for start in ["1 row affected", "3 rows in settings page", "(3 rows)", clickhouse, "```"] {
         for table in [
             format!("message,id\nok,7\n{start},7\nok,8\n"),
             format!("message|id\nok|7\n{start}|7\nok|8\n"),
             format!(" message | id\n---------+---\n ok | 7\n {start} | 7\n ok | 8\n(3 rows)\n"),
             format!(
-                "{:25}id\n{}  --\n{:25}7\n{start:25}7\n{:25}8\n",
+                "{:35}id\n{}  --\n{:35}7\n{start:35}7\n{:35}8\n",
                 "message",
-                "-".repeat(23),
+                "-".repeat(33),
                 "ok",
                 "ok"
             ),
@@ -29,6 +30,9 @@ fn a_row_that_begins_like_a_footer_is_read() {
             assert_eq!(run("convert number decimal --column id", &table).ok(), "7\n7\n8\n");
         }
     }
+
+    let timed = "message,id,time\nok,7,\n1 row affected, 7, done (0.01 sec)\n";
+    expect("verify --column id", timed, 1, "7, 2 times");
 }
 
 #[test]
@@ -48,9 +52,13 @@ fn hand_written_rules_footers_and_titles_are_no_rows() {
     let rows = "1724551110456266752,a\n1724551436676648961,b\n";
     for table in [
         format!("id,note\n{rows}-----,-----\n"),
+        format!("id,note\n{rows}=====,=====\n{}", rows.replace("17", "18")),
+        format!("id,note\n{rows}─────,─────\n"),
+        format!("id,note\n{rows}(2 rows affected, 12 ms)\n"),
         format!("id,note\n{rows}2 rows in set, 1 warning (0.00 sec)\n"),
         format!("id,note\n{rows}2 rows in set. Elapsed: 0.002 sec. Processed 2 rows, 16 B\n"),
         format!("Order\nOrder,Date\n{rows}"),
+        format!("Order,\nOrder,Date\n{rows}"),
         "| id | note |\n| --- | --- |\n| 7 | a |\n| --- | --- |\n| 8 | b |\n".into(),
     ] {
         run("verify --scheme twitter --column 1", &table).exits(0);

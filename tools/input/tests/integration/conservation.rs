@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use proptest::sample::{Index, select};
 
 /// Titles, headers, rules, footers, comments and fences.
-const MARKERS: [&str; 25] = [
+const MARKERS: [&str; 27] = [
     "Orders of March",
     "Report",
     "sep=",
@@ -25,6 +25,8 @@ const MARKERS: [&str; 25] = [
     "1 row affected",
     "(3 rows)",
     "3 rows in set (0.01 sec)",
+    "3 rows in set. Elapsed: 0.002 sec.",
+    "(0.01 sec)",
     "3 rows in settings page",
     "2 rows selected.",
     "2 rows",

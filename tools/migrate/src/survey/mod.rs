@@ -23,6 +23,7 @@ pub(crate) mod text_references;
 pub(crate) mod text_repair;
 pub(crate) mod text_search;
 pub(crate) mod triggers;
+mod twins;
 mod unlinked;
 mod widening;
 

@@ -112,12 +112,15 @@ pub(super) fn tables_of_class<'a>(class: &str, tables: &'a FoundTables) -> Vec<&
     tables.iter().filter(|table| best.is_some() && fit(class, table) == best).collect()
 }
 
-/// Whether the whole name of a class is the end of a table's name, or the reverse. That holds for
-/// `Post` and `blog_posts`, but `Forum::Post` shares only a word with that table.
-pub(super) fn fits_wholly(class: &str, table: &str) -> bool {
+/// Whether the whole name of a table is the end of a class's name. The reverse counts only for a
+/// prefix that `root` has too: `Post` fits `blog_posts` beside `blog_users`, but not beside `users`.
+pub(super) fn fits_wholly(class: &str, table: &str, root: &Table) -> bool {
     let class_length = words_of(class).concat().len();
+    let shares_prefix = words_of(table).first() == words_of(&root.name).first();
     let found = fit(class, &Table::new(None, table.to_owned()));
-    found.is_some_and(|fit| fit.is_whole_name || fit.common_length == class_length)
+    found.is_some_and(|fit| {
+        fit.is_whole_name || (shares_prefix && fit.common_length == class_length)
+    })
 }
 
 /// Whether a column's name has more words in common with `other` than with `table`, as

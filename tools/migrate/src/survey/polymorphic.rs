@@ -34,15 +34,18 @@ pub(super) struct Type {
     /// The app and the model, if the value is a content type of Django.
     pub(super) model: Option<String>,
     pub(super) meaning: Meaning,
+    /// Whether the type names another table, by more than the last words of both names.
+    pub(super) clearly_names_other_table: bool,
     /// An SQL condition for the rows of this type. Their table has the alias `c`.
     pub(super) rows: String,
 }
 
 impl Type {
-    /// Whether the type names another table, by more than the last words of both names.
-    pub(super) fn clearly_names_other_table(&self) -> bool {
-        let class = self.model.as_deref().or(self.value.as_deref()).unwrap_or("");
-        matches!(&self.meaning, Meaning::Other(table) if fits_wholly(class, table))
+    /// Whether the type clearly names another table, but is only a class. A class can be named unlike
+    /// its table, so it may stand for the migrated table if that has no [type](migrated_types) of its
+    /// own. A content type of Django is surer, because it also names its app.
+    pub(super) fn is_class_of_other_table(&self) -> bool {
+        self.clearly_names_other_table && self.model.is_none()
     }
 }
 
@@ -155,14 +158,31 @@ pub(super) async fn read_types(
         let value = row.type_value;
         let model = row.app_label.zip(row.model).map(|(app, model)| format!("{app}.{model}"));
 
-        let meaning = meaning(catalog, plan, model.as_deref().or(value.as_deref()).unwrap_or(""));
+        let class = model.as_deref().or(value.as_deref()).unwrap_or("");
+        let meaning = meaning(catalog, plan, class);
+        let clearly_names_other_table =
+            matches!(&meaning, Meaning::Other(other) if fits_wholly(class, other, plan.root()));
+
         let rows = match &value {
             Some(value) => format!("{among} AND {cell} = {}", type_constant(plan, column, value)),
             None => format!("{among} AND {cell} IS NULL"),
         };
-        Type { value, model, meaning, rows }
+        Type { value, model, meaning, clearly_names_other_table, rows }
     });
     Ok(found.collect())
+}
+
+/// Lists the values of a type column that name the migrated table.
+pub(super) async fn migrated_types(
+    session: &mut Session,
+    catalog: &Catalog,
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+) -> Result<Vec<String>, Error> {
+    let all = read_types(session, catalog, plan, table, column, "1 = 1").await?;
+    let migrated = all.into_iter().filter(|found| found.meaning == Meaning::Migrated);
+    Ok(migrated.filter_map(|found| found.value).collect())
 }
 
 /// Reads the type `value`, whose rows `condition` selects. Returns `None` if there is no such row.

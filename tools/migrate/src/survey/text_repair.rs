@@ -7,7 +7,7 @@ use idgen_core::UnixTime;
 use super::frameworks::is_django;
 use super::hint::is_carrier;
 use super::links::find_column_and_type;
-use super::polymorphic::{Meaning, find_type_column, read_type, read_types};
+use super::polymorphic::{Meaning, find_type_column, migrated_types, read_type};
 use super::sample::is_uuid;
 use super::text_references::{GUIDE, is_text};
 use crate::Error;
@@ -279,15 +279,10 @@ async fn check_type(
     };
     let Meaning::Other(other) = &found.meaning else { return Ok(None) };
 
-    let all = read_types(session, catalog, plan, table, types, "1 = 1").await?;
-    let ours = all.into_iter().filter(|found| found.meaning == Meaning::Migrated);
-    let ours = Vec::from_iter(ours.filter_map(|found| found.value));
-
-    // A class can be named unlike its table. So if no type names the migrated table, this one may
-    // stand for it, unless it is a content type of Django, which also names its app.
-    let may_be_renamed = ours.is_empty() && found.model.is_none();
+    let ours = migrated_types(session, catalog, plan, table, types).await?;
+    let may_be_renamed = ours.is_empty() && found.is_class_of_other_table();
     let root = &plan.root().name;
-    if may_be_renamed || !found.clearly_names_other_table() {
+    if may_be_renamed || !found.clearly_names_other_table {
         return Ok(Some(format!(
             "the {} '{value}' resembles the table {other}; run the script only if this type stands \
              for {root}, or it replaces the ids of that table",

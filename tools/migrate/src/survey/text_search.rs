@@ -4,16 +4,18 @@
 use idgen_core::shell::quoted;
 
 use super::links::shortest_name;
-use super::polymorphic::{Meaning, Type, find_type_column, read_types};
+use super::naming::is_named_after;
+use super::polymorphic::{Meaning, Type, find_type_column, migrated_types, read_types};
 use super::sample::{ids_in, is_uuid, spellings};
 use super::text_references::{GUIDE, excluded_columns};
 use super::text_repair::read_forms;
+use super::twins::find_twin;
 use crate::check::{Check, UNLINKED};
 use crate::engine::text_repair::{Form, Forms, Search};
 use crate::engine::{Side, mapping};
 use crate::schema::{Catalog, Column, Kind, Plan, ROOT, Table};
 use crate::session::Session;
-use crate::store::{State, migration_names};
+use crate::store::State;
 use crate::{Error, Phase};
 
 /// How many rows of a type are looked up by their ids, before a slower query compares all of them.
@@ -25,6 +27,8 @@ struct Match {
     argument: String,
     /// Describes the rows if we cannot tell the table of their type. Otherwise it is empty.
     doubt: String,
+    /// An SQL condition for the rows, unless their type or the column's name says whose ids they hold.
+    unsure_rows: Option<String>,
 }
 
 /// Returns a failed check for each column or type that holds new ids, and a warning for each column
@@ -77,45 +81,22 @@ async fn check_column(
     let name = shortest_name(catalog, search.table, search.column);
     let mut checks = Vec::new();
     for found in find_matches(session, catalog, search).await? {
-        let has_type = found.argument != name;
-        let twin = if has_type { None } else { find_twin(session, catalog, search).await? };
+        let twin = match &found.unsure_rows {
+            None => None,
+            Some(rows) => match find_twin(session, catalog, search, rows).await {
+                Err(error) if error.is_connection_lost() || error.is_retryable() => {
+                    return Err(error);
+                }
+                // The match stands unless a twin is found.
+                twin => twin.unwrap_or(None),
+            },
+        };
         checks.push(match twin {
             Some(twin) => twin_warning(&state.plan, &name, twin),
             None => refusal(state, &name, &found),
         });
     }
     Ok(checks)
-}
-
-/// Finds another migrated table whose key has every matching value too. Two backfills give the same
-/// id to rows of the same time, such as a user and their team.
-async fn find_twin<'a>(
-    session: &mut Session,
-    catalog: &'a Catalog,
-    search: &Search<'_>,
-) -> Result<Option<&'a Table>, Error> {
-    let migrated = migration_names(session).await?;
-    let candidates = search.is_candidate();
-    let first_ids = session.texts(&search.first_ids_query(&candidates, FIRST_ROWS)).await?;
-
-    for (table, key) in catalog.all_columns() {
-        let is_other = migrated.contains(&table.name) && !table.is_same(search.plan.root());
-        if !is_other || !catalog.is_primary_key(table, key) {
-            continue;
-        }
-
-        // A lookup rules out most tables before the slow query, and those that we may not read.
-        let name = session.sql().name_of(table);
-        let common = ids_in(session, &name, key, first_ids.iter().map(String::as_str)).await;
-        if common.unwrap_or_default().is_empty() {
-            continue;
-        }
-        let query = search.any_match_query(&candidates, Some((table, key)));
-        if session.row(&query, &[]).await?.is_none() {
-            return Ok(Some(table));
-        }
-    }
-    Ok(None)
 }
 
 fn twin_warning(plan: &Plan, name: &str, twin: &Table) -> Check {
@@ -128,7 +109,7 @@ fn twin_warning(plan: &Plan, name: &str, twin: &Table) -> Check {
     Check::new(UNLINKED, true, found)
 }
 
-fn refusal(state: &State, name: &str, Match { argument, doubt }: &Match) -> Check {
+fn refusal(state: &State, name: &str, Match { argument, doubt, .. }: &Match) -> Check {
     let advance = if state.phase < Phase::Verified { " advance to verified first," } else { "" };
     let found = format!(
         "{name} holds new ids of {root}{doubt}, and a rollback to planned would cut them off from \
@@ -168,7 +149,7 @@ pub(crate) async fn old_ids(
                 continue;
             }
         };
-        for Match { argument, doubt } in matches {
+        for Match { argument, doubt, .. } in matches {
             warnings.push(format!(
                 "{name} may still hold old ids of {root}{doubt}: if they are references, run the SQL \
                  that `{repair}` prints, which needs the mapping",
@@ -219,14 +200,24 @@ async fn find_matches(
     let mut matches = Vec::new();
     let Some(type_column) = find_type_column(session, catalog, plan, table, column).await? else {
         if has_match(session, search, &candidates).await? {
-            matches.push(Match { argument: name, doubt: String::new() });
+            let is_named = is_named_after(&column.name, &plan.root().name, &plan.key().column.name);
+            let unsure_rows = (!is_named).then_some(candidates);
+            matches.push(Match { argument: name, doubt: String::new(), unsure_rows });
         }
         return Ok(matches);
     };
 
-    for row_type in read_types(session, catalog, plan, table, type_column, &candidates).await? {
+    let types = read_types(session, catalog, plan, table, type_column, &candidates).await?;
+
+    // Old ids of different tables nearly always overlap, so there a class's name must do.
+    let may_be_renamed = search.side == Side::New
+        && types.iter().any(Type::is_class_of_other_table)
+        && migrated_types(session, catalog, plan, table, type_column).await?.is_empty();
+
+    for row_type in types {
         // Two tables can have the same id, so a type that names another table proves nothing.
-        let is_other = row_type.clearly_names_other_table();
+        let is_other = row_type.clearly_names_other_table
+            && !(may_be_renamed && row_type.is_class_of_other_table());
         if !is_other && has_match(session, search, &row_type.rows).await? {
             matches.push(match_of_type(plan, &name, type_column, &row_type));
         }
@@ -273,7 +264,8 @@ fn match_of_type(plan: &Plan, name: &str, type_column: &Column, row_type: &Type)
     let types = &type_column.name;
     let value = row_type.value.as_deref().unwrap_or("NULL");
     if row_type.meaning == Meaning::Migrated {
-        return Match { argument: format!("{name}:{types}={value}"), doubt: String::new() };
+        let argument = format!("{name}:{types}={value}");
+        return Match { argument, doubt: String::new(), unsure_rows: None };
     }
 
     // A command with this value could be copied unchecked, and rewrite another table's ids.
@@ -284,5 +276,6 @@ fn match_of_type(plan: &Plan, name: &str, type_column: &Column, row_type: &Type)
         model = model.unwrap_or_default(),
         root = plan.root().name
     );
-    Match { argument: format!("{name}:{types}=VALUE"), doubt }
+    let unsure_rows = Some(row_type.rows.clone());
+    Match { argument: format!("{name}:{types}=VALUE"), doubt, unsure_rows }
 }

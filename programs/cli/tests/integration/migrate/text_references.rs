@@ -241,41 +241,61 @@ fn only_an_undo_takes_the_type_of_another_table(new_database: fn() -> Database) 
 }
 
 fn a_class_may_be_named_like_another_table(new_database: fn() -> Database) {
-    let site = Site::dismissed(new_database(), "snowflake");
-    site.database.run(
-        "CREATE TABLE stripe_customers (id INT PRIMARY KEY); \
-         UPDATE notes SET owner_type = 'customer' WHERE owner_type = 'User'",
-    );
+    // Either no other type stands for users, or the table has a prefix that the class lacks.
+    for (table, renamed_rows) in [("customers", "1, 2"), ("stripe_customers", "1")] {
+        let site = Site::dismissed(new_database(), "snowflake");
+        site.database.run(&format!(
+            "CREATE TABLE {table} (id INT PRIMARY KEY); \
+             UPDATE notes SET owner_type = 'customer' WHERE n IN ({renamed_rows})"
+        ));
 
-    let notes = site.repair("notes.owner_id:owner_type=customer");
-    assert!(notes.contains("resembles the table stripe_customers"), "{notes}");
-    site.assert_owners(&[&site.new_id("1"), "9", "2"]);
+        let notes = site.repair("notes.owner_id:owner_type=customer");
+        assert!(notes.contains(&format!("resembles the table {table}")), "{notes}");
+        site.assert_owners(&[&site.new_id("1"), "9", "2"]);
+        site.database.assert_output(ROLL_BACK, 1, &["whose owner_type is customer"]);
+    }
 }
 
 fn equal_ids_of_another_table_stop_no_rollback(new_database: fn() -> Database) {
-    let database = new_database();
-    database.run(
-        "CREATE TABLE teams (id INT PRIMARY KEY, created_at TIMESTAMP NOT NULL); \
-         CREATE TABLE users (id INT PRIMARY KEY, created_at TIMESTAMP NOT NULL); \
-         CREATE TABLE invoices (payer VARCHAR(40)); \
-         INSERT INTO users VALUES (1, '2024-01-01 00:00:00'), (2, '2024-02-02 00:00:00'); \
-         INSERT INTO teams SELECT * FROM users WHERE id = 1",
-    );
-    database.output("start teams --to snowflake", 0);
-    for command in [FINISH, "forget users"] {
-        database.output(&command.replace("users", "teams"), 0);
+    let finish = FINISH.replace("users", "spring");
+    for commands in [&["advance spring --to verified"][..], &[&finish, "forget spring"]] {
+        let database = new_database();
+        database.run(
+            "CREATE TABLE teams (id INT PRIMARY KEY, created_at TIMESTAMP NOT NULL); \
+             CREATE TABLE users (id INT PRIMARY KEY, created_at TIMESTAMP NOT NULL); \
+             INSERT INTO users VALUES (1, '2024-01-01 00:00:00'), (2, '2024-02-02 00:00:00'); \
+             INSERT INTO teams SELECT * FROM users WHERE id = 1",
+        );
+        database.output("start teams --to snowflake --name spring", 0);
+        for command in commands {
+            database.output(command, 0);
+        }
+
+        database.run(
+            "CREATE TABLE invoices (payer VARCHAR(40)); CREATE TABLE sessions (user_id VARCHAR(40)); \
+             CREATE TABLE notes (owner_type VARCHAR(20), owner_id VARCHAR(40))",
+        );
+        let dismissed =
+            "--dismiss invoices.payer --dismiss sessions.user_id --dismiss notes.owner_id";
+        database.output(&format!("start users --to snowflake {dismissed}"), 0);
+        database.output("advance users --to verified", 0);
+
+        let site = Site { database };
+        let (shared, own) = (site.new_id("1"), site.new_id("2"));
+        let database = &site.database;
+        database.run(&format!(
+            "INSERT INTO invoices VALUES ('{shared}'), ('{own}'); \
+             INSERT INTO sessions VALUES ('{shared}'); \
+             INSERT INTO notes VALUES ('Organisation', '{shared}')"
+        ));
+        let parts = ["invoices.payer holds new ids", "sessions.user_id holds new ids"];
+        database.assert_output(ROLL_BACK, 1, &parts);
+
+        database.run(&format!("DELETE FROM invoices WHERE payer = '{own}'; DELETE FROM sessions"));
+        let parts =
+            ["payer holds ids that users and teams", "owner_id holds ids that users and teams"];
+        database.assert_output(ROLL_BACK, 0, &parts);
     }
-    database.output("start users --to snowflake", 0);
-    database.output("advance users --to verified --dismiss invoices.payer", 0);
-
-    let site = Site { database };
-    let database = &site.database;
-    database.run(&format!("INSERT INTO invoices VALUES ('{}')", site.new_id("1")));
-    database.run(&format!("INSERT INTO invoices VALUES ('{}')", site.new_id("2")));
-    database.assert_output(ROLL_BACK, 1, &["invoices.payer holds new ids of users"]);
-
-    database.run(&format!("DELETE FROM invoices WHERE payer = '{}'", site.new_id("2")));
-    database.assert_output(ROLL_BACK, 0, &["ids that users and teams both have"]);
 }
 
 fn ids_of_deleted_rows_stay_without_a_spare(new_database: fn() -> Database) {

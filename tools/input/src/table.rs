@@ -17,7 +17,7 @@ use crate::options::{Content, Options};
 use crate::record::{MIN_ROW_COLUMNS, Record, Sink, Value, deliver};
 use crate::skip::Skip;
 use crate::warning::{Warning, Warnings};
-use crate::words::{is_decoration, is_row_count, is_rule, kind_of_decoration};
+use crate::words::{is_decoration, is_row_count, is_rule, kind_of_decoration, padded_row_count};
 
 /// Greatest number of quoted cells with line breaks in one row. The limit bounds the work, because
 /// the row is split again for each such cell.
@@ -59,6 +59,8 @@ pub(crate) struct Table {
     held: Option<Multiline>,
     /// The number of the last header.
     last_header: u64,
+    /// How many lines were skipped since then.
+    skipped_lines: u64,
     /// Whether the table is DuckDB's.
     has_types: bool,
     pub(crate) warnings: Warnings,
@@ -101,6 +103,7 @@ impl Table {
             rule_width: 0,
             held: None,
             last_header: 0,
+            skipped_lines: 0,
             has_types: false,
             warnings: Warnings::default(),
         }
@@ -382,6 +385,9 @@ impl Table {
 
         if skip == Skip::Header {
             self.last_header = number;
+            self.skipped_lines = 0;
+        } else {
+            self.skipped_lines += 1;
         }
         if skip == Skip::Title && self.wide_title.is_none() && self.column.count > 1 {
             let is_like_row = is_wide() && !self.is_decoration(number, &text);
@@ -421,14 +427,14 @@ impl Table {
         cell.filter(|cell| !cell.is_empty())
     }
 
-    /// Whether this line is a clear header that may share its cell with a title. If any text is an id,
-    /// a title with as many cells as a row could be a duplicate of it.
+    /// Whether this line is a clear header, or a title above one, that may share its cell with a title.
+    /// If any text is an id, a title with as many cells as a row could be a duplicate of it.
     fn may_repeat_title(&self, number: u64) -> bool {
         let Column { header, header_evidence, count, .. } = &self.column;
-        let is_header = header.as_ref().is_some_and(|(at, _)| *at == number);
-        let has_short_titles = *count > 1 && self.wide_title.is_none();
-        let is_harmless = has_short_titles || self.content == Content::Ids;
-        is_header && *header_evidence == HeaderEvidence::Strong && is_harmless
+        let Some((at, _)) = header else { return false };
+        let is_below_short_titles = number == *at && *count > 1 && self.wide_title.is_none();
+        let is_harmless = is_below_short_titles || self.content == Content::Ids;
+        number <= *at && *header_evidence != HeaderEvidence::Weak && is_harmless
     }
 
     fn is_below_header(&self, number: u64) -> bool {
@@ -437,7 +443,16 @@ impl Table {
 
     /// Whether the line is decoration, and not a row that begins like it.
     fn is_decoration(&self, number: u64, line: &str) -> bool {
-        is_decoration(line) && !self.column.is_disguised_row(line, self.is_below_header(number))
+        is_decoration(line)
+            && (!self.column.is_disguised_row(line, self.is_below_header(number))
+                || self.is_padded_footer(number, line))
+    }
+
+    /// Whether the line is a footer such as `(3 rows),,`. It has all its cells, so only its number,
+    /// which counts the rows above it, tells it from a row.
+    fn is_padded_footer(&self, number: u64, line: &str) -> bool {
+        let rows_above = number.saturating_sub(self.last_header + self.skipped_lines + 1);
+        padded_row_count(line) == Some(rows_above)
     }
 
     /// Returns why the line is not a data row, or `None` if it is one.

@@ -88,11 +88,27 @@ pub(crate) fn is_row_count(line: &str) -> bool {
 pub(crate) fn is_only_row_count(line: &str) -> bool {
     let Some(rest) = after_row_count(line) else { return false };
 
+    // Some locales write the time with a decimal comma: `(0,01 sec)`.
+    let rest = match rest.rsplit_once('(') {
+        Some((before, time)) if time.ends_with(')') => {
+            format!("{before}({}", time.replacen(',', ".", 1))
+        }
+        _ => rest.into(),
+    };
+
     // A client's own comma is followed by one blank, as in `2 rows in set, 1 warning`.
     let is_further_figure = |part: &str| part.starts_with(' ') && is_figures(part);
     let mut parts = rest.split(',');
     parts.next().is_some_and(|first| matches!(first, "" | "." | ")") || is_figures(first))
         && parts.all(is_further_figure)
+}
+
+/// Returns the number of rows, if the line is a count that a spreadsheet has padded with empty cells,
+/// such as `(3 rows),,`.
+pub(crate) fn padded_row_count(line: &str) -> Option<u64> {
+    let count = line.strip_suffix([',', ';', '\t'])?.trim_end_matches([',', ';', '\t']);
+    let number = count.trim_start_matches('(').split(' ').next()?;
+    number.parse().ok().filter(|_| is_only_row_count(count))
 }
 
 /// Whether the text has only numbers with the units and labels that SQL clients print in a footer.

@@ -39,6 +39,7 @@ fn a_row_that_begins_like_a_footer_is_read() {
 fn a_row_without_an_id_keeps_its_line() {
     for table in [
         "note,id\na,1\n----,\nb,2\n",
+        "note,id\na,1\n5 rows affected,\nb,2\n",
         " note | id\n------+---\n a    | 1\n ---- | \n b    | 2\n",
         " id | note \n----+------\n  1 | C++\n    | b\n  2 | c\n",
     ] {
@@ -57,6 +58,12 @@ fn hand_written_rules_footers_and_titles_are_no_rows() {
         format!("id,note\n{rows}(2 rows affected, 12 ms)\n"),
         format!("id,note\n{rows}2 rows in set, 1 warning (0.00 sec)\n"),
         format!("id,note\n{rows}2 rows in set. Elapsed: 0.002 sec. Processed 2 rows, 16 B\n"),
+        format!("id,note\n{rows}2 rows in set (0,00 sec)\n"),
+        format!("id,note\n{rows}(2 rows),\n"),
+        format!("id,note\n--,----\n{rows},\n(2 rows affected),\n"),
+        format!("id,note\n{rows}2 rows selected.,\n").replace(',', ";"),
+        format!("id,note\n{rows}2 rows selected.,\n").replace(',', "\t"),
+        format!("Filter:,open\nFilter:,paid\nid,note\n{rows}"),
         format!("Order\nOrder,Date\n{rows}"),
         format!("Order,\nOrder,Date\n{rows}"),
         "| id | note |\n| --- | --- |\n| 7 | a |\n| --- | --- |\n| 8 | b |\n".into(),
@@ -65,6 +72,12 @@ fn hand_written_rules_footers_and_titles_are_no_rows() {
     }
 
     run("verify --scheme text --column id", "2024\nid,n\n2023,a\n2024,b\n").exits(0);
+
+    let signed = format!("Created by,Ann Lee\nApproved by,Ann Lee\n\nnote,id\na,{U}\n");
+    run("verify --column id", &signed).exits(0);
+
+    let names = |table| run("name uuid-v5 --namespace dns --column host", table).ok();
+    assert_eq!(names("host,n\na,1\nb,2\n(2 rows),\n"), names("host,n\na,1\nb,2\n"));
 }
 
 #[test]

@@ -97,19 +97,23 @@ impl Table {
         names
     }
 
-    /// Whether nothing tells the row from a header or a border.
-    fn is_ambiguous(&self, row: &[&str]) -> bool {
+    /// Whether nothing tells the row at this index from a header, a border or a footer.
+    fn is_ambiguous(&self, at: usize) -> bool {
+        let row = &self.rows[at];
         let is_dashes = |cell: &&str| cell.chars().all(|part| "-=+:─".contains(part));
         // Spaces mark no empty cell, so a row with only a footer's text is that footer.
         let is_lone =
             self.style == Style::Aligned && row.iter().filter(|cell| !cell.is_empty()).count() == 1;
-        row == self.header() || row.iter().all(is_dashes) || is_lone
+        // A spreadsheet pads a footer with empty cells.
+        let is_padded_footer = row[0].trim_start_matches('(').starts_with(&format!("{at} row"))
+            && row[1..].iter().all(|cell| cell.is_empty());
+        *row == self.header() || row.iter().all(is_dashes) || is_lone || is_padded_footer
     }
 
     /// Gives each ambiguous row an ordinary cell outside the selected column.
     fn without_ambiguous_rows(mut self) -> Self {
         for at in 0..self.rows.len() {
-            if self.is_ambiguous(&self.rows[at]) {
+            if self.is_ambiguous(at) {
                 for (column, cell) in self.rows[at].iter_mut().enumerate() {
                     if column != self.index {
                         *cell = "Ann";

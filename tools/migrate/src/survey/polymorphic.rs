@@ -42,8 +42,8 @@ pub(super) struct Type {
 
 impl Type {
     /// Whether the type clearly names another table, but is only a class. A class can be named unlike
-    /// its table, so it may stand for the migrated table if that has no [type](migrated_types) of its
-    /// own. A content type of Django is surer, because it also names its app.
+    /// its table, so it may still stand for the migrated table. A content type of Django is surer,
+    /// because it also names its app.
     pub(super) fn is_class_of_other_table(&self) -> bool {
         self.clearly_names_other_table && self.model.is_none()
     }

@@ -260,8 +260,8 @@ async fn check_ids_are_distinct(
     )))
 }
 
-/// Fails if the type names another table. An undo gets only a warning, because it must be able to
-/// undo that mistake. So does a type that only resembles a table, or that no row has.
+/// Fails if a content type of Django names another table. An undo gets only a warning, because it must
+/// be able to undo that mistake. So does a type that no row has, and a class, whose name proves nothing.
 async fn check_type(
     session: &mut Session,
     catalog: &Catalog,
@@ -279,10 +279,8 @@ async fn check_type(
     };
     let Meaning::Other(other) = &found.meaning else { return Ok(None) };
 
-    let ours = migrated_types(session, catalog, plan, table, types).await?;
-    let may_be_renamed = ours.is_empty() && found.is_class_of_other_table();
     let root = &plan.root().name;
-    if may_be_renamed || !found.clearly_names_other_table {
+    if found.is_class_of_other_table() || !found.clearly_names_other_table {
         return Ok(Some(format!(
             "the {} '{value}' resembles the table {other}; run the script only if this type stands \
              for {root}, or it replaces the ids of that table",
@@ -299,6 +297,7 @@ async fn check_type(
         return Ok(Some(format!("{fault}; run it only to undo a repair with this type")));
     }
 
+    let ours = migrated_types(session, catalog, plan, table, types).await?;
     let such_as = ours.first().map(|value| format!(", such as '{value}'")).unwrap_or_default();
     Err(Error::Schema(format!("{fault}; write the type that stands for {root}{such_as}")))
 }

@@ -221,20 +221,24 @@ fn only_an_undo_takes_the_type_of_another_table(new_database: fn() -> Database) 
     let site = Site::dismissed(new_database(), "snowflake");
     let database = &site.database;
     database.run(
-        "CREATE TABLE log (owner_type VARCHAR(20), owner_id VARCHAR(40), spare VARCHAR(40)); \
-         INSERT INTO log VALUES ('Team', '1', NULL), ('User', '1', NULL)",
+        "CREATE TABLE shop_team (id INT PRIMARY KEY); \
+         CREATE TABLE types (id INT PRIMARY KEY, app_label VARCHAR(20), model VARCHAR(20)); \
+         INSERT INTO types VALUES (7, 'shop', 'team'), (8, 'shop', 'user'); \
+         CREATE TABLE log (content_type_id INT, object_id VARCHAR(40), \
+             FOREIGN KEY (content_type_id) REFERENCES types (id)); \
+         INSERT INTO log VALUES (7, '1'), (8, '1')",
     );
-    let repair = "repair users log.owner_id:owner_type=Team --spare spare";
-    database.assert_output(repair, 1, &["names the table teams", "such as 'User'"]);
+    let repair = "repair users log.object_id:content_type_id=7";
+    database.assert_output(repair, 1, &["names the table shop_team", "such as '8'"]);
 
-    site.add(4, "Team", &site.new_id("1"));
-    let notes = site.repair("notes.owner_id:owner_type=Team --undo");
-    assert!(notes.contains("names the table teams"), "{notes}");
-    site.assert_owners(&["1", "9", "2", "1"]);
+    database.run(&format!("INSERT INTO log VALUES (7, '{}')", site.new_id("1")));
+    let notes = site.repair("log.object_id:content_type_id=7 --undo");
+    assert!(notes.contains("names the table shop_team"), "{notes}");
+    database.run("INSERT INTO proof SELECT CASE MAX(LENGTH(object_id)) WHEN 1 THEN 1 END FROM log");
 
     // One common word is only a suspicion, which neither refuses a repair nor hides its rows.
     database.run("CREATE TABLE hr_staff (id INT PRIMARY KEY)");
-    site.add(5, "people.Staff", "1");
+    site.add(4, "people.Staff", "1");
     let notes = site.repair("notes.owner_id:owner_type=people.Staff");
     assert!(notes.contains("resembles the table hr_staff"), "{notes}");
     database.assert_output(ROLL_BACK, 1, &["whose owner_type is people.Staff"]);
@@ -254,6 +258,16 @@ fn a_class_may_be_named_like_another_table(new_database: fn() -> Database) {
         site.assert_owners(&[&site.new_id("1"), "9", "2"]);
         site.database.assert_output(ROLL_BACK, 1, &["whose owner_type is customer"]);
     }
+}
+
+fn a_second_class_of_the_migrated_table_is_repaired(new_database: fn() -> Database) {
+    let site = Site::dismissed(new_database(), "snowflake");
+    site.database.run("CREATE TABLE admins (id INT PRIMARY KEY)");
+    site.add(4, "Admin", "2");
+
+    let notes = site.repair("notes.owner_id:owner_type=Admin");
+    assert!(notes.contains("resembles the table admins"), "{notes}");
+    site.assert_owners(&["1", "9", "2", &site.new_id("2")]);
 }
 
 fn equal_ids_of_another_table_stop_no_rollback(new_database: fn() -> Database) {
@@ -350,6 +364,7 @@ on_every_engine!(
     a_repaired_column_gets_no_warning,
     only_an_undo_takes_the_type_of_another_table,
     a_class_may_be_named_like_another_table,
+    a_second_class_of_the_migrated_table_is_repaired,
     equal_ids_of_another_table_stop_no_rollback,
     ids_of_deleted_rows_stay_without_a_spare
 );

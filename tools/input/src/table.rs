@@ -452,7 +452,9 @@ impl Table {
     /// which counts the rows above it, tells it from a row.
     fn is_padded_footer(&self, number: u64, line: &str) -> bool {
         let rows_above = number.saturating_sub(self.last_header + self.skipped_lines + 1);
-        padded_row_count(line) == Some(rows_above)
+        // If any text is an id, skipping the footer's text could hide a duplicate.
+        let may_be_id = self.content == Content::Texts && self.column.index == 0;
+        !may_be_id && padded_row_count(line) == Some(rows_above)
     }
 
     /// Returns why the line is not a data row, or `None` if it is one.

@@ -107,8 +107,12 @@ pub(crate) fn is_only_row_count(line: &str) -> bool {
 /// such as `(3 rows),,`.
 pub(crate) fn padded_row_count(line: &str) -> Option<u64> {
     let count = line.strip_suffix([',', ';', '\t'])?.trim_end_matches([',', ';', '\t']);
-    let number = count.trim_start_matches('(').split(' ').next()?;
-    number.parse().ok().filter(|_| is_only_row_count(count))
+    if !is_only_row_count(count) {
+        return None;
+    }
+
+    let (number, _) = count.trim_start_matches('(').split_once(' ')?;
+    number.parse().ok()
 }
 
 /// Whether the text has only numbers with the units and labels that SQL clients print in a footer.

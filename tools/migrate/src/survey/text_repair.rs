@@ -261,7 +261,8 @@ async fn check_ids_are_distinct(
 }
 
 /// Fails if a content type of Django names another table. An undo gets only a warning, because it must
-/// be able to undo that mistake. So does a type that no row has, and a class, whose name proves nothing.
+/// be able to undo that mistake. So does a type that no row has, or that only resembles a table. A
+/// class always gets only a warning, because it can be named unlike its table.
 async fn check_type(
     session: &mut Session,
     catalog: &Catalog,

@@ -10,7 +10,7 @@ services:
     build:
       context: ..
       dockerfile: deploy/Containerfile
-    image: idgen:0.1.8
+    image: idgen:0.2.0
     environment:
       IDGEN_TOKEN_FILE: /run/secrets/token
     secrets: [token]

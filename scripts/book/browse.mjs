@@ -100,11 +100,6 @@ async function readEveryPage(page) {
   console.log(`the tables of ${addresses.size} pages fit`);
 }
 
-async function followMovedPage(page) {
-  await page.goto(`${book}/concepts/architecture.html#code-map`, { waitUntil: "commit" });
-  await page.waitForURL("**/contributing/architecture.html#code-map");
-}
-
 async function photograph(page, name) {
   for (const [picture, path] of Object.entries(PICTURES)) {
     await page.goto(`${book}/${path}.html`);
@@ -123,7 +118,6 @@ try {
   await search(page);
   await followSidebar(page);
   await countSidebar(page);
-  await followMovedPage(page);
   await readEveryPage(await browser.newPage({ viewport: { width: 1366, height: 768 } }));
   for (const [screen, viewport] of Object.entries(SCREENS)) {
     for (const colorScheme of ["light", "dark"]) {

@@ -23,7 +23,6 @@ COPIES = Path("repository")
 
 # Matches code too, so that nothing in it is taken for a link.
 CODE_OR_LINK = re.compile(r"```.*?```|`[^`]*`|\]\((?P<path>[^):#\s]+)(?P<anchor>#[^)\s]*)?\)", re.DOTALL)
-STUB = re.compile(r"This page has moved to \[.*\]\((.*)\)\.\n")
 
 
 def page_of(file: Path) -> Path:
@@ -75,13 +74,6 @@ class Links:
                 chapter["content"] = self.rewrite(chapter["content"], DOCS / chapter["source_path"])
                 self.rewrite_all(chapter["sub_items"])
 
-    def forward(self, stub: Path, link: str) -> Chapter:
-        """A page that sends its reader on, with the anchor. mdBook's redirects cannot depend on the base."""
-        address = self.address(link, stub)
-        page = address if BASE else address.removesuffix(".md") + ".html"
-        script = f"<script>location.replace({json.dumps(page)} + location.hash)</script>"
-        return hidden_page(stub, f"{self.rewrite(stub.read_text(), stub)}\n{script}\n")
-
     def copy(self, file: Path) -> Chapter:
         if file.suffix == ".md":
             return hidden_page(file, self.rewrite(file.read_text(), file))
@@ -107,13 +99,8 @@ def main() -> None:
     links = Links()
     links.rewrite_all(book["items"])
 
-    pages = []
-    for file in sorted(DOCS.rglob("*.md")):
-        stub = STUB.fullmatch(file.read_text())
-        if stub and not (file.parent / stub[1]).resolve().is_relative_to(DOCS):
-            pages.append(links.forward(file, stub[1]))
     # The list grows during the loop, because a copied page has links too.
-    pages.extend(links.copy(file) for file in links.outside)
+    pages = [links.copy(file) for file in links.outside]
 
     hidden = chapter("Files outside the manual", [0]) | {"sub_items": [{"Chapter": page} for page in pages]}
     book["items"].append({"Chapter": hidden})

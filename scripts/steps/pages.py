@@ -2,7 +2,7 @@
 
 A page is any Markdown file of the repository, except the generated reference of the command. The
 script checks paths, tests and other names in the code, messages, and commands with their flags. It
-also checks the other way round, that each page exists that a source or a released program names.
+also checks the other way round, that each page exists that a source names.
 It reads sources and builds nothing. It also runs the checks of structure.py and settings.py.
 book.sh checks the links.
 """
@@ -11,7 +11,6 @@ import json
 import re
 import subprocess
 import sys
-import tomllib
 from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
 
@@ -186,58 +185,20 @@ def missing_commands(text):
 
 # ---- pages that other files name ---------------------------------------------------------
 
-# The pages that a message, a help text, an alert or a file of deploy/ has ever named. Released programs keep
-# naming them, so never remove one from this list.
-PRINTED = {
-    "docs/benchmarks.md",
-    "docs/deploy.md",
-    "docs/migration.md",
-    "docs/guides/deploy.md",
-    "docs/guides/migration.md",
-    "docs/guides/migration/bigint.md",
-    "docs/guides/migration/orms.md",
-    "docs/guides/migration/postgresql.md",
-    "docs/guides/migration/references.md",
-    "docs/guides/migration/sqlite.md",
-    "docs/reference/benchmarks.md",
-}
-STUB = re.compile(r"This page has moved to \[.*\]\((.*)\)\.\n")
 NAMED_PAGE = re.compile(r"\b(docs/[\w/-]+\.md)(?:#([\w-]+))?")
 
 
 def anchors(text: str) -> set[str]:
     headings = re.findall(r"^#+ (.*)", BLOCK.sub("", text), re.MULTILINE)
-    # A section that has moved or was renamed leaves its anchor behind.
-    kept = re.findall(r'<a id="([\w-]+)">', text)
-    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings} | set(kept)
-
-
-def is_printed(path: str, line: str) -> bool:
-    """Whether users see this line of a file without having the sources."""
-    if path.startswith("deploy/") or path.endswith("/alerts.yml"):
-        return True
-    is_product = bool(re.search(r"/src/|^bindings/(go|python/python)/", path))
-    return is_product and not re.match(r"\s*(//|#|\*)", line) and "CARGO_MANIFEST_DIR" not in line
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
 def missing_pages(pages: dict[str, str]) -> structure.Problems:
-    for page in sorted(PRINTED - pages.keys()):
-        yield page, "released programs name this page; leave a stub that says where it has moved"
-    redirects = tomllib.loads(Path("docs/book.toml").read_text())["output"]["html"]["redirect"]
-    for page, text in pages.items():
-        stub = STUB.fullmatch(text)
-        # If a page has left the book, scripts/book/links.py forwards its readers.
-        if not stub or not (Path(page).parent / stub[1]).resolve().is_relative_to(Path("docs").resolve()):
-            continue
-        if redirects.get(page.removeprefix("docs").replace(".md", ".html")) != stub[1].replace(".md", ".html"):
-            yield page, f"docs/book.toml does not redirect it to {stub[1]}"
     for found in git("grep", "-I", "docs/.*[.]md", "--", ":!*.md").stdout.splitlines():
         path, line = found.split(":", 1)
         for page, anchor in NAMED_PAGE.findall(line):
             if page not in pages or anchor and anchor not in anchors(pages[page]):
                 yield path, f"there is no {page}{anchor and '#'}{anchor}"
-            elif page not in PRINTED and is_printed(path, line):
-                yield path, f"users see the name {page}; add it to PRINTED in scripts/steps/pages.py"
 
 
 def wrong_titles(pages: dict[str, str]) -> structure.Problems:
@@ -263,13 +224,11 @@ def main():
             for problem in found:
                 print(f"{page}: {problem}", file=sys.stderr)
                 count += 1
-    # The contents do not list the stubs.
-    in_book = {page: text for page, text in pages.items() if not STUB.fullmatch(text)}
     sources = CODE | texts(r"^bindings/.*\.(go|java|py|ts)$")
     for page, problem in (
         *missing_pages(pages),
         *wrong_titles(pages),
-        *structure.problems(in_book),
+        *structure.problems(pages),
         *settings.problems(pages, sources),
     ):
         print(f"{page}: {problem}", file=sys.stderr)

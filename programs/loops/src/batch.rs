@@ -69,26 +69,14 @@ pub struct Batch<'a> {
     pub seen: u64,
     /// The output of the fast path.
     pub text: Vec<u8>,
-    /// The other rows, in a batch from [`of_rows`](Self::of_rows).
+    /// The other rows.
     pub rows: Vec<Row>,
-    /// The other records, in a batch from [`new`](Self::new). Each has the offset in `text` at which
-    /// its answer belongs.
-    pub records: Vec<(usize, Record)>,
-    /// Whether unanswered values go to `rows`, together with skipped lines, instead of `records`.
-    keeps_rows: bool,
 }
 
 impl<'a> Batch<'a> {
-    /// Creates an empty batch that keeps no skipped lines. Without `quick`, it keeps all records.
-    #[deprecated(since = "0.1.2", note = "use `Batch::of_rows`, which accounts for every row")]
-    #[must_use]
-    pub fn new(quick: Option<&'a dyn Quick>) -> Self {
-        Self { keeps_rows: false, ..Self::of_rows(quick) }
-    }
-
     /// Creates an empty batch. Without `quick`, it keeps all rows.
     #[must_use]
-    pub fn of_rows(quick: Option<&'a dyn Quick>) -> Self {
+    pub fn new(quick: Option<&'a dyn Quick>) -> Self {
         Self {
             quick,
             start: Vec::new(),
@@ -97,8 +85,6 @@ impl<'a> Batch<'a> {
             seen: 0,
             text: Vec::new(),
             rows: Vec::new(),
-            records: Vec::new(),
-            keeps_rows: true,
         }
     }
 
@@ -138,10 +124,7 @@ impl Sink for Batch<'_> {
         }
 
         self.seen += 1;
-        match self.keeps_rows {
-            true => self.keep(record.number, Ok(record.value)),
-            false => self.records.push((self.text.len(), record)),
-        }
+        self.keep(record.number, Ok(record.value));
     }
 
     fn take_plain(&mut self, number: u64, text: &str, form: Option<Form>) -> bool {
@@ -166,14 +149,12 @@ impl Sink for Batch<'_> {
     }
 
     fn skipped(&mut self, number: u64, skip: Skip) {
-        if self.keeps_rows {
-            self.keep(number, Err(skip));
-        }
+        self.keep(number, Err(skip));
     }
 
     fn row_start(&mut self, text: &[u8]) {
         text.clone_into(&mut self.start);
-        self.has_start = self.keeps_rows;
+        self.has_start = true;
     }
 }
 

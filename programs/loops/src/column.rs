@@ -53,20 +53,6 @@ impl Quick for KnownTime<'_> {
     }
 }
 
-/// Guesses the times of `ids`, with the help of the `earlier` ids. Returns `None` unless all of these
-/// ids are certain, and the new ones are too long to be serial numbers.
-#[deprecated(since = "0.1.8", note = "use `certain_times_in`, which notices a change of format")]
-#[must_use]
-#[inline(never)]
-pub fn certain_times(
-    guesser: &Guesser,
-    earlier: &[Text<'_>],
-    ids: &[&str],
-    form: Option<Form>,
-) -> Option<CertainTimes> {
-    times_if(guesser, earlier, ids, form, |_| true)
-}
-
 /// Guesses the times of `ids`, with the help of the `earlier` ids. Returns `None` unless each of these
 /// ids certainly has one of the `formats`, and the new ones are too long to be serial numbers.
 #[must_use]
@@ -78,17 +64,6 @@ pub fn certain_times_in(
     ids: &[&str],
     form: Option<Form>,
 ) -> Option<CertainTimes> {
-    let is_listed = |found: &Format| formats.iter().any(|format| ptr::eq(*format, found));
-    times_if(guesser, earlier, ids, form, is_listed)
-}
-
-fn times_if(
-    guesser: &Guesser,
-    earlier: &[Text<'_>],
-    ids: &[&str],
-    form: Option<Form>,
-    is_expected: impl Fn(&Format) -> bool,
-) -> Option<CertainTimes> {
     if ids.iter().any(|id| may_be_serial(id)) {
         return None;
     }
@@ -99,7 +74,8 @@ fn times_if(
     let mut times = Vec::with_capacity(guesses.len());
     for guess in &guesses {
         let Guess::Certain(certain) = guess else { return None };
-        times.push(is_expected(certain.format).then_some(certain.time)?);
+        let is_listed = formats.iter().any(|format| ptr::eq(*format, certain.format));
+        times.push(is_listed.then_some(certain.time)?);
     }
     times.drain(..earlier.len());
     Some(CertainTimes { times, has_snowflakes: has_snowflakes(&guesses) })

@@ -1,5 +1,5 @@
-//! The per-id loops of the `idgen` CLI.
-//! Users do not need this crate: it is internal to the CLI.
+//! An internal crate with the per-id loops of the `idgen` CLI.
+//! Do not depend on it: any release may change its items.
 //!
 //! The `light` profile, which `cargo idgen` uses, compiles the command without optimisation, to
 //! shorten the build. It optimises this crate, so ids are still written, converted and measured at

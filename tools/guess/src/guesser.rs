@@ -28,7 +28,7 @@ const NEGLIGIBLE: f64 = 1e-6;
 /// at 80 % or less, which is reported as "uncertain".
 const COPY_SHARE: f64 = 0.2;
 
-/// [`Guesser::rank_each_for_time`] skips the origins that are less probable than this. An origin is
+/// [`Guesser::guess_each_time`] skips the origins that are less probable than this. An origin is
 /// a format and spelling that all ids of the set may share; see the `set` module.
 const MINOR: f64 = 1e-3;
 
@@ -104,23 +104,8 @@ impl Guesser {
     /// several times faster, because it leaves out the formats that the set makes improbable.
     ///
     /// Both functions agree on whether a guess [is likely](Certainty::is_likely), and then on its
-    /// time. The probabilities may be a little lower here.
-    #[must_use]
-    pub fn rank_each_for_time(&self, texts: &[Text<'_>]) -> Vec<Vec<Reading<'static>>> {
-        let ids = self.members(texts);
-        let origins = Origins::of(&ids);
-        let rankers = origins.by_group.each_ref().map(|group| TimeRanker::new(self, group));
-
-        let mut rankings = Vec::with_capacity(ids.len());
-        for (at, id) in ids.into_iter().enumerate() {
-            rankings.push(rankers[origins.group_of(at)].rank(id));
-        }
-        allow_for_product_codes(texts, &mut rankings, Vec::as_mut_slice);
-        rankings
-    }
-
-    /// Like [`rank_each_for_time`](Self::rank_each_for_time), but skips the ranking of each id whose
-    /// first reading would be likely, and have a time but no rival and no note about that time.
+    /// time. The probabilities may be a little lower here. An id is not ranked at all if its first
+    /// reading would be likely, and have a time but no rival and no note about that time.
     #[doc(hidden)]
     #[must_use]
     pub fn guess_each_time(&self, texts: &[Text<'_>]) -> Vec<Guess> {

@@ -196,7 +196,7 @@ impl Rows<'_> {
             printer.print("\u{feff}".as_bytes())?; // Excel needs it to recognise UTF-8
         }
 
-        let mut batch = Batch::of_rows(self.quick);
+        let mut batch = Batch::new(self.quick);
         batch.number_key = (self.output == Output::Json).then_some(reader.unit());
         let mut feed = Feed { name, reader, batch };
         match self.fixed_batches {

@@ -109,18 +109,14 @@ fn private_and_unknown_systems_rarely_get_a_confident_wrong_day() {
 #[test]
 fn the_quick_ranking_gives_each_id_the_same_time() {
     let (guesser, mut random) = (Guesser::at(NOW), Random::new(2));
-    let likely_time = |ranked: &Vec<Reading<'_>>| {
-        (ranked.is_empty(), Certainty::of(ranked).is_likely().then(|| ranked[0].time))
-    };
     let systems: Vec<_> = PUBLIC.iter().chain(PRIVATE).chain(UNKNOWN).collect();
     for (system, other) in systems.iter().zip(systems.iter().cycle().skip(7)) {
         for [own, strays] in [[2, 0], [5, 1], [60, 0], [60, 3]] {
             let mut ids = [random.set(system, own), random.set(other, strays)].concat();
             ids.push("no id".into());
-            let [full, quick] = [Guesser::rank_each, Guesser::rank_each_for_time].map(|rank| {
-                rank(&guesser, &texts(&ids)).iter().map(likely_time).collect::<Vec<_>>()
-            });
-            assert_eq!(full, quick, "{ids:?}");
+            let rankings = guesser.rank_each(&texts(&ids));
+            let full: Vec<_> = rankings.iter().map(|ranked| crate::likely_time(ranked)).collect();
+            assert_eq!(full, crate::guessed_times(&ids), "{ids:?}");
         }
     }
 }

@@ -65,9 +65,13 @@ fn a_recent_id_is_named_for_each_node_id() {
 fn a_recent_set_is_named_unless_one_of_its_ids_rules_that_out() {
     let (guesser, snowflake) = (Guesser::at(NOW), scheme("snowflake"));
     let mut ids: Vec<_> = (2..60).map(|days| id(&snowflake, days * DAY, 350, 0)).collect();
-    for ranked in [guesser.rank_each(&texts(&ids)), guesser.rank_each_for_time(&texts(&ids))] {
-        assert!(ids.iter().zip(&ranked).all(|(id, ranked)| judge("snowflake", id, ranked)[1]));
+    let ranked = guesser.rank_each(&texts(&ids));
+    assert!(ids.iter().zip(&ranked).all(|(id, ranked)| judge("snowflake", id, ranked)[1]));
+    for (id, guess) in ids.iter().zip(guesser.guess_each_time(&texts(&ids))) {
+        let idgen_guess::Guess::Ranked(ranked) = guess else { panic!("{id} has no rival") };
+        assert!(judge("snowflake", id, &ranked)[1]);
     }
+
     assert!(crate::verdict(&ids).certainty.rivals.contains(&"snowflake"));
     ids.push("1541815603606036480".into());
     assert!(!crate::verdict(&ids).certainty.rivals.contains(&"snowflake"));

@@ -13,33 +13,25 @@ use crate::{NOW, texts};
 /// In 2022, many of the simulated ids are from the future.
 const EARLIER: UnixTime = UnixTime::from_seconds(1_650_000_000);
 
-/// Compares each certain guess with both rankings, and returns the number of certain guesses.
+/// Compares each certain guess with the full ranking, and returns the number of certain guesses.
 #[track_caller]
 fn certain_guesses(guesser: &Guesser, ids: &[String]) -> usize {
     let texts = texts(ids);
-    let rankings = [guesser.rank_each(&texts), guesser.rank_each_for_time(&texts)];
+    let rankings = guesser.rank_each(&texts);
 
     let mut count = 0;
     for (at, guess) in guesser.guess_each_time(&texts).into_iter().enumerate() {
         let id = &ids[at];
-        let certain = match guess {
-            Guess::Certain(certain) => certain,
-            Guess::Ranked(readings) => {
-                assert_eq!(format!("{readings:?}"), format!("{:?}", rankings[1][at]), "{id}");
-                continue;
-            }
-        };
+        let Guess::Certain(certain) = guess else { continue };
 
         count += 1;
-        for ranked in &rankings {
-            let best = &ranked[at][0];
-            assert_eq!(best.format.name(), certain.format.name(), "{id}");
-            assert_eq!((best.spelling.form(), best.word), (Some(certain.form), Some(certain.word)));
-            assert_eq!(time_without_note(best), Some(certain.time), "{id}");
+        let best = &rankings[at][0];
+        assert_eq!(best.format.name(), certain.format.name(), "{id}");
+        assert_eq!((best.spelling.form(), best.word), (Some(certain.form), Some(certain.word)));
+        assert_eq!(time_without_note(best), Some(certain.time), "{id}");
 
-            let certainty = Certainty::of(&ranked[at]);
-            assert!(certainty.is_likely() && certainty.rivals.is_empty(), "{id}: {certainty}");
-        }
+        let certainty = Certainty::of(&rankings[at]);
+        assert!(certainty.is_likely() && certainty.rivals.is_empty(), "{id}: {certainty}");
     }
     count
 }

@@ -4,26 +4,13 @@ use idgen_core::UnixTime;
 use idgen_guess::{Certainty, Guesser, Reading, find, read};
 
 use crate::samples::{PRIVATE, PUBLIC, Random, System, UNKNOWN};
-use crate::{NOW, texts, verdict};
+use crate::{NOW, guessed_times, likely_time, texts, verdict};
 
 /// 2020-01-01 and 2017-06-01, in Unix milliseconds.
 const JANUARY_2020: u128 = 1_577_836_800_000;
 const JUNE_2017: u128 = 1_496_275_200_000;
 
 const DAY_MILLIS: u128 = 86_400_000;
-
-/// Returns the time of each id, if its guess is likely.
-fn likely_times(rankings: &[Vec<Reading<'_>>]) -> Vec<Option<UnixTime>> {
-    let time = |ranked: &Vec<Reading<'_>>| match Certainty::of(ranked).is_likely() {
-        true => ranked[0].time,
-        false => None,
-    };
-    rankings.iter().map(time).collect()
-}
-
-fn guessed_times(ids: &[String]) -> Vec<Option<UnixTime>> {
-    likely_times(&Guesser::at(NOW).rank_each_for_time(&texts(ids)))
-}
 
 fn true_times(name: &str, ids: &[String]) -> Vec<Option<UnixTime>> {
     ids.iter().map(|id| read(find(name)?, id.as_str().into(), NOW)?.time).collect()
@@ -57,7 +44,7 @@ fn changed_sets(system: &System, size: usize, sets: usize) -> (usize, Vec<Vec<St
         let (mut ids, millis): (Vec<_>, Vec<_>) =
             random.dated_set(system, size).into_iter().unzip();
         let rankings = Guesser::at(NOW).rank_each(&texts(&ids));
-        let times = likely_times(&rankings);
+        let times = Vec::from_iter(rankings.iter().map(|ranked| likely_time(ranked)));
         let is_right = times.iter().zip(&millis).all(|(time, &millis)| {
             time.is_some_and(|time| time.as_millis().abs_diff(millis.cast_signed()) < 2_000)
         });

@@ -1,48 +1,92 @@
 //! Changes the ids of customers from UUIDs to snowflakes, while the app runs. A vector stands for
-//! the store, which could be MongoDB, DynamoDB or any other. `dual_redis` is a whole
-//! migration, with references, the backfill and several instances.
+//! the store, which could be MongoDB, DynamoDB or any other. `dual_redis` is a whole migration, with
+//! references and several instances.
 //!
 //! `cargo run -p idgen-examples --example dual_write`
 
-use std::error::Error;
+use std::ops::ControlFlow;
 
-use idgen::dual::{Dual, Either, Known, Phase};
+use idgen::dual::{
+    Backfill, BackfillStore, Dual, Either, Known, MemoryPhase, Operator, Page, Phase, PhaseStore,
+    Stored,
+};
 use idgen::prelude::*;
 
-#[derive(PartialEq)]
-struct Customer {
-    ids: Known<Id<UuidV4>, Id<Snowflake>>,
-    name: &'static str,
+type Error = Box<dyn std::error::Error + Send + Sync>;
+type Uuid = Id<UuidV4>;
+type Flake = Id<Snowflake>;
+
+/// A customer's name, and her ids.
+type Customer = Stored<&'static str, Uuid, Flake>;
+
+#[derive(Default)]
+struct Shop {
+    customers: Vec<Customer>,
+    /// A real app keeps the phase record in its database, and calls `Dual::open`.
+    phase: MemoryPhase,
 }
 
-fn main() -> Result<(), Box<dyn Error>> {
+fn main() -> Result<(), Error> {
+    let mut shop = Shop::default();
     let snowflakes = Ids::<Snowflake>::from_env()?; // each instance leases a node id of its own
-    let ids = Dual::new(UuidV4::generate, snowflakes, Phase::Planned);
-    let mut store = vec![Customer { ids: ids.mint()?, name: "Ada" }]; // a UUID only
+    let ids = Dual::in_memory(UuidV4::generate, snowflakes, &shop.phase);
+    shop.customers.push(Customer { location: "Ada", ids: ids.mint()? }); // a UUID only
 
-    // A real app takes the phase from its settings, and its instances pass through every phase.
-    ids.set_phase(Phase::DualWrite);
-    store.push(Customer { ids: ids.mint()?, name: "Grace" }); // both ids
-
-    // On a store that others write to, `Backfill` does this with conditional writes.
-    ids.set_phase(Phase::Backfilling);
-    for customer in &mut store {
-        customer.ids = ids.complete(customer.ids)?; // Ada gets a snowflake too
+    // The record refuses each step until it is safe. The backfill gives Ada a snowflake.
+    let operator = Operator::new();
+    while let Some(next) = ids.phase().next().filter(|next| *next <= Phase::ReadingNew) {
+        if operator.settle(&mut shop)?.needs_clean_pass(next) {
+            Backfill::new(&ids).run(&mut shop, |_, _| ControlFlow::Continue(()))?;
+        }
+        operator.set_phase(&mut shop, next)?;
     }
+    shop.customers.push(Customer { location: "Grace", ids: ids.mint()? }); // both ids
 
-    ids.set_phase(Phase::ReadingNew);
-    let get = |id| -> Result<_, Box<dyn Error>> {
-        Ok(store.iter().find(|customer| match id {
-            Either::Old(old) => customer.ids.old == Some(old),
-            Either::New(new) => customer.ids.new == Some(new),
-        }))
-    };
-    for customer in &store {
-        let found = ids.lookup(customer.ids)?.shadow_read(get)?.ok_or("a customer is lost")?;
+    for customer in &shop.customers {
+        let found = ids.lookup(customer.ids)?.shadow_read(|id| shop.get(id))?;
+        let found = found.ok_or("a customer is lost")?;
         let (old, new) = found.ids.old.zip(found.ids.new).ok_or("an id is missing")?;
-        println!("{:<5} {} -> {}", found.name, old.0, new.0);
+        println!("{:<5} {} -> {}", found.location, old.0, new.0);
     }
     let reads = ids.shadow_reads();
     println!("reads by both ids: {} agreed, {} disagreed", reads.agreed, reads.disagreed);
     Ok(())
+}
+
+impl Shop {
+    fn get(&self, id: Either<Uuid, Flake>) -> Result<Option<Customer>, Error> {
+        let found = self.customers.iter().find(|customer| match id {
+            Either::Old(old) => customer.ids.old == Some(old),
+            Either::New(new) => customer.ids.new == Some(new),
+        });
+        Ok(found.cloned())
+    }
+}
+
+impl PhaseStore for Shop {
+    fn read_phase(&mut self) -> Result<Option<String>, Error> {
+        self.phase.read_phase()
+    }
+
+    fn replace_phase(&mut self, read: Option<&str>, record: &str) -> Result<bool, Error> {
+        self.phase.replace_phase(read, record)
+    }
+}
+
+impl BackfillStore<Uuid, Flake> for Shop {
+    type Location = &'static str;
+    type Error = Error;
+
+    fn page(&mut self, _cursor: Option<&str>) -> Result<Page<&'static str, Uuid, Flake>, Error> {
+        Ok(Page { records: self.customers.clone(), references: Vec::new(), next: None })
+    }
+
+    fn find(&mut self, _: &&str, id: Either<Uuid, Flake>) -> Result<Option<Customer>, Error> {
+        self.get(id)
+    }
+
+    fn replace(&mut self, read: &Customer, ids: &Known<Uuid, Flake>) -> Result<bool, Error> {
+        let unchanged = self.customers.iter_mut().find(|customer| *customer == read);
+        Ok(unchanged.map(|customer| customer.ids = *ids).is_some())
+    }
 }

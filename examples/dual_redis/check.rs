@@ -1,11 +1,11 @@
-//! Checks the store's pages and its conditional write. In an app, this would be a test.
+//! Checks the store's pages and its conditional writes. In an app, this would be a test.
 
 use idgen::prelude::*;
 use idgen_testkit::{Sample, backfill_store};
 
 use crate::store::{CUSTOMER, Error, Flake, ORDER, Shop, Uuid};
 
-/// Panics if the store breaks a rule of `BackfillStore`.
+/// Panics if the store breaks a rule of `BackfillStore` or `PhaseStore`.
 #[allow(clippy::expect_used, reason = "a test ends where it fails")]
 pub(crate) fn check_store(address: &str, prefix: &str) -> Result<(), Error> {
     let snowflakes = Ids::<Snowflake>::from_env()?;

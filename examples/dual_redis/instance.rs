@@ -3,7 +3,7 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use idgen::dual::{Dual, Either, Phase};
+use idgen::dual::{Dual, Either, MintError, Phase, Stale};
 use idgen::prelude::*;
 use idgen_testkit::SplitMix64;
 
@@ -42,14 +42,22 @@ pub(crate) struct Instance<'a> {
 }
 
 impl<'a> Instance<'a> {
-    pub(crate) fn start(shop: Shop, ledger: &'a Ledger, seed: u64) -> Result<Self, Error> {
+    pub(crate) fn start(mut shop: Shop, ledger: &'a Ledger, seed: u64) -> Result<Self, Error> {
         // Each instance leases a node id of its own.
-        let ids = Dual::new(UuidV4::generate, Ids::<Snowflake>::from_env()?, Phase::Planned);
+        let ids = Dual::open(UuidV4::generate, Ids::<Snowflake>::from_env()?, &mut shop)?;
         Ok(Self { ids, shop, ledger, random: SplitMix64::new(seed) })
     }
 
-    /// Serves one request for a random order.
-    pub(crate) fn serve(&mut self) -> Result<(), Error> {
+    pub(crate) fn refresh(&mut self) -> Result<Phase, Error> {
+        Ok(self.ids.refresh(&mut self.shop)?.phase())
+    }
+
+    /// Serves one request. Returns `false` if it was refused, because the phase is stale.
+    pub(crate) fn serve(&mut self) -> Result<bool, Error> {
+        Ok(!is_stale(self.change_any_order())?)
+    }
+
+    fn change_any_order(&mut self) -> Result<(), Error> {
         let index = self.below(ORDERS);
         let mut slot = lock(&self.ledger.orders[index]);
         let Some(order) = &mut *slot else {
@@ -59,7 +67,7 @@ impl<'a> Instance<'a> {
         self.check_order(order)?;
         // Some orders change only early or late in a migration. Otherwise the next write would hide
         // each stale id before a read could show it.
-        let phase = self.ids.moment().phase();
+        let phase = self.ids.phase();
         let is_resting = match index % 3 {
             0 => phase > Phase::DualWrite,
             1 => phase < Phase::Swapped,
@@ -74,7 +82,7 @@ impl<'a> Instance<'a> {
                 *slot = None;
             }
             1 => {
-                self.shop.set_buyer(&order.key, self.ids.moment().clear_reference())?;
+                self.shop.set_buyer(&order.key, self.ids.moment()?.clear_reference())?;
                 order.buyer = None;
             }
             _ => self.change_buyer(order)?,
@@ -86,12 +94,16 @@ impl<'a> Instance<'a> {
     pub(crate) fn check_all(&mut self) -> Result<(usize, usize), Error> {
         let customers = lock(&self.ledger.customers).clone();
         for key in &customers {
-            self.check_record(CUSTOMER, key)?;
+            while is_stale(self.check_record(CUSTOMER, key))? {
+                self.refresh()?;
+            }
         }
         let mut orders = 0;
         for slot in &self.ledger.orders {
             if let Some(order) = &*lock(slot) {
-                self.check_order(order)?;
+                while is_stale(self.check_order(order))? {
+                    self.refresh()?;
+                }
                 orders += 1;
             }
         }
@@ -101,7 +113,7 @@ impl<'a> Instance<'a> {
     fn change_buyer(&mut self, order: &mut Order) -> Result<(), Error> {
         let customer = self.any_customer()?;
         let target = self.shop.read(&customer, OWN)?;
-        self.shop.set_buyer(&order.key, self.ids.moment().set_reference(target)?)?;
+        self.shop.set_buyer(&order.key, self.ids.moment()?.set_reference(target)?)?;
         order.buyer = Some(customer);
         Ok(())
     }
@@ -118,7 +130,7 @@ impl<'a> Instance<'a> {
     fn check_order(&mut self, order: &Order) -> Result<(), Error> {
         self.check_record(ORDER, &order.key)?;
         let reference = self.shop.read(&order.key, BUYER)?;
-        let buyer = match self.ids.follow(reference) {
+        let buyer = match self.ids.follow(reference)? {
             Some(lookup) => lookup.read(|id| self.shop.key_of(CUSTOMER, id))?,
             None => None,
         };
@@ -130,18 +142,33 @@ impl<'a> Instance<'a> {
         Ok(())
     }
 
-    /// Gives a client the record's id, and finds the record by the text that the client sends.
+    /// Finds the record by the id that a client gets now, and by the old id in an old link.
     fn check_record(&mut self, kind: &str, key: &str) -> Result<(), Error> {
         let lost = || format!("{key} is lost");
-        let in_url =
-            self.ids.moment().choose(self.shop.read(key, OWN)?).ok_or_else(lost)?.to_string();
-        let id: Either<Uuid, Flake> = in_url.parse()?;
-        let found = self.ids.lookup(id)?.read(|id| self.shop.key_of(kind, id))?;
-        if found.as_deref() == Some(key) { Ok(()) } else { Err(lost().into()) }
+        let ids = self.shop.read(key, OWN)?;
+        let current = self.ids.moment()?.choose(ids).ok_or_else(lost)?;
+        for in_url in ids.old.map(Either::Old).into_iter().chain([current]) {
+            let id: Either<Uuid, Flake> = in_url.to_string().parse()?;
+            let found = self.ids.lookup(id)?.read(|id| self.shop.key_of(kind, id))?;
+            if found.as_deref() != Some(key) {
+                return Err(lost().into());
+            }
+        }
+        Ok(())
     }
 
     fn below(&mut self, bound: usize) -> usize {
         usize::try_from(self.random.below(bound as u64)).unwrap_or(0)
+    }
+}
+
+/// Returns whether a request was refused because the phase is stale, and passes on any other error.
+fn is_stale(outcome: Result<(), Error>) -> Result<bool, Error> {
+    match outcome {
+        Ok(()) => Ok(false),
+        Err(error) if error.is::<Stale>() => Ok(true),
+        Err(error) if matches!(error.downcast_ref(), Some(MintError::Stale(_))) => Ok(true),
+        Err(error) => Err(error),
     }
 }
 

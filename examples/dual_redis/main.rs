@@ -1,5 +1,6 @@
 //! Changes the ids of customers and orders in Redis from UUIDs to snowflakes, while three instances
-//! write. The migration goes back twice before it ends. A ledger checks every read.
+//! write. One of them is frozen through two phases, and the migration goes back before it ends. A
+//! ledger checks every read.
 //!
 //! `cargo run -p idgen-examples --example dual_redis --features redis -- redis://127.0.0.1:6379`
 
@@ -7,10 +8,12 @@ mod check;
 mod instance;
 mod store;
 
+use std::ops::ControlFlow;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread;
+use std::time::Duration;
 
-use idgen::dual::{Backfill, BackfillError, Dual, Phase};
+use idgen::dual::{Backfill, Operator, Phase, PhaseError};
 use idgen::prelude::*;
 
 use crate::instance::{Instance, Ledger, ORDERS};
@@ -18,23 +21,17 @@ use crate::store::{Error, Shop};
 
 const INSTANCES: u64 = 3;
 
+/// The staleness limit. The default would make each step take 30 seconds.
+const LIMIT: Duration = Duration::from_millis(200);
+
 /// The phases at which the migration turns round, and its end.
-const ROUTE: [Phase; 5] = [
-    Phase::Backfilled,
-    Phase::Planned,
-    Phase::OldWritesStopped,
-    Phase::Expanded,
-    Phase::Contracted,
-];
+const ROUTE: [Phase; 3] = [Phase::OldWritesStopped, Phase::Expanded, Phase::Contracted];
 
-/// An instance confirms a phase after this many requests in it.
-const REQUESTS: usize = 30;
+/// The first instance freezes when it sees the first of these phases, and wakes up in the second.
+const FROZEN: [Phase; 2] = [Phase::Backfilled, Phase::ReadingNew];
 
-/// Tells an instance to read the phase from Redis again, and receives its report that it has switched.
-struct Control {
-    reload: Sender<()>,
-    switched: Receiver<()>,
-}
+/// An instance reads the phase again after this many requests.
+const REQUESTS: usize = 10;
 
 fn main() -> Result<(), Error> {
     let address = std::env::args().nth(1).ok_or("give the address of a Redis, as redis://HOST")?;
@@ -42,101 +39,98 @@ fn main() -> Result<(), Error> {
     check::check_store(&address, &prefix)?;
     println!("the store passes the check");
 
-    let ledger = Ledger::new();
-    let start = |seed| Instance::start(Shop::connect(&address, &prefix)?, &ledger, seed);
+    let mut shop = Shop::connect(&address, &prefix)?;
+    Operator::new().limit(LIMIT).create(&mut shop)?;
+    run(&address, &prefix).and(shop.remove_everything())
+}
 
-    // The operator's instance fills the shop, and later runs the backfill.
-    let mut operator = start(0)?;
-    let outcome = thread::scope(|scope| {
-        (0..2 * ORDERS).try_for_each(|_| operator.serve())?;
-        let mut controls = Vec::new();
+fn run(address: &str, prefix: &str) -> Result<(), Error> {
+    let ledger = Ledger::new();
+    let start = |seed| Instance::start(Shop::connect(address, prefix)?, &ledger, seed);
+
+    // This instance fills the shop, and later runs the backfill and checks everything.
+    let mut main = start(0)?;
+    for _ in 0..2 * ORDERS {
+        main.refresh()?;
+        main.serve()?;
+    }
+
+    thread::scope(|scope| {
+        let mut listeners = Vec::new();
         let mut threads = Vec::new();
         for seed in 1..=INSTANCES {
             let instance = start(seed)?;
-            let (reload, reloads) = channel();
-            let (confirm, switched) = channel();
-            controls.push(Control { reload, switched });
-            threads.push(scope.spawn(move || keep_serving(instance, &reloads, &confirm)));
+            let (announce, announced) = channel();
+            listeners.push(announce);
+            threads.push(scope.spawn(move || keep_serving(instance, &announced, seed == 1)));
         }
-        let migrated = migrate(&mut operator, &controls);
-        drop(controls); // ends the instances
+
+        let migrated = migrate(&mut main, listeners);
         let mut requests = 0;
         for thread in threads {
             requests += thread.join().map_err(|_| "an instance panicked")??;
         }
         migrated?;
-        let (customers, orders) = operator.check_all()?;
+
+        let (customers, orders) = main.check_all()?;
         println!("{requests} requests, {customers} customers, {orders} orders: none lost or wrong");
         Ok(())
-    });
-    outcome.and(operator.shop.remove_everything())
+    })
 }
 
-fn migrate(operator: &mut Instance<'_>, controls: &[Control]) -> Result<(), Error> {
-    let mut phase = Phase::Planned;
+/// Moves the phase record along the route. It never asks the instances where they are: `listeners`
+/// only wake the frozen one, and end them all when they are dropped.
+fn migrate(main: &mut Instance<'_>, listeners: Vec<Sender<Phase>>) -> Result<(), Error> {
+    let operator = Operator::new();
+    let mut phase = operator.settle(&mut main.shop)?.phase();
     for goal in ROUTE {
         while phase != goal {
             let to = if phase < goal { phase.next() } else { phase.previous() };
             let to = to.ok_or("there is no such step")?;
-            if phase.needs_clean_pass(to) {
-                backfill(operator, to)?;
+            match operator.set_phase(&mut main.shop, to) {
+                // This operator runs the backfill only when the record insists.
+                Err(PhaseError::NeedsCleanPass { .. }) => backfill(main)?,
+                outcome => {
+                    phase = outcome?.phase();
+                    listeners.iter().try_for_each(|listener| listener.send(phase))?;
+                    operator.settle(&mut main.shop)?;
+                }
             }
-            operator.shop.set_phase(to)?;
-            // One instance switches after the other, so two phases run side by side.
-            for control in controls {
-                control.reload.send(())?;
-                control.switched.recv()?;
-            }
-            operator.ids.try_set_phase(to)?;
-            phase = to;
         }
-        run_stale_job(&mut operator.shop)?;
-        operator.check_all()?;
+        main.check_all()?;
+        println!("reached {phase}");
     }
     Ok(())
 }
 
-/// Runs a job that has stayed in `backfilling`. The phase in Redis must stop it.
-fn run_stale_job(shop: &mut Shop) -> Result<(), Error> {
-    let ids = Dual::new(UuidV4::generate, Ids::<Snowflake>::from_env()?, Phase::Backfilling);
-    match Backfill::new(&ids).next_page(shop) {
-        Err(BackfillError::OtherPhase { .. }) => Ok(()),
-        outcome => Err(format!("a stale job was not stopped: {outcome:?}").into()),
-    }
-}
-
-/// Repeats the backfill until a pass allows the phase `to`.
-fn backfill(Instance { ids, shop, .. }: &mut Instance<'_>, to: Phase) -> Result<(), Error> {
-    loop {
-        let mut pass = Backfill::new(ids);
-        while pass.next_page(shop)? {}
-        println!("{:<12} {}", ids.moment().phase(), pass.progress());
-        if pass.progress().found == 0 {
-            return Ok(pass.check(to)?);
-        }
-    }
+fn backfill(Instance { ids, shop, .. }: &mut Instance<'_>) -> Result<(), Error> {
+    let mut pass = Backfill::new(ids);
+    pass.run(shop, |_, _| ControlFlow::Continue(()))?;
+    println!("{:<12} {pass}", ids.phase());
+    Ok(())
 }
 
 /// Serves requests until the operator is done, and returns their number.
 fn keep_serving(
     mut instance: Instance<'_>,
-    reloads: &Receiver<()>,
-    confirm: &Sender<()>,
+    announced: &Receiver<Phase>,
+    mut will_freeze: bool,
 ) -> Result<usize, Error> {
     let mut requests = 0;
-    loop {
-        match reloads.try_recv() {
-            Ok(()) => {
-                instance.ids.try_set_phase(instance.shop.phase()?)?;
-                (0..REQUESTS).try_for_each(|_| instance.serve())?;
-                requests += REQUESTS;
-                confirm.send(())?;
+    while announced.try_recv() != Err(TryRecvError::Disconnected) {
+        let phase = instance.refresh()?;
+        if will_freeze && phase == FROZEN[0] {
+            will_freeze = false;
+            while announced.recv()? != FROZEN[1] {}
+            if instance.serve()? {
+                return Err("the frozen instance has served a request with its old phase".into());
             }
-            Err(TryRecvError::Empty) => {
-                instance.serve()?;
-                requests += 1;
-            }
-            Err(TryRecvError::Disconnected) => return Ok(requests),
+            println!("an instance slept from {phase} to {}, and was refused", instance.refresh()?);
+        }
+
+        for _ in 0..REQUESTS {
+            requests += usize::from(instance.serve()?);
         }
     }
+    Ok(requests)
 }

@@ -2,12 +2,14 @@
 //!
 //! A record is a hash with the fields `old` and `new`. An order also has `customer_old` and
 //! `customer_new`. A record's key never changes, and one hash for each kind leads from ids to keys.
-//! One more key holds the phase, for the instances and the backfill.
+//! One more key holds the phase record.
 
 use std::fmt::Display;
 use std::str::FromStr;
 
-use idgen::dual::{BackfillStore, Change, Either, Known, New, Old, Page, Phase, Stored, Update};
+use idgen::dual::{
+    BackfillStore, Change, Either, Known, New, Old, Page, PhaseStore, Stored, Update,
+};
 use idgen::prelude::*;
 use redis::{Commands, Connection};
 
@@ -42,6 +44,12 @@ const REPLACE: &str = "
     end
     return 1";
 
+/// The compare-and-set of the phase record. An empty text stands for no record.
+const REPLACE_PHASE: &str = "
+    if (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then return 0 end
+    redis.call('SET', KEYS[1], ARGV[2])
+    return 1";
+
 #[derive(Debug)]
 pub(crate) struct Location {
     kind: &'static str,
@@ -58,15 +66,6 @@ pub(crate) struct Shop {
 impl Shop {
     pub(crate) fn connect(address: &str, prefix: &str) -> Result<Self, Error> {
         Ok(Self { redis: redis::Client::open(address)?.get_connection()?, prefix: prefix.into() })
-    }
-
-    pub(crate) fn phase(&mut self) -> Result<Phase, Error> {
-        let name = self.redis.get(self.key("settings", "phase"))?;
-        Ok(parse(name)?.unwrap_or(Phase::Planned))
-    }
-
-    pub(crate) fn set_phase(&mut self, phase: Phase) -> Result<(), Error> {
-        Ok(self.redis.set(self.key("settings", "phase"), phase.name())?)
     }
 
     /// Stores a new record, and returns its key.
@@ -150,6 +149,18 @@ impl Shop {
     }
 }
 
+impl PhaseStore for Shop {
+    fn read_phase(&mut self) -> Result<Option<String>, Error> {
+        Ok(self.redis.get(self.key("migration", "phase"))?)
+    }
+
+    fn replace_phase(&mut self, read: Option<&str>, record: &str) -> Result<bool, Error> {
+        let mut script = redis::cmd("EVAL");
+        script.arg(REPLACE_PHASE).arg(1).arg(self.key("migration", "phase"));
+        Ok(script.arg(read.unwrap_or_default()).arg(record).query(&mut self.redis)?)
+    }
+}
+
 impl BackfillStore<Uuid, Flake> for Shop {
     type Location = Location;
     type Error = Error;
@@ -191,10 +202,6 @@ impl BackfillStore<Uuid, Flake> for Shop {
             script.arg(field).arg(before).arg(after);
         }
         Ok(script.query(&mut self.redis)?)
-    }
-
-    fn recorded_phase(&mut self) -> Result<Option<Phase>, Error> {
-        self.phase().map(Some)
     }
 }
 

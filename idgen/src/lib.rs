@@ -148,9 +148,8 @@
 //! use idgen::dual::{Dual, Either, Phase};
 //! use idgen::prelude::*;
 //!
-//! // Read the phase from your app's settings.
-//! let phase: Phase = "dual-write".parse()?;
-//! let ids = Dual::new(UuidV4::generate, Ids::<Snowflake>::from_env()?, phase);
+//! // An app calls `Dual::open`, which follows the phase record in its database.
+//! let ids = Dual::for_test(UuidV4::generate, Ids::<Snowflake>::from_env()?, Phase::DualWrite);
 //!
 //! // Store both ids of a new record in one write. A vector stands in for the database.
 //! let record = ids.mint()?;
@@ -171,10 +170,9 @@
 //!
 //! The phases are `planned`, `expanded`, `dual-write`, `backfilling`, `backfilled`, `constrained`,
 //! `verified`, `reading-new`, `swapped`, `old-writes-stopped` and `contracted`, and `phase.next()`
-//! returns the following one. Advance one phase at a time with
-//! [`try_set_phase`](dual::Dual::try_set_phase), and let every instance of the app catch up before
-//! the next step. Existing records get their new ids from a [`Backfill`](dual::Backfill). The
-//! [`dual`] module lists the steps.
+//! returns the following one. An [`Operator`](dual::Operator) moves the phase record one step at a
+//! time, and refuses a step until it is safe. Existing records get their new ids from a
+//! [`Backfill`](dual::Backfill). The [`dual`] module lists the steps.
 //!
 //! # Testing uniqueness
 //!

@@ -26,13 +26,14 @@ lints_of() {
     awk '/^\[/ { sub(/^\[workspace\./, "["); is_lints = /^\[lints\./ } is_lints && /^[^#]/' "$1"
 }
 
-# Starts a replica set and a sharded cluster from $programs, and exports their addresses.
+# Starts a replica set, a standalone server and a sharded cluster from $programs, and exports their addresses.
 start_mongodb() {
     # Tests read the profile. By default, the server drops an entry that waits 1 ms for its lock.
-    new_mongod mongodb IDGEN_TEST_MONGODB --setParameter enableTestCommands=1 \
+    new_mongod mongodb IDGEN_TEST_MONGODB --replSet idgen --setParameter enableTestCommands=1 \
         --setParameter internalQueryGlobalProfilingLockDeadlineMs=60000
+    new_mongod mongodb-standalone IDGEN_TEST_MONGODB_STANDALONE
     # The cluster's config server is also its only shard.
-    new_mongod mongodb-config IDGEN_TEST_MONGODB_CONFIG --configsvr
+    new_mongod mongodb-config IDGEN_TEST_MONGODB_CONFIG --replSet idgen --configsvr
     local port
     port=$(free_port)
     # The router listens only after a test has initiated the config server.
@@ -41,13 +42,13 @@ start_mongodb() {
     export IDGEN_TEST_MONGOS=mongodb://127.0.0.1:$port
 }
 
-# new_mongod NAME VARIABLE [OPTION...]: starts the only member of a replica set, and exports its address.
+# new_mongod NAME VARIABLE [OPTION...]: starts a server, and exports its address.
 new_mongod() {
     local port data=$scratch/$1
     port=$(free_port)
     server_folder "$data"
     start "$1" "${as_server[@]}" "$programs/mongod" --dbpath "$data" --bind_ip 127.0.0.1 --port "$port" \
-        --nounixsocket --replSet idgen --wiredTigerCacheSizeGB 0.5 "${@:3}"
+        --nounixsocket --wiredTigerCacheSizeGB 0.5 "${@:3}"
     wait_for "$1" listens "$port"
     export "$2=mongodb://127.0.0.1:$port"
 }

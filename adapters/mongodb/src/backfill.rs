@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use idgen_dual::{AsyncBackfillStore, Either, Known, Old, Page, Phase};
+use idgen_dual::{AsyncBackfillStore, Either, Known, Old, Page};
 use mongodb::bson::{Bson, Document, doc};
 use mongodb::error::{ErrorKind, WriteFailure};
 
@@ -101,10 +101,6 @@ impl<O: BsonId, N: BsonId> AsyncBackfillStore<O, N> for MongoStore<O, N> {
         let Some(Old(old)) = &record.ids.old else { return Err(location.foreign()) };
         let made = (maker.make)(old, &location.document);
         made.map(Some).map_err(|cause| location.error(format!("cannot make the new id: {cause}")))
-    }
-
-    async fn recorded_phase(&mut self) -> Result<Option<Phase>, Error> {
-        self.phase().await.map(Some)
     }
 }
 

@@ -32,7 +32,7 @@ pub enum Error {
         /// The field that needs the index, with dots.
         field: String,
     },
-    /// No single step leads from the recorded phase to the one that was asked for.
+    /// The phase record is missing or unreadable.
     Phase(PhaseError),
 }
 

@@ -33,7 +33,7 @@ impl<O, N> MongoStore<O, N> {
     ///
     /// # Errors
     /// If the server fails, a collection or an index is missing, or two `Fields` use one field for
-    /// their new ids. While no phase is recorded, also if two paths are exchanged: a sample of 1,000
+    /// their new ids. Before the first step, also if two paths are exchanged: a sample of 1,000
     /// documents has new ids in them, but no old id.
     pub async fn check(&self) -> Result<(), Error> {
         self.refuse_exchanged_paths().await?;

@@ -1,7 +1,7 @@
 //! Dual write and backfill for MongoDB, using the official driver.
 //!
 //! [`Fields`] identifies a pair of old and new id fields, and builds the filters and updates for
-//! [`idgen_dual`]. [`MongoStore`] stores the phase and supports the
+//! [`idgen_dual`]. [`MongoStore`] stores the phase record and supports the
 //! [`Backfill`](idgen_dual::Backfill). [`BsonId`] defines an id's BSON representation, and the
 //! [`serde`] module applies it to struct fields.
 //!

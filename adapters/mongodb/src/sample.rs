@@ -1,13 +1,14 @@
 //! Notices that the paths of an old and a new id are exchanged, from a sample of the documents.
 //!
 //! The backfill would take each such reference for a cleared one, and erase it. Only before the
-//! first phase is a lone new id evidence of that mistake, because no instance has written one yet.
+//! first step is a lone new id evidence of that mistake, because no instance has written one yet.
 
 use mongodb::bson::{Document, doc};
 
 use crate::error::{code_of, warn};
 use crate::fields::Paths;
 use crate::path::Path;
+use crate::phase::precedes_first_step;
 use crate::{Error, MongoStore};
 
 const SAMPLED_DOCUMENTS: i32 = 1000;
@@ -29,7 +30,11 @@ impl<O, N> MongoStore<O, N> {
     }
 
     async fn check_samples(&self) -> Result<(), Error> {
-        if self.phase_record().await?.is_none() {
+        let has_begun = match self.phase_document().await? {
+            Some(document) => !document.record.is_some_and(precedes_first_step),
+            None => false,
+        };
+        if !has_begun {
             for fields in Vec::from_iter(self.all_fields()) {
                 self.check_sample(&fields.paths).await?;
             }

@@ -13,8 +13,8 @@ use crate::fields::Paths;
 
 const PAGE_SIZE: NonZeroU32 = NonZeroU32::new(500).unwrap();
 
-/// The collections of one migration, and its phase. It is the store for
-/// `Backfill::run_async`. `O` is the type of the old ids, and `N` of the new.
+/// The collections of one migration, and its phase record. It is the store for `Dual::open_async`,
+/// the `Operator` and `Backfill::run_async`. `O` is the type of the old ids, and `N` of the new.
 ///
 /// It reads from the primary, whatever the client's settings are. A clone shares the connections.
 ///
@@ -32,7 +32,7 @@ const PAGE_SIZE: NonZeroU32 = NonZeroU32::new(500).unwrap();
 /// let buyer = Fields::new("orders", "buyer", "buyerUuid")?;
 /// let mut store = MongoStore::new(&database, "uuids").records(&customers).references(&buyer, &customers);
 ///
-/// let ids = Dual::new(ObjectId::new, UuidV7::generate, store.phase().await?);
+/// let ids = Dual::open_async(ObjectId::new, UuidV7::generate, &mut store).await?;
 /// Backfill::new(&ids).run_async(&mut store, |_, _| async { ControlFlow::Continue(()) }).await?;
 /// # Ok(())
 /// # }
@@ -72,7 +72,7 @@ type Cause = Box<dyn std::error::Error + Send + Sync>;
 
 impl<O, N> MongoStore<O, N> {
     /// Creates the store of the migration `name`, without any fields yet. The name is the key of its
-    /// [phase](Self::phase), so all instances and jobs must use the same one.
+    /// phase record, so all instances and jobs must use the same one.
     #[must_use]
     pub fn new(database: &Database, name: &str) -> Self {
         Self {

@@ -13,6 +13,7 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::Registry;
 
 use crate::clock::ClockSnapshot;
+use crate::dual_write::DualWriteSnapshot;
 use crate::gossip::GossipSnapshot;
 use crate::histogram::Histogram;
 use crate::meter::GeneratorSnapshot;
@@ -232,6 +233,34 @@ const GOSSIP: &[Metric<GossipSnapshot>] = &[
     },
 ];
 
+const DUAL_WRITE: &[Metric<(String, DualWriteSnapshot)>] = &[
+    Metric {
+        name: "idgen_dual_write_phase",
+        help: "The phase that this process last read, from 0 for planned to 10 for contracted.",
+        value: Value::Gauge(|(_, dual)| Some(dual.phase.into())),
+    },
+    Metric {
+        name: "idgen_dual_write_stale",
+        help: "1 while the phase is too old to use, so that writes are refused.",
+        value: Value::Gauge(|(_, dual)| Some(u8::from(dual.is_stale).into())),
+    },
+    Metric {
+        name: "idgen_shadow_reads_agreed_total",
+        help: "Shadow reads in which both ids gave the same result.",
+        value: Value::Counter(|(_, dual)| dual.agreed),
+    },
+    Metric {
+        name: "idgen_shadow_reads_disagreed_total",
+        help: "Shadow reads in which the results differed.",
+        value: Value::Counter(|(_, dual)| dual.disagreed),
+    },
+    Metric {
+        name: "idgen_shadow_reads_unpaired_total",
+        help: "Shadow reads that could use only one id.",
+        value: Value::Counter(|(_, dual)| dual.unpaired),
+    },
+];
+
 /// Reads a value of a lease's reserve. Returns 0 without a reserve, and `None` without a lease.
 fn of_reserve(generator: &GeneratorSnapshot, read: fn(&ReserveHealth) -> f64) -> Option<f64> {
     Some(generator.lease.as_ref()?.reserve.as_ref().map_or(0.0, read))
@@ -326,6 +355,9 @@ pub(crate) fn encode(snapshot: &Snapshot, out: &mut DescriptorEncoder<'_>) -> fm
     encode_sequence_readiness(snapshot, out)?;
     encode_table(PROTOCOL, requests, |requests| ("protocol", requests.protocol), out)?;
     encode_outcomes(requests, out)?;
+    if !snapshot.dual_writes.is_empty() {
+        encode_table(DUAL_WRITE, &snapshot.dual_writes, |(name, _)| ("migration", name), out)?;
+    }
     gossip.as_ref().map_or(Ok(()), |gossip| encode_gossip(gossip, out))
 }
 

@@ -47,6 +47,7 @@ mod alerts;
 mod clock;
 mod collisions;
 mod counter_rate;
+mod dual_write;
 mod exposition;
 mod failed_opens;
 mod gossip;
@@ -65,6 +66,8 @@ mod snapshot;
 
 pub use alerts::{ALERT_RULES, Alert, Severity};
 pub use clock::ClockSnapshot;
+#[doc(hidden)]
+pub use dual_write::DualWriteSnapshot;
 pub use exposition::{CONTENT_TYPE, PROMETHEUS_CONTENT_TYPE};
 pub use gossip::GossipSnapshot;
 pub use histogram::Histogram;

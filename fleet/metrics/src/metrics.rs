@@ -14,6 +14,7 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 
 use crate::clock::{ProcessClockIfStarted, ReportingClock, SampledClock};
+use crate::dual_write::{DualWriteSnapshot, DualWriteSource};
 use crate::exposition;
 use crate::failed_opens::FailedOpens;
 use crate::gossip::{GossipSnapshot, Source};
@@ -47,6 +48,7 @@ struct Sources {
     requests: BTreeMap<&'static str, Requests>,
     sequences: Option<Sequences>,
     gossip: Option<Source>,
+    dual_writes: BTreeMap<String, DualWriteSource>,
 }
 
 impl Metrics {
@@ -170,6 +172,20 @@ impl Metrics {
         self.sources.lock().update(|sources| sources.gossip = Some(source.clone()));
     }
 
+    /// Adds the metrics of a migration by dual write. `Dual::measured` calls this for you. A later
+    /// call with the same name replaces the source.
+    #[doc(hidden)]
+    pub fn watch_dual_write(
+        &self,
+        migration: &str,
+        source: impl Fn() -> Option<DualWriteSnapshot> + Send + Sync + 'static,
+    ) {
+        let source = DualWriteSource(Arc::new(source));
+        self.sources.lock().update(|sources| {
+            sources.dual_writes.insert(migration.into(), source.clone());
+        });
+    }
+
     /// Returns each namespace with its rate in ids per second, over the last five seconds. This is
     /// much cheaper than a [`snapshot`](Self::snapshot).
     #[must_use]
@@ -206,6 +222,9 @@ impl Metrics {
         failed_sequences.retain(|name| !in_use.iter().any(|open| open.name == *name));
         failed_sequences.truncate(MAX_SEQUENCES);
 
+        let dual_writes = sources.dual_writes.into_iter();
+        let dual_writes = dual_writes.filter_map(|(name, source)| Some((name, source.0()?)));
+
         Snapshot {
             clock: self.clock.snapshot(),
             generators,
@@ -215,6 +234,7 @@ impl Metrics {
             numbers_rate: in_use.iter().fold(0.0, |sum, sequence| sum + sequence.rate),
             sequences: most_urgent(in_use, MAX_SEQUENCES),
             gossip: sources.gossip.and_then(|source| source.0()),
+            dual_writes: dual_writes.collect(),
             failed_opens,
             failed_sequences,
         }

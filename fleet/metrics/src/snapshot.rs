@@ -3,6 +3,7 @@
 use idgen_range::{State, Status};
 
 use crate::clock::ClockSnapshot;
+use crate::dual_write::DualWriteSnapshot;
 use crate::gossip::GossipSnapshot;
 use crate::meter::GeneratorSnapshot;
 use crate::requests::RequestsSnapshot;
@@ -34,6 +35,8 @@ pub struct Snapshot {
     pub numbers_rate: f64,
     /// The fleet, if the process takes part in gossip.
     pub gossip: Option<GossipSnapshot>,
+    /// Each migration by dual write, with its name.
+    pub(crate) dual_writes: Vec<(String, DualWriteSnapshot)>,
     /// The labels of the handles that the packages have recently failed to open.
     pub(crate) failed_opens: Vec<String>,
     /// The names of the sequences that the packages have recently failed to open.

@@ -21,6 +21,9 @@ ELSEWHERE = {
     "idgen_generation_slow_calls_total",
 }
 
+# Only an app that uses `Dual` has these. The tests of the `idgen` crate check them.
+IN_APPS = ("idgen_dual_write_", "idgen_shadow_reads_")
+
 
 def get(port, path):
     """The status and the text of an answer."""
@@ -77,7 +80,8 @@ for name in metrics_in(get(SERVER, "/alerts.yml")[1]) - ELSEWHERE:
     expect(name)
 documented = metrics_in(Path("docs/guides/monitoring.md").read_text())
 for name in documented - ELSEWHERE:
-    expect(f"{name} or {name}_bucket")
+    if not name.startswith(IN_APPS):
+        expect(f"{name} or {name}_bucket")
 for name in re.findall(r"# TYPE (\w+)", get(SERVER, "/metrics")[1]):
     assert {name, f"{name}_total"} & documented, f"docs/guides/monitoring.md lacks {name}"
 

@@ -2,159 +2,197 @@
 
 use std::error::Error;
 use std::fmt;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::Arc;
 
+use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::{ErrorKind, GenerateError, Stall};
 
+use crate::blocking::{Blocking, finish};
+use crate::follower::Follower;
 use crate::shadow::Counters;
 use crate::source::{AnySource, Cause, erase};
 use crate::{
-    Known, Lookup, Moment, New, Old, Phase, PhaseError, ShadowReads, Source, Untimely, Writes,
+    AsyncPhaseStore, Known, Lookup, MemoryPhase, Moment, New, Old, Phase, PhaseError, PhaseRecord,
+    PhaseStore, ShadowReads, Source, Stale, Untimely, Writes,
 };
 
-/// A generator for an app's old and new ids during a migration, which follows the app's current
-/// [`Phase`]. `O` is the type of the old ids, and `N` is the type of the new ids.
+/// A generator for an app's old and new ids during a migration, which follows the migration's
+/// [`PhaseRecord`]. `O` is the type of the old ids, and `N` is the type of the new ids.
 ///
 /// Call [`mint`](Self::mint) when you insert a record, and [`lookup`](Self::lookup) when you read
-/// one. All methods take `&self`, so threads and tasks can share a `Dual` in an `Arc`. The
-/// [overview](crate#phases) lists the steps of a migration.
+/// one. Neither makes a request or takes a lock for the phase, so call [`refresh`](Self::refresh)
+/// in the background. All methods take `&self`, so threads and tasks can share a `Dual` in an
+/// `Arc`. The [overview](crate#phases) lists the steps of a migration.
 pub struct Dual<O, N> {
     old: Box<dyn AnySource<O>>,
     new: Box<dyn AnySource<N>>,
-    /// A `VersionedPhase`, which `set_phase` and `try_set_phase` write. It guards no other data, so
-    /// relaxed ordering is enough.
-    versioned_phase: AtomicUsize,
-    counters: Counters,
+    follower: Arc<Follower>,
+    counters: Arc<Counters>,
 }
 
 impl<O, N> Dual<O, N> {
-    /// Creates a `Dual` that starts in `phase`. `old` and `new` can each be a generator such as
-    /// `idgen::Ids`, or a closure.
+    /// Reads the phase record from `store`, and creates a `Dual` that follows it. `old` and `new`
+    /// can each be a generator such as `idgen::Ids`, or a closure.
+    ///
+    /// # Errors
+    /// Returns an error if the store fails, or has no readable record. Only the
+    /// [`Operator`](crate::Operator) creates one.
+    ///
+    /// # Example
+    /// ```
+    /// use std::sync::Arc;
+    /// use std::thread;
+    /// use std::time::Duration;
+    ///
+    /// use idgen_dual::{Dual, PhaseError, PhaseStore};
+    ///
+    /// fn start(mut store: impl PhaseStore + Send + 'static) -> Result<Arc<Dual<u8, char>>, PhaseError> {
+    ///     let ids = Arc::new(Dual::open(|| 1, || 'a', &mut store)?);
+    ///     let refreshed = Arc::clone(&ids);
+    ///     thread::spawn(move || loop {
+    ///         thread::sleep(Duration::from_secs(1));
+    ///         if let Err(error) = refreshed.refresh(&mut store) {
+    ///             eprintln!("{error}");
+    ///         }
+    ///     });
+    ///     Ok(ids)
+    /// }
+    /// ```
+    pub fn open<A, B>(
+        old: impl Source<A, Id = O>,
+        new: impl Source<B, Id = N>,
+        store: &mut impl PhaseStore,
+    ) -> Result<Self, PhaseError> {
+        finish(Self::open_async(old, new, &mut Blocking(store)))
+    }
+
+    /// Creates a `Dual` like [`open`](Self::open), but from an async store.
+    ///
+    /// # Errors
+    /// Returns the same errors as `open`.
+    pub async fn open_async<A, B>(
+        old: impl Source<A, Id = O>,
+        new: impl Source<B, Id = N>,
+        store: &mut impl AsyncPhaseStore,
+    ) -> Result<Self, PhaseError> {
+        Self::open_on(old, new, store, Arc::new(SystemClock)).await
+    }
+
+    /// Like `open_async`, but reads `clock` instead of the system clock, for idgen's own tests.
+    #[doc(hidden)]
+    pub async fn open_on<A, B>(
+        old: impl Source<A, Id = O>,
+        new: impl Source<B, Id = N>,
+        store: &mut impl AsyncPhaseStore,
+        clock: Arc<dyn Clock>,
+    ) -> Result<Self, PhaseError> {
+        let follower = Follower::open(store, clock).await?;
+        Ok(Self::following(old, new, Arc::new(follower)))
+    }
+
+    /// Creates a `Dual` that reads a record in memory directly, and so needs no refresh. See
+    /// [`MemoryPhase`] for an example.
+    pub fn in_memory<A, B>(
+        old: impl Source<A, Id = O>,
+        new: impl Source<B, Id = N>,
+        record: &MemoryPhase,
+    ) -> Self {
+        Self::following(old, new, record.follower())
+    }
+
+    /// Creates a `Dual` that stays in `phase`, for tests. Never use it on real data: it would keep
+    /// writing by its own phase after the migration has moved on.
     ///
     /// # Example
     /// ```
     /// use idgen_dual::{Dual, Phase};
     ///
-    /// # let next_object_id = || "507f1f77bcf86cd799439011";
-    /// # let snowflakes = || 794_354_201_395_228_672_u64;
-    /// // `snowflakes` is a generator, such as `idgen::Ids::<Snowflake>::from_env()?`.
-    /// let phase: Phase = "expanded".parse()?; // from your app's settings
-    /// let ids = Dual::new(next_object_id, snowflakes, phase);
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// assert_eq!(Dual::for_test(|| 1, || 'a', Phase::Expanded).phase(), Phase::Expanded);
     /// ```
-    pub fn new<A, B>(
+    pub fn for_test<A, B>(
         old: impl Source<A, Id = O>,
         new: impl Source<B, Id = N>,
         phase: Phase,
     ) -> Self {
-        Self {
-            old: erase(old),
-            new: erase(new),
-            versioned_phase: AtomicUsize::new(phase as usize),
-            counters: Counters::default(),
-        }
+        Self::following(old, new, Arc::new(Follower::without_store(phase)))
     }
 
-    /// Returns the current phase. Another thread may change it at any time, so take one
-    /// [`moment`](Self::moment) for decisions that must agree with each other.
-    ///
-    /// # Example
-    /// ```
-    /// use idgen_dual::{Dual, Phase};
-    ///
-    /// assert_eq!(Dual::new(|| 1, || 'a', Phase::Expanded).phase(), Phase::Expanded);
-    /// ```
-    #[must_use]
-    pub fn phase(&self) -> Phase {
-        self.versioned_phase().phase()
+    fn following<A, B>(
+        old: impl Source<A, Id = O>,
+        new: impl Source<B, Id = N>,
+        follower: Arc<Follower>,
+    ) -> Self {
+        Self { old: erase(old), new: erase(new), follower, counters: Arc::default() }
     }
 
-    /// Sets the phase for all later calls. Call this whenever the app's settings change.
+    /// Reads the phase record again, and follows it however far it has moved. Call this several
+    /// times per [staleness limit](PhaseRecord::limit), for example once a second.
     ///
-    /// A `Dual` cannot see the app's other instances, so you must keep them at most one phase
-    /// apart, even during a rollback. Prefer [`try_set_phase`](Self::try_set_phase), which refuses
-    /// to skip a phase.
-    ///
-    /// # Example
-    /// ```
-    /// use idgen_dual::{Dual, Phase};
-    ///
-    /// let ids = Dual::new(|| 1, || 'a', Phase::Expanded);
-    /// ids.set_phase(Phase::DualWrite);
-    /// assert_eq!(ids.phase(), Phase::DualWrite);
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
-    pub fn set_phase(&self, phase: Phase) {
-        self.change_phase(phase, |_| true);
-    }
-
-    /// Sets the phase like [`set_phase`](Self::set_phase), but moves at most one step in either
-    /// direction.
+    /// If the last successful refresh began longer ago than the limit, the calls that depend on the
+    /// phase return [`Stale`] until a refresh succeeds. A [final](PhaseRecord::is_final) phase never
+    /// becomes stale.
     ///
     /// # Errors
-    /// Returns an error and keeps the current phase if the change would skip a phase, or leave
-    /// `contracted`.
-    ///
-    /// # Example
-    /// ```
-    /// use idgen_dual::{Dual, Phase};
-    ///
-    /// let ids = Dual::new(|| 1, || 'a', Phase::Expanded);
-    /// assert!(ids.try_set_phase(Phase::ReadingNew).is_err());
-    /// assert!(ids.try_set_phase(Phase::DualWrite).is_ok());
-    /// ```
-    pub fn try_set_phase(&self, phase: Phase) -> Result<(), PhaseError> {
-        let before = self.change_phase(phase, |from| from.check_step(phase).is_ok());
-        before.check_step(phase)
+    /// Returns an error if the store fails or has no readable record, or if the record is older
+    /// than one that this `Dual` has read.
+    pub fn refresh(&self, store: &mut impl PhaseStore) -> Result<PhaseRecord, PhaseError> {
+        finish(self.refresh_async(&mut Blocking(store)))
     }
 
-    /// Enters `to` if `may_leave` accepts the current phase. Returns the phase before the change.
-    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
-    fn change_phase(&self, to: Phase, may_leave: impl Fn(Phase) -> bool) -> Phase {
-        let change = |word| {
-            let current = VersionedPhase(word);
-            if may_leave(current.phase()) { Some(current.followed_by(to).0) } else { None }
-        };
-
-        let (Ok(seen) | Err(seen)) =
-            self.versioned_phase.fetch_update(Ordering::Relaxed, Ordering::Relaxed, change);
-        VersionedPhase(seen).phase()
+    /// Reads the record like [`refresh`](Self::refresh), but from an async store.
+    ///
+    /// # Errors
+    /// Returns the same errors as `refresh`.
+    pub async fn refresh_async(
+        &self,
+        store: &mut impl AsyncPhaseStore,
+    ) -> Result<PhaseRecord, PhaseError> {
+        self.follower.refresh(store).await
     }
 
-    pub(crate) fn versioned_phase(&self) -> VersionedPhase {
-        VersionedPhase(self.versioned_phase.load(Ordering::Relaxed))
+    /// Returns the phase that was last read, even if it is stale. Use it for logs and status pages,
+    /// and take a [`moment`](Self::moment) for decisions.
+    #[must_use]
+    pub fn phase(&self) -> Phase {
+        self.follower.last_phase()
     }
 
     /// Returns a snapshot of the current phase. Use its methods to choose which id to show to a
-    /// client, and to write references.
+    /// client, and to write references. Take a new one for each request.
+    ///
+    /// # Errors
+    /// Returns an error if the phase is stale.
     ///
     /// # Example
     /// ```
     /// use idgen_dual::{Dual, Either, Old, Phase};
     ///
-    /// let ids = Dual::new(|| 1, || 'a', Phase::DualWrite);
+    /// let ids = Dual::for_test(|| 1, || 'a', Phase::DualWrite);
     /// let record = ids.mint()?;
     ///
     /// // Clients still get the old id in this phase.
-    /// assert_eq!(ids.moment().choose(record), Some(Either::Old(Old(1))));
+    /// assert_eq!(ids.moment()?.choose(record), Some(Either::Old(Old(1))));
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
-    #[must_use]
-    pub fn moment(&self) -> Moment {
-        Moment::of(self.phase())
+    pub fn moment(&self) -> Result<Moment, Stale> {
+        self.follower.fresh_phase().map(Moment::of)
+    }
+
+    fn writes(&self) -> Result<Writes, MintError> {
+        self.follower.fresh_phase().map(Phase::writes).map_err(MintError::Stale)
     }
 
     /// Generates the ids for a new record: the old id, the new id or both, depending on the phase.
     /// Store them all in one write. The call blocks while a generator waits.
     ///
     /// # Errors
-    /// Returns an error if a generator fails.
+    /// Returns an error if the phase is stale, or a generator fails.
     ///
     /// # Example
     /// ```
     /// use idgen_dual::{Dual, New, Old, Phase};
     ///
-    /// let ids = Dual::new(|| 1, || 'a', Phase::DualWrite);
+    /// let ids = Dual::for_test(|| 1, || 'a', Phase::DualWrite);
     /// let record = ids.mint()?;
     /// assert_eq!(record.old, Some(Old(1)));
     /// assert_eq!(record.new, Some(New('a')));
@@ -170,7 +208,7 @@ impl<O, N> Dual<O, N> {
     /// synchronously.
     ///
     /// # Errors
-    /// Returns an error if a generator fails.
+    /// Returns an error if the phase is stale, or a generator fails.
     #[doc(alias = "generate_async")]
     pub async fn mint_async(&self) -> Result<Known<O, N>, MintError> {
         self.complete_async(Known { old: None, new: None }).await
@@ -181,13 +219,13 @@ impl<O, N> Dual<O, N> {
     /// ids.
     ///
     /// # Errors
-    /// Returns an error if `new` or the generator of old ids fails.
+    /// Returns an error if the phase is stale, or if `new` or the generator of old ids fails.
     ///
     /// # Example
     /// ```
     /// use idgen_dual::{Dual, New, Phase};
     ///
-    /// let ids = Dual::new(|| 1, || 'a', Phase::DualWrite);
+    /// let ids = Dual::for_test(|| 1, || 'a', Phase::DualWrite);
     /// assert_eq!(ids.mint_with(|| "b".parse())?.new, Some(New('b')));
     /// # Ok::<(), idgen_dual::MintError>(())
     /// ```
@@ -195,7 +233,7 @@ impl<O, N> Dual<O, N> {
         &self,
         new: impl FnOnce() -> Result<N, E>,
     ) -> Result<Known<O, N>, MintError> {
-        self.complete_with(Known { old: None, new: None }, new)
+        self.complete_with(Known { old: None, new: None }, self.writes()?, new)
     }
 
     /// Generates the ids for a new record like [`mint_with`](Self::mint_with), but waits like
@@ -207,7 +245,7 @@ impl<O, N> Dual<O, N> {
         &self,
         new: impl FnOnce() -> F,
     ) -> Result<Known<O, N>, MintError> {
-        let writes = self.moment().phase().writes();
+        let writes = self.writes()?;
         let mut known = Known { old: None, new: None };
         if writes != Writes::New {
             known.old = Some(Old(self.old.make_async().await.map_err(MintError::Old)?));
@@ -226,26 +264,34 @@ impl<O, N> Dual<O, N> {
     /// lacks one.
     ///
     /// # Errors
-    /// Returns an error if a generator fails.
+    /// Returns an error if the phase is stale, or a generator fails.
     ///
     /// # Example
     /// ```
     /// use idgen_dual::{Dual, Known, New, Old, Phase};
     ///
-    /// let ids = Dual::new(|| 2, || 'a', Phase::Backfilling);
+    /// let ids = Dual::for_test(|| 2, || 'a', Phase::Backfilling);
     /// assert_eq!(ids.complete(Old(1))?, Known { old: Some(Old(1)), new: Some(New('a')) });
     /// # Ok::<(), idgen_dual::MintError>(())
     /// ```
     pub fn complete(&self, known: impl Into<Known<O, N>>) -> Result<Known<O, N>, MintError> {
-        self.complete_with(known.into(), || self.new.make())
+        self.complete_for(known.into(), self.writes()?)
+    }
+
+    pub(crate) fn complete_for(
+        &self,
+        known: Known<O, N>,
+        writes: Writes,
+    ) -> Result<Known<O, N>, MintError> {
+        self.complete_with(known, writes, || self.new.make())
     }
 
     fn complete_with<E: Into<Cause>>(
         &self,
         mut known: Known<O, N>,
+        writes: Writes,
         new: impl FnOnce() -> Result<N, E>,
     ) -> Result<Known<O, N>, MintError> {
-        let writes = self.moment().phase().writes();
         if known.old.is_none() && writes != Writes::New {
             known.old = Some(Old(self.old.make().map_err(MintError::Old)?));
         }
@@ -259,13 +305,20 @@ impl<O, N> Dual<O, N> {
     /// [`mint_async`](Self::mint_async).
     ///
     /// # Errors
-    /// Returns an error if a generator fails.
+    /// Returns an error if the phase is stale, or a generator fails.
     pub async fn complete_async(
         &self,
         known: impl Into<Known<O, N>>,
     ) -> Result<Known<O, N>, MintError> {
-        let writes = self.moment().phase().writes();
-        let mut known = known.into();
+        let writes = self.writes()?;
+        self.complete_for_async(known.into(), writes).await
+    }
+
+    pub(crate) async fn complete_for_async(
+        &self,
+        mut known: Known<O, N>,
+        writes: Writes,
+    ) -> Result<Known<O, N>, MintError> {
         if known.old.is_none() && writes != Writes::New {
             known.old = Some(Old(self.old.make_async().await.map_err(MintError::Old)?));
         }
@@ -276,17 +329,19 @@ impl<O, N> Dual<O, N> {
     }
 
     /// Prepares to read a record by an [`Old`] id, a [`New`] id, [`Either`](crate::Either), or all
-    /// of its [`Known`] ids.
+    /// of its [`Known`] ids. For a reference, call [`follow`](Self::follow) instead.
+    ///
+    /// A record never loses or changes its own ids. So a lookup works even if the phase is stale,
+    /// and an old id works in every phase.
     ///
     /// # Errors
-    /// Returns an error if the phase allows none of these ids. New ids are not allowed before
-    /// `constrained`, and old ids are not allowed after `swapped`.
+    /// Returns an error if there is no id, or only a new id before `constrained`.
     ///
     /// # Example
     /// ```
     /// use idgen_dual::{Dual, Either, New, Old, Phase};
     ///
-    /// let ids = Dual::new(|| 1, || 'a', Phase::DualWrite);
+    /// let ids = Dual::for_test(|| 1, || 'a', Phase::DualWrite);
     ///
     /// // Your query, which returns `None` if no record has the id.
     /// let get = |id| Ok::<_, std::io::Error>((id == Either::Old(Old(1))).then_some("Ada"));
@@ -297,23 +352,26 @@ impl<O, N> Dual<O, N> {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn lookup(&self, known: impl Into<Known<O, N>>) -> Result<Lookup<'_, O, N>, Untimely> {
-        Lookup::new(self.moment(), known.into(), &self.counters)
+        Lookup::of_record(Moment::of(self.phase()), known.into(), &self.counters)
     }
 
     /// Prepares to read a reference's target, given the reference's two fields. Returns `None` if
     /// the reference is empty, or has only an id that the phase ignores.
+    ///
+    /// # Errors
+    /// Returns an error if the phase is stale, because the phase decides which field is right.
     ///
     /// # Example
     /// ```
     /// use idgen_dual::{Dual, New, Phase};
     ///
     /// // An instance in `expanded` has cleared the reference, and could not erase the new id.
-    /// let ids = Dual::new(|| 1, || 'a', Phase::DualWrite);
-    /// assert!(ids.follow(New('b').into()).is_none());
+    /// let ids = Dual::for_test(|| 1, || 'a', Phase::DualWrite);
+    /// assert!(ids.follow(New('b').into())?.is_none());
+    /// # Ok::<(), idgen_dual::Stale>(())
     /// ```
-    #[must_use]
-    pub fn follow(&self, reference: Known<O, N>) -> Option<Lookup<'_, O, N>> {
-        self.lookup(reference).ok()
+    pub fn follow(&self, reference: Known<O, N>) -> Result<Option<Lookup<'_, O, N>>, Stale> {
+        Ok(Lookup::of_reference(self.moment()?, reference, &self.counters))
     }
 
     /// Returns the counts of all [shadow reads](Lookup::shadow_read) so far. They are never reset,
@@ -322,16 +380,32 @@ impl<O, N> Dual<O, N> {
     pub fn shadow_reads(&self) -> ShadowReads {
         self.counters.totals()
     }
+
+    /// Exports the phase and the counts of shadow reads through `metrics`, until this `Dual` is
+    /// dropped. `migration` is the label of its series.
+    #[cfg(feature = "metrics")]
+    #[must_use]
+    pub fn measured(self, metrics: &idgen_metrics::Metrics, migration: &str) -> Self {
+        let follower = Arc::clone(&self.follower);
+        let counters = Arc::downgrade(&self.counters);
+        metrics.watch_dual_write(migration, move || {
+            let ShadowReads { agreed, disagreed, unpaired } = counters.upgrade()?.totals();
+            let phase = follower.last_phase() as u8;
+            let is_stale = follower.fresh_phase().is_err();
+            Some(idgen_metrics::DualWriteSnapshot { phase, is_stale, agreed, disagreed, unpaired })
+        });
+        self
+    }
 }
 
 impl<O, N> fmt::Debug for Dual<O, N> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Dual").field("phase", &self.moment().phase()).finish_non_exhaustive()
+        f.debug_struct("Dual").field("phase", &self.phase()).finish_non_exhaustive()
     }
 }
 
-/// An error from generating a record's ids. Each variant holds the generator's own error, such as a
-/// [`GenerateError`].
+/// An error from generating a record's ids. `Old` and `New` hold the generator's own error, such as
+/// a [`GenerateError`].
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum MintError {
@@ -339,12 +413,14 @@ pub enum MintError {
     Old(Cause),
     /// The source of new ids failed to generate an id.
     New(Cause),
+    /// The phase may be out of date.
+    Stale(Stale),
 }
 
 impl MintError {
     /// Returns the kind of the underlying [`GenerateError`] or [`Stall`], which tells you whether
-    /// to retry. Any other error from a [`Fallible`](crate::Fallible) source counts as
-    /// `Unavailable`.
+    /// to retry. A stale phase, and any other error from a [`Fallible`](crate::Fallible) source,
+    /// count as `Unavailable`.
     #[must_use]
     pub fn kind(&self) -> ErrorKind {
         let known = |cause: &(dyn Error + 'static)| {
@@ -361,37 +437,16 @@ impl fmt::Display for MintError {
         match self {
             Self::Old(cause) => write!(f, "cannot make the old id: {cause}"),
             Self::New(cause) => write!(f, "cannot make the new id: {cause}"),
+            Self::Stale(stale) => stale.fmt(f),
         }
     }
 }
 
 impl Error for MintError {
     fn source(&self) -> Option<&(dyn Error + 'static)> {
-        let (Self::Old(cause) | Self::New(cause)) = self;
-        Some(&**cause)
-    }
-}
-
-/// A phase, and the number of phase changes so far. The count lets a backfill pass notice that the
-/// phase changed and then changed back.
-///
-/// The low four bits are the phase's index in `Phase::ALL`. The others count the changes of phase.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct VersionedPhase(usize);
-
-impl VersionedPhase {
-    const PHASE_MASK: usize = 0b1111;
-
-    pub(crate) fn phase(self) -> Phase {
-        Phase::ALL[self.0 & Self::PHASE_MASK]
-    }
-
-    /// Returns the value after entering `phase`. Setting the same phase again does not count as a
-    /// change, because apps do that whenever they poll their settings.
-    fn followed_by(self, phase: Phase) -> Self {
-        if phase == self.phase() {
-            return self;
+        match self {
+            Self::Old(cause) | Self::New(cause) => Some(&**cause),
+            Self::Stale(stale) => Some(stale),
         }
-        Self((self.0 | Self::PHASE_MASK).wrapping_add(1) | phase as usize)
     }
 }

@@ -17,7 +17,8 @@ pub struct New<T>(pub T);
 
 /// An id of either scheme, such as one received from a client.
 ///
-/// A string parses as an `Either` only if exactly one of the two types accepts it.
+/// A string parses as an `Either` only if exactly one of the two types accepts it. If both can, call
+/// [`parse_with`](Self::parse_with).
 ///
 /// # Example
 /// ```
@@ -32,6 +33,35 @@ pub enum Either<O, N> {
     Old(Old<O>),
     /// An id of the new scheme.
     New(New<N>),
+}
+
+impl<O: FromStr, N: FromStr> Either<O, N> {
+    /// Parses an id of either scheme. If both types accept the string, `is_old` decides.
+    ///
+    /// # Errors
+    /// Returns an error if neither type accepts the string.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_dual::{Either, New, Old};
+    ///
+    /// // The serial keys stay far below the first snowflake.
+    /// let parse = |text| Either::<i64, u64>::parse_with(text, |serial| *serial < 1 << 40);
+    /// assert_eq!(parse("42")?, Either::Old(Old(42)));
+    /// assert_eq!(parse("794354201395228672")?, Either::New(New(794354201395228672)));
+    /// # Ok::<(), idgen_dual::ParseEitherError>(())
+    /// ```
+    pub fn parse_with(
+        text: &str,
+        is_old: impl FnOnce(&O) -> bool,
+    ) -> Result<Self, ParseEitherError> {
+        match (text.parse(), text.parse()) {
+            (Ok(old), Err(_)) => Ok(Self::Old(Old(old))),
+            (Ok(old), Ok(_)) if is_old(&old) => Ok(Self::Old(Old(old))),
+            (_, Ok(new)) => Ok(Self::New(New(new))),
+            (Err(_), Err(_)) => Err(ParseEitherError::Invalid),
+        }
+    }
 }
 
 impl<O: fmt::Display, N: fmt::Display> fmt::Display for Either<O, N> {
@@ -71,8 +101,8 @@ impl fmt::Display for ParseEitherError {
         f.write_str(match self {
             Self::Invalid => "the string is neither an old nor a new id",
             Self::Ambiguous => {
-                "the string could be an old or a new id; use types with distinct string forms, for \
-                 example with a prefix"
+                "the string could be an old or a new id; call `Either::parse_with` with a rule that \
+                 tells them apart"
             }
         })
     }
@@ -91,7 +121,7 @@ impl std::error::Error for ParseEitherError {}
 /// The known ids of an entity. An entity has at least one id, and a cleared reference has none.
 ///
 /// With the `serde` feature, it is serialised as the fields `old` and `new`. Either may be missing.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Known<O, N> {
     /// The entity's old id, if it is known.

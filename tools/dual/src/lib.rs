@@ -3,19 +3,26 @@
 //!
 //! Most programs use this crate through the `dual` feature of `idgen`.
 //!
-//! Create a [`Dual`] with two generators and the [`Phase`] from your app's settings. Your app does
-//! all reads and writes itself, so any database works, with or without `async`.
+//! The migration's phase is a [`PhaseRecord`] in your store. An [`Operator`] moves it, and each
+//! instance of the app follows it with a [`Dual`]. Your app does all reads and writes itself, so any
+//! database works, with or without `async`.
 //!
 //! ```
-//! use idgen_dual::{Dual, Phase};
+//! use idgen_dual::{Dual, MemoryPhase, Operator, Phase};
 //!
 //! # let object_id = || "507f1f77bcf86cd799439011";
 //! # let snowflakes = || 794_354_201_395_228_672_u64;
 //! // `snowflakes` is a generator, such as `idgen::Ids::<Snowflake>::from_env()?`.
-//! let ids = Dual::new(object_id, snowflakes, Phase::Expanded);
+//! // A real app keeps the record in its database, and calls `Dual::open`.
+//! let mut record = MemoryPhase::new();
+//! let ids = Dual::in_memory(object_id, snowflakes, &record);
 //! assert!(ids.mint()?.new.is_none());
 //!
-//! ids.try_set_phase("dual-write".parse()?)?;
+//! let operator = Operator::new();
+//! for phase in [Phase::Expanded, Phase::DualWrite] {
+//!     operator.settle(&mut record)?;
+//!     operator.set_phase(&mut record, phase)?;
+//! }
 //! let both = ids.mint()?;
 //! assert!(both.old.is_some() && both.new.is_some());
 //! # Ok::<(), Box<dyn std::error::Error>>(())
@@ -31,30 +38,39 @@
 //! | reading-new, swapped | both | the new id, then the old |
 //! | old-writes-stopped, contracted | the new id | the new id |
 //!
-//! Instances of the app that are at most one phase apart find each other's records, and resolve
-//! each reference to the same target. There are no triggers to keep the ids in sync, so this holds
-//! only if your app follows these rules:
+//! A lookup by a record's old id alone works in every phase.
+//!
+//! The record refuses a step until every instance has followed the last one, and until the
+//! [`Backfill`] has done what the step needs. An instance that cannot read the record stops writing.
+//! There are no triggers to keep the ids in sync, so your app must follow these rules:
 //!
 //! - Insert records with the ids from [`Dual::mint`], and read them through [`Dual::lookup`].
 //! - Write references with [`Moment::set_reference`] and [`Moment::clear_reference`], and read them
 //!   with [`Dual::follow`].
-//! - Change one phase at a time, and wait until every instance has reached it.
-//! - Wherever [`Phase::needs_clean_pass`] says so, run the [`Backfill`] until a pass is clean
-//!   before you change the phase.
+//! - Finish each request within twice the [staleness limit](Operator::limit).
 //! - In `expanded`, make the store accept the new fields, and index the new ids. Make the old id
 //!   optional in references before `swapped`, and in records before `old-writes-stopped`.
-//! - Remove the old fields only in `contracted`, which cannot be rolled back.
+//! - Remove the references' old fields only in `contracted`. Keep the records' old ids, so that old
+//!   links keep working.
 //!
 //! `docs/guides/dual-write.md` in the repository describes each phase in detail.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 
 mod backfill;
+mod blocking;
 mod dual;
+mod error;
+mod follower;
+mod freshness;
 mod ids;
 mod lookup;
+mod memory;
 mod moment;
+mod operator;
 mod phase;
+mod phase_store;
+mod record;
 mod shadow;
 mod source;
 mod update;
@@ -63,10 +79,18 @@ pub use backfill::{
     AsyncBackfillStore, Backfill, BackfillError, BackfillStore, Page, Progress, Stored,
 };
 pub use dual::{Dual, MintError};
+pub use error::PhaseError;
+#[doc(hidden)]
+pub use freshness::Freshness;
+pub use freshness::Stale;
 pub use ids::{Either, Known, New, Old, ParseEitherError};
 pub use lookup::Lookup;
+pub use memory::MemoryPhase;
 pub use moment::{Moment, Untimely};
-pub use phase::{Phase, PhaseError, Reads, UnknownPhase, Writes};
+pub use operator::Operator;
+pub use phase::{Phase, Reads, UnknownPhase, Writes};
+pub use phase_store::{AsyncPhaseStore, PhaseStore};
+pub use record::{Declaration, PhaseRecord};
 pub use shadow::ShadowReads;
 pub use source::{Fallible, Source};
 pub use update::{Change, Update};

@@ -12,7 +12,7 @@ use crate::{Either, Known, Moment, Untimely};
 /// ```
 /// use idgen_dual::{Dual, Either, Old, Phase};
 ///
-/// let ids = Dual::new(|| 1, || 'a', Phase::ReadingNew);
+/// let ids = Dual::for_test(|| 1, || 'a', Phase::ReadingNew);
 /// // The index of new ids does not have the record yet.
 /// let get = |id| Ok::<_, std::io::Error>((id == Either::Old(Old(1))).then_some("Ada"));
 /// assert_eq!(ids.lookup(ids.mint()?)?.shadow_read(get)?, Some("Ada"));
@@ -28,14 +28,27 @@ pub struct Lookup<'d, O, N> {
 }
 
 impl<'d, O, N> Lookup<'d, O, N> {
-    pub(crate) fn new(
+    /// Looks for a record by its own ids.
+    pub(crate) fn of_record(
         moment: Moment,
         known: Known<O, N>,
         counters: &'d Counters,
     ) -> Result<Self, Untimely> {
+        // Only a reference's old id can be stale, so an old link works in every phase.
+        if let Known { old: Some(old), new: None } = known {
+            return Ok(Self { first: Either::Old(old), second: None, counters });
+        }
+        Self::of_reference(moment, known, counters).ok_or(moment.refusal())
+    }
+
+    /// Looks for a reference's target. Returns `None` if the phase allows none of its ids.
+    pub(crate) fn of_reference(
+        moment: Moment,
+        known: Known<O, N>,
+        counters: &'d Counters,
+    ) -> Option<Self> {
         let mut usable = moment.usable(known);
-        let first = usable.next().ok_or(moment.refusal())?;
-        Ok(Self { first, second: usable.next(), counters })
+        Some(Self { first: usable.next()?, second: usable.next(), counters })
     }
 
     /// Reads by the preferred id. If that finds nothing, reads by the other id, provided that it is

@@ -12,7 +12,8 @@ pub struct Moment {
 }
 
 impl Moment {
-    /// Creates the `Moment` for a request that runs in this phase.
+    /// Creates a `Moment` in this phase, for tests. An app calls
+    /// [`Dual::moment`](crate::Dual::moment), which refuses a stale phase.
     #[must_use]
     pub fn of(phase: Phase) -> Self {
         Self { phase }
@@ -24,11 +25,11 @@ impl Moment {
         self.phase
     }
 
-    /// Returns the id to use in a lookup, given the id that a client sent.
+    /// Checks that the phase allows this id. To read a record by the id that a client sent, call
+    /// [`Dual::lookup`](crate::Dual::lookup), which accepts an old id in every phase.
     ///
     /// # Errors
-    /// Returns an error if `by` is an old id and the old column may already be gone, or if it is a
-    /// new id and the new column is not yet complete and indexed.
+    /// Returns an error if `by` is an old id after `swapped`, or a new id before `constrained`.
     pub fn find<O, N>(self, by: Either<O, N>) -> Result<Either<O, N>, Untimely> {
         let phase = self.phase;
         match by {
@@ -63,7 +64,7 @@ impl Moment {
         if phase.knows_old() { Untimely::Early { phase } } else { Untimely::Retired { phase } }
     }
 
-    /// Returns the update that points a reference at `target`, for a store without triggers.
+    /// Returns the update that points a reference at `target`.
     ///
     /// Pass all of the target record's ids, as read from that record. Never copy them from another
     /// reference, because one of its ids can be stale.
@@ -83,7 +84,7 @@ impl Moment {
     /// ```
     pub fn set_reference<O, N>(self, target: Known<O, N>) -> Result<Update<O, N>, Untimely> {
         let phase = self.phase;
-        let Known { old, new } = self.write(target)?;
+        let Known { old, new } = self.written(target)?;
 
         let lacks_old = old.is_none() && phase < Phase::Swapped;
         let lacks_new = new.is_none() && phase.knows_new();
@@ -98,7 +99,7 @@ impl Moment {
         })
     }
 
-    /// Returns the update that clears a reference, for a store without triggers.
+    /// Returns the update that clears a reference.
     #[must_use]
     pub fn clear_reference<O, N>(self) -> Update<O, N> {
         // Before `dual-write`, the store may not accept the new field, so a stale id can stay in
@@ -109,25 +110,10 @@ impl Moment {
         }
     }
 
-    /// Returns the ids to write into a foreign key, for an app that uses `idgen-migrate`. The
-    /// result contains at least one id. To get the ids for the entity's own row, use a `Dual`, or
-    /// `Counted` from `idgen-migrate`.
-    ///
-    /// Without triggers, use [`set_reference`](Self::set_reference) instead. Otherwise the field
-    /// that this method omits would still point to the previous entity.
-    ///
-    /// With `idgen-migrate`, triggers fill in the other id if the app writes only one. But before
-    /// the phase `constrained`, the app must not write only the new id. That is what the backfill
-    /// does, so the triggers could mistake the app for the backfill.
-    ///
-    /// Writing only the old id delays the migration, because it looks like an old version of the
-    /// app. The migration does not enter the phase `old-writes-stopped` until such writes end. So
-    /// as that phase approaches, look up the entity's new id too.
-    ///
-    /// # Errors
-    /// Returns an error if neither id is known, or if only one is known and this phase does not
-    /// allow writing that id alone.
-    pub fn write<O, N>(self, known: Known<O, N>) -> Result<Known<O, N>, Untimely> {
+    /// Returns the ids of a target that this phase writes into a reference. The result contains at
+    /// least one id. `idgen-migrate` offers this as `write`.
+    #[doc(hidden)]
+    pub fn written<O, N>(self, known: Known<O, N>) -> Result<Known<O, N>, Untimely> {
         let phase = self.phase;
         let written = match phase.writes() {
             Writes::Old => Known { old: known.old, new: None },
@@ -140,14 +126,6 @@ impl Moment {
             (None, None) => Err(self.refusal()),
             _ => Ok(written),
         }
-    }
-
-    /// Returns `(old, new)`: whether a statement may name the old column, and whether it may name
-    /// the new column. To clear a reference on `idgen-migrate`, set every allowed column to NULL.
-    /// Without triggers, use [`clear_reference`](Self::clear_reference).
-    #[must_use]
-    pub fn columns(self) -> (bool, bool) {
-        (self.phase.knows_old(), self.phase.writes() != Writes::Old)
     }
 }
 
@@ -203,53 +181,3 @@ impl Untimely {
 }
 
 impl std::error::Error for Untimely {}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// An app instance learns of a phase change with a delay, so the database can be one phase
-    /// ahead of it or one phase behind. The app must therefore use only columns that exist in all
-    /// three phases. Also, if the app reads by an id, it must write that id.
-    #[test]
-    fn no_statement_names_a_column_that_may_be_missing() {
-        for phase in Phase::ALL {
-            let (old, new) = Moment::of(phase).columns();
-            assert!(old || new);
-            assert!(!new || phase > Phase::Expanded, "{phase}: a rollback drops the new column");
-            assert!(!old || phase < Phase::OldWritesStopped, "{phase}: old column may be gone");
-            let known = Known { old: Some(Old(1)), new: Some(New(2)) };
-            let written = Moment::of(phase).write(known).unwrap();
-            assert_eq!(written.old.is_some(), old);
-            assert_eq!(written.new.is_some(), new);
-            let chosen = Moment::of(phase).choose(known);
-            assert_eq!(matches!(chosen, Some(Either::New(_))), phase >= Phase::ReadingNew);
-        }
-    }
-
-    /// If only one id is known, the app uses that id or gets an error.
-    #[test]
-    fn no_statement_names_no_id() {
-        let old = Some(Old(1_u8));
-        let new = Some(New(2_u8));
-        for phase in Phase::ALL {
-            let moment = Moment::of(phase);
-            let retired = Untimely::Retired { phase };
-            let early = Untimely::Early { phase };
-            let of_old = Known { old, new: None::<New<u8>> };
-            let of_new = Known { old: None::<Old<u8>>, new };
-            let by_old = Either::<u8, u8>::Old(Old(1));
-            let by_new = Either::<u8, u8>::New(New(2));
-            let late = phase >= Phase::OldWritesStopped;
-            let has_no_index = phase < Phase::Constrained;
-            let after = if late { Err(retired) } else { Ok(of_old) };
-            let before = if has_no_index { Err(early) } else { Ok(of_new) };
-            assert_eq!(moment.write(of_old), after);
-            assert_eq!(moment.write(of_new), before);
-            assert_eq!(moment.find(by_old), if late { Err(retired) } else { Ok(by_old) });
-            assert_eq!(moment.find(by_new), if has_no_index { Err(early) } else { Ok(by_new) });
-            assert_eq!(moment.choose(of_old).is_some(), !late);
-            assert_eq!(moment.choose(of_new).is_some(), !has_no_index);
-        }
-    }
-}

@@ -135,8 +135,9 @@ impl Phase {
         if self < Self::ReadingNew { Reads::Old } else { Reads::New }
     }
 
-    /// Returns `true` if an app can look up a row by its old id. This is `false` from
-    /// `old-writes-stopped` on, because the old columns could then be dropped at any moment.
+    /// Returns `true` if an app can rely on the old columns. This is `false` from
+    /// `old-writes-stopped` on, because they could then be dropped at any moment. With
+    /// [`Dual`](crate::Dual), that applies only to references: records keep their old ids.
     #[must_use]
     pub fn knows_old(self) -> bool {
         self < Self::OldWritesStopped
@@ -150,7 +151,9 @@ impl Phase {
     }
 
     /// Returns `true` if a store without triggers needs a clean [`Backfill`](crate::Backfill) pass
-    /// in this phase, before any instance changes to the adjacent phase `to`.
+    /// in this phase, before the step to the adjacent phase `to`. To decide whether to run a pass,
+    /// ask [the record](crate::PhaseRecord::needs_clean_pass), which also knows of imports and of
+    /// earlier passes.
     #[must_use]
     pub fn needs_clean_pass(self, to: Self) -> bool {
         matches!(
@@ -163,13 +166,9 @@ impl Phase {
         )
     }
 
-    /// Fails unless `to` is this phase, the next one, or the one that a rollback leads to.
-    pub(crate) fn check_step(self, to: Self) -> Result<(), PhaseError> {
-        if [Some(self), self.next(), self.previous()].contains(&Some(to)) {
-            Ok(())
-        } else {
-            Err(PhaseError::Unreachable { from: self, to })
-        }
+    /// Returns `true` if the backfill of a store without triggers can run in this phase.
+    pub(crate) fn has_backfill(self) -> bool {
+        (Self::Backfilling..=Self::Swapped).contains(&self)
     }
 
     /// Returns `true` if entering this phase destroys data permanently.
@@ -227,63 +226,6 @@ impl fmt::Display for UnknownPhase {
 }
 
 impl std::error::Error for UnknownPhase {}
-
-/// An error returned when a phase change is not allowed, or a backfill pass cannot continue.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum PhaseError {
-    /// The requested phase is more than one step away, or the current phase is `contracted`.
-    Unreachable {
-        /// The current phase.
-        from: Phase,
-        /// The requested phase.
-        to: Phase,
-    },
-    /// The backfill does not run in this phase.
-    NoBackfill {
-        /// The phase in which the backfill was attempted.
-        phase: Phase,
-    },
-    /// The phase has changed since the pass began.
-    Changed,
-    /// The pass has not reached the last page, or it was resumed from a cursor.
-    PartialPass,
-    /// The pass found missing or stale ids.
-    UncleanPass,
-}
-
-impl fmt::Display for PhaseError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Unreachable { from: Phase::Contracted, to } => {
-                write!(f, "cannot go from contracted to {to}, because the old ids are gone")
-            }
-            Self::Unreachable { from, to } => {
-                write!(f, "cannot go from {from} to {to}; change one phase at a time")
-            }
-            Self::NoBackfill { phase } => {
-                write!(f, "the backfill runs from backfilling through swapped, not in {phase}")
-            }
-            Self::Changed => f.write_str("the phase changed during the pass; start another pass"),
-            Self::PartialPass => {
-                f.write_str("the pass has not read every page; run a full pass from the first page")
-            }
-            Self::UncleanPass => {
-                f.write_str("the pass found missing or stale ids; repeat it until it finds none")
-            }
-        }
-    }
-}
-
-impl PhaseError {
-    /// Returns the kind of error, which is always `Invalid`.
-    #[must_use]
-    pub const fn kind(&self) -> idgen_core::ErrorKind {
-        idgen_core::ErrorKind::Invalid
-    }
-}
-
-impl std::error::Error for PhaseError {}
 
 #[cfg(test)]
 mod tests {

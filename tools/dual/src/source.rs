@@ -42,7 +42,7 @@ pub trait Source<Kind>: Send + Sync + 'static {
 /// ```
 /// use idgen_dual::{Dual, Fallible, Old, Phase};
 ///
-/// let ids = Dual::new(Fallible(|| "7".parse::<u32>()), || 'n', Phase::Planned);
+/// let ids = Dual::for_test(Fallible(|| "7".parse::<u32>()), || 'n', Phase::Planned);
 /// assert_eq!(ids.mint()?.old, Some(Old(7)));
 /// # Ok::<(), idgen_dual::MintError>(())
 /// ```

@@ -3,14 +3,14 @@
 
 use std::sync::Arc;
 
-use idgen::dual::{Either, Lookup, Phase, Update};
+use idgen::dual::{Either, Lookup, MintError, Phase, Stale, Update};
 use idgen::prelude::*;
 use idgen_testkit::SplitMix64;
 use mongodb::bson::oid::ObjectId;
-use mongodb::bson::{Document, doc};
+use mongodb::bson::{Bson, Document, doc};
 use tokio::sync::Mutex;
 
-use crate::shop::{Error, Generators, IdFields, Shop, generators};
+use crate::shop::{Error, Generators, IdFields, Shop};
 
 const FIRST_CUSTOMERS: usize = 60;
 pub(crate) const ORDERS: usize = 120;
@@ -48,13 +48,25 @@ pub(crate) struct Instance {
 }
 
 impl Instance {
-    pub(crate) async fn start(shop: Shop, ledger: Arc<Ledger>, seed: u64) -> Result<Self, Error> {
-        let ids = generators(shop.store.phase().await?);
+    pub(crate) async fn start(
+        mut shop: Shop,
+        ledger: Arc<Ledger>,
+        seed: u64,
+    ) -> Result<Self, Error> {
+        let ids = shop.generators().await?;
         Ok(Self { ids, shop, ledger, random: SplitMix64::new(seed) })
     }
 
-    /// Serves one request for a random order.
-    pub(crate) async fn serve(&mut self) -> Result<(), Error> {
+    pub(crate) async fn refresh(&mut self) -> Result<Phase, Error> {
+        Ok(self.ids.refresh_async(&mut self.shop.store).await?.phase())
+    }
+
+    /// Serves one request. Returns `false` if it was refused, because the phase is stale.
+    pub(crate) async fn serve(&mut self) -> Result<bool, Error> {
+        Ok(!is_stale(self.change_any_order().await)?)
+    }
+
+    async fn change_any_order(&mut self) -> Result<(), Error> {
         let ledger = Arc::clone(&self.ledger);
         let index = self.below(ORDERS);
         let mut slot = ledger.orders[index].lock().await;
@@ -67,7 +79,7 @@ impl Instance {
         self.check_order(order).await?;
         // Half of the orders change only early. Otherwise the next write would hide each stale id
         // before a read could show it.
-        if index.is_multiple_of(2) && self.ids.moment().phase() > Phase::DualWrite {
+        if index.is_multiple_of(2) && self.ids.phase() > Phase::DualWrite {
             return Ok(());
         }
         match self.below(8) {
@@ -79,7 +91,7 @@ impl Instance {
                 *slot = None;
             }
             1 => {
-                let cleared = self.ids.moment().clear_reference();
+                let cleared = self.ids.moment()?.clear_reference();
                 self.update(order, self.shop.buyer.update(cleared)).await?;
                 order.buyer = None;
             }
@@ -90,15 +102,21 @@ impl Instance {
     }
 
     /// Compares all records with the ledger. Returns the numbers of customers and of orders.
-    pub(crate) async fn check_all(&self) -> Result<(usize, usize), Error> {
-        let customers = self.ledger.customers.lock().await.clone();
+    pub(crate) async fn check_all(&mut self) -> Result<(usize, usize), Error> {
+        let ledger = Arc::clone(&self.ledger);
+        let customers = ledger.customers.lock().await.clone();
         for &key in &customers {
-            self.check_record(&self.shop.customers, key).await?;
+            while is_stale(self.check_record(&self.shop.customers, key).await)? {
+                self.refresh().await?;
+            }
         }
+
         let mut orders = 0;
-        for slot in &self.ledger.orders {
+        for slot in &ledger.orders {
             if let Some(order) = &*slot.lock().await {
-                self.check_order(order).await?;
+                while is_stale(self.check_order(order).await)? {
+                    self.refresh().await?;
+                }
                 orders += 1;
             }
         }
@@ -149,14 +167,15 @@ impl Instance {
         let key = customers[self.below(customers.len())];
         drop(customers);
         let customer = self.load(&self.shop.customers, key).await?;
-        Ok((key, self.ids.moment().set_reference(self.shop.customers.read(&customer)?)?))
+        Ok((key, self.ids.moment()?.set_reference(self.shop.customers.read(&customer)?)?))
     }
 
     async fn check_order(&self, order: &Order) -> Result<(), Error> {
         let stored = self.check_record(&self.shop.orders, order.key).await?;
         let buyer = self.follow(&self.shop.buyer, &stored).await?;
+        let gifts = stored.get_array("gifts").map_or(&[][..], Vec::as_slice);
         let mut recipients = Vec::new();
-        for gift in stored.get_array("gifts")?.iter().filter_map(|gift| gift.as_document()) {
+        for gift in gifts.iter().filter_map(Bson::as_document) {
             recipients.push(self.follow(&self.shop.recipients.element(), gift).await?);
         }
         let found = Order { key: order.key, buyer, recipients };
@@ -167,7 +186,8 @@ impl Instance {
     async fn check_record(&self, records: &IdFields, key: ObjectId) -> Result<Document, Error> {
         let lost = || format!("{key} is lost");
         let stored = self.load(records, key).await?;
-        let in_url = self.ids.moment().choose(records.read(&stored)?).ok_or_else(lost)?.to_string();
+        let in_url =
+            self.ids.moment()?.choose(records.read(&stored)?).ok_or_else(lost)?.to_string();
         let id: Either<ObjectId, Id<UuidV7>> = in_url.parse()?;
         let found = self.key_of(records, self.ids.lookup(id)?).await?;
         if found == Some(key) { Ok(stored) } else { Err(lost().into()) }
@@ -175,7 +195,7 @@ impl Instance {
 
     /// The key of the customer that a reference leads to.
     async fn follow(&self, fields: &IdFields, from: &Document) -> Result<Option<ObjectId>, Error> {
-        match self.ids.follow(fields.read(from)?) {
+        match self.ids.follow(fields.read(from)?)? {
             Some(lookup) => self.key_of(&self.shop.customers, lookup).await,
             None => Ok(None),
         }
@@ -198,5 +218,15 @@ impl Instance {
 
     fn below(&mut self, bound: usize) -> usize {
         usize::try_from(self.random.below(bound as u64)).unwrap_or(0)
+    }
+}
+
+/// Returns whether a request was refused because the phase is stale, and passes on any other error.
+fn is_stale<T>(outcome: Result<T, Error>) -> Result<bool, Error> {
+    match outcome {
+        Ok(_) => Ok(false),
+        Err(error) if error.is::<Stale>() => Ok(true),
+        Err(error) if matches!(error.downcast_ref(), Some(MintError::Stale(_))) => Ok(true),
+        Err(error) => Err(error),
     }
 }

@@ -6,14 +6,14 @@ use idgen::dual::Backfill;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;
 
-use crate::shop::{Error, Shop, generators};
+use crate::shop::{Error, Shop};
 
 /// The job is killed when it has saved this many cursors.
 const PAGES: usize = 5;
 
 /// The job itself. It saves each cursor by printing it.
 pub(crate) async fn run(mut shop: Shop) -> Result<(), Error> {
-    let ids = generators(shop.store.phase().await?);
+    let ids = shop.generators().await?;
     let mut pass = Backfill::new(&ids);
     while pass.next_page_async(&mut shop.store).await? {
         println!("{}", pass.cursor().unwrap_or_default());

@@ -1,5 +1,6 @@
 //! Gives customers and orders in MongoDB UUIDv7s, while three instances write. A backfill is killed,
-//! and the migration goes back once before it ends in `swapped`. A ledger checks every read.
+//! one instance is frozen through two phases, and the migration goes back once before it ends in
+//! `swapped`. A ledger checks every read.
 //!
 //! `cargo run --example shop -- mongodb://127.0.0.1:27017`
 
@@ -9,10 +10,12 @@ mod shop;
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
+use std::time::Duration;
 
-use idgen::dual::{Backfill, Phase};
+use idgen::dual::{Backfill, Declaration, Operator, Phase};
 use idgen::prelude::*;
 use tokio::sync::watch;
+use tokio::time::sleep;
 
 use crate::instance::{Instance, Ledger, ORDERS};
 use crate::shop::{Error, Shop};
@@ -22,8 +25,14 @@ const INSTANCES: u64 = 3;
 /// The phases at which the migration turns round, and its end.
 const ROUTE: [Phase; 3] = [Phase::ReadingNew, Phase::Planned, Phase::Swapped];
 
+/// The staleness limit. The default would make each step take 30 seconds.
+const LIMIT: Duration = Duration::from_millis(300);
+
+/// The first instance freezes when it sees the first of these phases, and wakes up in the second.
+const FROZEN: [Phase; 2] = [Phase::Backfilled, Phase::ReadingNew];
+
 /// An instance reads the phase again after this many requests.
-const REQUESTS: usize = 15;
+const REQUESTS: usize = 5;
 
 #[tokio::main]
 async fn main() -> Result<(), Error> {
@@ -40,102 +49,114 @@ async fn main() -> Result<(), Error> {
 }
 
 async fn run(address: &str, database: &str) -> Result<(), Error> {
+    let mut store = Shop::connect(address, database).await?.store;
+    Operator::new().limit(LIMIT).create_async(&mut store).await?;
+
     let ledger = Arc::new(Ledger::new());
     let start = async |seed| {
         Instance::start(Shop::connect(address, database).await?, Arc::clone(&ledger), seed).await
     };
-    // The operator's instance fills the shop, and later runs the backfill.
-    let mut operator = start(0).await?;
+
+    // This instance fills the shop, and later runs the backfill and checks everything.
+    let mut main = start(0).await?;
     for _ in 0..2 * ORDERS {
-        operator.serve().await?;
+        main.refresh().await?;
+        main.serve().await?;
     }
-    let mut reports = Vec::new();
+
+    let (announce, announced) = watch::channel(Phase::Planned);
     let mut tasks = Vec::new();
     for seed in 1..=INSTANCES {
-        let (report, reported) = watch::channel(Phase::Planned);
-        reports.push(reported);
-        tasks.push(tokio::spawn(keep_serving(start(seed).await?, report)));
+        tasks.push(tokio::spawn(keep_serving(start(seed).await?, announced.clone(), seed == 1)));
     }
-    let migrated = migrate(&mut operator, reports, address).await;
+    let migrated = migrate(&mut main, announce, address).await;
     let mut requests = 0;
     for task in tasks {
         requests += task.await??;
     }
     migrated?;
-    let (customers, orders) = operator.check_all().await?;
-    let phase = operator.shop.store.phase().await?;
+
+    let (customers, orders) = main.check_all().await?;
+    let phase = main.ids.phase();
     println!(
         "{phase}: {requests} requests, {customers} customers, {orders} orders: none lost or wrong"
     );
     Ok(())
 }
 
-/// Each of `reports` has the phase of an instance. The instances end when these are dropped.
+/// Moves the phase record along the route. It never asks the instances where they are: `announce`
+/// only wakes the frozen one, and ends them all when it is dropped.
 async fn migrate(
-    operator: &mut Instance,
-    mut reports: Vec<watch::Receiver<Phase>>,
+    main: &mut Instance,
+    announce: watch::Sender<Phase>,
     address: &str,
 ) -> Result<(), Error> {
-    let mut phase = Phase::Planned;
+    let operator = Operator::new();
+    let mut record = operator.settle_async(&mut main.shop.store, sleep).await?;
     for goal in ROUTE {
-        while phase != goal {
+        while record.phase() != goal {
+            let phase = record.phase();
             let to = if phase < goal { phase.next() } else { phase.previous() };
             let to = to.ok_or("there is no such step")?;
+
             let mut cursor = None;
             if phase == Phase::Expanded {
-                operator.shop.store.create_indexes().await?;
+                main.shop.store.create_indexes().await?;
             } else if phase == Phase::Backfilling && goal == ROUTE[0] {
-                cursor = Some(job::start_and_kill(address, operator.shop.database.name()).await?);
+                cursor = Some(job::start_and_kill(address, main.shop.database.name()).await?);
             }
-            if phase.needs_clean_pass(to) {
-                backfill(operator, cursor, to).await?;
+            if record.needs_clean_pass(to) {
+                backfill(main, cursor).await?;
             }
-            operator.shop.store.set_phase(to).await?;
-            for report in &mut reports {
-                report.wait_for(|reported| *reported == to).await?;
-            }
-            operator.ids.try_set_phase(to)?;
-            phase = to;
+
+            operator.set_phase_async(&mut main.shop.store, to).await?;
+            announce.send_replace(to);
+            record = operator.settle_async(&mut main.shop.store, sleep).await?;
         }
-        operator.check_all().await?;
-        println!("reached {phase}");
+        main.check_all().await?;
+        println!("reached {goal}");
     }
+
+    operator.declare_async(&mut main.shop.store, Declaration::SwappedIsFinal).await?;
     Ok(())
 }
 
-/// Repeats the backfill until a pass allows the phase `to`. The first pass continues at `cursor`.
+/// Repeats the backfill until a pass is clean. The first pass continues at `cursor`.
 async fn backfill(
     Instance { ids, shop, .. }: &mut Instance,
     cursor: Option<String>,
-    to: Phase,
 ) -> Result<(), Error> {
     let mut pass =
         cursor.map_or_else(|| Backfill::new(ids), |cursor| Backfill::resume(ids, cursor));
-    let report = |progress, cursor: Option<String>| {
-        if cursor.is_none() {
-            println!("{:<12} {progress}", ids.moment().phase());
-        }
-        async { ControlFlow::Continue(()) }
-    };
-    pass.run_async(&mut shop.store, report).await?;
-    Ok(pass.check(to)?)
+    pass.run_async(&mut shop.store, |_, _| async { ControlFlow::Continue(()) }).await?;
+    println!("{:<12} {pass}", ids.phase());
+    Ok(())
 }
 
 /// Serves requests until the operator is done, and returns their number.
 async fn keep_serving(
     mut instance: Instance,
-    report: watch::Sender<Phase>,
+    mut announced: watch::Receiver<Phase>,
+    mut will_freeze: bool,
 ) -> Result<usize, Error> {
     let mut requests = 0;
-    loop {
-        let phase = instance.shop.store.phase().await?;
-        instance.ids.try_set_phase(phase)?;
-        for _ in 0..REQUESTS {
-            instance.serve().await?;
+    while announced.has_changed().is_ok() {
+        let phase = instance.refresh().await?;
+        if will_freeze && phase == FROZEN[0] {
+            will_freeze = false;
+            announced.wait_for(|phase| *phase == FROZEN[1]).await?;
+            if instance.serve().await? {
+                return Err("the frozen instance has served a request with its old phase".into());
+            }
+            println!(
+                "an instance slept from {phase} to {}, and was refused",
+                instance.refresh().await?
+            );
         }
-        requests += REQUESTS;
-        if report.send(phase).is_err() {
-            return Ok(requests);
+
+        for _ in 0..REQUESTS {
+            requests += usize::from(instance.serve().await?);
         }
     }
+    Ok(requests)
 }

@@ -5,7 +5,7 @@
 
 use std::num::NonZeroU32;
 
-use idgen::dual::{Dual, Phase};
+use idgen::dual::Dual;
 use idgen::prelude::*;
 use idgen_mongodb::{Fields, MongoStore};
 use mongodb::bson::Document;
@@ -48,8 +48,8 @@ impl Shop {
     pub(crate) fn collection(&self, fields: &IdFields) -> Collection<Document> {
         self.database.collection(fields.collection())
     }
-}
 
-pub(crate) fn generators(phase: Phase) -> Generators {
-    Dual::new(ObjectId::new, UuidV7::generate, phase)
+    pub(crate) async fn generators(&mut self) -> Result<Generators, Error> {
+        Ok(Dual::open_async(ObjectId::new, UuidV7::generate, &mut self.store).await?)
+    }
 }

@@ -10,12 +10,14 @@ use mongodb::bson::oid::ObjectId;
 use mongodb::bson::{self, Bson, DateTime, Document, doc};
 use mongodb::options::{ReadPreference, ReplaceOptions};
 
-use crate::server::{Uuid, all, database, insert, job, options, pass, prepared, shop};
+use crate::server::{
+    Uuid, all, database, indexed, insert, job, options, pass, prepared, shop, step,
+};
 
 /// Runs the testkit's check. `wrap` puts the two fields of a reference into an order.
 async fn check(old: &str, new: &str, wrap: fn(Document) -> Document) {
     let database = database().await;
-    let store = prepared(&database, shop(&database, old, new), 20).await;
+    let store = indexed(&database, shop(&database, old, new), 20).await;
     let collection = |sample: &Sample<ObjectId, Uuid>| {
         database.collection(if sample.reference.is_some() { "orders" } else { "customers" })
     };
@@ -229,7 +231,7 @@ async fn a_job_can_be_a_task_of_its_own() {
     insert(&database, "customers", [doc! { "_id": 7 }]).await;
     let task = tokio::spawn(async move {
         store.create_indexes().await.unwrap();
-        store.set_phase(Phase::Backfilling).await.unwrap();
+        step(&mut store, Phase::Backfilling).await.unwrap();
         pass(&mut store).await
     });
     assert_eq!(task.await.unwrap().unwrap().repaired, 1);

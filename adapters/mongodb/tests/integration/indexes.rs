@@ -1,17 +1,16 @@
 //! What must exist before a pass.
 
-use idgen::dual::Phase;
 use idgen::prelude::*;
 use idgen_mongodb::{BsonId, Error, Fields, MongoStore};
 use mongodb::bson::{Document, doc};
 
-use crate::server::{Uuid, all, database, go_to, insert, pass, prepared, shop};
+use crate::server::{Uuid, all, begin, database, insert, pass, prepared, shop};
 
 #[tokio::test]
 async fn a_pass_names_a_missing_collection_and_a_missing_index() {
     let database = database().await;
     let mut store = shop::<i32>(&database, "buyer", "buyerUuid");
-    go_to(&store, Phase::Backfilling).await;
+    begin(&mut store).await;
     insert(&database, "customers", [doc! { "_id": 7 }]).await;
     let error = pass(&mut store).await.unwrap_err().to_string();
     assert!(error.contains("has no collection orders"), "{error}");
@@ -75,7 +74,7 @@ async fn a_collection_may_have_a_collation() {
     let mut store =
         shop::<String>(&database, "buyer", "buyerUuid").page_size(1.try_into().unwrap());
     store.create_indexes().await.unwrap();
-    go_to(&store, Phase::Backfilling).await;
+    begin(&mut store).await;
     assert_eq!(pass(&mut store).await.unwrap().repaired, 4);
     insert(&database, "orders", [doc! { "buyer": "b" }]).await;
     let error = pass(&mut store).await.unwrap_err().to_string();
@@ -116,7 +115,7 @@ async fn a_pass_reads_each_target_in_a_clustered_collection_once() {
     .await;
     let mut store = shop::<i32>(&database, "buyer", "buyerUuid").page_size(20.try_into().unwrap());
     store.create_indexes().await.unwrap();
-    go_to(&store, Phase::Backfilling).await;
+    begin(&mut store).await;
     database.run_command(doc! { "profile": 2 }).await.unwrap();
     assert_eq!(pass(&mut store).await.unwrap().repaired, 800);
     database.run_command(doc! { "profile": 0 }).await.unwrap();
@@ -145,7 +144,7 @@ async fn a_pass_over_a_time_series_stops() {
     .await;
     let mut store = shop::<i32>(&database, "buyer", "buyerUuid");
     store.create_indexes().await.unwrap();
-    go_to(&store, Phase::Backfilling).await;
+    begin(&mut store).await;
     let error = pass(&mut store).await.unwrap_err().to_string();
     assert!(error.contains("time-series"), "{error}");
 }

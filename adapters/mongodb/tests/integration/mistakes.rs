@@ -2,12 +2,12 @@
 
 use std::ops::ControlFlow;
 
-use idgen::dual::{Backfill, Phase};
+use idgen::dual::{Backfill, Operator, Phase};
 use idgen_mongodb::{BsonId, Fields, MongoStore};
 use mongodb::bson::oid::ObjectId;
 use mongodb::bson::{Bson, Document, doc};
 
-use crate::server::{Uuid, all, database, insert, job, pass, prepared, shop};
+use crate::server::{Uuid, all, database, insert, job, pass, prepared, settle, shop, step};
 
 #[tokio::test]
 async fn exchanged_paths_stop_the_migration_before_its_first_write() {
@@ -21,23 +21,32 @@ async fn exchanged_paths_stop_the_migration_before_its_first_write() {
             .references(&Fields::new("orders", old, new).unwrap(), &customers)
     };
     for (old, new) in [("buyerKey", "buyer"), ("gifts.$[g].toKey", "gifts.$[g].to")] {
-        let store = store(old, new);
+        let mut store = store(old, new);
         for outcome in [
-            store.check().await,
-            store.create_indexes().await,
-            store.create_query_indexes().await.map(drop),
-            store.set_phase(Phase::Expanded).await,
+            store.check().await.map_err(Box::from),
+            store.create_indexes().await.map_err(Box::from),
+            store.create_query_indexes().await.map(drop).map_err(Box::from),
+            Operator::new().create_async(&mut store).await.map(drop).map_err(Box::from),
         ] {
-            let error = outcome.unwrap_err().to_string();
+            let error: Box<dyn std::error::Error> = outcome.unwrap_err();
+            let error = error.to_string();
             assert!(error.contains(&format!("new ids in {new} and no old id in {old}")), "{error}");
         }
     }
     assert_eq!(all(&database, "idgen_phases").await, []);
     let indexes = database.collection::<Document>("customers").list_index_names().await;
     assert_eq!(indexes.unwrap(), ["_id_"]);
-    store("buyer", "buyerKey").set_phase(Phase::Expanded).await.unwrap();
+
+    // The operator may create the record before the fields are named.
+    let mut bare = MongoStore::<i64, i64>::new(&database, "test");
+    Operator::new().create_async(&mut bare).await.unwrap();
+    settle(&mut bare).await.unwrap();
+    let error = step(&mut store("buyerKey", "buyer"), Phase::Expanded).await.unwrap_err();
+    assert!(error.to_string().contains("new ids in buyer"), "{error}");
+    step(&mut store("buyer", "buyerKey"), Phase::Expanded).await.unwrap();
+
     // From now on, a lone new id can be a cleared reference.
-    store("buyerKey", "buyer").set_phase(Phase::Planned).await.unwrap();
+    step(&mut store("buyerKey", "buyer"), Phase::Planned).await.unwrap();
 }
 
 #[tokio::test]

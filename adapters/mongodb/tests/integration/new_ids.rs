@@ -15,7 +15,7 @@ use crate::server::{Uuid, all, database, insert, pass, prepared, repair_orders};
 async fn each_row_keeps_its_shard() {
     let database = database().await;
     let sharded = Ids::<Sharded>::for_test(7);
-    let ids = Dual::new(|| 100, sharded.clone(), Phase::Backfilling);
+    let ids = Dual::for_test(|| 100, sharded.clone(), Phase::Backfilling);
     let customers = Fields::<i32, Id<Sharded>>::new("customers", "_id", "key").unwrap();
     let buyer = Fields::new("orders", "buyer", "buyerKey").unwrap();
     let generator = sharded.clone();

@@ -80,7 +80,7 @@ async fn a_page_with_every_kind_of_repair_makes_few_requests() {
     };
     insert(&database, "orders", (0..1000).map(order)).await;
     let ids = job::<i32>();
-    for (most, erased) in [(9, 20), (4, 0)] {
+    for (most, erased) in [(13, 20), (4, 0)] {
         requests();
         let mut pass = Backfill::new(&ids);
         let mut counts = Vec::new();

@@ -2,10 +2,16 @@
 //! set with one member.
 
 use std::num::NonZeroU32;
+use std::sync::Arc;
 use std::time::Duration;
 
-use idgen::dual::{AsyncBackfillStore, Backfill, BackfillError, Dual, Phase, Progress};
+use idgen::dual::{
+    AsyncBackfillStore, Backfill, BackfillError, Dual, Operator, Phase, PhaseError, PhaseRecord,
+    Progress,
+};
 use idgen::prelude::*;
+use idgen_core::UnixTime;
+use idgen_core::clock::{Clock, ScriptedClock};
 use idgen_mongodb::{BsonId, Error, Fields, MongoStore};
 use idgen_testkit::Deadline;
 use mongodb::bson::{Document, doc};
@@ -59,8 +65,8 @@ pub(crate) fn shop<O: BsonId>(database: &Database, old: &str, new: &str) -> Mong
     MongoStore::new(database, "test").references(&reference, &customers)
 }
 
-/// Creates the collections and the indexes, and goes to `backfilling`.
-pub(crate) async fn prepared<O, N>(
+/// Creates the collections and the indexes.
+pub(crate) async fn indexed<O, N>(
     database: &Database,
     store: MongoStore<O, N>,
     page_size: u32,
@@ -69,20 +75,51 @@ pub(crate) async fn prepared<O, N>(
         database.create_collection(name).await.unwrap();
     }
     store.create_indexes().await.unwrap();
-    go_to(&store, Phase::Backfilling).await;
     store.page_size(NonZeroU32::new(page_size).unwrap())
 }
 
-pub(crate) async fn go_to<O, N>(store: &MongoStore<O, N>, goal: Phase) {
-    let from = store.phase().await.unwrap();
-    for phase in Phase::ALL.into_iter().filter(|phase| from < *phase && *phase <= goal) {
-        store.set_phase(phase).await.unwrap();
+/// Creates the collections and the indexes, and goes to `backfilling`.
+pub(crate) async fn prepared<O, N>(
+    database: &Database,
+    store: MongoStore<O, N>,
+    page_size: u32,
+) -> MongoStore<O, N> {
+    let mut store = indexed(database, store, page_size).await;
+    begin(&mut store).await;
+    store
+}
+
+/// Creates the phase record, and goes to a settled `backfilling`.
+pub(crate) async fn begin<O, N>(store: &mut MongoStore<O, N>) {
+    Operator::new().create_async(store).await.unwrap();
+    settle(store).await.unwrap();
+    for phase in [Phase::Expanded, Phase::DualWrite, Phase::Backfilling] {
+        step(store, phase).await.unwrap();
     }
 }
 
-/// The ids of a job in `backfilling`, which makes no old ones.
+/// Changes the phase, and settles the new one.
+pub(crate) async fn step<O, N>(
+    store: &mut MongoStore<O, N>,
+    to: Phase,
+) -> Result<PhaseRecord, PhaseError> {
+    Operator::new().set_phase_async(store, to).await?;
+    settle(store).await
+}
+
+/// Settles the phase by a scripted clock, which takes no time.
+pub(crate) async fn settle<O, N>(store: &mut MongoStore<O, N>) -> Result<PhaseRecord, PhaseError> {
+    let clock = Arc::new(ScriptedClock::at(UnixTime::EPOCH));
+    let sleep = |duration| {
+        clock.wait(duration);
+        async {}
+    };
+    Operator::new().clock(clock.clone()).settle_async(store, sleep).await
+}
+
+/// The generators of a job that makes no old ids. The job takes its phase from the store.
 pub(crate) fn job<O: 'static>() -> Dual<O, Uuid> {
-    Dual::new(|| unreachable!(), UuidV7::generate, Phase::Backfilling)
+    Dual::for_test(|| unreachable!(), UuidV7::generate, Phase::Backfilling)
 }
 
 pub(crate) async fn pass<O: BsonId + 'static>(

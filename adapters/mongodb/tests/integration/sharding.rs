@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use idgen::dual::Phase;
 use idgen::prelude::*;
 use mongodb::Client;
 use mongodb::bson::{Document, doc};
 
-use crate::server::{go_to, insert, options_from, pass, primary, shop};
+use crate::server::{begin, insert, options_from, pass, primary, shop};
 
 #[tokio::test]
 async fn a_sharded_collection_gets_a_plain_index_and_migrates() {
@@ -36,7 +35,7 @@ async fn a_sharded_collection_gets_a_plain_index_and_migrates() {
     assert_eq!(store.create_query_indexes().await.unwrap().to_string(), "");
     let indexes = database.collection::<Document>("customers").list_index_names().await;
     assert!(indexes.unwrap().contains(&"idgen_uuid".into()));
-    go_to(&store, Phase::Backfilling).await;
+    begin(&mut store).await;
     assert_eq!(pass(&mut store).await.unwrap().repaired, 100);
     assert_eq!(pass(&mut store).await.unwrap().found, 0);
 }

@@ -1,11 +1,10 @@
 //! The indexes for the app's queries.
 
-use idgen::dual::Phase;
 use idgen_mongodb::Fields;
 use mongodb::Database;
 use mongodb::bson::{Document, doc};
 
-use crate::server::{all, database, go_to, insert, pass, shop};
+use crate::server::{all, begin, database, insert, pass, shop};
 
 async fn create(database: &Database, indexes: Vec<Document>) {
     database.create_collection("customers").await.unwrap();
@@ -53,7 +52,7 @@ async fn queries_examine_as_few_documents_by_new_ids_as_by_old_ones() {
     insert(&database, "orders", (0..500).map(|key| doc! { "buyer": key })).await;
     let mut store = shop::<i32>(&database, "buyer", "buyerUuid");
     assert_eq!(store.create_query_indexes().await.unwrap().created.len(), 2);
-    go_to(&store, Phase::Backfilling).await;
+    begin(&mut store).await;
     pass(&mut store).await.unwrap();
     assert_eq!(examined(&database, "_id", "buyer").await, [1, 10, 5]);
     assert_eq!(examined(&database, "uuid", "buyerUuid").await, [1, 10, 5]);

@@ -42,27 +42,27 @@ fn assert_yields<N>(ids: &Dual<u8, N>) {
 fn an_asynchronous_mint_yields_while_the_generator_waits() {
     let folder = tempfile::tempdir().unwrap();
     let scarce = Ids::<Scarce>::open(folder.path().to_str().unwrap()).unwrap();
-    assert_yields(&Dual::new(|| 1, Arc::new(scarce.clone()), Phase::DualWrite));
+    assert_yields(&Dual::for_test(|| 1, Arc::new(scarce.clone()), Phase::DualWrite));
 
     let recipe = Recipe::of(*scarce.scheme());
     let any = AnyIds::start(recipe, Place::in_folder(folder.path()).lease(recipe)).unwrap();
-    assert_yields(&Dual::new(|| 1, any.clone(), Phase::DualWrite));
-    assert_yields(&Dual::new(|| 1, Arc::new(any.clone()), Phase::DualWrite));
+    assert_yields(&Dual::for_test(|| 1, any.clone(), Phase::DualWrite));
+    assert_yields(&Dual::for_test(|| 1, Arc::new(any.clone()), Phase::DualWrite));
 
     #[cfg(feature = "metrics")]
     {
         use idgen::metrics::{Metered, Metrics};
 
         let meter = Metrics::new().meter("scarce", scarce.scheme());
-        assert_yields(&Dual::new(|| 1, Metered::new(scarce, meter.clone()), Phase::DualWrite));
-        assert_yields(&Dual::new(|| 1, Metered::new(any, meter), Phase::DualWrite));
+        assert_yields(&Dual::for_test(|| 1, Metered::new(scarce, meter.clone()), Phase::DualWrite));
+        assert_yields(&Dual::for_test(|| 1, Metered::new(any, meter), Phase::DualWrite));
     }
 }
 
 #[test]
 fn both_sides_can_be_chosen_at_run_time() {
     let [old, new] = ["uuid-v4", "snowflake"].map(|name| AnyIds::for_test(name, 7).unwrap());
-    let both = Dual::new(old, new, Phase::DualWrite).mint().unwrap();
+    let both = Dual::for_test(old, new, Phase::DualWrite).mint().unwrap();
     let names = [both.old.unwrap().0, both.new.unwrap().0].map(|id| id.scheme().name.as_str());
     assert_eq!(names, ["uuid-v4", "snowflake"]);
 }
@@ -70,4 +70,26 @@ fn both_sides_can_be_chosen_at_run_time() {
 #[test]
 fn an_unknown_phase_is_invalid() {
     assert_eq!("swap".parse::<Phase>().unwrap_err().kind(), ErrorKind::Invalid);
+}
+
+#[cfg(feature = "metrics")]
+#[test]
+fn the_metrics_show_the_phase_and_the_shadow_reads() {
+    let metrics = idgen::metrics::Metrics::new();
+    let ids = Dual::for_test(|| 1, || 'a', Phase::Verified).measured(&metrics, "customers");
+    let lookup = ids.lookup(ids.mint().unwrap()).unwrap();
+    lookup.shadow_read(|id| Ok::<_, ()>(Some(id))).unwrap();
+
+    let text = metrics.encode();
+    for line in [
+        r#"idgen_dual_write_phase{migration="customers"} 6.0"#,
+        r#"idgen_dual_write_stale{migration="customers"} 0.0"#,
+        r#"idgen_shadow_reads_agreed_total{migration="customers"} 0"#,
+        r#"idgen_shadow_reads_disagreed_total{migration="customers"} 1"#,
+        r#"idgen_shadow_reads_unpaired_total{migration="customers"} 0"#,
+    ] {
+        assert!(text.contains(line), "{line} is not in {text}");
+    }
+    drop(ids);
+    assert!(!metrics.encode().contains("idgen_dual_write"));
 }

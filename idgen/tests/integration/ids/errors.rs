@@ -41,7 +41,7 @@ fn a_call_on_a_closed_handle_is_invalid() {
     let store = FileStore::new(folder.path()).longest_window(Duration::from_millis(100));
     let ids = Ids::<Snowflake>::start(Place::from(store).lease(snowflakes(None))).unwrap();
     ids.close();
-    let dual = Dual::new(|| 1, ids.clone(), Phase::DualWrite);
+    let dual = Dual::for_test(|| 1, ids.clone(), Phase::DualWrite);
     let kinds = [
         ids.generate().unwrap_err().kind(),
         ids.generate_batch(2).unwrap_err().kind(),
@@ -85,7 +85,8 @@ fn a_running_lease_gives_the_kind_and_the_error_of_its_store() {
 fn the_errors_of_dual_have_the_kind_of_their_cause() {
     let mint = |stall: Stall| {
         let error = GenerateError::from_stall(Name::new("any"), stall, Duration::ZERO);
-        let failed = Dual::new(Fallible(move || Err::<u8, _>(error)), || 'n', Phase::DualWrite);
+        let failed =
+            Dual::for_test(Fallible(move || Err::<u8, _>(error)), || 'n', Phase::DualWrite);
         let failed = failed.mint().unwrap_err();
         assert_eq!(failed.source().unwrap().downcast_ref(), Some(&error));
         assert_eq!(failed.kind(), stall.kind());
@@ -94,9 +95,8 @@ fn the_errors_of_dual_have_the_kind_of_their_cause() {
     assert_eq!(mint(Stall::LayoutEnded { now: 9, last: 8 }), ErrorKind::Refused);
     assert_eq!(mint(Stall::ClockRegressed { now: 1, last: 8, retry: 7 }), ErrorKind::Unavailable);
 
-    let dual = Dual::new(Fallible(|| "x".parse::<u8>()), || 'n', Phase::Expanded);
+    let dual = Dual::for_test(Fallible(|| "x".parse::<u8>()), || 'n', Phase::Expanded);
     assert_eq!(dual.mint().unwrap_err().kind(), ErrorKind::Unavailable);
-    assert_eq!(dual.try_set_phase(Phase::Swapped).unwrap_err().kind(), ErrorKind::Invalid);
     assert_eq!(dual.lookup(New('n')).unwrap_err().kind(), ErrorKind::Invalid);
 }
 

@@ -100,7 +100,7 @@ macro_rules! call_common_methods {
             $audit.ids(derived.generate_batch(BATCH).unwrap());
             $audit.ids(block_on(derived.generate_batch_async(BATCH)).unwrap());
 
-            let dual = Dual::new(|| 1, derived.clone(), Phase::DualWrite);
+            let dual = Dual::for_test(|| 1, derived.clone(), Phase::DualWrite);
             $audit.ids([dual.mint().unwrap().new.unwrap().0]);
             $audit.ids([block_on(dual.mint_async()).unwrap().new.unwrap().0]);
         }

@@ -1,6 +1,7 @@
 //! Wraps the user's store and callbacks in one trait, and races two writes on threads or in one
 //! task.
 
+use std::error::Error;
 use std::fmt::Debug;
 use std::future::poll_fn;
 use std::marker::PhantomData;
@@ -10,7 +11,10 @@ use std::sync::Barrier;
 use std::task::Poll;
 use std::thread;
 
-use idgen_dual::{AsyncBackfillStore, BackfillStore, Either, Known, New, Old, Page, Stored};
+use idgen_dual::{
+    AsyncBackfillStore, AsyncPhaseStore, BackfillStore, Either, Known, New, Old, Page, PhaseStore,
+    Stored,
+};
 
 use crate::{Violation, block_on};
 
@@ -42,13 +46,15 @@ pub(super) type Entries<C> = Page<<C as Client>::Location, <C as Client>::Old, <
 pub(super) type OneId<C> = Either<<C as Client>::Old, <C as Client>::New>;
 pub(super) type Outcome<T = ()> = Result<T, Violation>;
 
-/// A write of the backfill or of the app.
+/// A write of the backfill, the app or the operator.
 pub(super) enum Write<'a, C: Client> {
     Replace(&'a Entry<C>, &'a Ids<C>),
     /// The same write, as a batch of one.
     Batched(&'a Entry<C>, &'a Ids<C>),
     Put(&'a Record<C>),
     Delete(&'a Record<C>),
+    /// The phase record that was read, and the one to store.
+    Phase(Option<&'a str>, &'a str),
 }
 
 /// Which of the store's methods makes the backfill's writes.
@@ -76,6 +82,8 @@ pub(super) trait Client: Sized {
     type Old: Clone + Debug + PartialEq;
     type New: Clone + Debug + PartialEq;
     type Location: Debug;
+
+    async fn read_phase(&mut self) -> Outcome<Option<String>>;
 
     async fn page(&mut self, cursor: Option<&str>) -> Outcome<Entries<Self>>;
 
@@ -123,6 +131,10 @@ where
     type New = N;
     type Location = S::Location;
 
+    async fn read_phase(&mut self) -> Outcome<Option<String>> {
+        named("read_phase", self.store.read_phase().await)
+    }
+
     async fn page(&mut self, cursor: Option<&str>) -> Outcome<Entries<Self>> {
         named("page", self.store.page(cursor).await)
     }
@@ -156,6 +168,9 @@ where
             Write::Replace(read, ids) => named("replace", store.replace(read, ids).await),
             Write::Batched(read, ids) => Ok(self.replace_many(&[(read, ids.clone())]).await? > 0),
             Write::Put(sample) => named("put", (self.put)(store, sample).await).map(|()| true),
+            Write::Phase(read, record) => {
+                named("replace_phase", store.replace_phase(read, record).await)
+            }
             Write::Delete(sample) => {
                 named("delete", (self.delete)(store, sample).await).map(|()| true)
             }
@@ -169,6 +184,20 @@ fn named<T>(function: &str, result: Result<T, impl Debug>) -> Outcome<T> {
 
 /// Presents a blocking store as an asynchronous one whose futures are always ready.
 pub(super) struct Blocking<S>(pub(super) S);
+
+impl<S: PhaseStore> AsyncPhaseStore for Blocking<S> {
+    async fn read_phase(&mut self) -> Result<Option<String>, Box<dyn Error + Send + Sync>> {
+        self.0.read_phase()
+    }
+
+    async fn replace_phase(
+        &mut self,
+        read: Option<&str>,
+        record: &str,
+    ) -> Result<bool, Box<dyn Error + Send + Sync>> {
+        self.0.replace_phase(read, record)
+    }
+}
 
 impl<O, N, S: BackfillStore<O, N>> AsyncBackfillStore<O, N> for Blocking<S> {
     type Location = S::Location;

@@ -5,6 +5,7 @@
 mod batches;
 mod client;
 mod pages;
+mod phase;
 mod races;
 mod replace;
 mod trial;
@@ -19,9 +20,11 @@ use trial::Trial;
 
 use crate::{Violation, block_on};
 
-/// Checks that a [`BackfillStore`] follows the rules of its trait.
+/// Checks that a [`BackfillStore`] follows the rules of its trait, and those of
+/// [`PhaseStore`](idgen_dual::PhaseStore).
 ///
-/// - `open` connects to a store, which must be empty at first. The check opens two connections.
+/// - `open` connects to a store, which must have no records and no phase record at first. The
+///   check opens two connections.
 /// - `mint` returns an old and a new id that it has not returned before.
 /// - `put` stores a [`Sample`] in one atomic write, as the app would. It replaces the record that
 ///   has the same old id.
@@ -30,11 +33,14 @@ use crate::{Violation, block_on};
 /// The check detects a `replace` that is unconditional, compares only one field, inserts records or
 /// loses a race. It also detects a `find` that misses records, and pagination that skips them. It
 /// adds records until a pass has several pages, up to 8,192 at a time, so use a small page size. If
-/// the check passes, the store is left empty.
+/// the check passes, only a phase record is left, which no instance can use.
 ///
 /// It applies the same rules to `replace_many` and `find_many`, including batches with repeated,
 /// changed or deleted entries. It also detects a `new_id_for` that repeats ids, or that only works
 /// for records from a page.
+///
+/// For the phase record, it detects a `replace_phase` that is unconditional, recreates a missing
+/// record or loses a race, and a `read_phase` that misses another connection's write.
 ///
 /// The check runs each kind of race 100 times. It can miss a gap between a read and a write that is
 /// much shorter than a request to a server.
@@ -81,9 +87,11 @@ pub async fn backfill_store_async<S, O, N>(
 }
 
 async fn check<C: Client>(
-    pair: impl Pair<Client = C>,
+    mut pair: impl Pair<Client = C>,
     mut mint: impl FnMut() -> (C::Old, C::New),
 ) -> Result<(), Violation> {
+    phase::check(&mut pair).await?;
+
     let mut trial = Trial::begin(pair, &mut mint).await?;
 
     // The other checks read through pages, so check pagination first.

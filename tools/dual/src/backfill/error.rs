@@ -3,7 +3,7 @@
 use std::error::Error;
 use std::fmt;
 
-use crate::{MintError, Phase, PhaseError};
+use crate::{MintError, PhaseError};
 
 /// An error from the backfill. `E` is the store's error type.
 #[derive(Debug)]
@@ -13,7 +13,7 @@ pub enum BackfillError<E> {
     Store(E),
     /// A generator failed to produce an id.
     Mint(MintError),
-    /// The backfill does not run in this phase, or the phase has changed.
+    /// The phase record cannot be read, does not allow a pass, or has moved since the pass began.
     Phase(PhaseError),
     /// In `verified` or later, a reference's old and new ids do not belong to the same record. Only
     /// the app knows which one is right.
@@ -26,22 +26,12 @@ pub enum BackfillError<E> {
         /// The record's location, formatted with `Debug`.
         record: String,
     },
-    /// The phase recorded in the store differs from the pass's phase. Nothing on this page was
-    /// changed.
-    OtherPhase {
-        /// The phase in which the pass started.
-        phase: Phase,
-        /// The phase that is recorded in the store.
-        recorded: Phase,
-    },
-    /// The pass is in a phase before `verified`, but found a record with only a new id. The app
-    /// must have reached `old-writes-stopped`, so the pass's phase is stale. Nothing on this page
-    /// was changed.
-    LaterRecord {
-        /// The phase in which the pass started.
-        phase: Phase,
-        /// The record's location, formatted with `Debug`.
-        record: String,
+    /// A pass before `verified` found a reference with only a new id, and no pass has been clean
+    /// since the phase was imported. Such a reference is usually cleared, but it is valid if the app
+    /// was rolled back without its passes. The reference is unchanged, and its target has both ids.
+    LoneNewId {
+        /// The reference's location, formatted with `Debug`.
+        reference: String,
     },
     /// The store's `find_many` did not return one answer for each lookup.
     WrongCount {
@@ -83,16 +73,12 @@ impl<E: fmt::Display> fmt::Display for BackfillError<E> {
                 "`find` returned the record {record}, which does not have the requested id; check \
                  the store's index"
             ),
-            Self::OtherPhase { phase, recorded } => write!(
+            Self::LoneNewId { reference } => write!(
                 f,
-                "the pass is in {phase}, but the store has recorded {recorded}; set the job to the \
-                 app's phase, and start another pass"
-            ),
-            Self::LaterRecord { phase, record } => write!(
-                f,
-                "the pass is in {phase}, but the record {record} has only a new id, as in \
-                 old-writes-stopped; set the job to the app's phase, or if the app was rolled back, \
-                 first run the passes in swapped and reading-new"
+                "the reference {reference} has only a new id, and the imported phase does not show \
+                 whether it was cleared; write it again with `set_reference`, or erase its new id. \
+                 Declare `LoneNewIdsWereCleared` only if the app never went back from swapped \
+                 without its clean passes, or valid references are lost"
             ),
             Self::WrongCount { lookups, answers } => write!(
                 f,
@@ -117,6 +103,7 @@ impl<E: fmt::Debug + fmt::Display> Error for BackfillError<E> {
     fn source(&self) -> Option<&(dyn Error + 'static)> {
         match self {
             Self::Mint(error) => error.source(),
+            Self::Phase(error) => error.source(),
             _ => None,
         }
     }

@@ -2,48 +2,42 @@
 
 use std::fmt;
 use std::ops::ControlFlow;
-use std::pin::pin;
-use std::task::{Context, Poll, Waker};
 
 use super::error::BackfillError;
 use super::progress::{Progress, Tally};
 use super::repair::{Repair, Waiting};
-use super::store::{AsyncBackfillStore, BackfillStore, Blocking};
-use crate::dual::VersionedPhase;
-use crate::{Dual, Phase, PhaseError};
+use super::store::{AsyncBackfillStore, BackfillStore};
+use crate::blocking::{Blocking, finish};
+use crate::{AsyncPhaseStore, Dual, Phase, PhaseError, PhaseRecord, phase_store};
 
 const MAX_PASSES: u32 = 10;
 
 /// One pass of the backfill, for a store without triggers. It adds the missing ids to records and
 /// references, and corrects stale ids in references, while the app keeps writing.
 ///
-/// A pass is *clean* if it read every page within one phase and found nothing to repair. Start a
-/// pass only after every instance of the app has reached the phase and finished its earlier
-/// requests. The pass cannot check this for you.
+/// A pass takes its phase from the [`PhaseRecord`], and runs only in a settled phase. It stops if
+/// the record moves. A pass is *clean* if it read every page and found nothing to repair. It then
+/// marks the record, which lets the [`Operator`](crate::Operator) take the next step.
 ///
 /// All instances must write references with [`set_reference`](crate::Moment::set_reference). Before
-/// `verified`, a reference without an old id counts as cleared, so the pass erases its new id. A
-/// job with a stale phase can therefore lose data. To prevent that, implement
-/// [`recorded_phase`](BackfillStore::recorded_phase).
+/// `verified`, a reference without an old id counts as cleared, so the pass erases its new id.
 ///
-/// Displaying a pass prints its [`Progress`], followed by its first five dangling references.
+/// Displaying a pass prints its [`totals`](Self::totals), followed by its first five dangling
+/// references.
 ///
 /// # Example
 /// ```
 /// use std::ops::ControlFlow;
 ///
-/// use idgen_dual::{Backfill, BackfillError, BackfillStore, Dual, Phase};
+/// use idgen_dual::{Backfill, BackfillError, BackfillStore, Dual};
 ///
-/// fn prepare<S: BackfillStore<u32, u64>>(
+/// fn job<S: BackfillStore<u32, u64>>(
 ///     ids: &Dual<u32, u64>,
 ///     store: &mut S,
-///     next: Phase,
 /// ) -> Result<(), BackfillError<S::Error>> {
-///     if ids.moment().phase().needs_clean_pass(next) {
-///         let mut pass = Backfill::new(ids);
-///         pass.run(store, |_progress, _cursor| ControlFlow::Continue(()))?;
-///         println!("{pass}");
-///     }
+///     let mut pass = Backfill::new(ids);
+///     pass.run(store, |_progress, _cursor| ControlFlow::Continue(()))?;
+///     println!("{pass}");
 ///     Ok(())
 /// }
 /// ```
@@ -51,8 +45,8 @@ const MAX_PASSES: u32 = 10;
 #[must_use = "a pass does nothing until you call `run` or `next_page`"]
 pub struct Backfill<'d, O, N> {
     dual: &'d Dual<O, N>,
-    /// The phase in which the pass began.
-    versioned_phase: VersionedPhase,
+    /// The phase record in which the pass began; `None` before the first page.
+    began: Option<PhaseRecord>,
     /// The cursor of the next page; `None` before the first page and after the last.
     cursor: Option<String>,
     is_resumed: bool,
@@ -64,11 +58,11 @@ pub struct Backfill<'d, O, N> {
 }
 
 impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
-    /// Starts a pass at the first page, in the current phase of `dual`.
+    /// Starts a pass at the first page. It takes the missing ids from the generators of `dual`.
     pub fn new(dual: &'d Dual<O, N>) -> Self {
         Self {
             dual,
-            versioned_phase: dual.versioned_phase(),
+            began: None,
             cursor: None,
             is_resumed: false,
             is_finished: false,
@@ -139,18 +133,13 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
     /// Returns an error if the store or a generator fails, or a reference cannot be repaired. The
     /// next call then retries the page.
     ///
-    /// Also fails if the phase is outside `backfilling` through `swapped`, if it has changed since
-    /// the pass started, or if the store shows that the app is in a different phase.
+    /// Also fails if the phase is outside `backfilling` through `swapped`, is not settled, or has
+    /// changed since the pass started.
     pub fn next_page<S: BackfillStore<O, N>>(
         &mut self,
         store: &mut S,
     ) -> Result<bool, BackfillError<S::Error>> {
-        let mut store = Blocking(store);
-        let page = pin!(self.repair_page(&mut store, Waiting::Blocks));
-        match page.poll(&mut Context::from_waker(Waker::noop())) {
-            Poll::Ready(has_more) => has_more,
-            Poll::Pending => unreachable!("a blocking store and blocking generators never yield"),
-        }
+        finish(self.repair_page(&mut Blocking(store), Waiting::Blocks))
     }
 
     /// Reads and repairs one page like [`next_page`](Self::next_page), but on an async store. If
@@ -178,42 +167,44 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         self.tally.progress
     }
 
-    /// Checks that the app's instances can now advance or roll back to the phase `to`.
+    /// Returns the progress like [`progress`](Self::progress), but `found`, `repaired` and `erased`
+    /// include the earlier passes of [`run`](Self::run).
+    #[must_use]
+    pub fn totals(&self) -> Progress {
+        self.tally.totals()
+    }
+
+    /// Checks that this pass has done what the step from its phase to `to` needs. It makes no
+    /// request: [`Operator::set_phase`](crate::Operator::set_phase) checks the record itself.
     ///
     /// # Errors
-    /// Returns an error if `to` is more than one step away, if the phase has changed since the pass
-    /// started, or if the step [needs a clean pass](Phase::needs_clean_pass) and this one is not
-    /// clean.
+    /// Returns an error if the pass has not begun, if `to` is more than one step away, or if the step
+    /// [needs a clean pass](PhaseRecord::needs_clean_pass) and this one is not clean.
     pub fn check(&self, to: Phase) -> Result<(), PhaseError> {
-        let phase = self.phase()?;
-        phase.check_step(to)?;
+        let record = self.began.ok_or(PhaseError::PartialPass)?;
+        record.check_step(to)?;
 
-        if !phase.needs_clean_pass(to) {
+        if self.is_clean() || !record.needs_clean_pass(to) {
             Ok(())
         } else if self.progress().found > 0 {
             Err(PhaseError::UncleanPass)
-        } else if self.is_resumed || !self.is_finished {
-            Err(PhaseError::PartialPass)
         } else {
-            Ok(())
+            Err(PhaseError::PartialPass)
         }
     }
 
-    fn phase(&self) -> Result<Phase, PhaseError> {
-        if self.dual.versioned_phase() == self.versioned_phase {
-            Ok(self.versioned_phase.phase())
-        } else {
-            Err(PhaseError::Changed)
-        }
+    fn is_clean(&self) -> bool {
+        self.is_finished && self.is_clean_so_far()
+    }
+
+    fn is_clean_so_far(&self) -> bool {
+        !self.is_resumed && self.progress().found == 0
     }
 
     /// Returns whether `run` needs another page. If a pass has finished but is not clean, starts
     /// the next one.
     fn prepare_page<E>(&mut self, flow: ControlFlow<()>) -> Result<bool, BackfillError<E>> {
-        self.phase()?;
-
-        let is_clean = self.is_finished && !self.is_resumed && self.progress().found == 0;
-        if is_clean {
+        if self.is_clean() {
             return Ok(false);
         }
         if flow.is_break() {
@@ -230,7 +221,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
                 }
             }
 
-            self.tally = Tally::default();
+            self.tally.start_next_pass();
             self.is_resumed = false;
             self.is_finished = false;
         }
@@ -242,23 +233,45 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         store: &mut S,
         waiting: Waiting,
     ) -> Result<bool, BackfillError<S::Error>> {
-        let phase = self.phase()?;
-        if !(Phase::Backfilling..=Phase::Swapped).contains(&phase) {
-            return Err(PhaseError::NoBackfill { phase }.into());
-        }
         if self.is_finished {
             return Ok(false);
         }
 
+        let record = self.read_record(store).await?;
         let page = store.page(self.cursor.as_deref()).await.map_err(BackfillError::Store)?;
         let tally = &mut self.tally;
-        Repair { dual: self.dual, versioned_phase: self.versioned_phase, store, tally, waiting }
-            .page(&page)
-            .await?;
+        Repair { dual: self.dual, record, store, tally, waiting }.page(&page).await?;
 
-        self.is_finished = page.next.is_none();
+        let is_last = page.next.is_none();
+        if is_last && self.is_clean_so_far() {
+            let mark = |stored: PhaseRecord| {
+                stored.check_unchanged(record)?;
+                Ok(stored.marked_clean())
+            };
+            phase_store::update(store, mark).await?;
+        }
+
+        self.is_finished = is_last;
         self.cursor = page.next;
-        Ok(!self.is_finished)
+        Ok(!is_last)
+    }
+
+    /// Reads the phase record, and fails unless it allows the pass to begin or to continue.
+    async fn read_record(
+        &mut self,
+        store: &mut impl AsyncPhaseStore,
+    ) -> Result<PhaseRecord, PhaseError> {
+        let record = self.dual.refresh_async(store).await?;
+        if let Some(began) = self.began {
+            record.check_unchanged(began)?;
+        }
+        if !record.phase().has_backfill() {
+            return Err(PhaseError::NoBackfill { phase: record.phase() });
+        }
+        record.check_settled()?;
+
+        self.began.get_or_insert(record);
+        Ok(record)
     }
 }
 

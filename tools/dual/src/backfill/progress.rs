@@ -5,7 +5,7 @@ use std::fmt;
 /// A pass names at most this many dangling references.
 const NAMED_DANGLING: usize = 5;
 
-/// The progress of one backfill pass.
+/// The progress of one backfill pass, or the [totals](crate::Backfill::totals) of several.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Progress {
@@ -44,9 +44,26 @@ pub(super) struct Tally {
     pub(super) dangling: Vec<String>,
     /// The last entry that needed a repair.
     pub(super) last_found: Option<String>,
+    /// The totals of the earlier passes.
+    earlier: Progress,
 }
 
 impl Tally {
+    pub(super) fn start_next_pass(&mut self) {
+        *self = Self { earlier: self.totals(), ..Self::default() };
+    }
+
+    /// Adds up the repairs of all passes. Each pass reads the same entries, so `checked` and
+    /// `dangling` are those of the last one.
+    pub(super) fn totals(&self) -> Progress {
+        Progress {
+            found: self.earlier.found + self.progress.found,
+            repaired: self.earlier.repaired + self.progress.repaired,
+            erased: self.earlier.erased + self.progress.erased,
+            ..self.progress
+        }
+    }
+
     pub(super) fn count_dangling(&mut self, reference: &impl fmt::Debug) {
         self.progress.dangling += 1;
         if self.dangling.len() < NAMED_DANGLING {
@@ -57,7 +74,7 @@ impl Tally {
 
 impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.progress.fmt(f)?;
+        self.totals().fmt(f)?;
         self.dangling.iter().try_for_each(|reference| write!(f, "\n  dangling: {reference}"))
     }
 }

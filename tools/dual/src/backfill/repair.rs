@@ -6,8 +6,8 @@
 //! - From `verified` on, a reference only gains ids. An instance in `swapped` or later may have
 //!   written the new id alone.
 //!
-//! A pass with a stale phase would erase such references, so every page starts by checking the
-//! phase.
+//! A pass with a stale phase would erase such references, so it reads the phase record again before
+//! each batch of writes.
 //!
 //! **Invariant:** a reference gets only ids that were read from its target. A batch of writes does
 //! not say which of them happened, so a target that lacked an id is read again.
@@ -15,13 +15,13 @@
 use super::error::BackfillError;
 use super::progress::Tally;
 use super::store::{AsyncBackfillStore, Page, Stored};
-use crate::dual::VersionedPhase;
-use crate::{Dual, Either, Known, New, Phase, PhaseError};
+use crate::{Dual, Either, Known, New, Phase, PhaseRecord, Writes};
 
 /// Repairs the entries of one page.
 pub(super) struct Repair<'a, O, N, S> {
     pub(super) dual: &'a Dual<O, N>,
-    pub(super) versioned_phase: VersionedPhase,
+    /// The phase record, as it was read just before the page.
+    pub(super) record: PhaseRecord,
     pub(super) store: &'a mut S,
     pub(super) tally: &'a mut Tally,
     pub(super) waiting: Waiting,
@@ -68,47 +68,26 @@ where
 {
     pub(super) async fn page(&mut self, page: &Page<S::Location, O, N>) -> Outcome<(), S::Error> {
         self.tally.progress.checked += (page.records.len() + page.references.len()) as u64;
-        self.check_phase(page).await?;
         self.complete(&page.records).await?;
+        if self.old_decides() && self.record.is_unproven() {
+            self.refuse_lone_new_ids(&page.references).await?;
+        }
         self.references(&page.references).await
     }
 
-    /// Fails if the store shows that the app is in another phase than the pass.
-    ///
-    /// Call this after reading the page. Otherwise the phase could be older than the page's ids.
-    async fn check_phase(&mut self, page: &Page<S::Location, O, N>) -> Outcome<(), S::Error> {
-        let phase = self.versioned_phase.phase();
-        match self.store.recorded_phase().await.map_err(BackfillError::Store)? {
-            Some(recorded) if recorded != phase => {
-                Err(BackfillError::OtherPhase { phase, recorded })
-            }
-            None if self.old_decides() => self.check_for_later_records(page).await,
-            _ => Ok(()),
-        }
-    }
-
-    /// Fails if a record on the page, or the target of a lone new id, has only a new id. No legal
-    /// order of phases leaves such a record before `verified`.
-    async fn check_for_later_records(
+    /// Fails if a reference has only a new id.
+    async fn refuse_lone_new_ids(
         &mut self,
-        page: &Page<S::Location, O, N>,
+        references: &[Entry<O, N, S>],
     ) -> Outcome<(), S::Error> {
-        let phase = self.versioned_phase.phase();
-        let refusal = |record: &Entry<O, N, S>| BackfillError::LaterRecord {
-            phase,
-            record: format!("{:?}", record.location),
-        };
+        let lone = Vec::from_iter(references.iter().filter(|entry| has_only_new(entry)));
+        let Some(first) = lone.first() else { return Ok(()) };
 
-        if let Some(record) = page.records.iter().find(|record| has_only_new(record)) {
-            return Err(refusal(record));
-        }
-
-        let lone = Vec::from_iter(page.references.iter().filter(|entry| has_only_new(entry)));
-        let later = self.targets(&lone).await?.into_iter().flatten().find(has_only_new);
-        match later {
-            Some(target) => Err(refusal(&target)),
-            None => Ok(()),
-        }
+        // To write such a reference again, the operator needs its target's old id. The target may
+        // lack one, and be on a page that the pass cannot reach.
+        let targets = Vec::from_iter(self.targets(&lone).await?.into_iter().flatten());
+        self.complete(&targets).await?;
+        Err(BackfillError::LoneNewId { reference: format!("{:?}", first.location) })
     }
 
     /// Gives each record the id that it lacks.
@@ -129,8 +108,8 @@ where
         }
 
         let ids = match self.waiting {
-            Waiting::Blocks => self.dual.complete(ids),
-            Waiting::Yields => self.dual.complete_async(ids).await,
+            Waiting::Blocks => self.dual.complete_for(ids, Writes::Both),
+            Waiting::Yields => self.dual.complete_for_async(ids, Writes::Both).await,
         };
         ids.map_err(BackfillError::Mint)
     }
@@ -272,9 +251,7 @@ where
         let Some((last, _)) = writes.last() else { return Ok(0) };
 
         // If the phase has changed, these writes may follow the wrong rules.
-        if self.dual.versioned_phase() != self.versioned_phase {
-            return Err(PhaseError::Changed.into());
-        }
+        self.dual.refresh_async(self.store).await?.check_unchanged(self.record)?;
 
         // Count first: a write that fails or is cancelled may still have happened.
         self.tally.progress.found += writes.len() as u64;
@@ -285,7 +262,7 @@ where
     }
 
     fn old_decides(&self) -> bool {
-        self.versioned_phase.phase() < Phase::Verified
+        self.record.phase() < Phase::Verified
     }
 }
 

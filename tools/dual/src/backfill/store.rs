@@ -2,7 +2,8 @@
 
 use std::fmt::Debug;
 
-use crate::{Either, Known, Phase};
+use crate::blocking::Blocking;
+use crate::{AsyncPhaseStore, Either, Known, PhaseStore};
 
 /// The old and new id fields of a record or reference, read together in one atomic operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,8 +30,11 @@ pub struct Page<L, O, N> {
 ///
 /// Every read must see all writes that finished before it started, so read from the primary and not
 /// from a lagging replica or index. Otherwise a pass can appear clean while ids are missing.
+///
+/// The backfill reads the phase through [`PhaseStore`]. If the phase record is in another database,
+/// forward those two methods to it.
 #[allow(clippy::type_complexity, reason = "an alias would hide what the app must return")]
-pub trait BackfillStore<O, N> {
+pub trait BackfillStore<O, N>: PhaseStore {
     /// The type that identifies one pair of id fields, for example by a record's key and the name
     /// of a reference.
     type Location: Debug;
@@ -71,18 +75,6 @@ pub trait BackfillStore<O, N> {
         read: &Stored<Self::Location, O, N>,
         ids: &Known<O, N>,
     ) -> Result<bool, Self::Error>;
-
-    /// Reads the current phase from the same record that the app's instances read. The default
-    /// implementation returns `None`, meaning that the store has no such record.
-    ///
-    /// A pass calls this after reading each page, and stops if the phase differs from its own.
-    /// Without this check, a job with a stale phase can mistake valid references for cleared ones.
-    ///
-    /// # Errors
-    /// Returns an error if the store fails.
-    fn recorded_phase(&mut self) -> Result<Option<Phase>, Self::Error> {
-        Ok(None)
-    }
 
     /// Finds the targets of many references, and returns one answer per lookup, in the same order.
     /// The default implementation calls [`find`](Self::find) for each.
@@ -135,7 +127,7 @@ pub trait BackfillStore<O, N> {
 /// The async version of [`BackfillStore`], for any runtime. Implement its methods with `async fn`.
 /// If their futures are `Send`, so is the backfill's.
 #[allow(clippy::type_complexity, reason = "an alias would hide what the app must return")]
-pub trait AsyncBackfillStore<O, N> {
+pub trait AsyncBackfillStore<O, N>: AsyncPhaseStore {
     /// The type that identifies one pair of id fields. See [`BackfillStore::Location`].
     type Location: Debug;
     /// The type of error that the store's operations return.
@@ -160,12 +152,6 @@ pub trait AsyncBackfillStore<O, N> {
         read: &Stored<Self::Location, O, N>,
         ids: &Known<O, N>,
     ) -> impl Future<Output = Result<bool, Self::Error>>;
-
-    /// Reads the phase that is recorded in the store, if any. See
-    /// [`BackfillStore::recorded_phase`].
-    fn recorded_phase(&mut self) -> impl Future<Output = Result<Option<Phase>, Self::Error>> {
-        async { Ok(None) }
-    }
 
     /// Finds the targets of many references. See [`BackfillStore::find_many`].
     fn find_many(
@@ -205,9 +191,6 @@ pub trait AsyncBackfillStore<O, N> {
     }
 }
 
-/// Presents a blocking store as an asynchronous one whose futures are always ready.
-pub(super) struct Blocking<'s, S>(pub(super) &'s mut S);
-
 impl<O, N, S: BackfillStore<O, N>> AsyncBackfillStore<O, N> for Blocking<'_, S> {
     type Location = S::Location;
     type Error = S::Error;
@@ -230,10 +213,6 @@ impl<O, N, S: BackfillStore<O, N>> AsyncBackfillStore<O, N> for Blocking<'_, S> 
         ids: &Known<O, N>,
     ) -> Result<bool, S::Error> {
         self.0.replace(read, ids)
-    }
-
-    async fn recorded_phase(&mut self) -> Result<Option<Phase>, S::Error> {
-        self.0.recorded_phase()
     }
 
     async fn find_many(

@@ -3,22 +3,17 @@
 use std::future::ready;
 use std::ops::ControlFlow;
 use std::pin::pin;
-use std::task::{Context, Waker};
 
 use idgen_dual::{
-    AsyncBackfillStore, Backfill, BackfillError, Dual, Either, Fallible, New, Old, Page, Phase,
-    PhaseError,
+    AsyncBackfillStore, AsyncPhaseStore, Backfill, BackfillError, Dual, Either, Fallible,
+    MemoryPhase, New, Old, Operator, Page, Phase, PhaseError, PhaseStore,
 };
 use idgen_testkit::block_on;
 
-use crate::memory::{EMPTY, Entry, Ids, Location, Memory, Slow, both};
+use crate::memory::{EMPTY, Entry, Failure, Ids, Location, Memory, Slow, both, clock, job, poll};
 
 const ADA: Ids = both(1, 101);
 const GRACE: Ids = both(2, 102);
-
-fn dual(phase: Phase) -> Dual<u32, u32> {
-    Dual::new(|| 9, || 109, phase)
-}
 
 fn finish(
     pass: &mut Backfill<'_, u32, u32>,
@@ -28,11 +23,18 @@ fn finish(
     Ok(())
 }
 
+/// Returns `true` if the record's next step needs a clean pass.
+fn needs_pass(store: &Memory) -> bool {
+    let record = store.phase_record().unwrap();
+    record.needs_clean_pass(record.phase().next().unwrap())
+}
+
 /// The fields of a reference after a pass, which must be the same on both kinds of store.
 fn repaired(phase: Phase, reference: Ids) -> Result<Ids, String> {
     let [blocking, asynchronous] = [false, true].map(|is_async| {
         let store = Memory::with(&[(ADA, reference), (GRACE, EMPTY)]);
-        let ids = dual(phase);
+        store.enter(phase);
+        let ids = job();
         let mut pass = Backfill::new(&ids);
         let has_more = match is_async {
             false => pass.next_page(&mut &store),
@@ -79,64 +81,108 @@ fn no_backfill_runs_before_backfilling_or_after_swapped() {
 fn one_pass_repairs_a_reference_that_comes_before_its_target_and_the_next_is_clean() {
     let store =
         Memory::with(&[(ADA, Old(3).into()), (GRACE, both(4, 104)), (Old(3).into(), EMPTY)]);
-    let ids = dual(Phase::Backfilling);
+    let ids = job();
     let mut pass = Backfill::new(&ids);
     finish(&mut pass, &store).unwrap();
     assert_eq!((store.get(0).reference, store.get(2).ids), (both(3, 109), both(3, 109)));
     assert_eq!(pass.progress().to_string(), "6 checked, 2 of 2 repaired, 1 dangling");
-    assert_eq!(pass.check(Phase::Backfilled), Err(PhaseError::UncleanPass));
-    assert_eq!(pass.check(Phase::DualWrite), Ok(()));
+    assert!(matches!(pass.check(Phase::Backfilled), Err(PhaseError::UncleanPass)));
+    assert!(needs_pass(&store));
+    pass.check(Phase::DualWrite).unwrap();
 
     let mut pass = Backfill::new(&ids);
-    assert_eq!(pass.check(Phase::Backfilled), Err(PhaseError::PartialPass));
+    assert!(matches!(pass.check(Phase::Backfilled), Err(PhaseError::PartialPass)));
     finish(&mut pass, &store).unwrap();
-    assert_eq!(pass.check(Phase::Backfilled), Ok(()));
+    pass.check(Phase::Backfilled).unwrap();
+    assert!(!needs_pass(&store));
     assert!(matches!(pass.check(Phase::Constrained), Err(PhaseError::Unreachable { .. })));
 }
 
 #[test]
 fn a_resumed_pass_continues_at_its_cursor_and_is_never_clean() {
     let store = Memory::with(&[(ADA, EMPTY), (GRACE, EMPTY), (both(3, 103), EMPTY)]);
-    let ids = dual(Phase::Backfilling);
+    let ids = job();
     let mut first = Backfill::new(&ids);
     assert!(first.next_page(&mut &store).unwrap());
     let mut pass = Backfill::resume(&ids, first.cursor().unwrap());
     finish(&mut pass, &store).unwrap();
     assert_eq!((pass.progress().checked, pass.cursor()), (2, None));
-    assert_eq!(pass.check(Phase::Backfilled), Err(PhaseError::PartialPass));
+    assert!(needs_pass(&store));
+    assert!(matches!(pass.check(Phase::Backfilled), Err(PhaseError::PartialPass)));
+}
+
+#[test]
+fn a_pass_waits_for_its_phase_to_settle() {
+    let store = Memory::with(&[(ADA, Old(1).into())]);
+    store.enter(Phase::DualWrite);
+    let operator = Operator::new().clock(clock());
+    operator.set_phase(&mut &store, Phase::Backfilling).unwrap();
+
+    let ids = job();
+    let mut pass = Backfill::new(&ids);
+    let error = finish(&mut pass, &store).unwrap_err();
+    assert!(matches!(error, BackfillError::Phase(PhaseError::Unsettled { .. })));
+    assert_eq!(store.get(0).reference, Old(1).into());
+
+    operator.settle(&mut &store).unwrap();
+    finish(&mut pass, &store).unwrap();
+    assert_eq!(store.get(0).reference, ADA);
+}
+
+#[test]
+fn a_job_takes_its_phase_from_the_record() {
+    let store = Memory::with(&[(ADA, New(102).into()), (GRACE, EMPTY)]);
+    let ids = Dual::open(|| 9, || 109, &mut &store).unwrap();
+    store.enter(Phase::OldWritesStopped);
+    let error = finish(&mut Backfill::new(&ids), &store).unwrap_err();
+    assert!(matches!(error, BackfillError::Phase(PhaseError::NoBackfill { .. })));
+    assert_eq!(store.get(0).reference, New(102).into());
 }
 
 #[test]
 fn a_change_of_phase_voids_a_pass_also_after_the_way_back() {
-    let store = Memory::with(&[(ADA, GRACE), (GRACE, EMPTY)]);
-    let ids = dual(Phase::Swapped);
+    let store = Memory::with(&[(ADA, GRACE), (GRACE, EMPTY), (both(3, 103), EMPTY)]);
+    let ids = job();
     let mut pass = Backfill::new(&ids);
-    finish(&mut pass, &store).unwrap();
-    ids.set_phase(Phase::Swapped);
-    assert_eq!(pass.check(Phase::ReadingNew), Ok(()));
-    ids.set_phase(Phase::OldWritesStopped);
-    ids.set_phase(Phase::Swapped);
-    assert_eq!(pass.check(Phase::ReadingNew), Err(PhaseError::Changed));
+    assert!(pass.next_page(&mut &store).unwrap());
+    store.enter(Phase::DualWrite);
+    store.enter(Phase::Backfilling);
+    assert!(matches!(finish(&mut pass, &store), Err(BackfillError::Phase(PhaseError::Changed))));
+    assert!(needs_pass(&store));
+}
+
+/// Runs a page in `backfilling`, but moves the record to `phase` just before the page is read.
+fn interrupt(store: &Memory, phase: Phase) {
+    let ids = job();
+    let mut pass = Backfill::new(&ids);
+    let mut slow = Slow(store);
+    let mut page = pin!(pass.next_page_async(&mut slow));
+    for _ in 0..3 {
+        assert!(poll(page.as_mut()).is_pending());
+    }
+    store.enter(phase);
+    assert!(matches!(block_on(page), Err(BackfillError::Phase(PhaseError::Changed))));
 }
 
 #[test]
-fn a_change_of_phase_within_a_page_prevents_further_writes() {
+fn a_change_of_phase_within_a_page_prevents_its_writes() {
     let store = Memory::with(&[(ADA, New(102).into()), (GRACE, EMPTY)]);
-    let ids = dual(Phase::Constrained);
-    let mut pass = Backfill::new(&ids);
-    let mut slow = Slow(&store);
-    let mut page = pin!(pass.next_page_async(&mut slow));
-    assert!(page.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
-    ids.set_phase(Phase::Verified);
-    assert!(matches!(block_on(page), Err(BackfillError::Phase(PhaseError::Changed))));
+    interrupt(&store, Phase::Swapped);
     assert_eq!(store.get(0).reference, New(102).into());
+}
+
+#[test]
+fn a_clean_pass_marks_no_later_phase() {
+    let store = Memory::with(&[(ADA, GRACE), (GRACE, EMPTY)]);
+    interrupt(&store, Phase::Constrained);
+    assert!(needs_pass(&store));
 }
 
 #[test]
 fn a_failed_page_is_repeated_and_its_lost_write_still_counts() {
     let store = Memory::with(&[(ADA, Old(2).into()), (GRACE, Old(1).into())]);
     store.loses_answer.set(true);
-    let ids = dual(Phase::Backfilling);
+    let ids = job();
     let mut pass = Backfill::new(&ids);
     assert!(matches!(finish(&mut pass, &store), Err(BackfillError::Store("timed out"))));
     finish(&mut pass, &store).unwrap();
@@ -147,23 +193,33 @@ fn a_failed_page_is_repeated_and_its_lost_write_still_counts() {
 #[test]
 fn a_failing_generator_stops_the_page() {
     let store = Memory::with(&[(Old(1).into(), EMPTY)]);
-    let ids = Dual::new(|| 9, Fallible(|| Err("no lease")), Phase::Backfilling);
+    let ids = Dual::for_test(|| 9, Fallible(|| Err("no lease")), Phase::Backfilling);
     let mut pass = Backfill::new(&ids);
     let error = finish(&mut pass, &store).unwrap_err();
     assert_eq!(error.to_string(), "cannot make the new id: no lease");
-    assert_eq!(pass.check(Phase::Backfilled), Err(PhaseError::PartialPass));
+    assert!(matches!(pass.check(Phase::Backfilled), Err(PhaseError::PartialPass)));
 }
 
 #[test]
 fn a_wrong_index_changes_no_reference() {
     let store = Memory::with(&[(ADA, Old(2).into()), (GRACE, EMPTY)]);
     store.wrong_index.set(Some(0));
-    let error = finish(&mut Backfill::new(&dual(Phase::Backfilling)), &store).unwrap_err();
+    let error = finish(&mut Backfill::new(&job()), &store).unwrap_err();
     assert!(matches!(error, BackfillError::WrongRecord { record } if record == "Record(0)"));
     assert_eq!(store.get(0).reference, Old(2).into());
 }
 
-struct Empty;
+struct Empty(MemoryPhase);
+
+impl AsyncPhaseStore for Empty {
+    async fn read_phase(&mut self) -> Result<Option<String>, Failure> {
+        self.0.read_phase()
+    }
+
+    async fn replace_phase(&mut self, read: Option<&str>, record: &str) -> Result<bool, Failure> {
+        self.0.replace_phase(read, record)
+    }
+}
 
 impl AsyncBackfillStore<u32, u32> for Empty {
     type Location = Location;
@@ -186,21 +242,23 @@ impl AsyncBackfillStore<u32, u32> for Empty {
 #[test]
 fn a_task_with_a_backfill_can_move_to_another_thread() {
     let task = async {
-        let ids = dual(Phase::Backfilling);
-        assert_eq!(ids.mint_async().await.unwrap(), both(9, 109));
-        let mut pass = Backfill::new(&ids);
-        while pass.next_page_async(&mut Empty).await.unwrap() {}
-        let mut cursors = Vec::new();
-        let save = |_, cursor| {
-            cursors.push(cursor);
-            async {
-                assert_eq!(ids.moment().phase(), Phase::Backfilling);
-                ControlFlow::Continue(())
+        let mut store = Empty(MemoryPhase::new());
+        let ids = Dual::in_memory(|| 9, || 109, &store.0);
+        let operator = Operator::new();
+        for phase in [Phase::Expanded, Phase::DualWrite, Phase::Backfilling, Phase::Backfilled] {
+            let record = operator.settle_async(&mut store, |_| ready(())).await.unwrap();
+            if record.needs_clean_pass(phase) {
+                let mut cursors = Vec::new();
+                let save = |_, cursor| {
+                    cursors.push(cursor);
+                    ready(ControlFlow::Continue(()))
+                };
+                Backfill::new(&ids).run_async(&mut store, save).await.unwrap();
+                assert_eq!(cursors, [None]);
             }
-        };
-        Backfill::new(&ids).run_async(&mut Empty, save).await.unwrap();
-        assert_eq!(cursors, [None]);
-        pass.check(Phase::Backfilled)
+            operator.set_phase_async(&mut store, phase).await.unwrap();
+        }
+        ids.mint_async().await.unwrap()
     };
-    assert_eq!(std::thread::spawn(|| block_on(task)).join().unwrap(), Ok(()));
+    assert_eq!(std::thread::spawn(|| block_on(task)).join().unwrap(), both(9, 109));
 }

@@ -3,11 +3,12 @@
 use std::future::ready;
 
 use idgen_dual::{
-    Backfill, BackfillError, BackfillStore, Dual, Either, Old, Page, Phase, Stored, Writes,
+    Backfill, BackfillError, BackfillStore, Dual, Either, Old, Page, Phase, PhaseStore, Stored,
+    Writes,
 };
 use idgen_testkit::block_on;
 
-use crate::memory::{Ids, both};
+use crate::memory::{Failure, Ids, Memory, both, job};
 
 type Entry = Stored<usize, u32, u32>;
 
@@ -18,11 +19,18 @@ struct Shop {
     /// The size of each batch of writes.
     batches: Vec<usize>,
     drops_an_answer: bool,
+    /// Holds only the phase record.
+    phase: Memory,
 }
 
 impl Shop {
     fn new() -> Self {
-        Self { entries: [Old(1).into(); 8], batches: Vec::new(), drops_an_answer: false }
+        Self {
+            entries: [Old(1).into(); 8],
+            batches: Vec::new(),
+            drops_an_answer: false,
+            phase: Memory::with(&[]),
+        }
     }
 
     fn entry(&self, location: usize) -> Entry {
@@ -30,7 +38,17 @@ impl Shop {
     }
 
     fn repair(&mut self) -> Result<bool, BackfillError<()>> {
-        Backfill::new(&Dual::new(|| 9, || 109, Phase::Backfilling)).next_page(self)
+        Backfill::new(&job()).next_page(self)
+    }
+}
+
+impl PhaseStore for Shop {
+    fn read_phase(&mut self) -> Result<Option<String>, Failure> {
+        (&self.phase).read_phase()
+    }
+
+    fn replace_phase(&mut self, read: Option<&str>, record: &str) -> Result<bool, Failure> {
+        (&self.phase).replace_phase(read, record)
     }
 }
 
@@ -94,8 +112,8 @@ fn a_missing_answer_changes_nothing() {
 #[test]
 fn the_app_makes_a_new_id_only_if_the_phase_writes_one() {
     for phase in Phase::ALL {
-        let ids = Dual::new(|| 9, || 109, phase);
-        let expected = ids.moment().write(both(9, 500)).unwrap();
+        let ids = Dual::for_test(|| 9, || 109, phase);
+        let expected = Dual::for_test(|| 9, || 500, phase).mint().unwrap();
         assert_eq!(ids.mint_with(|| "500".parse()).unwrap(), expected);
         assert_eq!(block_on(ids.mint_with_async(|| ready("500".parse()))).unwrap(), expected);
         assert_eq!(ids.mint_with(|| Err("no shard")).is_ok(), phase.writes() == Writes::Old);

@@ -15,6 +15,15 @@ fn a_text_parses_as_the_only_type_that_accepts_it() {
     assert_eq!(parse(""), Err(ParseEitherError::Invalid));
 }
 
+#[test]
+fn a_rule_decides_only_if_both_types_accept_the_text() {
+    let parse = |text| Either::<i32, u64>::parse_with(text, |serial| (0..100).contains(serial));
+    assert_eq!(parse("7"), Ok(Either::Old(Old(7))));
+    assert_eq!(parse("700"), Ok(Either::New(New(700))));
+    assert_eq!(parse("-7"), Ok(Either::Old(Old(-7))));
+    assert_eq!(parse("x"), Err(ParseEitherError::Invalid));
+}
+
 #[cfg(feature = "serde")]
 #[test]
 fn known_ids_are_stored_as_two_plain_fields() {

@@ -4,13 +4,14 @@
 
 mod backfill;
 mod batches;
-mod fleet;
+mod following;
 mod ids;
+mod import;
 mod memory;
+mod operator;
 mod reads;
 mod references;
 mod run;
 mod simulation;
-mod stale;
 mod store_check;
 mod writes;

@@ -2,23 +2,48 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::error::Error;
 use std::future::poll_fn;
-use std::task::Poll;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
 
-use idgen_dual::{AsyncBackfillStore, BackfillStore, Either, Known, New, Old, Page, Phase, Stored};
+use idgen_core::UnixTime;
+use idgen_core::clock::ScriptedClock;
+use idgen_dual::{
+    AsyncBackfillStore, AsyncPhaseStore, BackfillStore, Dual, Either, Known, New, Old, Page, Phase,
+    PhaseRecord, PhaseStore, Stored,
+};
 use idgen_testkit::SplitMix64;
 
 const PAGE: usize = 2;
 
-pub(crate) const BROKEN_BATCH: &str = "the batch failed in part";
+/// The default staleness limit.
+pub(crate) const LIMIT: Duration = Duration::from_secs(10);
 
 pub(crate) type Ids = Known<u32, u32>;
+pub(crate) type Failure = Box<dyn Error + Send + Sync>;
 pub(crate) type Entry = Stored<Location, u32, u32>;
 
 pub(crate) const EMPTY: Ids = Known { old: None, new: None };
 
 pub(crate) const fn both(old: u32, new: u32) -> Ids {
     Known { old: Some(Old(old)), new: Some(New(new)) }
+}
+
+/// The generators of a backfill job. Its phase comes from the store, so this one plays no part.
+pub(crate) fn job() -> Dual<u32, u32> {
+    Dual::for_test(|| 9, || 109, Phase::Planned)
+}
+
+pub(crate) fn clock() -> Arc<ScriptedClock> {
+    Arc::new(ScriptedClock::at(UnixTime::EPOCH))
+}
+
+/// The text of a phase record that has settled.
+pub(crate) fn settled(phase: Phase, version: u32) -> String {
+    format!("format=1 phase={phase} version={version} limit-ms=10000 settled")
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -41,16 +66,29 @@ pub(crate) struct Memory {
     pub(crate) loses_answer: Cell<bool>,
     /// Makes `find` return the record with this key.
     pub(crate) wrong_index: Cell<Option<usize>>,
-    pub(crate) recorded_phase: Cell<Option<Phase>>,
-    /// Lets the batches of `Slow` write in any order, miss writes, and fail halfway.
+    pub(crate) phase: RefCell<Option<String>>,
+    /// Decides when the simulation's batches fail.
     pub(crate) faults: RefCell<Option<SplitMix64>>,
 }
 
 impl Memory {
-    /// A store with these own ids and references, under the keys 0, 1, 2 and so on.
+    /// A store in `backfilling` with these own ids and references, under the keys 0, 1, 2 and so on.
     pub(crate) fn with(records: &[(Ids, Ids)]) -> Self {
         let records = records.iter().map(|&(ids, reference)| Record { ids, reference });
-        Self { records: RefCell::new(records.enumerate().collect()), ..Self::default() }
+        let store =
+            Self { records: RefCell::new(records.enumerate().collect()), ..Self::default() };
+        store.enter(Phase::Backfilling);
+        store
+    }
+
+    /// Moves the phase record to a new version in any phase, and settles it.
+    pub(crate) fn enter(&self, phase: Phase) {
+        let version = self.phase_record().map_or(1, |record| record.version() + 1);
+        self.phase.replace(Some(settled(phase, version)));
+    }
+
+    pub(crate) fn phase_record(&self) -> Option<PhaseRecord> {
+        self.phase.borrow().as_ref().map(|text| text.parse().unwrap())
     }
 
     pub(crate) fn get(&self, key: usize) -> Record {
@@ -58,7 +96,7 @@ impl Memory {
     }
 
     /// Whether a fault happens now.
-    fn fails_one_in(&self, count: u64) -> bool {
+    pub(crate) fn fails_one_in(&self, count: u64) -> bool {
         self.faults.borrow_mut().as_mut().is_some_and(|random| random.below(count) == 0)
     }
 
@@ -68,6 +106,20 @@ impl Memory {
             Either::New(new) => record.ids.new == Some(new),
         };
         self.records.borrow().iter().find(|(_, record)| has_id(record)).map(|(&key, _)| key)
+    }
+}
+
+impl PhaseStore for &Memory {
+    fn read_phase(&mut self) -> Result<Option<String>, Failure> {
+        Ok(self.phase.borrow().clone())
+    }
+
+    fn replace_phase(&mut self, read: Option<&str>, record: &str) -> Result<bool, Failure> {
+        let is_as_read = self.phase.borrow().as_deref() == read;
+        if is_as_read {
+            self.phase.replace(Some(record.into()));
+        }
+        Ok(is_as_read)
     }
 }
 
@@ -103,14 +155,25 @@ impl BackfillStore<u32, u32> for &Memory {
         *fields = *ids;
         if self.loses_answer.take() { Err("timed out") } else { Ok(true) }
     }
-
-    fn recorded_phase(&mut self) -> Result<Option<Phase>, &'static str> {
-        Ok(self.recorded_phase.get())
-    }
 }
 
 /// Yields once before each request, so that a test can act between any two of them.
 pub(crate) struct Slow<'a>(pub(crate) &'a Memory);
+
+impl AsyncPhaseStore for Slow<'_> {
+    /// Also yields before the answer arrives.
+    async fn read_phase(&mut self) -> Result<Option<String>, Failure> {
+        yield_once().await;
+        let answer = self.0.read_phase();
+        yield_once().await;
+        answer
+    }
+
+    async fn replace_phase(&mut self, read: Option<&str>, record: &str) -> Result<bool, Failure> {
+        yield_once().await;
+        self.0.replace_phase(read, record)
+    }
+}
 
 impl AsyncBackfillStore<u32, u32> for Slow<'_> {
     type Location = Location;
@@ -137,27 +200,11 @@ impl AsyncBackfillStore<u32, u32> for Slow<'_> {
         yield_once().await;
         self.0.replace(read, ids)
     }
+}
 
-    async fn replace_many(&mut self, writes: &[(&Entry, Ids)]) -> Result<u64, &'static str> {
-        let mut writes = writes.to_vec();
-        if self.0.fails_one_in(2) {
-            writes.reverse();
-        }
-        let mut count = 0;
-        for (read, ids) in writes {
-            if !self.0.fails_one_in(4) {
-                count += u64::from(self.replace(read, &ids).await?);
-            }
-            if self.0.fails_one_in(6) {
-                return Err(BROKEN_BATCH);
-            }
-        }
-        Ok(count)
-    }
-
-    async fn recorded_phase(&mut self) -> Result<Option<Phase>, &'static str> {
-        self.0.recorded_phase()
-    }
+/// Lets a task run until it next yields.
+pub(crate) fn poll<F: Future + ?Sized>(future: Pin<&mut F>) -> Poll<F::Output> {
+    future.poll(&mut Context::from_waker(Waker::noop()))
 }
 
 pub(crate) async fn yield_once() {

@@ -2,7 +2,7 @@
 
 use std::future::ready;
 
-use idgen_dual::{Dual, Either, New, Old, Phase, Untimely};
+use idgen_dual::{Dual, Either, Known, New, Old, Phase, Untimely};
 use idgen_testkit::block_on;
 
 type Answer = Result<Option<&'static str>, &'static str>;
@@ -23,9 +23,8 @@ struct Outcome {
 /// Reads a record with both ids from a store that has these two answers.
 fn read(phase: Phase, by_old: Answer, by_new: Answer, is_shadow: bool) -> Outcome {
     let [blocking, asynchronous] = [false, true].map(|is_async| {
-        let ids = Dual::new(|| 1, || 'a', Phase::DualWrite);
-        let both = ids.mint().unwrap();
-        ids.set_phase(phase);
+        let ids = Dual::for_test(|| 1, || 'a', phase);
+        let both = Known { old: Some(Old(1)), new: Some(New('a')) };
         let lookup = ids.lookup(both).unwrap();
         let mut asked = Vec::new();
         let mut get = |id| {
@@ -94,15 +93,26 @@ fn shadow_reads_that_disagree_are_counted() {
 
 #[test]
 fn an_id_that_the_phase_cannot_use_is_refused() {
-    let ids = Dual::new(|| 1, || 'a', Phase::Backfilled);
+    let ids = Dual::for_test(|| 1, || 'a', Phase::Backfilled);
     assert_eq!(ids.lookup(New('a')).unwrap_err(), Untimely::Early { phase: Phase::Backfilled });
-    ids.set_phase(Phase::Contracted);
-    assert_eq!(ids.lookup(Old(1)).unwrap_err(), Untimely::Retired { phase: Phase::Contracted });
+}
+
+#[test]
+fn an_old_link_works_in_every_phase_but_the_old_id_of_a_reference_does_not() {
+    for phase in Phase::ALL {
+        let ids = Dual::for_test(|| 1, || 'a', phase);
+        let get = |id| if id == Either::Old(Old(1)) { ADA } else { MISSING };
+        assert_eq!(ids.lookup(Old(1)).unwrap().read(get), ADA);
+
+        // In `contracted`, clearing a reference leaves its old id.
+        let is_followed = ids.follow(Old(1).into()).unwrap().is_some();
+        assert_eq!(is_followed, phase <= Phase::Swapped);
+    }
 }
 
 #[test]
 fn shadow_reads_by_one_id_are_counted_apart() {
-    let ids = Dual::new(|| 1, || 'a', Phase::Verified);
+    let ids = Dual::for_test(|| 1, || 'a', Phase::Verified);
     assert_eq!(ids.lookup(Old(1)).unwrap().shadow_read(|_| ADA), ADA);
     assert_eq!(block_on(ids.lookup(New('a')).unwrap().shadow_read_async(|_| ready(ADA))), ADA);
     let counts = ids.shadow_reads();

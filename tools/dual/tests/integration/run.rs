@@ -2,13 +2,9 @@
 
 use std::ops::ControlFlow::{Break, Continue};
 
-use idgen_dual::{Backfill, BackfillError, Dual, New, Old, Phase, PhaseError};
+use idgen_dual::{Backfill, BackfillError, New, Old, Phase, PhaseError};
 
-use crate::memory::{EMPTY, Memory, both};
-
-fn dual() -> Dual<u32, u32> {
-    Dual::new(|| 9, || 109, Phase::Backfilling)
-}
+use crate::memory::{EMPTY, Memory, both, job};
 
 /// Two pages, of which the first needs a repair.
 fn store() -> Memory {
@@ -17,7 +13,7 @@ fn store() -> Memory {
 
 #[test]
 fn the_caller_sees_each_page_until_a_whole_pass_is_clean() {
-    let ids = dual();
+    let ids = job();
     let mut pass = Backfill::resume(&ids, "2").max_passes(2);
     let mut seen = Vec::new();
     let outcome = pass.run(&mut &store(), |progress, cursor| {
@@ -26,12 +22,12 @@ fn the_caller_sees_each_page_until_a_whole_pass_is_clean() {
     });
     outcome.unwrap();
     assert_eq!(seen, [(0, false), (1, true), (1, false), (0, true), (0, false)]);
-    assert_eq!(pass.check(Phase::Backfilled), Ok(()));
+    pass.check(Phase::Backfilled).unwrap();
 }
 
 #[test]
 fn a_stopped_run_fails_and_the_next_call_continues() {
-    let ids = dual();
+    let ids = job();
     let mut store = &store();
     let mut pass = Backfill::new(&ids);
     for _ in 0..3 {
@@ -43,7 +39,7 @@ fn a_stopped_run_fails_and_the_next_call_continues() {
 
 #[test]
 fn a_writer_that_ignores_the_phase_ends_the_run_and_its_entry_is_named() {
-    let ids = dual();
+    let ids = job();
     for (mut pass, limit) in [(Backfill::new(&ids), 10), (Backfill::new(&ids).max_passes(3), 3)] {
         let store = store();
         let mut passes = 0;
@@ -61,10 +57,11 @@ fn a_writer_that_ignores_the_phase_ends_the_run_and_its_entry_is_named() {
 
 #[test]
 fn a_change_of_phase_between_two_passes_ends_the_run() {
-    let ids = dual();
-    let outcome = Backfill::new(&ids).run(&mut &store(), |_, cursor| {
+    let ids = job();
+    let store = store();
+    let outcome = Backfill::new(&ids).run(&mut &store, |_, cursor| {
         if cursor.is_none() {
-            ids.set_phase(Phase::Backfilled);
+            store.enter(Phase::Backfilled);
         }
         Continue(())
     });
@@ -76,7 +73,7 @@ fn a_pass_counts_erasures_and_names_five_dangling_references() {
     let mut records = Vec::from_iter((0..7).map(|id| (both(id, 100 + id), Old(50).into())));
     records[0].1 = New(101).into();
     let mut store = &Memory::with(&records);
-    let ids = dual();
+    let ids = job();
     let mut pass = Backfill::new(&ids);
     while pass.next_page(&mut store).unwrap() {}
     let named = [1, 2, 3, 4, 5].map(|key| format!("\n  dangling: Reference({key})")).concat();
@@ -84,4 +81,15 @@ fn a_pass_counts_erasures_and_names_five_dangling_references() {
         pass.to_string(),
         format!("14 checked, 1 of 1 repaired, 6 dangling, 1 erased{named}")
     );
+}
+
+#[test]
+fn the_report_includes_the_repairs_of_earlier_passes() {
+    let mut store =
+        &Memory::with(&[(Old(1).into(), Old(1).into()), (both(2, 102), New(102).into())]);
+    let ids = job();
+    let mut pass = Backfill::new(&ids);
+    pass.run(&mut store, |_, _| Continue(())).unwrap();
+    assert_eq!(pass.progress().found, 0);
+    assert_eq!(pass.to_string(), "4 checked, 3 of 3 repaired, 0 dangling, 1 erased");
 }

@@ -7,10 +7,12 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use idgen_core::clock::{Clock, SystemClock};
-use idgen_dual::{AsyncBackfillStore, BackfillStore, Either, Page, Stored};
+use idgen_dual::{
+    AsyncBackfillStore, AsyncPhaseStore, BackfillStore, Either, Page, PhaseStore, Stored,
+};
 use idgen_testkit::{Sample, backfill_store, backfill_store_async, block_on};
 
-use crate::memory::{EMPTY, Ids, yield_once};
+use crate::memory::{EMPTY, Failure, Ids, yield_once};
 
 const PAGE: usize = 10;
 
@@ -41,6 +43,12 @@ enum Fault {
     DropsMissingAnswers,
     SortsAnswers,
     RepeatsNewIds,
+    PhaseIsUnconditional,
+    RecreatesPhase,
+    OverwritesFirstPhase,
+    PhaseReadsThenWrites,
+    /// `read_phase` returns the record from before the last write.
+    PhaseLags,
 }
 
 /// A record's key, and 0 for its own ids or 1 for its reference.
@@ -52,6 +60,8 @@ type Answer<T> = Result<T, Infallible>;
 struct Server {
     records: Mutex<BTreeMap<u32, [Ids; 2]>>,
     lock_of_passes: Mutex<()>,
+    /// Every phase record so far.
+    phases: Mutex<Vec<String>>,
 }
 
 struct Store<'a> {
@@ -107,6 +117,30 @@ impl Store<'_> {
     }
 }
 
+impl PhaseStore for Store<'_> {
+    fn read_phase(&mut self) -> Result<Option<String>, Failure> {
+        let phases = self.server.phases.lock().unwrap();
+        Ok(phases.iter().nth_back(self.has(Fault::PhaseLags).into()).cloned())
+    }
+
+    fn replace_phase(&mut self, read: Option<&str>, record: &str) -> Result<bool, Failure> {
+        let mut phases = self.server.phases.lock().unwrap();
+        let is_accepted = match self.fault {
+            Some(Fault::PhaseIsUnconditional) => true,
+            Some(Fault::RecreatesPhase) if phases.is_empty() => true,
+            Some(Fault::OverwritesFirstPhase) if read.is_none() => true,
+            _ => phases.last().map(String::as_str) == read,
+        };
+        if self.has(Fault::PhaseReadsThenWrites) {
+            drop(phases);
+            SystemClock.wait(Duration::from_millis(1));
+            phases = self.server.phases.lock().unwrap();
+        }
+        phases.extend(is_accepted.then(|| record.into()));
+        Ok(is_accepted)
+    }
+}
+
 impl BackfillStore<u32, u32> for Store<'_> {
     type Location = Location;
     type Error = Infallible;
@@ -146,7 +180,7 @@ impl BackfillStore<u32, u32> for Store<'_> {
     }
 
     fn replace(&mut self, read: &Entry, ids: &Ids) -> Answer<bool> {
-        let Server { records, lock_of_passes } = self.server;
+        let Server { records, lock_of_passes, .. } = self.server;
         let _turn = self.has(Fault::LocksOnlyPasses).then(|| lock_of_passes.lock().unwrap());
         let mut locked = records.lock().unwrap();
         let is_accepted = self.accepts(&locked, read);
@@ -209,6 +243,16 @@ impl BackfillStore<u32, u32> for Store<'_> {
 
 /// The same store. It waits between its two requests by yielding.
 struct Awaited<'a>(Store<'a>);
+
+impl AsyncPhaseStore for Awaited<'_> {
+    async fn read_phase(&mut self) -> Result<Option<String>, Failure> {
+        self.0.read_phase()
+    }
+
+    async fn replace_phase(&mut self, read: Option<&str>, record: &str) -> Result<bool, Failure> {
+        self.0.replace_phase(read, record)
+    }
+}
 
 impl AsyncBackfillStore<u32, u32> for Awaited<'_> {
     type Location = Location;
@@ -307,6 +351,19 @@ fn the_check_covers_the_provided_methods() {
         (Fault::DropsMissingAnswers, "one answer for each lookup"),
         (Fault::SortsAnswers, "one answer for each lookup"),
         (Fault::RepeatsNewIds, "must not give two records one id"),
+    ] {
+        assert_names(check_blocking, fault, rule);
+    }
+}
+
+#[test]
+fn the_check_covers_the_phase_record() {
+    for (fault, rule) in [
+        (Fault::PhaseIsUnconditional, "`replace_phase` must compare the record"),
+        (Fault::RecreatesPhase, "also in its absence"),
+        (Fault::OverwritesFirstPhase, "two calls both replaced None"),
+        (Fault::PhaseReadsThenWrites, "in one atomic step"),
+        (Fault::PhaseLags, "`read_phase` must return the last write"),
     ] {
         assert_names(check_blocking, fault, rule);
     }

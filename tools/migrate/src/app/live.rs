@@ -6,8 +6,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_dual::Freshness;
 
-use super::Moment;
+use super::{Moment, Stale};
 use crate::session::{ANSWER_WITHIN, Session};
 use crate::store::{self, Report};
 use crate::target::Lanes;
@@ -45,6 +46,7 @@ pub struct Live {
     clock: Arc<dyn Clock>,
     connection: tokio::sync::Mutex<Connection>,
     last_seen: Mutex<Seen>,
+    freshness: Freshness,
     /// The number of shadow reads that were compared, and the number that differed. These counters
     /// guard no other data, so relaxed ordering is enough.
     compared: AtomicI64,
@@ -72,8 +74,6 @@ struct ShadowReads {
 #[derive(Clone, Copy, Debug)]
 struct Seen {
     phase: Phase,
-    /// The monotonic time at which the last successful refresh began.
-    at: Duration,
     fence: Option<u64>,
     lanes: Option<Lanes>,
 }
@@ -100,11 +100,12 @@ impl Live {
         instance: &str,
         clock: Arc<dyn Clock>,
     ) -> Result<Self, Error> {
-        let seen = Seen { phase: Phase::Planned, at: clock.monotonic(), fence: None, lanes: None };
+        let seen = Seen { phase: Phase::Planned, fence: None, lanes: None };
         let live = Self {
             address: address.into(),
             name: name.into(),
             instance: instance.into(),
+            freshness: Freshness::new(STALE_AFTER, clock.monotonic()),
             clock,
             connection: tokio::sync::Mutex::default(),
             last_seen: Mutex::new(seen),
@@ -128,23 +129,23 @@ impl Live {
             None => Session::connect_own(&self.address).await?.answering_within(ANSWER_WITHIN),
         };
 
-        let has_reported_recently = connection.reported && self.age() <= STALE_AFTER;
-        let mut seen =
-            self.read_and_report(&mut connection, &mut session, has_reported_recently).await?;
+        let has_reported_recently =
+            connection.reported && self.freshness.check(&*self.clock).is_ok();
         if !has_reported_recently {
-            // Read the phase again, because it may have changed before our report arrived. Now that
-            // the report is stored, the migration waits for this instance.
-            seen =
-                self.read_and_report(&mut connection, &mut session, has_reported_recently).await?;
+            // The phase may change before this report arrives, so it is read again below. Once the
+            // report is stored, the migration waits for this instance.
+            self.read_and_report(&mut connection, &mut session, has_reported_recently).await?;
         }
 
-        *self.last_seen.lock().unwrap_or_else(PoisonError::into_inner) = seen;
+        let began = self.clock.monotonic();
+        let phase =
+            self.read_and_report(&mut connection, &mut session, has_reported_recently).await?;
+        self.freshness.renew(began);
         connection.session = Some(session);
-        Ok(seen.phase)
+        Ok(phase)
     }
 
-    /// Reads the phase, adopts it, and reports the adopted phase to the database. Returns what was
-    /// read, and when.
+    /// Reads the phase, adopts it, and reports the adopted phase to the database.
     ///
     /// If this instance has reported recently, the migration waits for it before changing the phase.
     async fn read_and_report(
@@ -152,8 +153,7 @@ impl Live {
         connection: &mut Connection,
         session: &mut Session,
         has_reported_recently: bool,
-    ) -> Result<Seen, Error> {
-        let at = self.clock.monotonic();
+    ) -> Result<Phase, Error> {
         let before = self.seen();
         let state = match store::load(session, &self.name).await {
             Ok(state) => Some(state),
@@ -176,9 +176,8 @@ impl Live {
             }
         };
 
-        // Switch to the new phase at once, but leave `at`, the time of the last successful refresh,
-        // unchanged. The report below can still fail, and a failed refresh must not postpone the
-        // `Stale` error.
+        // Switch to the new phase at once, but do not renew `freshness` yet. The report below can
+        // still fail, and a failed refresh must not postpone the `Stale` error.
         *self.last_seen.lock().unwrap_or_else(PoisonError::into_inner) = seen;
 
         let (compared, mismatches) = self.compared();
@@ -191,7 +190,7 @@ impl Live {
 
         let Some(state) = state else {
             connection.reported = false;
-            return Ok(Seen { at, ..seen });
+            return Ok(seen.phase);
         };
         let report = self.report(seen.phase, totals, connection.sent);
         match store::report(session, &self.name, &report).await {
@@ -203,12 +202,7 @@ impl Live {
             Err(error) if has_reported_recently && !state.is_idle() && error.is_lock_timeout() => {}
             Err(error) => return Err(error),
         }
-        Ok(Seen { at, ..seen })
-    }
-
-    /// The time since the last successful refresh.
-    fn age(&self) -> Duration {
-        self.clock.monotonic().saturating_sub(self.seen().at)
+        Ok(seen.phase)
     }
 
     /// Refreshes the phase in an endless loop. Spawn this future as a background task. Each phase
@@ -228,9 +222,8 @@ impl Live {
     /// # Errors
     /// If the last successful refresh was too long ago.
     pub fn moment(&self) -> Result<Moment, Stale> {
-        let seen = self.seen();
-        let age = self.clock.monotonic().saturating_sub(seen.at);
-        if age > STALE_AFTER { Err(Stale { age }) } else { Ok(Moment::of(seen.phase)) }
+        self.freshness.check(&*self.clock)?;
+        Ok(Moment::of(self.seen().phase))
     }
 
     /// Records the outcome of a shadow read, and returns whether its two results are equal.
@@ -310,14 +303,4 @@ impl fmt::Debug for Live {
             .field("phase", &self.seen().phase)
             .finish_non_exhaustive()
     }
-}
-
-/// The phase may be out of date, because the last successful refresh was too long ago.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "the phase of the migration was last refreshed {age:?} ago; check that the database answers, \
-     that this instance may write its report, and that `keep_fresh` runs"
-)]
-pub struct Stale {
-    age: Duration,
 }

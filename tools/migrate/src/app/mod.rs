@@ -7,8 +7,9 @@
 //! - [`Dual`] generates both ids of a new row.
 //! - [`Counted`] generates only the new id, for tables where the database generates the old id.
 //!
-//! An app that keeps the phase in its own settings, on any kind of store, uses `idgen::dual`
-//! instead. That module has the same types for ids and phases, and needs no database.
+//! An app on any other kind of store uses `idgen::dual` instead. That module has the same types for
+//! ids and phases. Its `Dual` and `Moment` differ, because there the app does the work of the
+//! triggers.
 //!
 //! Old and new ids have different types, so that the compiler tells them apart. The phase decides
 //! which ids the app may use:
@@ -32,13 +33,15 @@ mod counted;
 mod dual;
 mod fresh;
 mod live;
+mod moment;
 
 pub use counted::{Counted, Half, Untold};
 pub use dual::{Dual, Minted};
 pub use fresh::MintError;
 #[doc(inline)]
-pub use idgen_dual::{Either, Known, Moment, New, Old, Untimely};
-pub use live::{Live, Stale};
+pub use idgen_dual::{Either, Known, New, Old, Stale, Untimely};
+pub use live::Live;
+pub use moment::Moment;
 
 #[cfg(test)]
 mod moved {

@@ -1,9 +1,9 @@
-//! Small models of leases and windows. A model checker explores every order of their events.
-//! Users do not need this crate: it tests idgen itself.
+//! Small models of leases, windows and dual write. A model checker explores every order of their
+//! events. Users do not need this crate: it tests idgen itself.
 //!
-//! Each model follows one node id and two generators that want it. A model has few ticks, and each
-//! tick holds one id. So a tick that is issued twice is a duplicate id. Small models are explored
-//! completely within seconds.
+//! Each model of a lease follows one node id and two generators that want it. It has few ticks, and
+//! each tick holds one id. So a tick that is issued twice is a duplicate id. Small models are
+//! explored completely within seconds.
 //!
 //! - [`Lease`]: a lease that simply expires after a fixed time allows duplicates, even if all
 //!   clocks are perfect. Ids may run ahead of the clock, so one holder can issue ticks that fall
@@ -28,10 +28,13 @@
 //! - [`Failover`]: no tick is granted twice while two primaries of Redis accept writes, if holders ask
 //!   the Sentinels after each grant. Every other [`Confirmation`] fails.
 //! - [`Sentinels`]: a process follows Sentinels whose epoch has begun at 0 again, and that harms no fleet.
+//! - [`DualWrite`]: a reference keeps its target, whatever steps the operator tries and whichever
+//!   processes pause or crash. The model can switch off each [`Protection`].
 //!
 //! `cargo test` shows which models hold, and a shortest counterexample for each model that does
 //! not.
 
+mod dual_write;
 mod failover;
 mod fleet;
 mod lease;
@@ -43,6 +46,7 @@ mod verdict;
 mod vote;
 mod windows;
 
+pub use dual_write::{DualWrite, Protection};
 pub use failover::{Confirmation, Failover};
 pub use fleet::{Change, Fleet, Guard, Loss};
 pub use lease::Lease;

@@ -326,6 +326,8 @@ pub use compat::*;
 #[cfg(feature = "config")]
 #[doc(inline)]
 pub use config::validate_config;
+#[cfg(all(feature = "dual", feature = "metrics"))]
+pub use ids::measure_dual;
 #[cfg(feature = "lease")]
 pub use ids::{AnyId, AnyIds, Ids, IdsBuilder};
 #[cfg(feature = "lease")]

@@ -1,4 +1,4 @@
-//! The metrics of a migration by dual write, which `idgen-dual` supplies.
+//! The metrics of a migration by dual write, which `idgen::measure_dual` supplies.
 
 use core::fmt;
 use std::sync::Arc;

@@ -172,8 +172,8 @@ impl Metrics {
         self.sources.lock().update(|sources| sources.gossip = Some(source.clone()));
     }
 
-    /// Adds the metrics of a migration by dual write. `Dual::measured` calls this for you. A later
-    /// call with the same name replaces the source.
+    /// Adds the metrics of a migration by dual write. `idgen::measure_dual` calls this for you. A
+    /// later call with the same name replaces the source.
     #[doc(hidden)]
     pub fn watch_dual_write(
         &self,

@@ -40,4 +40,6 @@ mod typed;
 pub use any::AnyIds;
 pub use any_id::AnyId;
 pub use builder::IdsBuilder;
+#[cfg(all(feature = "dual", feature = "metrics"))]
+pub use dual::measure_dual;
 pub use typed::Ids;

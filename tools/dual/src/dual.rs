@@ -27,7 +27,7 @@ pub struct Dual<O, N> {
     old: Box<dyn AnySource<O>>,
     new: Box<dyn AnySource<N>>,
     follower: Arc<Follower>,
-    counters: Arc<Counters>,
+    counters: Counters,
 }
 
 impl<O, N> Dual<O, N> {
@@ -122,7 +122,7 @@ impl<O, N> Dual<O, N> {
         new: impl Source<B, Id = N>,
         follower: Arc<Follower>,
     ) -> Self {
-        Self { old: erase(old), new: erase(new), follower, counters: Arc::default() }
+        Self { old: erase(old), new: erase(new), follower, counters: Counters::default() }
     }
 
     /// Reads the phase record again, and follows it however far it has moved. Call this several
@@ -379,22 +379,6 @@ impl<O, N> Dual<O, N> {
     #[must_use]
     pub fn shadow_reads(&self) -> ShadowReads {
         self.counters.totals()
-    }
-
-    /// Exports the phase and the counts of shadow reads through `metrics`, until this `Dual` is
-    /// dropped. `migration` is the label of its series.
-    #[cfg(feature = "metrics")]
-    #[must_use]
-    pub fn measured(self, metrics: &idgen_metrics::Metrics, migration: &str) -> Self {
-        let follower = Arc::clone(&self.follower);
-        let counters = Arc::downgrade(&self.counters);
-        metrics.watch_dual_write(migration, move || {
-            let ShadowReads { agreed, disagreed, unpaired } = counters.upgrade()?.totals();
-            let phase = follower.last_phase() as u8;
-            let is_stale = follower.fresh_phase().is_err();
-            Some(idgen_metrics::DualWriteSnapshot { phase, is_stale, agreed, disagreed, unpaired })
-        });
-        self
     }
 }
 

@@ -76,7 +76,8 @@ fn an_unknown_phase_is_invalid() {
 #[test]
 fn the_metrics_show_the_phase_and_the_shadow_reads() {
     let metrics = idgen::metrics::Metrics::new();
-    let ids = Dual::for_test(|| 1, || 'a', Phase::Verified).measured(&metrics, "customers");
+    let ids = Arc::new(Dual::for_test(|| 1, || 'a', Phase::Verified));
+    idgen::measure_dual(&metrics, "customers", &ids);
     let lookup = ids.lookup(ids.mint().unwrap()).unwrap();
     lookup.shadow_read(|id| Ok::<_, ()>(Some(id))).unwrap();
 

@@ -165,11 +165,22 @@ impl PhaseRecord {
         }
     }
 
+    /// Fails unless a pass that began in the record `began` may read, write or mark now.
+    pub(crate) fn check_pass(self, began: Self) -> Result<(), PhaseError> {
+        self.check_unchanged(began)?;
+        if !self.phase.has_backfill() {
+            return Err(PhaseError::NoBackfill { phase: self.phase });
+        }
+
+        // This also stops a pass after an import, whose version can equal that of `began`.
+        self.check_settled()
+    }
+
     pub(crate) fn check_confirmed(self) -> Result<(), PhaseError> {
         if self.marks.is_unconfirmed { Err(PhaseError::Unconfirmed) } else { Ok(()) }
     }
 
-    pub(crate) fn check_settled(self) -> Result<(), PhaseError> {
+    fn check_settled(self) -> Result<(), PhaseError> {
         if self.marks.is_settled {
             return Ok(());
         }

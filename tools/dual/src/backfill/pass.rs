@@ -245,7 +245,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         let is_last = page.next.is_none();
         if is_last && self.is_clean_so_far() {
             let mark = |stored: PhaseRecord| {
-                stored.check_unchanged(record)?;
+                stored.check_pass(record)?;
                 Ok(stored.marked_clean())
             };
             phase_store::update(store, mark).await?;
@@ -262,14 +262,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         store: &mut impl AsyncPhaseStore,
     ) -> Result<PhaseRecord, PhaseError> {
         let record = self.dual.refresh_async(store).await?;
-        if let Some(began) = self.began {
-            record.check_unchanged(began)?;
-        }
-        if !record.phase().has_backfill() {
-            return Err(PhaseError::NoBackfill { phase: record.phase() });
-        }
-        record.check_settled()?;
-
+        record.check_pass(self.began.unwrap_or(record))?;
         self.began.get_or_insert(record);
         Ok(record)
     }

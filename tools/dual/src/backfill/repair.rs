@@ -251,7 +251,7 @@ where
         let Some((last, _)) = writes.last() else { return Ok(0) };
 
         // If the phase has changed, these writes may follow the wrong rules.
-        self.dual.refresh_async(self.store).await?.check_unchanged(self.record)?;
+        self.dual.refresh_async(self.store).await?.check_pass(self.record)?;
 
         // Count first: a write that fails or is cancelled may still have happened.
         self.tally.progress.found += writes.len() as u64;

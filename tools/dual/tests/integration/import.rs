@@ -1,10 +1,12 @@
 //! A migration that began without a phase record, or has lost it.
 
 use std::ops::ControlFlow::Continue;
+use std::pin::pin;
 
 use idgen_dual::{Backfill, BackfillError, Declaration, New, Operator, Phase, PhaseError};
+use idgen_testkit::block_on;
 
-use crate::memory::{EMPTY, Ids, Memory, both, clock, job};
+use crate::memory::{EMPTY, Ids, Memory, Slow, both, clock, job, poll};
 
 const ADA: Ids = both(1, 101);
 
@@ -94,4 +96,22 @@ fn from_verified_on_a_lone_new_id_gets_its_old_id() {
     let store = imported(Phase::Swapped, &[(New(101).into(), New(101).into())]);
     run(&store).unwrap();
     assert_eq!((store.get(0).ids, store.get(0).reference), (both(9, 101), both(9, 101)));
+}
+
+#[test]
+fn a_job_from_before_a_second_import_marks_nothing() {
+    let mut store = &imported(Phase::Backfilling, &[(ADA, EMPTY)]);
+    let ids = job();
+    let mut pass = Backfill::new(&ids);
+    let mut slow = Slow(store);
+    let mut page = pin!(pass.next_page_async(&mut slow));
+    for _ in 0..3 {
+        assert!(poll(page.as_mut()).is_pending());
+    }
+
+    // The second record has the same phase and the same version as the first.
+    store.phase.take();
+    let second = operator().import(&mut store, Phase::Backfilling).unwrap();
+    assert!(matches!(block_on(page), Err(BackfillError::Phase(PhaseError::Unconfirmed))));
+    assert_eq!(store.phase_record(), Some(second));
 }

@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use idgen_core::clock::{Clock, ScriptedClock};
-use idgen_dual::{AsyncBackfillStore, AsyncPhaseStore, BackfillStore, Either, Page, PhaseStore};
+use idgen_dual::{
+    AsyncBackfillStore, AsyncPhaseStore, BackfillStore, Either, Page, PhaseRecord, PhaseStore,
+};
 
 use crate::memory::{Entry, Failure, Ids, LIMIT, Location, Memory, yield_once};
 
@@ -13,15 +15,31 @@ pub(super) const TIMED_OUT: &str = "the write timed out";
 
 /// Lets a job pause anywhere. A batch times out if it arrives twice the limit after the job's
 /// previous read, whatever that has read.
+///
+/// It also watches the job, and fails a write or a mark that the protocol must prevent. Such a write
+/// harms a reference only in rare orders of events.
 pub(super) struct JobStore<'a> {
     store: &'a Memory,
     clock: Arc<ScriptedClock>,
     last_read: Duration,
+    /// The phase record that the job has last read.
+    seen: Option<PhaseRecord>,
+    /// The record that it had read before its current page.
+    seen_before_page: Option<PhaseRecord>,
+    /// The record that it had read before the first page of its pass.
+    seen_before_pass: Option<PhaseRecord>,
 }
 
 impl<'a> JobStore<'a> {
     pub(super) fn new(store: &'a Memory, clock: Arc<ScriptedClock>) -> Self {
-        Self { store, clock, last_read: Duration::ZERO }
+        Self {
+            store,
+            clock,
+            last_read: Duration::ZERO,
+            seen: None,
+            seen_before_page: None,
+            seen_before_pass: None,
+        }
     }
 
     /// Pauses before a read, and notes when it was sent.
@@ -34,6 +52,7 @@ impl<'a> JobStore<'a> {
 impl AsyncPhaseStore for JobStore<'_> {
     async fn read_phase(&mut self) -> Result<Option<String>, Failure> {
         self.begin_read().await;
+        self.seen = self.store.phase_record();
         let answer = self.store.read_phase();
         yield_once().await;
         answer
@@ -41,6 +60,11 @@ impl AsyncPhaseStore for JobStore<'_> {
 
     async fn replace_phase(&mut self, read: Option<&str>, record: &str) -> Result<bool, Failure> {
         yield_once().await;
+        let marked: PhaseRecord = record.parse()?;
+        let began = self.seen_before_pass.filter(|began| began.is_settled());
+        if !marked.is_settled() || began.map(PhaseRecord::version) != Some(marked.version()) {
+            return Err(format!("a pass that began at {began:?} marks {marked}").into());
+        }
         self.store.replace_phase(read, record)
     }
 }
@@ -54,6 +78,10 @@ impl AsyncBackfillStore<u32, u32> for JobStore<'_> {
         cursor: Option<&str>,
     ) -> Result<Page<Location, u32, u32>, &'static str> {
         self.begin_read().await;
+        self.seen_before_page = self.seen;
+        if cursor.is_none() {
+            self.seen_before_pass = self.seen;
+        }
         self.store.page(cursor)
     }
 
@@ -70,6 +98,12 @@ impl AsyncBackfillStore<u32, u32> for JobStore<'_> {
         yield_once().await;
         if self.clock.monotonic() - self.last_read >= 2 * LIMIT {
             return Err(TIMED_OUT);
+        }
+
+        let own_phase = self.seen_before_page.map(PhaseRecord::phase);
+        let record = self.store.phase_record();
+        if record.is_some_and(|record| record.is_settled() && Some(record.phase()) != own_phase) {
+            return Err("a job writes after another phase has settled");
         }
         self.store.replace(read, ids)
     }

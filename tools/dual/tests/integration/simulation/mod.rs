@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use crate::memory::Memory;
 use world::World;
 
-const SEEDS: u64 = 200;
+const SEEDS: u64 = 300;
 
 type Outcome = Result<(), String>;
 

@@ -190,6 +190,7 @@ impl<'a> World<'a> {
     fn answer(&mut self, error: &JobError) -> Outcome {
         match error {
             BackfillError::Phase(PhaseError::Changed) => _ = self.events.insert("a stale job"),
+            BackfillError::Phase(PhaseError::Store(_)) => return Err(error.to_string()),
             BackfillError::LoneNewId { .. } => self.resolve_lone_new_ids(),
             BackfillError::Phase(_)
             | BackfillError::NoCleanPass { .. }

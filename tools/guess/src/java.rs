@@ -56,6 +56,19 @@ pub(crate) static JAVA: &[Format] = &[
             "Apache ShardingSphere; the time is that of the server's zone, not UTC",
             "Apache ShardingSphere, SnowflakeKeyGenerateAlgorithm.java",
         ),
+    // Node ids are handed out from 0. The sequence keeps counting across ticks, and restarts only
+    // after half of its range.
+    Format::of(millis("cosid", SIGNED, 1_577_203_200_000))
+        .weight(2.0)
+        .since(2021)
+        .copied()
+        .running()
+        .nodes(FEW_NODES)
+        .sequences(&[within(0..=31, 0.1), within(0..=255, 0.25), within(0..=2_047, 0.62)])
+        .described(
+            "CosId, a Java library",
+            "github.com/Ahoo-Wang/CosId, MillisecondSnowflakeId.java",
+        ),
     // Seata reads the clock once, and then counts up through the sequence and the tick.
     Format::of(millis("seata", SEATA, 1_588_435_200_000))
         .weight(2.0)

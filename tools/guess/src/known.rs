@@ -173,7 +173,8 @@ static SCHEMES: &[Format] = &[
 
 /// Formats for ids of no particular system.
 static GENERAL: &[Format] = &[
-    scheme::<AnyUuid>(1.0).described(
+    // In base 32, bits without a UUID's version are a ULID, even one made from Unix seconds.
+    scheme::<AnyUuid>(1.0).spelled(&[(Spelling::Form(Form::Base32), 24.0)]).described(
         "a UUID of any version or variant, also nil, max and Microsoft's",
         "RFC 9562, sections 4, 5.9 and 5.10",
     ),

@@ -413,6 +413,9 @@ fn cost(origin: &Reading<'static>, sample: &[&Single]) -> f64 {
     if origin.format.habits.is_running {
         cost += fields.standstill_cost();
     }
+    if origin.format.habits.is_running && !origin.format.habits.is_copied {
+        cost += fields.small_fleet_cost();
+    }
 
     match origin.format.habits.apparent {
         Some(apparent) => cost + fields.undocumented_cost(apparent),
@@ -502,6 +505,17 @@ impl Fields {
             return 0.0;
         }
         (sequences.len() as f64 / 2.0).min(STANDSTILL_COST)
+    }
+
+    /// Returns the cost of a set that has only the first few node ids, as a private system does. A
+    /// public service with a running sequence spreads its ids over several workers.
+    fn small_fleet_cost(&self) -> f64 {
+        const NODES_OF_WORKER: u64 = 32;
+        let nodes = &self.nodes.0;
+        if nodes.iter().any(|&(node, _)| node >= NODES_OF_WORKER) {
+            return 0.0;
+        }
+        (nodes.len().saturating_sub(3) as f64).min(STANDSTILL_COST)
     }
 
     /// Returns the cost of the node ids and the sequence numbers.

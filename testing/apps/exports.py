@@ -1,6 +1,6 @@
 """Exports awkward strings with the real clients, and checks the UUIDs that `idgen name` gives them.
 
-Each export must give Python's UUIDs, or the command must say why they may differ.
+Each export must give Python's UUIDs, or the command must fail and say why they may differ.
 
 usage: exports.py IDGEN, with IDGEN_TEST_POSTGRES and IDGEN_TEST_MYSQL
 """
@@ -118,12 +118,11 @@ def problem_of(export: Export, name: str | None, names: list[str | None]) -> str
 
     expected = [str(uuid.uuid5(uuid.NAMESPACE_DNS, each)) if each else "" for each in names]
     is_right = result.stdout.decode().splitlines() == expected
-    # A count of skipped lines explains no UUID.
-    messages = [line for line in result.stderr.decode().splitlines() if not line.startswith("note: rows:")]
+    is_refused = result.returncode != 0
 
     if is_right:
-        return f"needless message: {messages}" if messages and name in ORDINARY else None
-    return None if messages or name in export.undetectable else "another UUID, without a message"
+        return f"needless error: {result.stderr.decode()}" if is_refused and name in ORDINARY else None
+    return None if is_refused or name in export.undetectable else "another UUID, with exit code 0"
 
 
 def main() -> None:

@@ -5,27 +5,11 @@ use std::ptr;
 
 use idgen::UnixTime;
 use idgen::text::Form;
-use idgen_guess::{Format, Guess, Guesser, Spelling, Text, TimeReader};
-use idgen_input::is_plain;
+use idgen_guess::{Format, Guess, Guesser, Text, TimeReader};
+use idgen_input::{decimal, is_plain};
 
 use crate::batch::Quick;
 use crate::timestamp;
-
-/// In a column with snowflakes, a number with at most this many digits probably comes from the counter
-/// that they replaced.
-const SERIAL_DIGITS: usize = 11;
-
-/// A snowflake has at least 16 digits, unless it is from the first days after its epoch.
-const LEAST_SNOWFLAKE: u128 = 1_000_000_000_000_000;
-
-/// The guess for a batch in which no id needs a warning.
-#[derive(Debug)]
-pub struct CertainTimes {
-    /// The time of each id.
-    pub times: Vec<UnixTime>,
-    /// See [`has_snowflakes`].
-    pub has_snowflakes: bool,
-}
 
 /// Answers with only the time, for ids of a known format.
 #[derive(Debug)]
@@ -54,7 +38,7 @@ impl Quick for KnownTime<'_> {
 }
 
 /// Guesses the times of `ids`, with the help of the `earlier` ids. Returns `None` unless each of these
-/// ids certainly has one of the `formats`, and the new ones are too long to be serial numbers.
+/// ids certainly has one of the `formats`, and none of the new ones [is a bare number](is_bare_number).
 #[must_use]
 #[inline(never)]
 pub fn certain_times_in(
@@ -63,8 +47,8 @@ pub fn certain_times_in(
     earlier: &[Text<'_>],
     ids: &[&str],
     form: Option<Form>,
-) -> Option<CertainTimes> {
-    if ids.iter().any(|id| may_be_serial(id)) {
+) -> Option<Vec<UnixTime>> {
+    if ids.iter().any(|id| is_bare_number(id, form)) {
         return None;
     }
     let mut texts = earlier.to_vec();
@@ -78,31 +62,22 @@ pub fn certain_times_in(
         times.push(is_listed.then_some(certain.time)?);
     }
     times.drain(..earlier.len());
-    Some(CertainTimes { times, has_snowflakes: has_snowflakes(&guesses) })
+    Some(times)
 }
 
-/// Returns whether the id is a number that is small enough to come from a counter.
+/// Returns whether the id is a number of up to 64 bits, which says nothing about its epoch. `form` is
+/// its text form, if that is known.
 #[must_use]
 #[inline(never)]
-pub fn may_be_serial(id: &str) -> bool {
-    // Parsing is slow, and most ids are too long anyway.
-    let is_short =
-        id.bytes().skip_while(|byte| matches!(byte, b'+' | b'0')).nth(SERIAL_DIGITS).is_none();
-    is_short && id.parse::<u64>().is_ok()
-}
-
-/// Returns whether the best guess for some id is a snowflake in decimal.
-#[must_use]
-#[inline(never)]
-pub fn has_snowflakes(guesses: &[Guess]) -> bool {
-    guesses.iter().any(|guess| match guess {
-        Guess::Certain(certain) => certain.form == Form::Decimal && certain.word >= LEAST_SNOWFLAKE,
-        Guess::Ranked(readings) => readings.first().is_some_and(|best| {
-            best.spelling == Spelling::Form(Form::Decimal)
-                && best.time.is_some()
-                && best.word >= Some(LEAST_SNOWFLAKE)
-        }),
-    })
+pub fn is_bare_number(id: &str, form: Option<Form>) -> bool {
+    match form {
+        Some(Form::Hex) => id.len() <= 16,
+        // Parsing is slow, and most other ids have a letter early on.
+        None | Some(Form::Decimal) if !id.bytes().any(|byte| byte.is_ascii_alphabetic()) => {
+            matches!(decimal(id), Ok(Some(digits)) if digits.parse::<u64>().is_ok())
+        }
+        _ => false,
+    }
 }
 
 /// Formats a time, with a line end.

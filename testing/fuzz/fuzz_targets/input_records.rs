@@ -17,6 +17,8 @@ fuzz_target!(|data: &[u8]| {
         2 => options.column("2"),
         _ => options.key("id"),
     };
+    let options = if choice & 8 == 0 { options } else { options.header(choice & 16 == 0) };
+    let options = if choice & 32 == 0 { options } else { options.valid_csv().exact() };
     let whole = records(data, &options);
     let (first, second) = data.split_at(data.len().min((*cut).into()));
     assert_eq!(whole, records(first.chain(second), &options));

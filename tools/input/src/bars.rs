@@ -56,9 +56,12 @@ impl Borders {
 
     /// Whether the text is a complete row of a boxed table.
     pub(crate) fn is_whole(&self, row: &str) -> bool {
-        row.trim_start().starts_with(is_bar)
-            && ends_with_bar(row)
-            && row.matches(is_bar).count() >= self.offsets[0].len()
+        row.trim_start().starts_with(is_bar) && self.is_complete(row.matches(is_bar).count(), row)
+    }
+
+    /// Whether a row of a boxed table ends with this line, if it has this many bars by then.
+    pub(crate) fn is_complete(&self, bars: usize, line: &str) -> bool {
+        ends_with_bar(line) && bars >= self.offsets[0].len()
     }
 }
 

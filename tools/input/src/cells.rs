@@ -10,7 +10,6 @@ use std::ops::Range;
 use memchr::{memchr, memchr2_iter};
 
 use crate::bars::INNER_BAR;
-use crate::encoding::lenient;
 
 /// What separates the cells of a table.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -55,7 +54,7 @@ impl Separator {
         match self {
             Self::Byte(separator) => return delimited(row, *separator, cell),
             Self::Bars { is_framed } => barred(row, *is_framed, cell),
-            Self::Aligned(columns) => aligned(&lenient(row), columns, cell),
+            Self::Aligned(columns) => aligned(&String::from_utf8_lossy(row), columns, cell),
             Self::Blanks => {
                 row.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).for_each(cell);
             }
@@ -63,11 +62,28 @@ impl Separator {
         Quotes::Closed
     }
 
+    /// Returns how the quotes stand after a line that begins inside a quoted cell.
+    pub(crate) fn quotes_after_open(&self, line: &[u8]) -> Quotes {
+        let Some(end) = closing_quote(line) else { return Quotes::Open };
+        match after_spaces(&line[end + 1..]) {
+            [] => Quotes::Closed,
+            [next, rest @ ..] if self.delimiter() == Some(*next) => self.split(rest, &mut |_| {}),
+            _ => Quotes::Stray,
+        }
+    }
+
+    /// Whether the text has separators, and a space after each, as the commas of a sentence do.
+    pub(crate) fn is_spaced(&self, text: &str) -> bool {
+        let Some(separator) = self.delimiter().filter(|&byte| byte != b'\t') else { return false };
+        let mut later = text.split(char::from(separator)).skip(1).peekable();
+        later.peek().is_some() && later.all(|cell| cell.starts_with(' '))
+    }
+
     /// The cells of a line, without blanks around them. If a quote is not closed in the line, all
     /// quotes are removed.
     pub(crate) fn cells(&self, line: &str) -> Vec<String> {
         let mut cells = Vec::new();
-        let push = &mut |cell: &[u8]| cells.push(lenient(cell).trim().to_owned());
+        let push = &mut |cell: &[u8]| cells.push(String::from_utf8_lossy(cell).trim().to_owned());
         match self.split(line.as_bytes(), push) {
             Quotes::Open => self.cells(&line.replace('"', "")),
             _ => cells,
@@ -180,7 +196,7 @@ fn after_spaces(bytes: &[u8]) -> &[u8] {
 }
 
 /// The offset of the first quote that is not doubled.
-pub(crate) fn closing_quote(bytes: &[u8]) -> Option<usize> {
+fn closing_quote(bytes: &[u8]) -> Option<usize> {
     let mut at = 0;
     loop {
         at += memchr(b'"', &bytes[at..])?;

@@ -3,9 +3,7 @@
 //! **Invariant:** every member of a concatenated file is read, and a file that is cut off or damaged
 //! is an error. Otherwise a duplicate could go unnoticed.
 
-use std::cell::Cell;
-use std::io::{self, BufRead, BufReader, Cursor, Read};
-use std::rc::Rc;
+use std::io::{self, BufRead, BufReader, Chain, Cursor, Read};
 
 use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
@@ -39,11 +37,8 @@ enum Format {
     Bzip2,
 }
 
-/// Returns the source's bytes, decompressed if they are compressed. In that case, it also returns
-/// the count of compressed bytes that have been read.
-pub(crate) fn decompressed(
-    mut source: Source<'_>,
-) -> io::Result<(Source<'_>, Option<Rc<Cell<u64>>>)> {
+/// Returns the source's bytes, decompressed if they are compressed.
+pub(crate) fn decompressed(mut source: Source<'_>) -> io::Result<Source<'_>> {
     // Read no more than is needed to decide, because a pipe may send nothing more for a long time.
     let mut start = Vec::new();
     let format = loop {
@@ -56,17 +51,14 @@ pub(crate) fn decompressed(
         match MAGIC.iter().find(|(_, magic)| begins(magic)) {
             Some(&(format, magic)) if start.len() == magic.len() => break format,
             Some(_) if source.by_ref().take(1).read_to_end(&mut start)? == 0 => {
-                return Ok((Box::new(Cursor::new(start)), None));
+                return Ok(Box::new(Cursor::new(start)));
             }
             Some(_) => {}
-            None => return Ok((Box::new(Cursor::new(start).chain(source)), None)),
+            None => return Ok(Box::new(Cursor::new(start).chain(source))),
         }
     };
 
-    let count = Rc::new(Cell::new(0));
-    let counted =
-        Counted { source: Box::new(Cursor::new(start).chain(source)), count: count.clone() };
-    let source = BufReader::with_capacity(1 << 16, counted);
+    let source = BufReader::with_capacity(1 << 16, Cursor::new(start).chain(source));
 
     let window_kib = greatest_window_kib();
     let (name, decoder): (_, Source<'_>) = match format {
@@ -77,7 +69,7 @@ pub(crate) fn decompressed(
         }
         Format::Bzip2 => ("bzip2", Box::new(bzip2::bufread::MultiBzDecoder::new(source))),
     };
-    Ok((Box::new(Named { name, decoder, window_kib }), Some(count)))
+    Ok(Box::new(Named { name, decoder, window_kib }))
 }
 
 /// Returns the largest window that fits the process's memory limits, because the decoders crash if
@@ -87,20 +79,6 @@ fn greatest_window_kib() -> u32 {
     let Room { group, addresses, .. } = Room::below("/".as_ref());
     let bytes = [group.map(|room| room / 2), addresses.map(|room| room / 3)].into_iter().flatten();
     bytes.filter_map(|bytes| u32::try_from(bytes >> 10).ok()).fold(MAX_WINDOW_KIB, u32::min)
-}
-
-/// Counts the compressed bytes that are read, for progress reports.
-struct Counted<'a> {
-    source: Source<'a>,
-    count: Rc<Cell<u64>>,
-}
-
-impl Read for Counted<'_> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let got = self.source.read(buffer)?;
-        self.count.set(self.count.get() + got as u64);
-        Ok(got)
-    }
 }
 
 /// Names the format in the errors of its decoder.
@@ -129,7 +107,7 @@ impl Read for Named<'_> {
 /// Decodes all frames of a Zstandard file. The library's own reader stops after the first, and does
 /// not compare checksums.
 struct Frames<'a> {
-    source: BufReader<Counted<'a>>,
+    source: BufReader<Chain<Cursor<Vec<u8>>, Source<'a>>>,
     frame: Option<FrameDecoder>,
     window_kib: u32,
 }

@@ -7,51 +7,32 @@
 
 use std::collections::VecDeque;
 
-use crate::bars::is_top_of_box;
 use crate::cells::Separator;
 use crate::column::Column;
-use crate::duckdb::is_row_of_types;
-use crate::encoding::{check_is_text, lenient};
-use crate::error::{Error, MAX_LINE_BYTES};
-use crate::escape::excerpt;
-use crate::header::{Line, is_single, named_column, numbered_column, only_column};
+use crate::encoding::check_is_text;
+use crate::error::{Error, HEADER_LINES, MAX_LINE_BYTES};
+use crate::head::{Head, Line};
+use crate::header::{has_values, named_column, numbered_column, only_column};
 use crate::json::{Json, begins_object};
 use crate::lines::{Kind, Lines};
 use crate::log::values_of;
 use crate::name::is_same_name;
 use crate::number::is_digits;
 use crate::options::{Content, Options};
+use crate::path::Choice;
 use crate::sql::{self, Dump};
-use crate::stamp::begins_log;
+use crate::stamp::{begins_log, may_have_fraction};
 use crate::table::Table;
 use crate::text::{Text, unmarked};
 use crate::time::looks_like_time;
-use crate::words::{
-    contains_id, is_comment, is_decoration, is_rule, looks_like_id, may_be_row, only_id,
-};
+use crate::words::{contains_id, is_single, looks_like_id, only_id};
 use crate::wrapper::bare;
 
-/// Number of lines in which a header is searched.
-const TABLE_LINES: usize = 40;
+/// Number of lines that show the structure of most inputs. More are read only if these do not.
+const FIRST_LINES: usize = 40;
 
-/// Number of lines in which a key is searched.
+/// Number of lines of JSON in which the best path is chosen. After them, the first that fits is.
 const JSON_LINES: usize = 1_000;
-
-/// The JSON paths to try if the caller selects no key. `id_str` comes first, because an `id` that
-/// is a JSON number may have been rounded. The paths with a dot are where web services usually put
-/// a list of results.
-const USUAL_PATHS: [&str; 10] = [
-    "id_str",
-    "id",
-    "ids",
-    "data.id",
-    "items.id",
-    "results.id",
-    "records.id",
-    "rows.id",
-    "value.id",
-    "tweet.id_str",
-];
 
 /// The detected structure of an input. Each variant holds the parser for that structure.
 #[derive(Debug)]
@@ -59,7 +40,7 @@ pub(crate) enum Structure {
     Lines(Box<Lines>),
     Table(Box<Table>),
     /// Input that is parsed as one stream: JSON that is not one value per line, or a one-line list.
-    Document(Json),
+    Document(Box<Json>),
     Dump(Box<Dump>),
 }
 
@@ -90,17 +71,10 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
 
     let assignment = assignment_length(text.line_at(0)?.unwrap_or_default());
     text.held.drain(..assignment);
-    let mut head = Head {
-        text,
-        lines: Vec::new(),
-        offset: 0,
-        number: 0,
-        box_top: None,
-        content,
-        has_selection,
-    };
+    let mut head = Head::new(text, content);
     let Some(first) = head.first(1)?.first() else { return Ok(plain_lines(options)) };
     let first = first.text.clone();
+    check_is_text(first.as_bytes())?;
     Detector { head, first, options }.structure()
 }
 
@@ -120,10 +94,10 @@ impl Detector<'_, '_> {
         let content = options.content;
         let selection = options.selection();
 
-        if self.may_begin_dump() && self.head.is_dump(selection)? {
-            self.head.erase_client_messages();
+        if self.may_begin_dump() && is_dump(&mut self.head, selection)? {
+            erase_client_messages(&mut self.head);
             let column = selection.or((content == Content::Times).then(|| content.usual_name()));
-            return Ok(Structure::Dump(Box::new(Dump::new(column, content))));
+            return Ok(Structure::Dump(Box::new(Dump::new(column, options))));
         }
 
         if options.key.is_none() && begins_markup(&self.first) {
@@ -166,7 +140,7 @@ impl Detector<'_, '_> {
 
     fn begins_with_value(&self) -> bool {
         let value = self.options.content.bare(&self.first);
-        is_digits(value) || self.options.content.is_value(value)
+        is_digits(value) || self.options.content.is_long(value)
     }
 
     /// Whether the first line is prose with one id, for which the caller wants to search.
@@ -190,7 +164,7 @@ impl Detector<'_, '_> {
         let is_expanded = first.starts_with("-[ RECORD ") || first.contains("* 1. row *");
         let expanded = is_expanded.then(|| options.selection().unwrap_or(content.usual_name()));
         let Some(name) = options.selection().or(expanded) else {
-            let structure = unselected(self.head.first(TABLE_LINES)?, options)?;
+            let structure = unselected(self.head.first(FIRST_LINES)?, options)?;
             return Ok(structure.unwrap_or_else(|| plain_lines(options)));
         };
 
@@ -199,31 +173,70 @@ impl Detector<'_, '_> {
             Content::Names => None,
             _ => options.key.as_deref().or(expanded),
         };
-        let begins_with_pair = log_key.is_some() && has_pair(first, name, content);
-        let head = self.head.first(if begins_with_pair { 2 } else { TABLE_LINES })?;
-
-        let column = match name.parse() {
-            Ok(number) => numbered_column(head, number, content),
-            Err(_) => named_column(head, name),
+        let has_key = |line: &str| log_key.is_some() && has_pair(line, name, content);
+        let first_pair = |head: &[Line]| {
+            head.iter()
+                .find(|line| line.rule.is_none() && has_key(&line.text))
+                .map(|line| line.number)
         };
-        let has_pairs =
-            head.iter().any(|line| line.rule.is_none() && has_pair(&line.text, name, content));
-        if let Some(key) = log_key
-            && (has_pairs || column.is_err())
-        {
-            let rival = if is_expanded { None } else { column.ok() };
-            let note = rival.and_then(|column| note_about_column(&column, head, key));
-            return Ok(lines_of(Kind::Log { key: key.into(), is_found: false, note }, options));
+
+        // A live log should get its first answer soon.
+        let is_live = has_key(first) && !options.may_seek_duplicates();
+        let head = self.head.first(if is_live { 3 } else { FIRST_LINES })?;
+        let mut column = selected_column(head, name, options);
+        let is_shown = match name.parse::<usize>() {
+            Ok(_) => options.is_any_text || has_values(head, options),
+            Err(_) => column.is_ok() || first_pair(head).is_some(),
+        };
+        if !is_shown {
+            column = selected_column(self.head.first(HEADER_LINES)?, name, options);
         }
 
-        let column = column?;
-        if content == Content::Names
-            && matches!(column.separator, Separator::Aligned(_) | Separator::Blanks)
-        {
-            return Err(Error::AlignedNames);
+        let head = &*self.head.lines;
+        if let Some(key) = log_key {
+            let table =
+                column.as_ref().ok().filter(|column| !is_expanded && is_table(column, head));
+            match (first_pair(head), table) {
+                (Some(pair), Some(table)) if pair < table.start => {
+                    return Err(Error::KeyOrColumn(key.into()));
+                }
+                (Some(pair), Some(table)) if pair > table.start => {}
+                (None, _) if column.is_ok() => {}
+                _ => return Ok(lines_of(Kind::Log { key: key.into(), is_found: false }, options)),
+            }
         }
+
+        let column = column.map_err(|error| match error {
+            Error::Column { .. } if !is_shown && self.head.is_partial() => {
+                Error::LateHeader(error.into())
+            }
+            error => error,
+        })?;
+        check_cells(&column, head, options)?;
         Ok(table(column, head, options))
     }
+}
+
+fn selected_column(head: &[Line], name: &str, options: &Options) -> Result<Column, Error> {
+    match name.parse() {
+        Ok(number) => numbered_column(head, number, options),
+        Err(_) => named_column(head, name, options),
+    }
+}
+
+/// Fails if it is unclear where the selected cells end.
+fn check_cells(column: &Column, head: &[Line], options: &Options) -> Result<(), Error> {
+    let is_spaced = matches!(column.separator, Separator::Aligned(_) | Separator::Blanks);
+    if options.content == Content::Names && is_spaced {
+        return Err(Error::AlignedNames);
+    }
+
+    let mut rows = head.iter().filter(|line| line.number >= column.start);
+    let may_cut_times = options.content == Content::Times
+        && (&column.separator, column.index) == (&Separator::Byte(b','), 0)
+        && column.header.is_none()
+        && rows.all(|row| may_have_fraction(&row.text));
+    if may_cut_times && !options.is_valid_csv { Err(Error::Fraction) } else { Ok(()) }
 }
 
 /// Creates the parser for input with one value in each line.
@@ -232,13 +245,8 @@ fn plain_lines(options: &Options) -> Structure {
 }
 
 fn lines_of(kind: Kind, options: &Options) -> Structure {
-    let has_rows = options.has_rows && matches!(kind, Kind::Ids | Kind::Names);
     let path = options.selection().unwrap_or(options.content.usual_name());
-
-    let mut lines = Lines::new(kind, path, options.content);
-    lines.is_searching = options.is_searching;
-    lines.has_rows = has_rows;
-    Structure::Lines(Box::new(lines))
+    Structure::Lines(Box::new(Lines::new(kind, Choice::fixed(path), options)))
 }
 
 /// Whether the line has this key with a value, as in `order_id=42`.
@@ -266,21 +274,14 @@ fn table(column: Column, head: &[Line], options: &Options) -> Structure {
     Structure::Table(Box::new(Table::new(column, options, head)))
 }
 
-/// Returns a note if input that is read as a log is also a table with the key in its header.
-fn note_about_column(column: &Column, head: &[Line], key: &str) -> Option<String> {
-    let (number, _) = column.header.as_ref()?;
-    let header = head.iter().find(|line| line.number == *number)?;
-
-    // In a log, the key may be a word of a sentence, or stand before a bar as in `id | 7`.
-    let is_table =
-        column.separator.delimiter().is_some() || header.rule.is_some() || column.count == 1;
-    let key = excerpt(key);
-    is_table.then(|| {
-        format!(
-            "the values were read from pairs such as {key}=…, but line {number} also names a \
-             column '{key}'; to read that column, pass --column instead of --key"
-        )
-    })
+/// Whether the line that names the column is a header. In a log, the key may be a word of a sentence,
+/// or stand before a bar as in `id | 7`.
+fn is_table(column: &Column, head: &[Line]) -> bool {
+    let mut lines = head.iter().skip_while(|line| line.number < column.start);
+    let is_underlined = lines.next().is_some_and(|header| header.rule.is_some());
+    let is_delimited = column.separator.delimiter().is_some() || column.count == 1;
+    let has_row = lines.any(|row| column.cell(&row.text).is_some());
+    column.header.is_some() && (is_underlined || (is_delimited && has_row))
 }
 
 /// Detects a list or a table when no column is selected. Returns `None` if each line should be read
@@ -289,15 +290,15 @@ fn unselected(head: &[Line], options: &Options) -> Result<Option<Structure>, Err
     if let [only] = head
         && is_list(&only.text)
     {
-        let mut json = Json::new("id", options.content);
+        let mut json = Json::new(Choice::fixed("id"), options.content);
         json.counts_items = true;
         json.is_list = true;
-        return Ok(Some(Structure::Document(json)));
+        return Ok(Some(Structure::Document(json.into())));
     }
     if head.iter().any(|line| begins_object(&line.text) || line.text.len() > MAX_LINE_BYTES) {
         return Ok(None);
     }
-    Ok(only_column(head)?.map(|column| table(column, head, options)))
+    Ok(only_column(head, options)?.map(|column| table(column, head, options)))
 }
 
 /// Whether the line is a list of ids of about the same length, as from SQL's `IN (…)` or `echo`.
@@ -348,72 +349,77 @@ fn begins_json(line: &str) -> bool {
 }
 
 fn is_braced(start: &str) -> bool {
-    !start.contains(':') && is_single(&start[1..])
+    !start.contains(':') && is_single(bare(&start[1..]).text)
 }
 
 /// Chooses the path of the values, and decides between JSON lines and a single JSON stream.
 fn json(head: &mut Head<'_, '_>, first: &str, options: &Options) -> Result<Structure, Error> {
-    let wanted = options.selection().unwrap_or(options.content.usual_name());
-    // `USUAL_PATHS` applies only to ids, so times always use `wanted`.
-    let selection = options.selection().or((options.content == Content::Times).then_some(wanted));
+    // The usual paths apply only to ids.
+    let usual_name = (options.content == Content::Times).then(|| options.content.usual_name());
+    let unmade = Choice::new(options.selection().or(usual_name));
 
-    let mut survey = Survey::from_lines([first], wanted);
-    let mut is_by_line = begins_object(first) && survey.is_complete;
-    if begins_object(first) && !survey.is_complete && !first.trim_end().ends_with(['[', ':']) {
+    let mut preview = Trial::of([first], unmade.clone(), true);
+    let is_whole = preview.json.is_complete();
+    let mut is_by_line = begins_object(first) && is_whole;
+    if begins_object(first) && !is_whole && !first.trim_end().ends_with(['[', ':']) {
         // Check the second line too: the input may be JSON lines whose first object is damaged.
         is_by_line = !first.contains('[') && head.first(2)?.get(1).is_some_and(is_whole_object);
     }
 
-    let is_default = selection.is_none();
-    if !survey.has_path(wanted) || (is_default && survey.has_list()) {
-        let lines = head.first(JSON_LINES)?.iter().map(|line| &*line.text);
-        survey =
-            Survey::from_lines(lines.skip(usize::from(is_by_line && !survey.is_complete)), wanted);
+    let damaged = usize::from(is_by_line && !is_whole);
+    if !preview.json.choice.is_final() {
+        preview = Trial::of(texts(&head.first(JSON_LINES)?[damaged..]), unmade, true);
+        let is_cut = head.is_partial() || first.len() > MAX_LINE_BYTES;
+        if !preview.json.has_failed && !is_cut {
+            preview.json.choice.check_found()?;
+        }
+    }
+    let choice = preview.json.choice;
+
+    // Find a second path now, before any value is passed on. A second object shows that the first is
+    // a record, and no page of results.
+    let start = Trial::of([first], choice.clone(), false);
+    if start.json.choice.has_inner_list() {
+        head.first(2)?;
+    }
+    let trial = Trial::of(texts(&head.lines[damaged..]), choice.clone(), false).json;
+    trial.choice.check()?;
+    if trial.documents == 1 {
+        trial.choice.check_only_object()?;
     }
 
-    // A single object may be a page of results, such as `{"id": 1, "items": [{"id": 2}]}`. The
-    // caller could mean the page's id or the items' ids, so return an error that lists the keys.
-    if is_default && begins_object(first) && survey.values == 1 && survey.has_list() {
-        return Err(Error::Key { wanted: wanted.into(), found: survey.paths });
+    if options.has_rows {
+        return Err(Error::NoTable);
     }
-
-    // If the trial parse saw only part of the input, a key that it did not find may still come
-    // later.
-    let is_cut = first.len() > MAX_LINE_BYTES || (!is_by_line && !survey.is_complete);
-    let path = match survey.selected_path(selection) {
-        Some(path) => path,
-        None if survey.has_failed || (is_cut && options.selection().is_some()) => wanted,
-        None => return Err(Error::Key { wanted: wanted.into(), found: survey.paths }),
-    };
-
-    let has_several = Survey::from_lines([first], path).values > 1;
-    if is_by_line && !has_several {
+    if is_by_line && start.values <= 1 {
         let kind = if options.selection().is_some() { Kind::Objects } else { Kind::Ids };
-        return Ok(Structure::Lines(Box::new(Lines::new(kind, path, options.content))));
+        return Ok(Structure::Lines(Box::new(Lines::new(kind, choice, options))));
     }
-    let mut json = Json::new(path, options.content);
-    json.counts_items = has_several;
-    Ok(Structure::Document(json))
+    let mut json = Json::new(choice, options.content);
+    json.counts_items = start.values > 1;
+    Ok(Structure::Document(json.into()))
+}
+
+fn texts(lines: &[Line]) -> impl Iterator<Item = &str> {
+    lines.iter().map(|line| &*line.text)
 }
 
 fn is_whole_object(line: &Line) -> bool {
-    line.text.starts_with('{') && Survey::from_lines([&*line.text], "").is_complete
+    line.text.starts_with('{')
+        && Trial::of([&*line.text], Choice::fixed(""), false).json.is_complete()
 }
 
-/// The result of a trial parse of the first lines as JSON. It is used to choose the path of the
-/// ids.
-struct Survey {
-    paths: Vec<String>,
-    /// Number of values at the wanted path.
+/// A trial parse of the first lines as JSON.
+struct Trial {
+    json: Json,
+    /// Number of values at the chosen path.
     values: usize,
-    is_complete: bool,
-    has_failed: bool,
 }
 
-impl Survey {
-    fn from_lines<'a>(lines: impl IntoIterator<Item = &'a str>, wanted: &str) -> Self {
-        let mut json = Json::new(wanted, Content::Names);
-        json.paths = Some(Vec::new());
+impl Trial {
+    fn of<'a>(lines: impl IntoIterator<Item = &'a str>, choice: Choice, is_preview: bool) -> Self {
+        let mut json = Json::new(choice, Content::Names);
+        json.is_preview = is_preview;
 
         let mut records = VecDeque::new();
         let mut values = 0;
@@ -424,137 +430,33 @@ impl Survey {
                 values += records.drain(..).filter(|record| record.value.is_ok()).count();
             }
         }
-
-        let is_complete = json.is_complete();
-        let has_failed = json.has_failed;
-        Self { paths: json.paths.unwrap_or_default(), values, is_complete, has_failed }
-    }
-
-    fn has_path(&self, wanted: &str) -> bool {
-        self.paths.iter().any(|path| path == wanted)
-    }
-
-    /// Whether there are ids where web services usually put a list of results.
-    fn has_list(&self) -> bool {
-        self.paths.iter().any(|path| path.contains('.') && USUAL_PATHS.contains(&&**path))
-    }
-
-    /// Finds the JSON path that the caller's selection means.
-    fn selected_path<'a>(&'a self, selection: Option<&'a str>) -> Option<&'a str> {
-        if self.paths.iter().all(String::is_empty) {
-            return selection.or(Some("id"));
-        }
-        let Some(name) = selection else {
-            return USUAL_PATHS.into_iter().find_map(|usual| self.path_named(usual));
-        };
-
-        let whole = name.replace("[]", "");
-        self.path_named(whole.trim_start_matches(['$', '.'])).or_else(|| self.path_ending_in(name))
-    }
-
-    /// Finds the path with exactly this name, or else the only one that differs from it just in
-    /// case, spaces, `-` and `_`.
-    fn path_named(&self, name: &str) -> Option<&str> {
-        self.only_path(|path| path == name).or(self.only_path(|path| is_same_name(path, name)))
-    }
-
-    /// Finds the only path whose last segment has this name, so that `id` finds `data.id`.
-    fn path_ending_in(&self, name: &str) -> Option<&str> {
-        self.only_path(|path| path.rsplit('.').next().is_some_and(|last| is_same_name(last, name)))
-    }
-
-    /// Returns the path that fits, if there is exactly one.
-    fn only_path(&self, fits: impl Fn(&str) -> bool) -> Option<&str> {
-        let mut found = self.paths.iter().map(String::as_str).filter(|path| fits(path));
-        let first = found.next()?;
-        found.next().is_none().then_some(first)
+        Self { json, values }
     }
 }
 
-/// A preview of an input's first lines, without table borders, empty rows and other decoration. The
-/// lines are not consumed, so the parser can read them again afterwards.
-struct Head<'t, 'a> {
-    text: &'t mut Text<'a>,
-    lines: Vec<Line>,
-    /// `offset` is the byte offset of the next line to read. `number` counts the lines read so far.
-    offset: usize,
-    number: u64,
-    /// The number of the last line that was the upper border of a box.
-    box_top: Option<u64>,
-    content: Content,
-    /// Whether the caller has selected a column or a key.
-    has_selection: bool,
+/// Whether an SQL statement begins in the first lines, before any line that is just an id.
+fn is_dump(head: &mut Head<'_, '_>, selection: Option<&str>) -> Result<bool, Error> {
+    let mut index = 0;
+    let mut other_lines = 0;
+    while other_lines < FIRST_LINES {
+        match head.first(index + 1)?.get(index) {
+            Some(line) if sql::is_statement(&line.text) => return Ok(true),
+            // A script may empty hundreds of tables first, or begin with a long comment.
+            Some(line) if is_preamble(&line.text, selection) || line.text.starts_with("-- ") => {}
+            Some(line) if !looks_like_id(bare(&line.text).text) => other_lines += 1,
+            _ => break,
+        }
+        index += 1;
+    }
+    Ok(false)
 }
 
-impl Head<'_, '_> {
-    /// Whether an SQL statement begins in the first lines, before any line that is just an id.
-    fn is_dump(&mut self, selection: Option<&str>) -> Result<bool, Error> {
-        let mut index = 0;
-        let mut other_lines = 0;
-        while other_lines < TABLE_LINES {
-            match self.first(index + 1)?.get(index) {
-                Some(line) if sql::is_statement(&line.text) => return Ok(true),
-                // A script may empty hundreds of tables first.
-                Some(line) if is_preamble(&line.text, selection) => {}
-                Some(line) if !looks_like_id(bare(&line.text).text) => other_lines += 1,
-                _ => break,
-            }
-            index += 1;
-        }
-        Ok(false)
-    }
-
-    /// Erases a client's messages above the first statement. A quote in them would hide rows.
-    fn erase_client_messages(&mut self) {
-        let above = self.lines.last().map_or(0, |statement| statement.number);
-        let lines = self.text.held.split_mut(|&byte| byte == b'\n').zip(1..above);
-        for (line, _) in lines.filter(|(line, _)| sql::is_client_message(&lenient(unmarked(line))))
-        {
+/// Erases a client's messages above the first statement. A quote in them would hide rows.
+fn erase_client_messages(head: &mut Head<'_, '_>) {
+    let above = head.lines.last().map_or(0, |statement| statement.number);
+    for (line, _) in head.text.held.split_mut(|&byte| byte == b'\n').zip(1..above) {
+        if sql::is_client_message(&String::from_utf8_lossy(unmarked(line))) {
             line.fill(b' ');
         }
-    }
-
-    /// Reads ahead until it has `count` lines, and returns all lines read so far. There may be
-    /// fewer, because it stops at the end of the input or after the first megabyte.
-    fn first(&mut self, count: usize) -> Result<&[Line], Error> {
-        while self.lines.len() < count && self.offset <= MAX_LINE_BYTES {
-            let Some(bytes) = self.text.line_at(self.offset)? else { break };
-            self.offset += bytes.len() + 1;
-            self.number += 1;
-
-            let mut text = lenient(unmarked(bytes)).into_owned();
-            if bytes.len() > MAX_LINE_BYTES {
-                // This line was too long and has been truncated, perhaps in the middle of a
-                // character. `lenient` would then mistake the whole line for Latin-1, so force
-                // UTF-8.
-                text = String::from_utf8_lossy(unmarked(bytes)).into_owned();
-                // Later code recognises a truncated line by its length. Removing byte-order marks
-                // may have shortened the line, so pad it to its original length.
-                text += &" ".repeat(bytes.len().saturating_sub(text.len()));
-            }
-
-            if text.starts_with('┌') {
-                self.box_top = Some(self.number);
-            }
-            // DuckDB's types mark the line above as a header, just as an underline does.
-            let has_types =
-                self.box_top.is_some_and(|top| top + 2 == self.number) && is_row_of_types(&text);
-
-            let is_marker = is_decoration(&text) && !(self.has_selection && may_be_row(&text));
-            if !is_marker && !is_comment(&text) && !has_types {
-                self.lines.push(Line {
-                    number: self.number,
-                    text,
-                    rule: None,
-                    content: self.content,
-                });
-            } else if let Some(above) = self.lines.last_mut()
-                && above.number + 1 == self.number
-                && (has_types || (is_rule(&text) && !is_top_of_box(&text, &above.text)))
-            {
-                above.rule = Some(text);
-            }
-        }
-        Ok(&self.lines)
     }
 }

@@ -1,6 +1,8 @@
-//! Recognises encodings, and converts them to UTF-8.
+//! Turns bytes into UTF-8, and refuses files that are not text.
 
-use std::borrow::Cow;
+use std::io::Read;
+
+use encoding_rs_io::DecodeReaderBytesBuilder;
 
 use crate::error::Error;
 
@@ -14,10 +16,6 @@ pub enum Encoding {
     Utf16Le,
     /// UTF-16 with the high byte first.
     Utf16Be,
-    /// UTF-32 with the low byte first.
-    Utf32Le,
-    /// UTF-32 with the high byte first.
-    Utf32Be,
     /// Windows-1252, which has all printable characters of Latin-1.
     Latin1,
 }
@@ -25,61 +23,35 @@ pub enum Encoding {
 /// The byte-order mark in UTF-8.
 pub(crate) const MARK: &[u8] = "\u{feff}".as_bytes();
 
-/// The byte that replaces input that cannot be decoded. It never occurs in valid UTF-8, so the
-/// value that contains it is rejected later. The other values can still be read.
-const INVALID: u8 = 0xFF;
-
-impl Encoding {
-    /// The encoding of input that starts with these bytes. A byte-order mark overrides the declared
-    /// encoding.
-    pub(crate) fn detect(start: &[u8], declared: Option<Self>) -> Self {
-        match (start, declared) {
-            ([0xEF, 0xBB, 0xBF, ..], _) => Self::Utf8,
-            ([0xFF, 0xFE, 0, 0, ..], _) => Self::Utf32Le,
-            ([0, 0, 0xFE, 0xFF, ..], _) => Self::Utf32Be,
-            ([0xFF, 0xFE, ..], _) => Self::Utf16Le,
-            ([0xFE, 0xFF, ..], _) => Self::Utf16Be,
-            (_, Some(declared)) => declared,
-            ([9..=255, 0, 9..=255, 0, ..], _) => Self::Utf16Le,
-            ([0, 9..=255, 0, 9..=255, ..], _) => Self::Utf16Be,
-            _ => Self::Utf8,
-        }
-    }
-
-    /// Appends the bytes as UTF-8, and returns how many it used. An incomplete character at the end
-    /// is left for the next call, unless this is the last call.
-    pub(crate) fn decode(self, bytes: &[u8], is_last: bool, out: &mut Vec<u8>) -> usize {
-        let used = match self {
-            Self::Utf8 => {
-                out.extend_from_slice(bytes);
-                bytes.len()
-            }
-            Self::Latin1 => {
-                bytes.iter().for_each(|&byte| push(Some(latin1(byte)), out));
-                bytes.len()
-            }
-            Self::Utf16Le => utf16(bytes, u16::from_le_bytes, out),
-            Self::Utf16Be => utf16(bytes, u16::from_be_bytes, out),
-            Self::Utf32Le => utf32(bytes, u32::from_le_bytes, out),
-            Self::Utf32Be => utf32(bytes, u32::from_be_bytes, out),
-        };
-        if is_last && used < bytes.len() {
-            out.push(INVALID);
-        }
-        used
-    }
-}
-
-/// The bytes as UTF-8 if they are valid, otherwise as Latin-1.
-pub(crate) fn lenient(bytes: &[u8]) -> Cow<'_, str> {
-    str::from_utf8(bytes).map_or_else(|_| bytes.iter().copied().map(latin1).collect(), Cow::from)
+/// Decodes by the byte-order mark, or else by the declared encoding. Without either, the bytes stay
+/// as they are, so a cell that is not selected may have any encoding.
+pub(crate) fn decoded<'a>(
+    source: impl Read + 'a,
+    declared: Option<Encoding>,
+) -> Box<dyn Read + 'a> {
+    let declared = declared.and_then(|encoding| match encoding {
+        Encoding::Utf8 => None,
+        Encoding::Utf16Le => Some(encoding_rs::UTF_16LE),
+        Encoding::Utf16Be => Some(encoding_rs::UTF_16BE),
+        Encoding::Latin1 => Some(encoding_rs::WINDOWS_1252),
+    });
+    let mut builder = DecodeReaderBytesBuilder::new();
+    Box::new(
+        builder
+            .encoding(declared)
+            .bom_override(true)
+            .utf8_passthru(declared.is_none())
+            .build(source),
+    )
 }
 
 /// Checks the first line, and refuses binary files that people often mistake for text.
 pub(crate) fn check_is_text(line: &[u8]) -> Result<(), Error> {
     const EXPORT: &str = "export the ids as CSV";
     const UNPACK: &str = "unpack it first";
-    let is_binary = |byte: &&u8| **byte < 7;
+    let start = &line[..line.len().min(256)];
+    let is_binary = start.contains(&0) || start.iter().filter(|&&byte| byte < 7).count() > 4;
+
     let (kind, advice) = match line {
         [b'P', b'K', 3, 4, ..] => {
             ("a workbook (xlsx, ods) or a zip archive", "export the ids as CSV, or unpack it")
@@ -107,45 +79,8 @@ pub(crate) fn check_is_text(line: &[u8]) -> Result<(), Error> {
         _ if line.get(8..13) == Some(b"DUCK@") => ("a DuckDB database", EXPORT),
         _ if line.get(257..262) == Some(b"ustar") && line.contains(&0) => ("a tar archive", UNPACK),
         _ if line.starts_with(b"SQLite format 3\0") => ("an SQLite database", EXPORT),
-        _ if line.iter().take(256).filter(is_binary).count() > 4 => {
-            ("binary data", "if it is UTF-16 or UTF-32, save it with a byte-order mark")
-        }
+        _ if is_binary => return Err(Error::Binary),
         _ => return Ok(()),
     };
     Err(Error::NotText { kind, advice })
-}
-
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16, out: &mut Vec<u8>) -> usize {
-    let mut units = bytes.as_chunks().0;
-    if let [whole @ .., last] = units
-        && (0xD800..0xDC00).contains(&unit(*last))
-    {
-        units = whole;
-    }
-    // If a program appends an ASCII line end (CR LF) to a little-endian UTF-16 file, the two bytes
-    // decode as U+0A0D. That code point is unassigned, so treat it as invalid.
-    for found in char::decode_utf16(units.iter().copied().map(unit)) {
-        push(found.ok().filter(|&found| found != '\u{a0d}'), out);
-    }
-    2 * units.len()
-}
-
-fn utf32(bytes: &[u8], unit: fn([u8; 4]) -> u32, out: &mut Vec<u8>) -> usize {
-    let units = bytes.as_chunks().0;
-    units.iter().for_each(|&bytes| push(char::from_u32(unit(bytes)), out));
-    4 * units.len()
-}
-
-pub(crate) fn push(character: Option<char>, out: &mut Vec<u8>) {
-    match character {
-        Some(ascii @ '\0'..='\x7f') => out.push(ascii as u8),
-        Some(other) => out.extend_from_slice(other.encode_utf8(&mut [0; 4]).as_bytes()),
-        None => out.push(INVALID),
-    }
-}
-
-fn latin1(byte: u8) -> char {
-    /// Windows-1252 from 0x80 on, where Latin-1 has control characters.
-    const WINDOWS: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
-    byte.checked_sub(0x80).and_then(|at| WINDOWS.chars().nth(at.into())).unwrap_or(byte.into())
 }

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use crate::doubt::Doubt;
 use crate::escape::excerpt;
 use crate::name::is_same_name;
 
@@ -11,6 +12,9 @@ pub const MAX_ID_BYTES: usize = 256;
 /// Greatest length of a line or of a table's row: 1 MiB of UTF-8. If the caller reads names instead
 /// of ids, this is also the limit for a name.
 pub const MAX_LINE_BYTES: usize = 1 << 20;
+
+/// Number of lines in which a header is searched.
+pub(crate) const HEADER_LINES: usize = 1_000;
 
 /// Why an input cannot be read at all.
 #[derive(Debug, thiserror::Error)]
@@ -27,6 +31,9 @@ pub enum Error {
         /// How to get text from it.
         advice: &'static str,
     },
+    /// The input has zero bytes or other control bytes, and no byte-order mark or option names its encoding.
+    #[error("it is binary data, UTF-32, or UTF-16 without a byte-order mark")]
+    Binary,
     /// The input is a table, and the options do not select exactly one of its columns.
     #[error("{}", no_column(wanted.as_deref(), found, *has_header))]
     Column {
@@ -37,7 +44,32 @@ pub enum Error {
         /// Whether that row is a header.
         has_header: bool,
     },
-    /// The options do not select exactly one of the input's keys.
+    /// No column of this name is in the lines that are searched for a header, and more lines follow.
+    #[error("{}, within the limit of 1,000 lines or 1 MiB above a header", .0)]
+    LateHeader(Box<Self>),
+    /// A line may be the header or a row. [`Options::header`](crate::Options::header) decides.
+    #[error("line {line} is ambiguous, because it may be a header or a row: '{text}'")]
+    Header {
+        /// The number of the line.
+        line: u64,
+        /// An excerpt of it.
+        text: String,
+    },
+    /// The selected key fits both the pairs of a log and a column of a table.
+    #[error("key '{}' is ambiguous, because it is both in pairs and the name of a column", excerpt(.0))]
+    KeyOrColumn(String),
+    /// The comma after each time may be a decimal comma, as in `09:15:30,123 started`.
+    #[error("the three digits after each time are ambiguous: milliseconds, or the next column")]
+    Fraction,
+    /// Two paths in JSON fit the selected key, or have ids if no key is selected.
+    #[error("key '{}' is ambiguous (keys: {})", excerpt(wanted), listed(found))]
+    SeveralKeys {
+        /// The key that the options name, or `id`.
+        wanted: String,
+        /// The paths that fit.
+        found: Vec<String>,
+    },
+    /// The input does not have the selected key.
     #[error("{}", no_key(wanted, found))]
     Key {
         /// The key that the options name, or `id`.
@@ -81,11 +113,11 @@ pub enum Fault {
     /// The id has more than [`MAX_ID_BYTES`].
     #[error("longer than the limit of {MAX_ID_BYTES} bytes for an id")]
     LongId,
-    /// The record's bytes are not valid in the encoding of the input.
-    #[error("not valid UTF-8 or UTF-16; the file mixes encodings, or is Latin-1 (Windows-1252)")]
+    /// The value's bytes are not valid in the encoding of the input, or it has U+FFFD in their place.
+    #[error("has an undecodable character; the file is Latin-1 (Windows-1252), or mixes encodings")]
     Encoding,
     /// The record contains bytes with the value zero.
-    #[error("has zero bytes, as UTF-16 text does; save the whole file in one encoding")]
+    #[error("has zero bytes, as UTF-16 without a byte-order mark and UTF-32 do")]
     ZeroBytes,
     /// An id has a control character in it.
     #[error("has a control character or an invisible character, so it cannot be an id")]
@@ -110,6 +142,15 @@ pub enum Fault {
     /// A quoted cell has no proper end. The reader continues with the next line.
     #[error("a quote in this row is not closed, which hides the rows up to line {0}")]
     OpenQuote(u64),
+    /// The lines of a quoted cell look like rows, up to this line. The reader reads them as rows,
+    /// unless [`Options::valid_csv`](crate::Options::valid_csv) is set.
+    #[error(
+        "a quote in this row is ambiguous: if it begins a cell, that hides the rows up to line {0}"
+    )]
+    JoinedRows(u64),
+    /// The name may differ from the value that was exported.
+    #[error("this name is ambiguous: it {0}")]
+    Doubtful(Doubt),
     /// The record is not valid JSON, for this reason.
     #[error("not valid JSON: {0}")]
     Json(&'static str),
@@ -157,14 +198,8 @@ fn no_column(wanted: Option<&str>, found: &[String], has_header: bool) -> String
 }
 
 fn no_key(wanted: &str, found: &[String]) -> String {
-    // If the key exists and was still rejected, it competes with the ids of a nested list.
-    let exists = found.iter().any(|path| is_same_name(path, wanted));
-    let last_segments = found.iter().filter_map(|path| path.rsplit('.').next());
-    let matches = last_segments.filter(|segment| is_same_name(segment, wanted)).count();
-
-    let problem = if exists || matches > 1 { "is ambiguous" } else { "was not found" };
     let keys = if found.is_empty() { String::new() } else { format!(" (keys: {})", listed(found)) };
-    format!("key '{}' {problem}{keys}", excerpt(wanted))
+    format!("key '{}' was not found{keys}", excerpt(wanted))
 }
 
 pub(crate) fn listed(names: &[String]) -> String {

@@ -1,20 +1,14 @@
 //! Reads the values at one path from a stream of JSON.
-//!
-//! A path lists the keys from the outermost object inwards, separated by dots, as in `order.id`.
-//! Arrays add nothing to a path, so `id` matches both in `{"id": 1}` and in `[{"id": 1}]`.
 
 use idgen_core::text::Form;
 
-use crate::encoding::lenient;
-use crate::error::{Fault, MAX_ID_BYTES};
+use crate::error::{Error, Fault, MAX_ID_BYTES};
 use crate::options::Content;
+use crate::path::{Choice, Position};
 use crate::record::{Record, Sink, Value};
 use crate::tokens::{Token, Tokens};
 
 const MAX_DEPTH: usize = 128;
-
-/// Greatest number of paths that are collected while the input's structure is detected.
-const MAX_PATHS: usize = 1_000;
 
 /// The keys that MongoDB's exports use to mark a value's type, as in `{"_id": {"$oid": "…"}}`. They
 /// are left out of paths, so the path of this value is just `_id`.
@@ -23,7 +17,7 @@ const TYPE_KEYS: [&[u8]; 3] = [b"$oid", b"$uuid", b"$numberLong"];
 /// Reads a stream of JSON values.
 #[derive(Debug, Default)]
 pub(crate) struct Json {
-    wanted: String,
+    pub(crate) choice: Choice,
     content: Content,
     tokens: Tokens,
     open: Vec<Container>,
@@ -40,14 +34,22 @@ pub(crate) struct Json {
     pub(crate) is_list: bool,
     /// Whether a syntax error occurred. If so, the rest is not read.
     pub(crate) has_failed: bool,
-    /// The paths of all values so far. They are collected only to detect the input's structure.
-    pub(crate) paths: Option<Vec<String>>,
+    /// Whether the stream only helps to choose a path, and gives no values.
+    pub(crate) is_preview: bool,
+    /// Whether letter case does not matter in the path, as for the pairs of a log.
+    pub(crate) ignores_case: bool,
+    /// The number of outermost objects and arrays so far.
+    pub(crate) documents: u64,
 }
 
 /// An object or an array that has not ended yet.
 #[derive(Debug)]
 struct Container {
     closer: u8,
+    /// Whether it is an array, or inside one.
+    is_listed: bool,
+    /// Whether an array encloses the innermost object.
+    has_listed_object: bool,
     /// The state when the container was opened: the length of the path, and how many records and
     /// lines had been read.
     path_len: usize,
@@ -66,13 +68,22 @@ enum Expected {
 }
 
 impl Json {
-    pub(crate) fn new(wanted: &str, content: Content) -> Self {
-        Self { wanted: wanted.into(), content, ..Self::default() }
+    pub(crate) fn new(choice: Choice, content: Content) -> Self {
+        Self { choice, content, ..Self::default() }
     }
 
     /// Whether all objects and arrays have ended, without an error.
     pub(crate) fn is_complete(&self) -> bool {
         self.open.is_empty() && !self.has_failed
+    }
+
+    /// Fails if the path of the values is unclear, now that the whole input has been read.
+    pub(crate) fn check_choice(&self) -> Result<(), Error> {
+        if self.documents == 1 {
+            self.choice.check_only_object()?;
+        }
+        self.choice.check()?;
+        if self.has_failed { Ok(()) } else { self.choice.check_found() }
     }
 
     /// Reads the next piece of the stream.
@@ -150,8 +161,18 @@ impl Json {
             self.form = None;
         }
 
+        let outer = self.open.last();
+        let is_in_array = outer.is_some_and(|outer| outer.is_listed);
+        let has_listed_object = match closer {
+            b'}' => is_in_array,
+            _ => outer.is_some_and(|outer| outer.has_listed_object),
+        };
+        self.documents += u64::from(outer.is_none());
+
         self.open.push(Container {
             closer,
+            is_listed: is_in_array || closer != b'}',
+            has_listed_object,
             path_len: self.path.len(),
             records: self.records,
             lines: self.tokens.lines,
@@ -164,7 +185,7 @@ impl Json {
         let key = &self.tokens.text[..self.tokens.text.len().min(MAX_ID_BYTES)];
         if !TYPE_KEYS.contains(&key) {
             self.path.push(b'.');
-            self.path.extend_from_slice(lenient(key).as_bytes());
+            self.path.extend_from_slice(key);
         }
         Expected::Colon
     }
@@ -185,28 +206,21 @@ impl Json {
             return;
         }
 
-        let below = self.wanted.as_bytes().strip_prefix(self.path());
+        let below = self.choice.path.as_bytes().strip_prefix(self.path());
         if self.path.is_empty() || matches!(below, Some([] | [b'.', ..])) {
-            let fault = Fault::NoKey(self.wanted.clone());
+            let fault = Fault::NoKey(self.choice.path.clone());
             let number = self.next_number(container.lines);
             sink.record(Record::invalid(number, "{…}".as_bytes(), fault));
         }
     }
 
     fn scalar(&mut self, is_quoted: bool, sink: &mut dyn Sink) {
-        if let Some(paths) = &mut self.paths {
-            let path = lenient(self.path.get(1..).unwrap_or_default());
-            if paths.len() < MAX_PATHS && !paths.iter().any(|known| *known == path) {
-                paths.push(path.into_owned());
-            }
-        }
-
-        match (&*self.wanted, self.path()) {
+        match (&*self.choice.path, self.path()) {
             ("id", b"scheme") => self.scheme.clone_from(&self.tokens.text),
-            ("id", b"form") => self.form = lenient(&self.tokens.text).parse().ok(),
+            ("id", b"form") => self.form = String::from_utf8_lossy(&self.tokens.text).parse().ok(),
             _ => {}
         }
-        if !self.path.is_empty() && self.path() != self.wanted.as_bytes() {
+        if !self.is_value() {
             return;
         }
 
@@ -223,7 +237,7 @@ impl Json {
             sink.record(Record::invalid(number, text, Fault::Empty));
         } else if !str::from_utf8(text).is_ok_and(|text| sink.take_plain(number, text, self.form)) {
             let is_named = (1..=MAX_ID_BYTES).contains(&self.scheme.len());
-            let scheme = is_named.then(|| lenient(&self.scheme).into_owned());
+            let scheme = is_named.then(|| String::from_utf8_lossy(&self.scheme).into_owned());
             let value = Value::read(text, self.content).map(|value| Value {
                 scheme: scheme.or(value.scheme),
                 form: value.form.or(self.form),
@@ -231,6 +245,22 @@ impl Json {
             });
             sink.record(Record { number, value });
         }
+    }
+
+    /// Returns whether the current scalar is at the chosen path, or in an array without any key.
+    fn is_value(&mut self) -> bool {
+        let (Some(path), Some(container)) = (self.path.get(1..), self.open.last()) else {
+            return true;
+        };
+        let &Container { is_listed, has_listed_object, .. } = container;
+        let position = Position { path, has_listed_object, is_listed };
+
+        if self.is_preview {
+            self.choice.preview(position);
+            return false;
+        }
+        self.choice.accepts(position)
+            || (self.ignores_case && path.eq_ignore_ascii_case(self.choice.path.as_bytes()))
     }
 
     fn next_number(&mut self, lines_before: u64) -> u64 {

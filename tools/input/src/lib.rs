@@ -17,7 +17,7 @@
 //! A [`Reader`] decodes the bytes, detects the structure from the first lines, and returns
 //! [`Record`]s. A record without a usable value is [`Invalid`], and reading continues after it. An
 //! [`Error`] means that the whole input cannot be read, for example because it is a table with
-//! several columns and no column is selected.
+//! several columns and no column is selected, or because two readings fit.
 //!
 //! No line is dropped silently: [`Sink::skipped`] receives each header, title and empty row.
 //!
@@ -40,10 +40,12 @@ mod column;
 #[cfg(feature = "compressed")]
 mod compressed;
 mod detect;
+mod doubt;
 mod duckdb;
 mod encoding;
 mod error;
 mod escape;
+mod head;
 mod header;
 #[doc(hidden)]
 pub mod html;
@@ -57,6 +59,7 @@ mod multiline;
 mod name;
 mod number;
 mod options;
+mod path;
 mod prefix;
 #[doc(hidden)]
 pub mod prose;
@@ -69,11 +72,11 @@ mod table;
 mod text;
 mod time;
 mod tokens;
-mod values;
-mod warning;
+mod unit;
 mod words;
 mod wrapper;
 
+pub use doubt::Doubt;
 pub use encoding::Encoding;
 pub use error::{Error, Fault, MAX_ID_BYTES, MAX_LINE_BYTES};
 pub use escape::{escaped, excerpt};

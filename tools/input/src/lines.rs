@@ -5,18 +5,19 @@ use std::collections::VecDeque;
 use idgen_core::text::Form;
 
 use crate::cells::Separator;
-use crate::encoding::lenient;
-use crate::error::{Fault, MAX_LINE_BYTES};
-use crate::header::is_single;
+use crate::doubt::{Doubt, Origin};
+use crate::error::{Error, Fault, MAX_LINE_BYTES};
 use crate::json::{Json, begins_object};
 use crate::log;
-use crate::options::Content;
-use crate::record::{Record, Sink, Value, deliver};
+use crate::options::{Content, Options};
+use crate::path::Choice;
+use crate::record::{Record, Sink, Value};
 use crate::skip::Skip;
 use crate::stamp;
-use crate::warning::{Warning, Warnings};
+use crate::unit::{Outcome, Unit};
 use crate::words::{
-    contains_id, is_comment, is_decoration, is_word_char, kind_of_decoration, only_id,
+    contains_id, is_comment, is_decoration, is_single, is_word_char, kind_of_decoration, only_id,
+    padded_row_count,
 };
 use crate::wrapper::bare;
 
@@ -38,11 +39,12 @@ pub(crate) struct Lines {
     /// with another label, such as `user_id=7`, is refused, because its id belongs to a different
     /// column.
     label: Option<String>,
-    /// See [`Options::searching`](crate::Options::searching).
-    pub(crate) is_searching: bool,
-    /// See [`Options::with_rows`](crate::Options::with_rows).
+    /// See [`Options::searching`].
+    is_searching: bool,
+    /// See [`Options::with_rows`].
     pub(crate) has_rows: bool,
-    pub(crate) warnings: Warnings,
+    /// See [`Options::exact`].
+    is_exact: bool,
 }
 
 /// The text that surrounded the id in an earlier line, such as `{"id":` and `}`. Later lines
@@ -65,26 +67,28 @@ pub(crate) enum Kind {
     /// JSON objects.
     Objects,
     /// Log lines, of which some contain `key` with a value. `is_found` tells whether any line did
-    /// so far. `note` warns that the input may be a table instead.
-    Log { key: String, is_found: bool, note: Option<String> },
+    /// so far.
+    Log { key: String, is_found: bool },
     /// Log lines, of which most begin with a time.
     Stamped,
 }
 
 impl Lines {
-    /// Creates a reader of lines. `path` says where the values are in JSON objects.
-    pub(crate) fn new(kind: Kind, path: &str, content: Content) -> Self {
+    /// Creates a reader of lines. `choice` says where the values are in JSON objects.
+    pub(crate) fn new(kind: Kind, choice: Choice, options: &Options) -> Self {
+        let mut json = Json::new(choice, options.content);
+        json.ignores_case = matches!(kind, Kind::Log { .. });
         Self {
+            has_rows: options.has_rows && matches!(kind, Kind::Ids | Kind::Names),
             kind,
-            content,
-            json: Json::new(path, content),
+            content: options.content,
+            json,
             records: VecDeque::new(),
             frame: None,
             parsed_lines: 0,
             label: None,
-            is_searching: false,
-            has_rows: false,
-            warnings: Warnings::default(),
+            is_searching: options.is_searching,
+            is_exact: options.is_exact,
         }
     }
 
@@ -94,7 +98,7 @@ impl Lines {
         match &self.frame {
             None if matches!(self.kind, Kind::Names) => {
                 let is_name = line.as_bytes().first().is_some_and(u8::is_ascii_graphic);
-                let is_certain = Warning::for_name(line.as_bytes(), true).is_none();
+                let is_certain = self.doubt(line).is_none();
                 (is_name && is_certain && line.len() <= MAX_LINE_BYTES).then_some((line, None))
             }
             None => matches!(self.kind, Kind::Ids).then_some((line, None)),
@@ -104,60 +108,50 @@ impl Lines {
         }
     }
 
-    /// The selected key, if the input is a log and none of its lines had that key.
-    pub(crate) fn missing_key(&self) -> Option<&str> {
-        match &self.kind {
-            Kind::Log { key, is_found: false, .. } => Some(key),
-            _ => None,
-        }
+    /// Fails if a second path in the JSON objects so far fits the key.
+    pub(crate) fn check(&self) -> Result<(), Error> {
+        self.json.choice.check()
     }
 
-    /// Returns a note for the user if the input could also be read in another way.
-    pub(crate) fn note(&self) -> Option<String> {
+    /// Fails if no line had the selected key.
+    pub(crate) fn end(&self) -> Result<(), Error> {
         match &self.kind {
-            Kind::Log { note, .. } => note.clone(),
-            _ => None,
+            Kind::Log { key, is_found: false } => {
+                Err(Error::Key { wanted: key.clone(), found: Vec::new() })
+            }
+            _ => self.json.choice.check_found(),
         }
     }
 
     pub(crate) fn line(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) {
-        let text = lenient(line);
-        let skip = self.skip(&text);
-        if self.has_rows && skip == Some(Skip::Decoration) {
+        // This is faster than a lossy conversion, if the line is valid.
+        let text = str::from_utf8(line).map_or_else(|_| String::from_utf8_lossy(line), Into::into);
+        let outcome = self.outcome(line, &text);
+        if self.has_rows && outcome == Some(Outcome::Skipped(Skip::Decoration)) {
             sink.row_start(line);
         } else if self.has_rows {
             sink.row_start(&Separator::NONE.row_start(line, 1));
         }
-        if let Some(skip) = skip {
-            return sink.skipped(number, skip);
+
+        let unit = Unit::line(number, line);
+        if let Some(outcome) = outcome {
+            return unit.report(outcome, self.content, sink);
         }
 
         match &mut self.kind {
-            Kind::Names => {
-                if let Some(warning) = Warning::for_name(line, true) {
-                    self.warnings.add(number, warning);
-                }
-                return deliver(number, line, self.content, sink);
-            }
-            Kind::Log { key, is_found, .. } => {
+            Kind::Log { key, is_found } => {
                 match log::read(number, &text, key, self.content, &mut self.json, sink) {
                     true => *is_found = true,
-                    false => sink.skipped(number, Skip::WithoutKey),
+                    false => unit.report(Outcome::Skipped(Skip::WithoutKey), self.content, sink),
                 }
                 return;
             }
-            Kind::Stamped => {
-                return match stamp::time_of(&text) {
-                    Some(time) => deliver(number, time.as_bytes(), self.content, sink),
-                    None => sink.skipped(number, Skip::WithoutKey),
-                };
-            }
             _ if begins_object(&text) => self.object(number, line),
-            Kind::Objects => self.refuse(number, line, Fault::Json("the line is not an object")),
             Kind::Ids if self.content == Content::Times => {
                 self.records.push_back(Record { number, value: Value::read(line, self.content) });
             }
             Kind::Ids => self.id(number, line, &text),
+            _ => self.refuse(number, line, Fault::Json("the line is not an object")),
         }
 
         // Remember the text around the id, so that `likely_id` can skip parsing on later lines.
@@ -168,17 +162,35 @@ impl Lines {
         self.records.drain(..).for_each(|record| sink.record(Record { number, ..record }));
     }
 
-    /// Returns the reason to skip the line, if that is obvious without parsing it.
-    fn skip(&self, line: &str) -> Option<Skip> {
-        match self.kind {
-            Kind::Log { .. } | Kind::Stamped => None,
-            Kind::Names if line == "\x1a" => Some(Skip::Decoration),
-            Kind::Names => line.trim().is_empty().then_some(Skip::Empty),
-            _ if is_decoration(line) => Some(kind_of_decoration(line)),
+    /// Returns the outcome of a line, unless that takes a search for ids in it.
+    fn outcome<'l>(&self, line: &'l [u8], text: &'l str) -> Option<Outcome<'l>> {
+        let skip = match self.kind {
+            Kind::Log { .. } => return None,
+            Kind::Stamped => match stamp::time_of(text) {
+                Some(time) => return Some(Outcome::Value(time.as_bytes())),
+                None => Skip::WithoutKey,
+            },
+            Kind::Names if text == "\x1a" => Skip::Decoration,
+            Kind::Names if text.trim().is_empty() => Skip::Empty,
+            Kind::Names => {
+                // The fault of an unreadable name says more than any doubt.
+                let doubt = self.doubt(text).filter(|_| !text.contains(['\0', '\u{fffd}']));
+                return Some(
+                    doubt.map(Fault::Doubtful).map_or(Outcome::Value(line), Outcome::Invalid),
+                );
+            }
+            _ if is_decoration(text) => kind_of_decoration(text),
+            _ if is_comment(text) || padded_row_count(text).is_some() => Skip::Decoration,
             // Parentheses open and close a list in SQL.
-            _ => (is_comment(line) || matches!(line.trim(), "(" | ")" | ");"))
-                .then_some(Skip::Decoration),
-        }
+            _ if matches!(text.trim(), "(" | ")" | ");") => Skip::Decoration,
+            _ => return None,
+        };
+        Some(Outcome::Skipped(skip))
+    }
+
+    #[inline]
+    fn doubt(&self, name: &str) -> Option<Doubt> {
+        if self.is_exact { None } else { Doubt::about(name, Origin::Line) }
     }
 
     /// Reads a line that should contain a single id. Refuses it if it has several values.

@@ -43,6 +43,10 @@ pub(crate) fn id_in(link: &str) -> Option<(&str, Option<&'static str>)> {
         host.strip_suffix(domain).is_some_and(|before| before.is_empty() || before.ends_with('.'))
     };
     let Some(&(_, format, markers)) = SITES.iter().find(|site| site.0.iter().any(is_host)) else {
+        if let Some(id) = status_in(path).filter(|_| after_scheme.is_some()) {
+            return Some((id, is_number(&id).then_some("mastodon")));
+        }
+
         let values = query.split('&').filter_map(|pair| Some(pair.split_once('=')?.1));
         let mut ids = path.split('/').skip(1).chain(values).filter(|part| looks_like_id(part));
         let id = ids.next()?;
@@ -66,6 +70,18 @@ pub(crate) fn id_in(link: &str) -> Option<(&str, Option<&'static str>)> {
         _ => marked,
     };
     Some((id.filter(|id| !id.is_empty())?, Some(format)))
+}
+
+/// Returns the id of a post on a server of the Fediverse, where the user's name may look like an id.
+fn status_in(path: &str) -> Option<&str> {
+    let parts: Vec<_> = path.split('/').skip(1).collect();
+    match *parts {
+        ["users", _, "statuses", id, ..] | ["ap", "users", _, "statuses", id, ..] => {
+            looks_like_id(id).then_some(id)
+        }
+        [user, id, ..] if user.starts_with('@') => is_number(&id).then_some(id),
+        _ => None,
+    }
 }
 
 fn is_number(part: &&str) -> bool {

@@ -74,11 +74,6 @@ impl Multiline {
     }
 }
 
-/// Returns whether a cell of the line has psql's mark, and not just a value such as `C++`.
-pub(crate) fn has_mark(masked: &str, table_width: usize) -> bool {
-    cells(masked, table_width).iter().any(|cell| cell.is_marked)
-}
-
 /// Splits a line into its cells, without their marks and padding.
 fn cells(line: &str, table_width: usize) -> Vec<Cell> {
     let parts: Vec<_> = line.split(is_bar).collect();

@@ -1,6 +1,9 @@
 //! Configures a reader: whether it reads ids, names or times, where, and in which encoding.
 
+use idgen_core::Scheme;
+
 use crate::encoding::Encoding;
+use crate::number::decimal;
 use crate::time::{is_time_name, looks_like_time};
 use crate::words::{is_id_name, looks_like_id};
 use crate::wrapper::{bare, unwrapped};
@@ -15,6 +18,12 @@ pub struct Options {
     pub(crate) is_by_line: bool,
     pub(crate) is_searching: bool,
     pub(crate) has_rows: bool,
+    pub(crate) scheme: Option<Scheme>,
+    /// Whether a word without a digit is a value too.
+    pub(crate) is_any_text: bool,
+    pub(crate) has_header: Option<bool>,
+    pub(crate) is_valid_csv: bool,
+    pub(crate) is_exact: bool,
 }
 
 /// Whether the reader extracts ids, which it cleans, or names, which it keeps unchanged.
@@ -35,8 +44,8 @@ impl Content {
         if self == Self::Times { unwrapped(cell).text } else { bare(cell).text }
     }
 
-    /// Whether the text is surely a value, and so neither a header nor a title.
-    pub(crate) fn is_value(self, text: &str) -> bool {
+    /// Whether the text is a long id or a time, and so neither a header nor a title.
+    pub(crate) fn is_long(self, text: &str) -> bool {
         looks_like_id(text) || (self == Self::Times && looks_like_time(text))
     }
 
@@ -59,10 +68,10 @@ impl Options {
     }
 
     /// Reads names, and keeps every character of them. If no column or key is selected, each
-    /// non-empty line is a name.
+    /// non-empty line is a name. A name that raises a [`Doubt`](crate::Doubt) is invalid.
     #[must_use]
     pub fn names() -> Self {
-        Self { content: Content::Names, ..Self::default() }
+        Self { content: Content::Names, is_any_text: true, ..Self::default() }
     }
 
     /// Reads times as text, from the same structures as ids. A time may have blanks and commas in
@@ -116,12 +125,46 @@ impl Options {
         Self { is_searching: true, ..self }
     }
 
-    /// Removes only blanks, quotes and the comma of a list around an id. Texts such as `0xab` and
-    /// `ab` then stay different. It has no effect on names and times.
+    /// Takes any text as an id, and removes only blanks, quotes and the comma of a list around it.
+    /// Texts such as `0xab` and `ab` then stay different. It has no effect on names and times.
     #[must_use]
     pub fn verbatim(self) -> Self {
+        let is_any_text = self.content != Content::Times;
+        Self { is_any_text, ..self.verbatim_codes() }
+    }
+
+    /// Like [`verbatim`](Self::verbatim), but finds the header as for other ids.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn verbatim_codes(self) -> Self {
         let content = if self.content == Content::Ids { Content::Texts } else { self.content };
         Self { content, ..self }
+    }
+
+    /// Names the scheme of the ids, whose parser then tells a value from a header or a title.
+    #[must_use]
+    pub fn scheme(self, scheme: Scheme) -> Self {
+        Self { scheme: Some(scheme), ..self }
+    }
+
+    /// Declares whether the first line below any titles is a header. It applies to a column that is
+    /// selected by its number.
+    #[must_use]
+    pub fn header(self, has_header: bool) -> Self {
+        Self { has_header: Some(has_header), ..self }
+    }
+
+    /// Declares that a table is valid CSV, even where the lines of a quoted cell look like rows.
+    #[must_use]
+    pub fn valid_csv(self) -> Self {
+        Self { is_valid_csv: true, ..self }
+    }
+
+    /// Declares that each name is exactly as it is written, even if it raises a
+    /// [`Doubt`](crate::Doubt).
+    #[must_use]
+    pub fn exact(self) -> Self {
+        Self { is_exact: true, ..self }
     }
 
     /// Also passes each line to [`Sink::row_start`](crate::Sink::row_start), so that the caller can
@@ -129,6 +172,31 @@ impl Options {
     #[must_use]
     pub fn with_rows(self) -> Self {
         Self { has_rows: true, ..self }
+    }
+
+    /// Whether a cell is a value, and so neither the name of a column nor a title.
+    ///
+    /// A number, a link and a long id are values even if they are damaged. Beyond those, the scheme's
+    /// parser decides. Without a scheme, any word with a digit is a value.
+    pub(crate) fn is_value(&self, cell: &str) -> bool {
+        let text = self.content.bare(cell);
+        if self.content.is_long(text) || decimal(text) != Ok(None) || cell.contains("://") {
+            return true;
+        }
+
+        match &self.scheme {
+            Some(scheme) => scheme.parse(text).is_ok(),
+            None => {
+                text.contains(char::is_numeric)
+                    && !text.contains([' ', '\t', '\n', ',', ';', '|'])
+                    && !looks_like_time(text)
+            }
+        }
+    }
+
+    /// Like [`is_value`](Self::is_value), but accepts any text if the caller does.
+    pub(crate) fn may_be_value(&self, cell: &str) -> bool {
+        (self.is_any_text && !cell.is_empty()) || self.is_value(cell)
     }
 
     /// Whether the caller may be looking for duplicates, as `idgen verify` is.

@@ -7,18 +7,17 @@ use std::rc::Rc;
 use std::{fmt, mem};
 
 use crate::detect::{Structure, structure};
-use crate::encoding::MARK;
 use crate::error::{Error, Fault, MAX_LINE_BYTES};
 use crate::options::Options;
 use crate::record::{Record, Sink};
-use crate::text::{Text, unmarked};
+use crate::text::{Counted, Text, unmarked};
 
 /// Reads the records of an input. Use it as an iterator, or call [`read`](Self::read). See
 /// [the crate](crate) for an example.
 pub struct Reader<'a> {
     text: Text<'a>,
-    /// For compressed input, the number of bytes that the source has returned.
-    compressed_bytes: Option<Rc<Cell<u64>>>,
+    /// The number of bytes that the source has returned.
+    bytes_read: Rc<Cell<u64>>,
     structure: Structure,
     /// Number of the last complete line.
     number: u64,
@@ -27,30 +26,30 @@ pub struct Reader<'a> {
     /// Whether the current line is too long and has been reported, so that its rest is skipped.
     is_skipping: bool,
     is_done: bool,
-    has_mark: bool,
     /// Records that the iterator has not returned yet.
     waiting: VecDeque<Record>,
 }
 
 impl<'a> Reader<'a> {
-    /// Creates a reader, and reads the first lines to detect their encoding and structure. The
+    /// Creates a reader, and reads the first lines to detect their structure. The
     /// source does not need to be buffered.
     ///
     /// # Errors
     /// If the source fails or is not text, or if it is unclear which column or key has the values.
     pub fn new(source: impl Read + 'a, options: &Options) -> Result<Self, Error> {
-        let source: Box<dyn Read + 'a> = Box::new(source);
-        let (source, compressed_bytes) = match options.is_by_line {
+        let bytes_read = Rc::new(Cell::new(0));
+        let source: Box<dyn Read + 'a> = Box::new(Counted { source, count: bytes_read.clone() });
+        let source = match options.is_by_line {
             #[cfg(feature = "compressed")]
             false => crate::compressed::decompressed(source)?,
-            _ => (source, None),
+            _ => source,
         };
+
         let mut text = Text::new(source, options.encoding)?;
         Ok(Self {
-            has_mark: text.held.starts_with(MARK),
             structure: structure(&mut text, options)?,
             text,
-            compressed_bytes,
+            bytes_read,
             number: 0,
             searched: 0,
             is_skipping: false,
@@ -74,37 +73,22 @@ impl<'a> Reader<'a> {
     /// Number of bytes that the source has returned.
     #[must_use]
     pub fn bytes_read(&self) -> u64 {
-        self.compressed_bytes.as_ref().map_or(self.text.bytes_read, |count| count.get())
+        self.bytes_read.get()
     }
 
     /// Whether the input begins with a byte-order mark.
     #[must_use]
     pub fn has_mark(&self) -> bool {
-        self.has_mark
+        self.text.has_mark
     }
 
-    /// What the user should know about the way the input was read, such as an uncertain header.
-    /// Call this once the input has ended.
+    /// Returns a note if the values of an SQL dump come from several databases. Call this once the
+    /// input has ended.
     #[must_use]
     pub fn note(&self) -> Option<String> {
         match &self.structure {
-            Structure::Table(table) => table.note(),
             Structure::Dump(dump) => dump.note(),
-            Structure::Lines(lines) => lines.note(),
-            Structure::Document(_) => None,
-        }
-    }
-
-    /// Notes about names whose exported text may differ from their value. Call this once
-    /// the input has ended.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn notes_about_names(&self) -> Vec<String> {
-        match &self.structure {
-            Structure::Lines(lines) => lines.warnings.notes(),
-            Structure::Table(table) => table.warnings.notes(),
-            Structure::Dump(dump) => dump.warnings().notes(),
-            Structure::Document(_) => Vec::new(),
+            _ => None,
         }
     }
 
@@ -118,9 +102,8 @@ impl<'a> Reader<'a> {
     /// Each call waits for the source at most once.
     ///
     /// # Errors
-    /// If the source fails. Also if the input is a log, and none of its lines had the key that
-    /// [`Options::key`] selects, or if it is an SQL dump in which not exactly one table has the
-    /// selected column.
+    /// If the source fails. Also if a log or JSON lacks the selected key, if two paths in JSON fit
+    /// it, or if not exactly one table of an SQL dump has the selected column.
     pub fn read(&mut self, sink: &mut impl Sink) -> Result<bool, Error> {
         self.waiting.drain(..).for_each(|record| sink.record(record));
         if self.is_done {
@@ -150,6 +133,7 @@ impl<'a> Reader<'a> {
         self.searched = held.len();
         self.text.held = held;
 
+        self.check().inspect_err(|_| self.is_done = true)?;
         if self.is_done {
             self.end(sink)?;
         }
@@ -206,7 +190,7 @@ impl<'a> Reader<'a> {
             _ if self.is_skipping => {}
             structure if line.len() > MAX_LINE_BYTES => {
                 if let Structure::Table(table) = structure {
-                    table.end_before_long_line(sink);
+                    table.end(Some(Fault::LongCell), sink);
                 }
                 sink.record(Record::invalid(number, unmarked(line), Fault::LongLine));
             }
@@ -216,16 +200,24 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Fails if the text so far has shown that two readings fit.
+    fn check(&self) -> Result<(), Error> {
+        match &self.structure {
+            Structure::Document(json) => json.choice.check(),
+            Structure::Lines(lines) => lines.check(),
+            Structure::Table(_) | Structure::Dump(_) => Ok(()),
+        }
+    }
+
     fn end(&mut self, sink: &mut dyn Sink) -> Result<(), Error> {
         match &mut self.structure {
-            Structure::Document(json) => json.end(sink),
-            Structure::Dump(dump) => dump.end(sink)?,
-            Structure::Table(table) => table.end(sink),
-            Structure::Lines(lines) => {
-                if let Some(key) = lines.missing_key() {
-                    return Err(Error::Key { wanted: key.into(), found: Vec::new() });
-                }
+            Structure::Document(json) => {
+                json.check_choice()?;
+                json.end(sink);
             }
+            Structure::Dump(dump) => dump.end(sink)?,
+            Structure::Table(table) => table.end(None, sink),
+            Structure::Lines(lines) => lines.end()?,
         }
         Ok(())
     }

@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 
 use idgen_core::text::Form;
 
-use crate::encoding::lenient;
 use crate::error::{Fault, MAX_ID_BYTES, MAX_LINE_BYTES};
 use crate::escape::{EXCERPT_CHARS, excerpt, is_hidden};
 use crate::number::is_scientific;
@@ -61,7 +60,7 @@ pub trait Sink {
     /// it cleans the text and copies it into a `Record`.
     ///
     /// Return `true` to accept the text, which is then not passed to `record`. Do so only if the
-    /// text is exactly one id. If `form` is given, the id must also be in that form.
+    /// text is exactly one id. A name must have no zero byte and no U+FFFD. If `form` is given, the id must also be in that form.
     fn take_plain(&mut self, _number: u64, _text: &str, _form: Option<Form>) -> bool {
         false
     }
@@ -117,6 +116,7 @@ impl Value {
             _ if is_null(text) => Fault::Empty,
             _ if text.len() > MAX_ID_BYTES => Fault::LongId,
             _ if text.contains('\0') => Fault::ZeroBytes,
+            _ if text.contains(char::REPLACEMENT_CHARACTER) => Fault::Encoding,
             _ if text.contains(is_hidden) => Fault::Control,
             _ if is_scientific(text) => Fault::Rounded,
             _ => {
@@ -143,7 +143,7 @@ impl Value {
             _ if bytes.contains(&0) => Fault::ZeroBytes,
             (Ok(text), Content::Ids | Content::Texts | Content::Times) => return id(text),
             (Ok(""), Content::Names) => Fault::Empty,
-            (Ok(text), Content::Names) => {
+            (Ok(text), Content::Names) if !text.contains(char::REPLACEMENT_CHARACTER) => {
                 return Ok(Self {
                     text: text.into(),
                     form: None,
@@ -151,13 +151,7 @@ impl Value {
                     is_from_link: false,
                 });
             }
-            // The bytes are not UTF-8. The invalid ones may just be quotes or blanks around the id,
-            // so decode as Latin-1, and accept the result if the id itself is ASCII.
-            (Err(_), Content::Ids | Content::Texts | Content::Times) => match id(&lenient(bytes)) {
-                Ok(id) if id.text.is_ascii() => return Ok(id),
-                _ => Fault::Encoding,
-            },
-            (Err(_), Content::Names) => Fault::Encoding,
+            _ => Fault::Encoding,
         };
         Err(Invalid::new(bytes, fault))
     }

@@ -1,10 +1,12 @@
 //! Decodes an input to UTF-8 as it arrives, and turns all line ends into `\n`.
 
-use std::io::{self, Read};
+use std::cell::Cell;
+use std::io::{self, Cursor, Read};
+use std::rc::Rc;
 
 use memchr::memchr;
 
-use crate::encoding::{Encoding, MARK, check_is_text, lenient};
+use crate::encoding::{Encoding, MARK, check_is_text, decoded};
 use crate::error::{Error, MAX_LINE_BYTES};
 use crate::escape::excerpt;
 
@@ -13,8 +15,8 @@ const PIECE_BYTES: usize = 1 << 17;
 
 const ESCAPE: u8 = 0x1B;
 
-/// Reads a small file, such as a configuration, in any [`Encoding`] and with any line endings. If
-/// the file should be UTF-8 but is not valid, it is read as Latin-1.
+/// Reads a small file, such as a configuration, with any line endings. It is UTF-8, or UTF-16 with a
+/// byte-order mark. Invalid bytes become U+FFFD, so an accent in a comment does no harm.
 ///
 /// # Errors
 /// If the source fails or is not text, or if the text is longer than `max_bytes` after it is
@@ -26,16 +28,16 @@ const ESCAPE: u8 = 0x1B;
 /// # Ok::<(), idgen_input::Error>(())
 /// ```
 pub fn read_text(source: impl Read, max_bytes: usize) -> Result<String, Error> {
-    let mut text = Text::new(Box::new(source), None)?;
-    while !text.has_ended && text.held.len() <= max_bytes {
-        text.fill()?;
+    // UTF-16 takes at most twice the bytes of UTF-8, and its mark takes two more.
+    let mut bytes = Vec::new();
+    source.take(2 * (max_bytes as u64 + 2)).read_to_end(&mut bytes)?;
+    let (text, ..) = encoding_rs::UTF_8.decode(&bytes);
+
+    check_is_text(text.as_bytes())?;
+    if text.len() > max_bytes {
+        return Err(Error::TooLong { max_bytes, start: excerpt(&text) });
     }
-    check_is_text(&text.held)?;
-    let whole = lenient(unmarked(&text.held));
-    if text.held.len() > max_bytes {
-        return Err(Error::TooLong { max_bytes, start: excerpt(&whole) });
-    }
-    Ok(whole.into_owned())
+    Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
 /// The line without byte-order marks at its start. In concatenated files, any line may begin with
@@ -47,57 +49,82 @@ pub(crate) fn unmarked(mut line: &[u8]) -> &[u8] {
     line
 }
 
+/// Counts the bytes that a source returns, for progress reports.
+pub(crate) struct Counted<R> {
+    pub(crate) source: R,
+    pub(crate) count: Rc<Cell<u64>>,
+}
+
+impl<R: Read> Read for Counted<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let got = self.source.read(buffer)?;
+        self.count.set(self.count.get() + got as u64);
+        Ok(got)
+    }
+}
+
 /// Decoded input.
 pub(crate) struct Text<'a> {
     source: Box<dyn Read + 'a>,
-    encoding: Encoding,
-    /// The first `raw_len` bytes are read and not yet decoded.
-    raw: Vec<u8>,
-    raw_len: usize,
+    /// A buffer for one read.
+    piece: Vec<u8>,
     /// Decoded bytes from a carriage return on, until the next bytes tell whether it ends a line.
     undecided: Vec<u8>,
     /// If colour codes are dropped: the start of one whose end has not arrived.
     open_code: Option<Vec<u8>>,
-    /// Text that is decoded but not yet consumed. Input that was invalid in its encoding appears
-    /// here as invalid UTF-8.
+    /// Text that is decoded but not yet consumed. It may have invalid UTF-8, and U+FFFD.
     pub(crate) held: Vec<u8>,
     pub(crate) has_ended: bool,
-    pub(crate) bytes_read: u64,
+    /// Whether the input begins with a byte-order mark.
+    pub(crate) has_mark: bool,
 }
 
 impl<'a> Text<'a> {
-    pub(crate) fn new(source: Box<dyn Read + 'a>, declared: Option<Encoding>) -> io::Result<Self> {
-        let mut text = Self {
-            source,
-            encoding: Encoding::Utf8,
-            raw: vec![0; PIECE_BYTES],
-            raw_len: 0,
+    pub(crate) fn new(
+        mut source: Box<dyn Read + 'a>,
+        declared: Option<Encoding>,
+    ) -> io::Result<Self> {
+        let mut start = Vec::new();
+        let mut has_ended = false;
+        while start.len() < MARK.len() && !start.ends_with(b"\n") && !has_ended {
+            has_ended = source.by_ref().take(1).read_to_end(&mut start)? == 0;
+        }
+        let has_mark = encoding_rs::Encoding::for_bom(&start).is_some();
+
+        // The decoder would wait for a third byte, but after `7\n` a pipe may send nothing for long.
+        let is_short = start.len() < MARK.len() && declared.is_none() && !has_mark;
+        let rest = source.take(if has_ended { 0 } else { u64::MAX });
+        let source = Cursor::new(start).chain(rest);
+        Ok(Self {
+            source: if is_short { Box::new(source) } else { decoded(source, declared) },
+            piece: vec![0; PIECE_BYTES],
             undecided: Vec::new(),
             open_code: None,
             held: Vec::new(),
             has_ended: false,
-            bytes_read: 0,
-        };
-
-        // Read four bytes, which are needed to detect the encoding. Stop earlier if the bytes are
-        // already a complete line of ASCII, such as `7\n`: a pipe may send nothing more for a long
-        // time.
-        let is_line = |start: &[u8]| matches!(start, [1..128, b'\n'] | [1..128, 1..128, b'\n']);
-        while text.raw_len < 4 && !text.has_ended && !is_line(&text.raw[..text.raw_len]) {
-            text.read()?;
-        }
-
-        text.encoding = Encoding::detect(&text.raw[..text.raw_len], declared);
-        text.decode();
-        Ok(text)
+            has_mark,
+        })
     }
 
-    /// Reads from the source once, and appends the decoded text to the buffer.
+    /// Reads from the source once, and appends the text to the buffer.
     pub(crate) fn fill(&mut self) -> io::Result<()> {
-        if !self.has_ended {
-            self.read()?;
-            self.decode();
+        if self.has_ended {
+            return Ok(());
         }
+
+        let got = loop {
+            match self.source.read(&mut self.piece) {
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                done => break done?,
+            }
+        };
+        self.has_ended = got == 0;
+
+        let start = self.held.len();
+        self.held.append(&mut self.undecided);
+        self.held.extend_from_slice(&self.piece[..got]);
+        self.unify_line_ends(start);
+        self.drop_colours(start);
         Ok(())
     }
 
@@ -117,29 +144,6 @@ impl<'a> Text<'a> {
             self.fill()?;
         };
         Ok(Some(&self.held[start..start + len.min(MAX_LINE_BYTES + 1)]))
-    }
-
-    fn read(&mut self) -> io::Result<()> {
-        let got = loop {
-            match self.source.read(&mut self.raw[self.raw_len..]) {
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                done => break done?,
-            }
-        };
-        self.raw_len += got;
-        self.bytes_read += got as u64;
-        self.has_ended = got == 0;
-        Ok(())
-    }
-
-    fn decode(&mut self) {
-        let start = self.held.len();
-        self.held.append(&mut self.undecided);
-        let used = self.encoding.decode(&self.raw[..self.raw_len], self.has_ended, &mut self.held);
-        self.raw.copy_within(used..self.raw_len, 0);
-        self.raw_len -= used;
-        self.unify_line_ends(start);
-        self.drop_colours(start);
     }
 
     /// Drops a terminal's colour codes from all text.

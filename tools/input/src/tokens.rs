@@ -6,7 +6,7 @@
 //! The tokenizer also accepts what Python, Node.js and MongoDB's shell print: single quotes, keys
 //! without quotes, tuples, and `UUID('…')`.
 
-use crate::encoding::{MARK, push};
+use crate::encoding::MARK;
 use crate::error::MAX_LINE_BYTES;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -141,7 +141,11 @@ fn unescaped(mut rest: &[u8]) -> Vec<u8> {
             rest = after;
             Some(unit)
         });
-        char::decode_utf16(units).for_each(|found| push(found.ok(), &mut text));
+        for found in char::decode_utf16(units) {
+            let character = found.unwrap_or(char::REPLACEMENT_CHARACTER);
+            text.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes());
+        }
+
         let (byte, len) = match rest {
             [] => return text,
             [b'\\', b'b', ..] => (b'\x08', 2),

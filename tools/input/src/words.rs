@@ -1,11 +1,16 @@
 //! Guesses whether a piece of text is a column name, an id, or decoration such as a table border.
 
-use crate::number::is_digits;
+use crate::number::{decimal, is_digits};
 use crate::skip::Skip;
 
 /// Whether the character can be part of an id or of a field's name.
 pub(crate) fn is_word_char(character: char) -> bool {
     character.is_ascii_alphanumeric() || matches!(character, '-' | '_')
+}
+
+/// Whether the text is one word or one number.
+pub(crate) fn is_single(text: &str) -> bool {
+    text.chars().all(is_word_char) || decimal(text) != Ok(None)
 }
 
 /// Whether the name is a usual name for a column of ids: `id`, `order_id`, `OrderId`, `Row GUID`.
@@ -79,12 +84,8 @@ pub(crate) fn is_empty_row(line: &str) -> bool {
     line.chars().all(|part| part.is_whitespace() || matches!(part, ',' | ';' | '\x1a'))
 }
 
-/// Whether the line begins with the count that SQL clients print: `(3 rows)`, `3 rows in set`.
-pub(crate) fn is_row_count(line: &str) -> bool {
-    after_row_count(line).is_some()
-}
-
-/// Whether the line is such a count and nothing else, apart from figures such as `(0.01 sec)`.
+/// Whether the line is the count that SQL clients print, such as `(3 rows)` or `3 rows in set`, and
+/// nothing else apart from figures such as `(0.01 sec)`.
 pub(crate) fn is_only_row_count(line: &str) -> bool {
     let Some(rest) = after_row_count(line) else { return false };
 
@@ -142,25 +143,18 @@ fn after_row_count(line: &str) -> Option<&str> {
 /// Whether the line is a Markdown fence and nothing else, apart from the name of a language.
 pub(crate) fn is_only_fence(line: &str) -> bool {
     let language = line.trim_end().strip_prefix("```");
-    language.is_some_and(|name| name.trim_start_matches('`').chars().all(is_word_char))
+    language.is_some_and(|name| name.trim_start_matches('`').chars().all(char::is_alphabetic))
 }
 
 /// Whether the line is not data: an empty row, a table border, a row count, a Markdown fence, or
-/// the end of PostgreSQL's `COPY`. In a table, a row may begin in the same way, so also ask
+/// the end of PostgreSQL's `COPY`. In a table, a row may look the same, so also ask
 /// `Column::is_disguised_row`.
 pub(crate) fn is_decoration(line: &str) -> bool {
     is_empty_row(line)
         || is_rule(line)
-        || is_row_count(line)
-        || line.starts_with("```")
+        || is_only_row_count(line)
+        || is_only_fence(line)
         || line.trim_end() == r"\."
-}
-
-/// Whether a line for which [`is_decoration`] is true only begins like a row count or a fence, and has
-/// further cells.
-pub(crate) fn may_be_row(line: &str) -> bool {
-    let has_separator = line.contains([',', ';', '\t', '|']);
-    has_separator && !is_empty_row(line) && !is_rule(line) && !is_only_row_count(line)
 }
 
 /// Classifies a line for which [`is_decoration`] is true, as an empty row or as decoration. `--`

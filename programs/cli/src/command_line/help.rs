@@ -21,7 +21,7 @@ const OTHER_TASKS: &str = "Commands for other tasks";
 /// The headings under which flags are grouped, each with the ids of its flags. A subcommand uses a
 /// heading only if it has one of the flags before the `|`.
 const TOPICS: [(&str, &str); 12] = [
-    ("Input", "encoding | input column key binary time_column"),
+    ("Input", "encoding | input column key header no_header valid_csv binary time_column"),
     ("Times", "time_format | zone time_unit repeated_hour"),
     ("Your own scheme", "layout | config epoch tick node_bits"),
     ("Generator", "spread | node block max_drift max_wait"),

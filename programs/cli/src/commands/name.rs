@@ -10,7 +10,7 @@ use idgen::uuid::{Namespace, UnknownNamespace};
 use idgen_loops::name::{Hash, Namer};
 use serde::Serialize;
 
-use crate::exit::{Failure, note};
+use crate::exit::Failure;
 use crate::input;
 use crate::input::rows::{NewColumn, Rows};
 use crate::output::stdout;
@@ -27,11 +27,14 @@ A name in a namespace has the same UUID everywhere. RFC 9562 defines the hashes:
 3, SHA-1 for 5, SHA-256 for 8. If an attacker could gain from a collision, use version 8.
 
 Names are hashed as UTF-8, regardless of the input encoding. Line endings and byte-order marks are \
-not part of any name. Spaces and quotes are hashed. An empty line between names gives an empty line.
+not part of any name. An empty line between names gives an empty line.
+
+A name is refused if it may differ from the value that you mean: for example NULL, a row of CSV, or a \
+name with spaces around it. Pass --exact to hash such names as they are written.
 
 Exit codes:
   0  success
-  1  data: a name cannot be read
+  1  data: a name cannot be read, or is ambiguous
   2  usage: a bad flag or value";
 
 #[derive(Args, Debug)]
@@ -53,6 +56,9 @@ pub(crate) struct Arguments {
     pub(crate) source: input::Source,
     #[command(flatten)]
     pub(crate) new_column: NewColumn,
+    /// Declare that each name is as it is written, even if it looks like a null, a row or a file
+    #[arg(long)]
+    pub(crate) exact: bool,
     /// Hash the exact bytes of each line. Carriage returns and byte-order marks are kept, and empty
     /// lines are hashed too
     #[arg(long, conflicts_with_all = ["column", "key", "encoding", "add_column"])]
@@ -64,35 +70,28 @@ pub(crate) struct Arguments {
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let output = arguments.new_column.output(arguments.json, !arguments.names.is_empty())?;
-    let namer = Namer {
-        hash: hash(arguments)?,
-        form: form(&arguments.form).unwrap_or(Form::Uuid),
-        is_selected: arguments.source.selects(),
-        is_quiet: arguments.raw.into(),
-    };
+    let namer = Namer { hash: hash(arguments)?, form: form(&arguments.form).unwrap_or(Form::Uuid) };
     let answers = Answers { arguments, namer: &namer };
     if arguments.raw && arguments.names.is_empty() {
         return arguments.source.open().try_for_each(|input| each_raw_line(input?, &answers));
     }
 
-    if arguments.source.is_by_number() {
-        note(
-            "the first CSV row is hashed too; if it is a header, pass the column's name instead \
-             of its number",
-        );
-    }
-
     if arguments.names.is_empty() {
-        let mut all =
-            |names: &[&Value]| names.iter().map(|name| Ok(answers.for_text(&name.text))).collect();
+        let mut all = |names: &[&Value]| {
+            names.iter().map(|name| Ok(answers.for_name(name.text.as_bytes()))).collect()
+        };
         let quick = (!arguments.json).then_some(&namer as _);
         let rows =
             Rows { output, quick, trims_end: !arguments.source.selects(), ..Rows::default() };
-        return rows.each_row(&arguments.source, Options::names(), &mut all);
+        let options = if arguments.exact { Options::names().exact() } else { Options::names() };
+        return rows.each_row(&arguments.source, options, &mut all);
     }
 
-    note_likely_mistakes(arguments);
-    let text: String = arguments.names.iter().map(|name| answers.for_text(name)).collect();
+    if !arguments.raw {
+        check_names(arguments)?;
+    }
+    let text: String =
+        arguments.names.iter().map(|name| answers.for_name(name.as_bytes())).collect();
     stdout::print(text)
 }
 
@@ -103,19 +102,11 @@ struct Answers<'a> {
 }
 
 impl Answers<'_> {
-    fn for_bytes(&self, name: &[u8]) -> String {
+    fn for_name(&self, name: &[u8]) -> String {
         let mut id = Vec::new();
         self.namer.append(name, &mut id);
         let id = String::from_utf8_lossy(&id);
         if self.arguments.json { record(self.arguments, name, &id) } else { format!("{id}\n") }
-    }
-
-    /// Like `for_bytes`, but warns of the first name that may not be hashed as the user expects.
-    fn for_text(&self, name: &str) -> String {
-        if let Some(warning) = self.namer.first_warning(name) {
-            note(&format!("'{}' is hashed {warning}", excerpt(name)));
-        }
-        self.for_bytes(name.as_bytes())
     }
 }
 
@@ -135,24 +126,32 @@ fn hash(arguments: &Arguments) -> Result<Hash, Failure> {
     }
 }
 
-/// Warns if a name on the command line was probably meant as a file or as the namespace.
-fn note_likely_mistakes(arguments: &Arguments) {
-    let is_file = |name: &&String| name.contains('.') && Path::new(name).is_file();
-    if let Some(file) = arguments.names.iter().find(is_file) {
-        note(&format!(
-            "'{}' is hashed as a name; to hash the file's lines, put --input before it",
-            excerpt(file)
-        ));
+/// Fails if a name on the command line is damaged, or was probably meant as a file or as the namespace.
+fn check_names(Arguments { names, namespace, exact, .. }: &Arguments) -> Result<(), Failure> {
+    if let Some(name) = names.iter().find(|name| name.contains(char::REPLACEMENT_CHARACTER)) {
+        return Err(Failure::data(format!("'{}' has an undecodable character", excerpt(name)))
+            .tip("check the encoding of the terminal or script that passed this name"));
+    }
+    if *exact {
+        return Ok(());
     }
 
-    if arguments.namespace.is_none()
-        && let [first, _, ..] = &*arguments.names
+    if let Some(file) = names.iter().find(|name| name.contains('.') && Path::new(name).is_file()) {
+        return Err(Failure::usage(format!(
+            "'{}' is ambiguous, because a file has that name",
+            excerpt(file)
+        ))
+        .tip("put --input before it to hash the file's lines, or pass --exact to hash the name"));
+    }
+    if let (None, [first, _, ..]) = (namespace, &**names)
         && is_namespace(first)
     {
-        note(&format!(
-            "'{first}' is hashed as a name; to use it as the namespace, put --namespace before it"
-        ));
+        return Err(Failure::usage(format!(
+            "'{first}' is ambiguous, because it is also a namespace"
+        ))
+        .tip("put --namespace before it, or pass --exact to hash it as a name"));
     }
+    Ok(())
 }
 
 /// Returns whether a word is one of the predefined namespaces.
@@ -184,7 +183,7 @@ fn each_raw_line(
         if name.len() > MAX_LINE_BYTES {
             return Err(Failure::Data(format!("line {number}: {}", Fault::LongLine)));
         }
-        out.write_all(answers.for_bytes(name).as_bytes())?;
+        out.write_all(answers.for_name(name).as_bytes())?;
     }
     Ok(())
 }

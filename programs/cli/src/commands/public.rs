@@ -1,5 +1,7 @@
 //! `idgen public`: encrypts ids for use in URLs, and decrypts them.
 
+use std::cell::RefCell;
+
 use clap::{Args, Subcommand};
 use idgen::Scheme;
 use idgen::input::excerpt;
@@ -62,6 +64,9 @@ struct Conversion {
     source: Source,
     #[command(flatten)]
     new_column: NewColumn,
+    /// Declare that the ids are intact, even if they look rounded
+    #[arg(long)]
+    exact: bool,
     /// Print one JSON object per line: id and text
     #[arg(long)]
     json: bool,
@@ -105,15 +110,17 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
         _ => converter.decode(id),
     };
 
-    let rows =
-        Rows { output, advice: "check the prefix, --scheme and --column", ..Rows::default() };
-    let mut rounding = Watch::default();
-    let done = rows.each_id(&given.ids, &given.source, |ids| {
-        rounding.see(ids);
-        ids.iter().copied().map(convert).collect()
-    });
-    rounding.note(&scheme);
-    done
+    let rounding = RefCell::new(Watch::default());
+    let check = |ids: &[&input::Id]| rounding.borrow_mut().check(ids, &scheme);
+    let is_encoding = matches!(action, Action::Encode(_));
+    let rows = Rows {
+        output,
+        scheme: is_encoding.then_some(scheme),
+        check: (is_encoding && !given.exact).then_some(&check),
+        advice: "check the prefix, --scheme and --column",
+        ..Rows::default()
+    };
+    rows.each_id(&given.ids, &given.source, |ids| ids.iter().copied().map(convert).collect())
 }
 
 /// Turns each id into its line of output, or into the reason why it is invalid.

@@ -15,12 +15,17 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueEnum};
 use idgen::config::{MAX_CONFIG_BYTES, Validated, validate_config};
 pub(crate) use idgen::input::Value as Id;
-use idgen::input::{Encoding, Error, Fault, Invalid, Options, Reader, escaped, excerpt, read_text};
+use idgen::input::{
+    Doubt, Encoding, Error, Fault, Invalid, Options, Reader, escaped, excerpt, read_text,
+};
 use idgen_loops::time::Refusal;
 use serde::Serialize;
 
 use crate::exit::Failure;
 use crate::input::plausible::inspect_hint;
+
+const LATIN_1_TIP: &str = "if the input is Latin-1, pass --encoding latin-1";
+const UTF_16_TIP: &str = "if the input is UTF-16, pass --encoding utf-16le or --encoding utf-16be";
 
 /// Flags that say where to find the values in the input.
 #[derive(Args, Clone, Debug, Default)]
@@ -36,9 +41,18 @@ pub(crate) struct Source {
     #[arg(long, value_name = "NAME", conflicts_with = "column")]
     #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
     key: Option<String>,
-    /// Encoding of input without a byte-order mark [default: UTF-8 or UTF-16, as detected]
+    /// Encoding of input without a byte-order mark [default: UTF-8]
     #[arg(long, value_name = "NAME", ignore_case = true)]
     encoding: Option<EncodingName>,
+    /// Declare that the table has a header, if --column is a number
+    #[arg(long, requires = "column")]
+    header: bool,
+    /// Declare that the table has no header, if --column is a number
+    #[arg(long, requires = "column", conflicts_with = "header")]
+    no_header: bool,
+    /// Declare that the table is valid CSV, even where the lines of a quoted cell look like rows
+    #[arg(long)]
+    valid_csv: bool,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -85,6 +99,12 @@ impl Source {
             (None, Some(key)) => options.key(key),
             (None, None) => options,
         };
+        let options = match self.header || self.no_header {
+            true => options.header(self.header),
+            false => options,
+        };
+        let options = if self.valid_csv { options.valid_csv() } else { options };
+
         match self.encoding {
             Some(EncodingName::Utf8) => options.encoding(Encoding::Utf8),
             Some(EncodingName::Utf16Le) => options.encoding(Encoding::Utf16Le),
@@ -106,11 +126,6 @@ impl Source {
     /// Returns the table of the selected column, if it is written like `orders.id`.
     pub(crate) fn table(&self) -> Option<&str> {
         Some(self.column.as_ref()?.rsplit_once('.')?.0)
-    }
-
-    /// Returns whether a column is selected by its number.
-    pub(crate) fn is_by_number(&self) -> bool {
-        self.column.as_ref().is_some_and(|column| column.parse::<usize>().is_ok())
     }
 
     /// Returns the selected column or key.
@@ -157,7 +172,10 @@ pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, I
             source.selection_flag().unwrap_or_default(),
             excerpt(argument)
         ))),
-        Err(error) if source.selects() || matches!(error, Error::Key { .. }) => {
+        Err(error)
+            if source.selects()
+                || matches!(error, Error::Key { .. } | Error::SeveralKeys { .. }) =>
+        {
             Err(unreadable("the argument", &error))
         }
         _ => Ok(vec![single]),
@@ -173,7 +191,13 @@ pub(crate) fn refusal(invalid: &Invalid, is_selected: bool) -> Refusal {
 /// `--column` or `--key` was passed.
 pub(crate) fn advice(fault: &Fault, is_selected: bool) -> &'static str {
     match fault {
-        Fault::Encoding => "if the input is Latin-1, pass --encoding latin-1",
+        Fault::Encoding => LATIN_1_TIP,
+        Fault::ZeroBytes => UTF_16_TIP,
+        Fault::JoinedRows(_) => "if the quotes are right, pass --valid-csv",
+        Fault::Doubtful(Doubt::WholeRow) => {
+            "select the names with --column or --key, or pass --exact to hash whole lines"
+        }
+        Fault::Doubtful(_) => "export the names as JSON, or pass --exact to hash them as written",
         Fault::Several if is_selected => {
             "keep only one value of the selected key, or select another key"
         }
@@ -197,30 +221,55 @@ pub(crate) fn unreadable(name: &str, error: &Error) -> Failure {
         return failure.tip(hint);
     }
 
-    match error {
-        Error::Column { wanted: Some(_), has_header: true, .. } => {
-            failure.tip("pass one of the listed names instead, or a column's number")
-        }
-        Error::Column { has_header: true, .. } => {
-            failure.tip("select a column with --column NAME or NUMBER")
-        }
-        Error::Column { .. } => {
-            failure.tip("select a column with --column NUMBER, or a value with --key")
-        }
-        Error::Key { .. } => failure.tip("select a key with --key, spelled as in this list"),
-        Error::Dump { .. } => {
-            failure.tip("select a column with --column NAME, TABLE.NAME or NUMBER")
-        }
-        Error::NoTable => failure.tip("omit --add-column"),
-        _ => failure,
+    match tip(error) {
+        Some(tip) => failure.tip(tip),
+        None => failure,
     }
+}
+
+/// Returns the advice for input that cannot be read.
+fn tip(error: &Error) -> Option<&'static str> {
+    let has = |found: &[String], character: char| found.iter().any(|name| name.contains(character));
+
+    Some(match error {
+        Error::LateHeader(error) => return tip(error),
+        Error::Binary => UTF_16_TIP,
+        Error::Column { found, .. } | Error::Key { found, .. } if has(found, '\0') => UTF_16_TIP,
+        Error::Column { wanted: Some(_), found, .. } | Error::Key { found, .. }
+            if has(found, char::REPLACEMENT_CHARACTER) =>
+        {
+            LATIN_1_TIP
+        }
+        Error::Column { wanted: Some(_), has_header: true, .. } => {
+            "pass one of the listed names instead, or a column's number"
+        }
+        Error::Column { has_header: true, .. } => "select a column with --column NAME or NUMBER",
+        Error::Column { .. } => "select a column with --column NUMBER, or a value with --key",
+        Error::Header { .. } => "pass --header or --no-header, or the column's name with --column",
+        Error::KeyOrColumn(_) => "to read the column, pass --column instead of --key",
+        Error::Fraction => {
+            "if they are a column, pass --valid-csv; otherwise replace the comma before them with a \
+             dot, and remove the text after them"
+        }
+        Error::Key { .. } | Error::SeveralKeys { .. } => {
+            "select a key with --key, spelled as in this list"
+        }
+        Error::Dump { problem } if problem.contains(char::REPLACEMENT_CHARACTER) => LATIN_1_TIP,
+        Error::Dump { .. } => "select a column with --column NAME, TABLE.NAME or NUMBER",
+        Error::NoTable => "omit --add-column",
+        _ => return None,
+    })
 }
 
 /// Reads the text of a configuration file.
 pub(crate) fn configuration_text(file: &Path) -> Result<String, Failure> {
     let opened = File::open(file).map_err(Error::from);
     let text = opened.and_then(|opened| read_text(opened, MAX_CONFIG_BYTES));
-    text.map_err(|error| unreadable(&file.to_string_lossy(), &error))
+    text.map_err(|error| match error {
+        Error::Binary => Failure::data(format!("cannot read {}: {error}", file.display()))
+            .tip("save it in the encoding UTF-8"),
+        error => unreadable(&file.to_string_lossy(), &error),
+    })
 }
 
 /// Reads and checks a configuration file.

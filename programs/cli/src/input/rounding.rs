@@ -1,4 +1,4 @@
-//! Warns that the ids in an input were rounded, with the same wording in every subcommand.
+//! Notices that the ids in an input were rounded, with the same wording in every subcommand.
 //!
 //! JavaScript numbers keep 53 bits, and spreadsheets keep 15 digits. A 64-bit id that has passed
 //! through either may have lost its last digits.
@@ -7,11 +7,15 @@ use idgen::Scheme;
 use idgen::text::Form;
 use idgen_verify::{Rounded, Rounding};
 
-use crate::exit::note;
+use crate::exit::{Failure, note};
 use crate::input::Id;
 
 /// The number of ids to examine, which is ample evidence.
 const SAMPLE: usize = 100;
+
+/// The advice for ids that were certainly rounded.
+pub(crate) const REMEDY: &str =
+    "export the ids again as text; only if they are intact, pass --exact";
 
 /// Collects the first decimal ids of an input.
 #[derive(Default)]
@@ -29,11 +33,26 @@ impl Watch {
         scheme.text == Form::Decimal && self.0.len() < SAMPLE
     }
 
+    /// Sees the next ids, and fails as soon as it is certain that the input was rounded.
+    pub(crate) fn check(&mut self, ids: &[&Id], scheme: &Scheme) -> Result<(), Failure> {
+        if !self.needs_more(scheme) {
+            return Ok(());
+        }
+
+        self.see(ids);
+        match self.rounded(scheme) {
+            Some(rounded) => Err(Failure::data(sentence(&rounded)).tip(REMEDY)),
+            None => Ok(()),
+        }
+    }
+
+    fn rounded(&self, scheme: &Scheme) -> Option<Rounded> {
+        (scheme.text == Form::Decimal).then(|| Rounded::among(&scheme.layout, self.0.clone()))?
+    }
+
     /// Prints a note if the ids were certainly rounded.
     pub(crate) fn note(self, scheme: &Scheme) {
-        if scheme.text == Form::Decimal
-            && let Some(rounded) = Rounded::among(&scheme.layout, self.0)
-        {
+        if let Some(rounded) = self.rounded(scheme) {
             let sentence = sentence(&rounded);
             note(&format!("{sentence}. Their last digits are lost; export them again as text"));
         }

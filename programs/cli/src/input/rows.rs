@@ -8,6 +8,7 @@ use std::mem;
 use std::path::Path;
 
 use clap::Args;
+use idgen::Scheme;
 use idgen::input::{Fault, Options, Reader, Skip, Skipped, Value, escaped, excerpt};
 use idgen_loops::time::Refusal;
 use idgen_loops::{Backlog, Batch, Quick, QuickTimes, Row};
@@ -27,6 +28,9 @@ pub(crate) type Answer = Result<String, Refusal>;
 
 /// A function that returns one answer for each of several values.
 type Handle<'a> = &'a mut dyn FnMut(&[&Value]) -> Vec<Answer>;
+
+/// A function that sees several values before they are answered, and may end the command.
+pub(crate) type Check<'a> = &'a dyn Fn(&[&Value]) -> Result<(), Failure>;
 
 /// The flag that writes the input back.
 #[derive(Args, Clone, Debug, Default)]
@@ -76,6 +80,10 @@ pub(crate) enum Output<'a> {
 #[derive(Default)]
 pub(crate) struct Rows<'a> {
     pub(crate) output: Output<'a>,
+    /// The scheme of the ids, if it is known.
+    pub(crate) scheme: Option<Scheme>,
+    /// Refuses input that would give wrong answers. It sees the values that `quick` does not answer.
+    pub(crate) check: Option<Check<'a>>,
     /// The fast path. Values that it answers never reach the subcommand's own function.
     pub(crate) quick: Option<&'a dyn Quick>,
     /// Answers an empty row, an empty cell or a null. By default, each gets an empty line, and an
@@ -106,7 +114,8 @@ impl Rows<'_> {
             |ids: &[&Value]| handle(ids).into_iter().map(|answer| Ok(answer?)).collect();
 
         if given.is_empty() {
-            return self.each_row(source, Options::ids().searching(), &mut handle);
+            let options = self.scheme.into_iter().fold(Options::ids().searching(), Options::scheme);
+            return self.each_row(source, options, &mut handle);
         }
         if source.has_files() {
             return Err(Failure::Usage("pass either ids or --input, not both".into()));
@@ -214,7 +223,6 @@ impl Rows<'_> {
             .into_iter()
             .chain(printer.row_counts(batch.seen))
             .for_each(|text| note(&text));
-        reader.notes_about_names().iter().for_each(|warning| note(warning));
         done
     }
 }
@@ -351,6 +359,10 @@ impl<'a> Printer<'a> {
 
     fn answer(&mut self, rows: &[Row], handle: Handle<'_>) -> Result<(), Failure> {
         let values: Vec<_> = rows.iter().filter_map(value).collect();
+        if let Some(check) = self.rules.check {
+            check(&values)?;
+        }
+
         let mut answers = if values.is_empty() { Vec::new() } else { handle(&values) }.into_iter();
         let mut text = Vec::new();
 
@@ -376,7 +388,7 @@ impl<'a> Printer<'a> {
                 self.report(row, why);
                 printed.map_err(|error| self.failure(error))?;
             }
-            self.append(row, answer.and_then(Result::ok).as_deref(), &mut text);
+            self.append(row, answer.and_then(Result::ok).as_deref(), &mut text)?;
         }
         self.print(&text)
     }
@@ -393,38 +405,46 @@ impl<'a> Printer<'a> {
 
     /// Returns whether to print this header. Several files form one table, which needs its header
     /// only once.
-    fn accept_header(&mut self, header: &Row) -> bool {
+    fn accept_header(&mut self, header: &Row) -> Result<bool, Failure> {
         // If a file repeats its header, keep the copy, so that input and output lines still
         // correspond.
         if self.has_header {
-            return true;
+            return Ok(true);
         }
         self.has_header = true;
 
         if self.first_header.is_none() {
             self.first_header.clone_from(&header.start);
-            return true;
+            return Ok(true);
         }
-        if self.first_header == header.start {
-            return false;
+        let names = |start: &Option<Vec<u8>>| {
+            String::from_utf8_lossy(start.as_deref().unwrap_or_default())
+                .replace(['"', ' '], "")
+                .to_lowercase()
+        };
+        if names(&self.first_header) == names(&header.start) {
+            return Ok(false);
         }
 
         let file = escaped(self.file.unwrap_or("standard input"));
-        note(&format!(
-            "the header of {file} differs from that of the first file, so it is printed as a row"
-        ));
-        true
+        Err(Failure::data(format!("the header of {file} differs from that of the first file"))
+            .tip("the files cannot form one table; run the command for each file"))
     }
 
     /// Appends the output for one row, in the selected format. `answer` is `None` if the row was
     /// skipped or has an error.
-    fn append(&mut self, row: &Row, answer: Option<&str>, text: &mut Vec<u8>) {
+    fn append(
+        &mut self,
+        row: &Row,
+        answer: Option<&str>,
+        text: &mut Vec<u8>,
+    ) -> Result<(), Failure> {
         let is_row = matches!(row.content, Ok(_) | Err(Skip::Empty));
         match (self.output, answer) {
             (Output::Column(name), _) if is_row || row.start.is_some() => {
                 let is_header = row.content == Err(Skip::Header);
-                if is_header && !self.accept_header(row) {
-                    return;
+                if is_header && !self.accept_header(row)? {
+                    return Ok(());
                 }
 
                 let cell = if is_header { name } else { answer.unwrap_or_default().trim_end() };
@@ -448,6 +468,7 @@ impl<'a> Printer<'a> {
             (Output::Lines, None) if is_row => text.push(b'\n'),
             _ => {}
         }
+        Ok(())
     }
 
     fn print(&mut self, text: &[u8]) -> Result<(), Failure> {

@@ -5,7 +5,7 @@ use idgen::UnixTime;
 use idgen::clock::{Clock, SystemClock};
 use idgen_loops::time::{Format, Refusal, RepeatedHour, Rules, Times, Unit};
 
-use crate::exit::{Failure, note};
+use crate::exit::Failure;
 
 /// The tip for a flag that asks to print times in another zone.
 pub(crate) const ONLY_UTC: &str = "idgen prints times only in UTC; convert them with \
@@ -72,7 +72,7 @@ impl TimeFlags {
         flags.into_iter().find_map(|(flag, is_passed)| is_passed.then_some(flag))
     }
 
-    pub(crate) fn reader(&self) -> Times {
+    pub(crate) fn reader(&self) -> Result<Times, Failure> {
         let unit = self.time_unit.map(|name| match name {
             UnitName::S => Unit::Seconds,
             UnitName::Ms => Unit::Milliseconds,
@@ -88,10 +88,11 @@ impl TimeFlags {
         });
 
         let format = self.time_format.clone().unwrap_or_default();
-        Times::new(
-            Rules { zone: self.zone.clone(), format, unit, repeated_hour },
-            SystemClock.wall(),
-        )
+        let rules = Rules { zone: self.zone.clone(), format, unit, repeated_hour };
+        match rules.ambiguity_of_zone() {
+            Some(ambiguity) => Err(Failure::usage(ambiguity)),
+            None => Ok(Times::new(rules, SystemClock.wall())),
+        }
     }
 }
 
@@ -115,12 +116,6 @@ pub(crate) fn is_time(text: &str) -> bool {
 /// Returns whether the string is a time that needs no `--zone`.
 pub(crate) fn has_zone(text: &str) -> bool {
     Times::new(Rules::default(), SystemClock.wall()).parse(text).is_ok()
-}
-
-/// Prints the time parser's warnings, if it has any.
-pub(crate) fn note_time_warning(times: &Times) {
-    times.zone_warning().iter().for_each(|warning| note(warning));
-    times.warning().into_iter().for_each(note);
 }
 
 /// Joins a message and its advice into one line.

@@ -1,4 +1,4 @@
-//! Input that can be read in two ways gets the right reading, or a warning that names both.
+//! Input that can be read in two ways gets the right reading, or an error that names both.
 
 use crate::input::expect;
 use crate::program::Ended;
@@ -29,8 +29,7 @@ fn a_table_name_that_is_foreign_to_mysql_keeps_backslashes() {
             (r"N'CORP\tom'", r"CORP\tom"),
             (r"'\\host\\'", r"\\host\\"),
         ] {
-            let notes = notes_about(&insert(table, literal), name);
-            assert!(notes.contains("releases before 0.1.7"), "{table} {literal}: {notes}");
+            assert_eq!(notes_about(&insert(table, literal), name), "");
         }
         assert_eq!(notes_about(&insert(table, r"E'a\\b'"), r"a\b"), "");
         assert_eq!(notes_about(&insert(table, r"'C:\'"), r"C:\"), "");
@@ -39,19 +38,18 @@ fn a_table_name_that_is_foreign_to_mysql_keeps_backslashes() {
 }
 
 #[test]
-fn a_guessed_escape_is_reported_once_with_a_way_out() {
+fn a_doubtful_escape_is_refused_with_a_way_out() {
     for table in ["users", r#""users""#, "shop.users"] {
         let script = insert(table, r"'CORP\alice'");
-        let notes = notes_about(&script, "CORPalice");
-        let markers: Vec<_> = notes.split('`').skip(1).step_by(2).collect();
+        let error = run(LOGIN, &script).exits(1).stderr;
+        let markers: Vec<_> = error.split('`').skip(1).step_by(2).collect();
 
         assert_eq!(notes_about(&format!("{}\n{script}", markers[0]), r"CORP\alice"), "");
         assert_eq!(notes_about(&format!("{}\n{script}", markers[1]), "CORPalice"), "");
-        assert_eq!(run(LOGIN, &script.repeat(3)).stderr, notes);
     }
 
     let script = insert("users", r"'a\c'");
-    expect("verify --scheme text --column login", &script, 0, "a backslash in line 1");
+    expect("verify --scheme text --column login", &script, 1, "a backslash is ambiguous");
     assert_eq!(run(&format!("{NAME} --column id"), &script).stderr, "");
 }
 
@@ -189,8 +187,9 @@ fn an_unlikely_text_form_is_named() {
     let cut = "01ARZ3NDEKTSV4RRFFQ69G";
     for command in ["verify", "inspect", "inspect --json", "inspect --add-column time"] {
         let command = format!("{command} --scheme ulid");
-        expect(&command, "1041\n1042\n", 0, "read as decimal");
-        expect(&command, cut, 0, "may be a truncated id");
+        let code = i32::from(command.contains("verify") || command.contains("column"));
+        expect(&command, "1041\n1042\n", code, "read as decimal");
+        expect(&command, cut, code, "may be a truncated id");
 
         let confirmed = expect(&format!("{command} --form decimal"), "1042", 0, "");
         assert!(!confirmed.contains("read as"), "{confirmed}");
@@ -210,8 +209,8 @@ fn an_id_in_another_text_form_gets_no_warning() {
 
 #[test]
 fn ten_digits_that_may_be_a_date_get_both_readings() {
-    let done = run("range snowflake --from 2026030112 --to 2026030113", "").exits(0);
-    for words in ["2034-03-15T10:08:32Z", "2026-03-01T12:00:00", "write 202603011200"] {
+    let done = run("range snowflake --from 2026030112 --to 2026030113", "").exits(2);
+    for words in ["2034-03-15T10:08:32Z", "2026-03-01T12:00:00", "--time-unit s"] {
         assert!(done.stderr.contains(words), "{done:?}");
     }
 

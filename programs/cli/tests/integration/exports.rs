@@ -213,16 +213,15 @@ fn a_window_above_the_memory_limit_is_refused() {
 }
 
 #[test]
-fn nulls_keep_their_uuid_and_get_one_note() {
+fn nulls_are_refused_or_keep_their_uuid() {
     let name = "name v5 --namespace dns";
     for null in ["NULL", "\\N"] {
         let uuid = expect(&format!("{name} {null}"), "", 0, "");
         let table = format!("id\tn\n{}", lines((0..300).map(|id| format!("{id}\t{null}"))));
 
-        let output =
-            expect(&format!("{name} --column n"), table, 0, "300 names (from line 2) may be null");
-        assert_eq!([&*uuid, "note:"].map(|part| output.matches(part).count()), [300, 1]);
-        expect(name, lines([null; 300]), 0, "300 names (from line 1) may be null");
+        assert!(!expect(&format!("{name} --column n"), &table, 1, "may be a null").contains(&uuid));
+        expect(name, lines([null; 300]), 1, "295 more errors");
+        expect(&format!("{name} --column n --exact"), &table, 0, &uuid.repeat(300));
     }
     assert!(!expect(&format!("{name} --key n"), r#"{"n":"NULL"}"#, 0, "").contains("note:"));
 }
@@ -253,15 +252,15 @@ fn several_files_make_one_table_with_one_header() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("first.csv"), format!("\u{feff}n,id\n1,{A}\n")).unwrap();
 
-    for (header, count) in [("n,id", 1), ("m,id", 2)] {
+    for (header, code) in [("n,id", 0), ("m,id", 1)] {
         std::fs::write(folder.path().join("second.csv"), format!("\u{feff}{header}\n2,{B}\n"))
             .unwrap();
         let arguments = "inspect twitter --column id --add-column made first.csv second.csv";
-        let ended = command().current_dir(&folder).args(arguments.split(' ')).run().exits(0);
+        let ended = command().current_dir(&folder).args(arguments.split(' ')).run().exits(code);
 
-        assert_eq!(ended.stdout.matches("made").count(), count, "{ended:?}");
+        assert_eq!(ended.stdout.matches("made").count(), 1, "{ended:?}");
         assert_eq!(ended.stdout.matches('\u{feff}').count(), 1);
-        assert_eq!(ended.stderr.contains("second.csv differs"), count == 2, "{ended:?}");
+        assert_eq!(ended.stderr.contains("second.csv differs"), code == 1, "{ended:?}");
     }
 }
 
@@ -287,7 +286,7 @@ fn a_few_intact_ids_show_that_the_others_are_damaged() {
 
 #[test]
 fn names_are_refused_only_in_a_real_listing() {
-    let name = "name v5 --namespace dns --column 2";
+    let name = "name v5 --namespace dns --column 2 --no-header";
     for title in ["-[ RECORD 1 ]", "-[ RECORD 1 ]--+--", "*** 1. row ***"] {
         expect(name, format!("{title}\nhost | a.com\n"), 1, "a line for each column");
         expect(name, format!("{title},a.com\nother,b.com\n"), 0, "af81ca37-5d88");

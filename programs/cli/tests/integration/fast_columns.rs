@@ -94,7 +94,7 @@ fn a_named_scheme_gives_the_same_column_on_both_paths() {
 
 #[test]
 fn a_guessed_scheme_gives_the_column_of_the_named_one() {
-    for (name, flags) in [("uuid-v7", " --scheme uuid"), ("uuid-v7", ""), ("twitter", "")] {
+    for (name, flags) in [("uuid-v7", " --scheme uuid"), ("uuid-v7", "")] {
         let mut ids = ids_of(&scheme(name)).unwrap();
         // A guess treats these two differently.
         ids.remove(SERIAL_ROW);
@@ -108,9 +108,9 @@ fn a_guessed_scheme_gives_the_column_of_the_named_one() {
 }
 
 #[test]
-fn a_serial_number_is_noticed_after_many_tweets() {
-    let errors = add_column("", &table(&ids_of(&scheme("twitter")).unwrap(), "")).stderr;
-    assert!(errors.contains("ids such as 12345 look like serial numbers"), "{errors}");
+fn a_bare_number_is_noticed_after_many_uuids() {
+    let errors = add_column("", &table(&ids_of(&scheme("uuid-v7")).unwrap(), "")).exits(2).stderr;
+    assert!(errors.contains("a number such as 12345"), "{errors}");
 }
 
 #[test]

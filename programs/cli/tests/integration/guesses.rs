@@ -32,21 +32,16 @@ fn a_recent_id_of_ours_is_named_although_it_looks_like_a_tweet() {
     assert!(shown.starts_with("twitter") && shown.contains("2026-12-28T"), "{shown}");
     let later = expect(&format!("inspect {OURS} --now 2027-06-01"), "", 0, "twitter");
     assert!(!later.contains("if snowflake"), "{later}");
-
-    // These fill several batches. Further ids of the series would fit Baidu's layout too.
-    let table =
-        format!("id\n{}", lines((0..1_000).map(|n| OURS - (n << 40) - ((n * 7 % 29) << 12))));
-    let shown = expect("inspect --column id --add-column at --now 2026-12-30", table, 0, ",2017-");
-    assert_eq!(shown.matches("note:").count(), 1, "{shown}");
-    assert!(shown.contains("also fits 1,000 ids") && shown.contains("if snowflake"), "{shown}");
 }
 
 #[test]
 fn a_time_that_no_clock_gives_gets_a_note() {
     let id = "34a8b4c8-50f1-70a2-9b3c-5d6e7f801a2b";
-    for flags in ["--all", "--json", "--scheme uuid-v7", "--scheme uuid-v7 --add-column at"] {
+    for flags in ["--all", "--json", "--scheme uuid-v7"] {
         expect(&format!("inspect {flags}"), format!("{id}\n"), 0, "not from a correct clock");
     }
+    expect("inspect --scheme uuid-v7 --add-column at", id, 1, "not from a correct clock");
+    expect("inspect --scheme uuid-v7 --add-column at --exact", id, 0, ",3804-10-02");
     assert!(!expect("inspect", U, 0, "uuid-v7").contains("note"));
 }
 
@@ -57,7 +52,7 @@ fn a_valid_uuid_is_not_called_swapped() {
         let shown = expect(&format!("convert uuid ulid {id}"), "", 0, "");
         assert!(!shown.contains("swapped"), "{shown}");
     }
-    expect("convert uuid ulid 11ecfb57-02d6-c980-9ab6-0242c0a80a0b", "", 0, "look swapped");
+    expect("convert uuid ulid 11ecfb57-02d6-c980-9ab6-0242c0a80a0b", "", 1, "look swapped");
 }
 
 #[test]
@@ -67,11 +62,16 @@ fn empty_cells_at_the_start_hide_no_id() {
 }
 
 #[test]
-fn each_subcommand_notes_rounded_ids() {
+fn each_subcommand_notices_rounded_ids() {
     let intact: Vec<_> = (0..300).map(|n| TWEET + n * 7_919 * (1 << 22) + n % 7).collect();
     let rounded = lines(intact.iter().map(|id| id - id % 10_000));
     for command in ["verify", "inspect --add-column at twitter", "inspect", "convert twitter hex"] {
-        expect(command, &rounded, 0, "were rounded by a spreadsheet");
+        expect(
+            command,
+            &rounded,
+            (!command.starts_with("inspect")).into(),
+            "were rounded by a spreadsheet",
+        );
         assert!(!expect(command, lines(&intact), 0, "").contains("were rounded"));
     }
 }
@@ -156,7 +156,9 @@ fn the_uuid_v7_of_the_draft_gets_its_time() {
 #[test]
 fn some_swapped_uuids_are_noticed() {
     let word = |k| if k < 600 { v7(k) } else { idgen_guess::Swap::Microsoft.apply(v7(k)) };
-    let shown = expect("verify", lines((0..800).map(word).map(uuid)), 0, "some ids look swapped");
+    let ids = lines((0..800).map(word).map(uuid));
+    expect("verify --exact", &ids, 0, "passed");
+    let shown = expect("verify", ids, 1, "failed: some ids look swapped");
     assert!(!shown.contains("version 1"), "{shown}");
     let v4 = |k| v7(k).wrapping_mul(0x1_0000_0001_0001) >> 80 << 80 | (v7(k) ^ 3 << 76) << 48 >> 48;
     let mixed = lines((0..400).flat_map(|k| [v4(k), v7(k)]).map(uuid));
@@ -187,19 +189,12 @@ fn a_ulid_in_the_form_of_a_uuid_is_not_called_swapped() {
 }
 
 #[test]
-fn serial_numbers_among_snowflakes_get_no_time() {
+fn serial_numbers_among_tweets_get_no_time() {
     let command = "inspect --column id --add-column made";
-    let table = |serials: u64, tweets: u64| {
-        let ids = (0..serials)
-            .map(|n| 1_697_000_000 + n)
-            .chain((0..tweets).map(|n| TWEET - (n << 55) - ((5 * n) << 12) + n % 3));
-        "name,id\n".to_owned() + &lines(ids.map(|id| format!("a,{id}")))
-    };
-    let shown = expect(command, table(2, 10), 0, "2 cells stayed empty");
-    assert!(shown.contains("a,1697000001,\n") && shown.contains("2022-06-28"), "{shown}");
-    expect(command, table(2, 10), 0, "--scheme unix-time");
-    expect(&format!("{command} --scheme unix-time"), table(2, 10), 0, "a,1697000000,2023-10-11");
-    expect(command, table(2, 0), 0, "a,1697000000,2023-10-11");
+    let table = format!("name,id\na,1697000000\nb,{TWEET}\n");
+    expect(command, &table, 2, "unix-time       2");
+    expect(&format!("{command} --scheme twitter"), &table, 1, "a,1697000000,\n");
+    expect(&format!("{command} --scheme unix-time"), &table, 0, "a,1697000000,2023-10-11");
 }
 
 #[test]
@@ -251,10 +246,11 @@ fn a_layout_may_begin_with_its_sign_bit() {
 
 #[test]
 fn an_added_column_does_not_depend_on_how_the_input_arrives() {
-    // The later ids fit Baidu's layout too, so their guess depends on their neighbours. With wide rows,
+    // A snowflake in base 32 fits a TSID too, so its guess depends on its neighbours. With wide rows,
     // each read of the input returns fewer of them.
     let cells = |width: usize| {
-        let ids = (0..2_000).map(|n| OURS - (n << 40) - ((n * 7 % 29) << 12));
+        let words = (0..2_000).map(|n| OURS - (n << 40) - ((n * 7 % 29) << 12));
+        let ids = words.map(|word| idgen::text::Form::Base32.encode(word).to_string());
         let table =
             format!("id,note\n{}", lines(ids.map(|id| format!("{id},{}", "x".repeat(width)))));
         let arguments = "inspect --column id --add-column at --now 2026-12-30".split(' ');

@@ -43,7 +43,8 @@ fn a_name_has_one_uuid_however_it_is_saved() {
     expect(&format!("{NAME} --column host"), "n;Host\r\n1;\"www.example.com\"\r\n", 0, uuid);
     expect(NAME, b"caf\xe9\n", 1, "--encoding latin-1");
     expect(&format!("{NAME} --encoding latin-1"), b"caf\xe9\n", 0, &expect(NAME, "café", 0, ""));
-    expect(NAME, "a \n", 0, "'a ' is hashed including the whitespace");
+    expect(NAME, "a \n", 1, "has whitespace around it");
+    expect(&format!("{NAME} --exact"), "a \n", 0, &expect(&format!("{NAME} --raw"), "a ", 0, ""));
     expect(&format!("{NAME} --raw --json"), "a\r\n", 0, r#""name":"a\r""#);
 }
 
@@ -126,7 +127,8 @@ fn control_characters_are_never_printed() {
         ("inspect".into(), 1),
         ("validate in".into(), 1),
         (format!("{VERIFY} --html out.html"), 1),
-        (format!("{NAME} --json"), 0),
+        (format!("{NAME} --json"), 1),
+        (format!("{NAME} --json --exact"), 0),
         (format!("verify {text}"), 1),
         (format!("verify --scheme {text}"), 2),
     ] {
@@ -185,7 +187,7 @@ fn the_ids_of_other_systems_convert_and_have_ranges() {
     let uuid = "4067c358-4ee2-47f8-9a94-e3e8ab73738f";
     for (arguments, code, part) in [
         ("convert shortuuid uuid 8Xh3k5zY9t2rfTvXQCM9KH", 0, uuid),
-        ("convert base58 uuid 8Xh3k5zY9t2rfTvXQCM9KH", 0, "convert from flickr58"),
+        ("convert base58 uuid 8Xh3k5zY9t2rfTvXQCM9KH", 1, "convert from flickr58"),
         ("convert base64 uuid QGfDWE7iR_ialOPoq3Nzjw", 0, uuid),
         ("convert uuid hex QGfDWE7iR_ialOPoq3Nzjw", 1, "it may be base64url"),
         ("convert instagram decimal CrsyH8TnSRN", 0, "3093067492212155469\n"),
@@ -196,7 +198,7 @@ fn the_ids_of_other_systems_convert_and_have_ranges() {
         ("name uuid-v5 hello", 2, "--namespace"),
         ("range objectid --at 2024-01-01", 0, "659200800000000000000000\n65920080ffffffffffffffff"),
         ("range ksuid --at 2024-01-01 --form hex", 0, &format!("121fb280{}\n", "f".repeat(32))),
-        ("range ksuid --at 2024-01-01 --sql id", 2, "add --dialect"),
+        ("range ksuid --at 2024-01-01 --sql id --column-type text", 2, "add --dialect"),
     ] {
         expect(arguments, "", code, part);
     }
@@ -249,12 +251,12 @@ fn late_values_get_the_same_answers_as_early_ones() {
         };
         assert!(answers(values.repeat(300)) == answers(values).repeat(300), "{command}");
     }
-    expect(NAME, "a\n".repeat(500) + "b \n", 0, "'b ' is hashed including the whitespace");
+    expect(NAME, "a\n".repeat(500) + "b \n", 1, "pass --exact");
 }
 
 #[test]
 fn a_misplaced_argument_gets_a_tip() {
-    expect("name v3 dns example.com", "", 0, "put --namespace before it");
+    expect("name v3 dns example.com", "", 2, "put --namespace before it");
     expect("public encode 42", "", 2, "idgen public encode order 42");
 
     if cfg!(feature = "stores") {

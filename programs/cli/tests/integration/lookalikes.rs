@@ -1,14 +1,10 @@
-//! A row that looks like a footer, a title or a header is not lost, and a doubtful reading gets a note.
+//! A row that looks like a footer, a title or a header is not lost, and a doubtful reading is refused.
 
 use crate::input::expect;
 use crate::rows::run;
 
 const U: &str = "018f94d4-3fb2-7123-8123-4567890abcde";
 const BY_NUMBER: &str = "verify --scheme text --column 1";
-
-const TWITTER_EPOCH_MILLIS: u64 = 1_288_834_974_657;
-const DISCORD_EPOCH_MILLIS: u64 = 1_420_070_400_000;
-const JANUARY_2020_MILLIS: u64 = 1_577_880_000_000;
 
 #[test]
 fn a_row_that_begins_like_a_footer_is_read() {
@@ -82,24 +78,23 @@ fn hand_written_rules_footers_and_titles_are_no_rows() {
 
 #[test]
 fn a_title_or_a_guessed_header_hides_no_duplicate() {
-    let guests = "customer,city\nguest,Rome\nguest,Oslo\n1041,Bern\n1042,Riga\n";
-    expect(BY_NUMBER, guests, 1, "a duplicate of line 2");
+    let guests = "guest,Rome\n\nguest,Oslo\n1041,Bern\n1042,Riga\n";
+    expect("verify --column 1", guests, 1, "a duplicate of line 1");
 
-    let users = format!("system,boot\n{U},login\n");
-    expect(BY_NUMBER, format!("{users}system,halt\n"), 1, "a duplicate of line 1");
-    expect(BY_NUMBER, format!("{users}system,boot\n"), 0, "2 header");
+    let users = format!("system,api-key\n{U},login\n");
+    for copy in ["system,halt\n", "system,api-key\n"] {
+        expect(BY_NUMBER, format!("{users}{copy}"), 1, "a duplicate of line 1");
+    }
+    expect(&format!("{BY_NUMBER} --header"), format!("{users}system,api-key\n"), 0, "2 header");
 }
 
 #[test]
-fn a_title_as_wide_as_the_header_gets_a_note() {
+fn a_title_as_wide_as_the_header_is_ambiguous() {
     let guests = "customer,city\nguest,Oslo\n1041,Bern\n1042,Riga\n";
-    let note =
-        "line 2 was treated as a header: 'guest,Oslo', and line 1 as a title: 'customer,city'";
-    expect("convert number hex --column 1 --add-column hex", guests, 0, note);
-    expect(BY_NUMBER, guests, 0, note);
-
-    let named = expect("verify --column no", "Orders,\nno,city\n1,Bern\n", 0, "1 title");
-    assert!(!named.contains("treated"), "{named}");
+    for command in ["convert number hex --column 1 --add-column hex", BY_NUMBER] {
+        expect(command, guests, 1, "may be a header or a row: 'customer,city'");
+    }
+    expect("verify --column no", "Orders,\nno,city\n1,Bern\n", 0, "1 title");
 }
 
 #[test]
@@ -110,25 +105,23 @@ fn a_prompt_above_a_box_is_no_header() {
 }
 
 #[test]
-fn a_key_that_is_also_a_column_gets_a_note() {
-    let note = "line 1 also names a column 'id'";
-    for cell in ["/p?id=9", r#""{""id"": 9}""#] {
+fn a_key_that_is_also_a_column_selects_the_column() {
+    for cell in ["old id=9", "/p?id=9", r#""{""id"": 9}""#] {
         let table = format!("id,link\n7,{cell}\n7,none\n");
-        expect("verify --key id", &table, 0, note);
+        expect("verify --key id", &table, 1, "7, 2 times");
         expect("verify --column id", &table, 1, "7, 2 times");
     }
-    expect("convert number decimal --key id", "id,link\n7,/p?id=9\n", 0, note);
+    assert_eq!(run("convert number decimal --key id", "id,link\n7,/p?id=9\n").ok(), "7\n");
+    expect("verify --key id", "filter id=9\nid,link\n7,a\n7,b\n", 1, "pass --column instead");
 
     for log in ["the id is missing\nid=7\n", "-[ RECORD 1 ]--\nid | 7\n", "id,link\n7,none\n"] {
-        assert!(!expect("verify --key id", log, 0, "").contains("also names"), "{log}");
+        assert_eq!(run("convert number decimal --key id", log).ok(), "7\n", "{log}");
     }
 }
 
 #[test]
-fn a_posix_zone_with_the_everyday_sign_gets_a_note() {
-    let range = |zone: &str| {
-        run(&format!("range twitter --at 2024-01-01T12:00 --zone {zone}"), "").exits(0)
-    };
+fn a_posix_zone_with_the_everyday_sign_is_refused() {
+    let range = |zone: &str| run(&format!("range twitter --at 2024-01-01T12:00 --zone {zone}"), "");
     for (zone, read, meant) in [
         ("JST+9", "-09:00", "+09:00"),
         ("CST+8", "-08:00", "+08:00"),
@@ -136,13 +129,12 @@ fn a_posix_zone_with_the_everyday_sign_gets_a_note() {
         ("PST-8", "+08:00", "-08:00"),
         ("IST+5:30", "-05:30", "+05:30"),
     ] {
-        let done = range(zone);
-        assert_eq!(done.stdout, range(read).stdout);
+        let done = range(zone).exits(2);
         assert!(done.stderr.contains(&format!("--zone {meant} or --zone {read}")), "{done:?}");
     }
 
     for zone in ["JST-9", "CST-8", "EST+5", "EST5EDT", "UTC+8", "+09:00"] {
-        assert_eq!(range(zone).stderr, "", "{zone}");
+        assert_eq!(range(zone).exits(0).stderr, "", "{zone}");
     }
 }
 
@@ -185,40 +177,4 @@ fn a_tip_leads_to_a_command_that_works() {
         }
         run(advised, "").exits(0);
     }
-}
-
-/// Returns lines with a snowflake for each of `count` minutes from `start_millis` on.
-fn snowflakes(epoch_millis: u64, nodes: &[u64], start_millis: u64, count: u64) -> String {
-    let id = |(minute, node): (u64, &u64)| {
-        let tick = start_millis - epoch_millis + minute * 60_007;
-        format!("{}\n", (tick << 22) | (node << 12) | (minute % 3))
-    };
-    (0..count).zip(nodes.iter().cycle()).map(id).collect()
-}
-
-fn tweets(start_millis: u64, count: u64) -> String {
-    snowflakes(TWITTER_EPOCH_MILLIS, &Vec::from_iter(320..384), start_millis, count)
-}
-
-#[test]
-fn one_older_tweet_changes_no_other_time() {
-    let ids = tweets(JANUARY_2020_MILLIS, 43) + &tweets(1_496_275_200_000, 1);
-    let named = run("inspect --scheme twitter --add-column time", &ids).ok();
-    assert_eq!(run("inspect --add-column time", &ids).streams(), [&named, ""]);
-}
-
-#[test]
-fn a_file_with_two_formats_gets_one_note() {
-    let messages = snowflakes(DISCORD_EPOCH_MILLIS, &[0, 32, 64], JANUARY_2020_MILLIS, 3_000);
-    // In the second file, the format changes where one batch ends and the next begins.
-    for count in [2_000, 2_048] {
-        let ids = tweets(JANUARY_2020_MILLIS, count) + &messages;
-        let notes = run("inspect --add-column time", &ids).stderr;
-        assert_eq!(notes.matches("read as twitter, and others").count(), 1, "{notes}");
-    }
-
-    let uuids = format!("{U}\n").repeat(20);
-    let notes =
-        run("inspect --add-column time", &(tweets(JANUARY_2020_MILLIS, 20) + &uuids)).stderr;
-    assert_eq!(notes, "");
 }

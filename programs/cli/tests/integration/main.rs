@@ -66,3 +66,4 @@ mod torture;
 mod vectors;
 mod verify;
 mod width;
+mod wrong_results;

@@ -101,11 +101,12 @@ fn sql_literals_match_the_column_type() {
         "WHERE orders.id >= 1541815603604488192 AND orders.id <= 1541815603608682495\n",
     );
     assert_eq!(
-        clause("id --column-type text --form hex"),
+        clause("id --column-type text --form hex --dialect sqlite").replace(" COLLATE BINARY", ""),
         "WHERE id >= '1565a11f62000000' AND id <= '1565a11f623fffff'\n",
     );
     assert_eq!(
-        clause("id --column-type text --prefix order"),
+        clause("id --column-type text --prefix order --dialect sqlite")
+            .replace(" COLLATE BINARY", ""),
         "WHERE id >= 'order_1asd13xh00000' AND id <= 'order_1asd13xh3zzzz'\n",
     );
     for flag in ["--form base32", "--prefix order"] {
@@ -144,7 +145,7 @@ fn wide_ids_are_compared_as_uuids_or_bytes() {
     std::fs::write(&file, config).unwrap();
     let range = format!("range --config {} --from 1970-01-01 --to 1970-01-02", file.display());
     assert_eq!(
-        stdout(&format!("{range} --sql id")),
+        stdout(&format!("{range} --sql id --column-type uuid")),
         "WHERE id >= '00000000-0000-0000-0000-000000000000' \
          AND id <= '00000526-5bff-ffff-ffff-ffffffffffff'\n",
     );
@@ -157,15 +158,14 @@ fn wide_ids_are_compared_as_uuids_or_bytes() {
 }
 
 #[test]
-fn a_guessed_type_of_column_gets_a_note_where_it_may_select_nothing() {
-    let note =
+fn the_type_of_column_is_not_guessed_where_it_may_select_nothing() {
+    let error =
         |flags: &str| run(&format!("range {flags} --at 2024-05-01T12:00:00Z --sql id")).stderr;
     for doubtful in ["uuid-v7 --dialect sqlite", "uuid-v7 --dialect mysql", "ulid"] {
-        assert!(note(doubtful).contains("--column-type binary"), "{doubtful}");
+        assert!(error(doubtful).contains("binary for BINARY(16)"), "{doubtful}");
     }
-    assert!(note("ulid").contains("--column-type text"));
     for sure in ["uuid-v7 --dialect postgres", "uuid-v7 --dialect mysql --column-type uuid"] {
-        assert_eq!(note(sure), "");
+        assert_eq!(error(sure), "");
     }
 }
 
@@ -323,13 +323,4 @@ proptest! {
         let parts = idgen::sql::split_name(&quoted.join(".")).unwrap();
         prop_assert_eq!(parts.into_iter().map(|part| part.text).collect::<Vec<_>>(), names);
     }
-}
-
-#[test]
-fn a_clause_for_a_date_warns_that_it_selects_one_tick() {
-    assert!(
-        run("range twitter --at 2026-06-01 --sql id").exits(0).stderr.contains("--from and --to")
-    );
-    assert_eq!(run("range twitter --at 2026-06-01T00:00:00Z --sql id").stderr, "");
-    assert_eq!(run("range twitter --at 2026-06-01").stderr, "");
 }

@@ -252,6 +252,7 @@ fn assert_new_ids_are_greater(survivors: &[&[&str]]) {
     }
 }
 
+#[cfg(feature = "stores")]
 #[test]
 fn stored_strings_keep_their_wording() {
     let files = releases().into_iter().map(|release| release.join("strings"));

@@ -27,6 +27,8 @@ fn mapped(arguments: &str, input: &str) -> String {
 #[test]
 fn a_value_is_not_taken_for_a_header() {
     let by_number = "verify --scheme text --column 1";
+    expect(by_number, "kQzXw,Ann\nb7Rt2,Bob\nkQzXw,Cy\n", 1, "--no-header");
+    let by_number = &format!("{by_number} --no-header");
     expect(by_number, "kQzXw,Ann\nb7Rt2,Bob\nkQzXw,Cy\n", 1, "kQzXw, 2 times");
     expect(by_number, "red,Ann\nb7,Bob\nred,Ann\n", 1, "red, 2 times");
     let shown = expect("verify --scheme text", "red\nblue\nred\napi-key\ngreen\n", 1, "red, 2");
@@ -47,8 +49,8 @@ fn a_first_row_with_a_null_is_no_header() {
 #[test]
 fn a_late_copy_of_a_guessed_header_is_refused() {
     let rows: String = (10..99).map(|n| format!("b{n},Bob\n")).collect();
-    let flags = "verify --scheme text --column 1";
-    expect(flags, format!("green,Ann\n{rows}"), 0, "line 1 was treated as a header: 'green,Ann'");
+    let flags = "verify --column 1";
+    expect(flags, format!("green,Ann\n{rows}"), 0, "89 read, 0 invalid, 1 header");
     for copy in ["green,Ann", "green,Cy"] {
         expect(flags, format!("green,Ann\n{rows}{copy}\n"), 1, "a duplicate of line 1");
     }
@@ -100,7 +102,7 @@ fn each_row_gets_one_line() {
 
 #[test]
 fn a_column_by_number_begins_below_titles_and_header() {
-    for above in ["", "sep=,\nno,name\n", "Orders,\n,\nno,name\n", "Order,Buyer\nno,name\n"] {
+    for above in ["", "sep=,\nno,name\n", "Orders,\n,\nno,name\n", "Order,Buyer\n\nno,name\n"] {
         let shown = run("convert number decimal --column 1", &format!("{above}1,Ann\n2,Bob\n"));
         assert_eq!((shown.code, &*shown.stdout), (0, "1\n2\n"), "{above}");
     }
@@ -146,7 +148,7 @@ fn a_table_is_written_back_with_a_new_column() {
     );
     expect(&flags, format!("{{\"id\":\"{U}\"}}\n"), 1, "only a table can get a new column");
     expect(&format!("{flags} --json"), "", 2, "cannot be used with --json");
-    expect("inspect --add-column time", "1399697232491446272\n", 1, "uncertain; pass --scheme");
+    expect("inspect --add-column time", "1399697232491446272\n", 2, "pass --scheme");
 }
 
 /// A table with a column of ids between two columns of notes, or before them.
@@ -169,8 +171,9 @@ fn tables() -> impl Strategy<Value = Table> {
     (title, any::<[bool; 2]>(), separator, 0..2_usize, vec(row, 4..60), any::<bool>()).prop_map(
         |(title, [has_header, is_by_name], separator, index, mut rows, has_quotes)| {
             // A stray quote is refused, which would hide the other faults of most tables.
-            for note in rows.iter_mut().flat_map(|row| &mut row.1).filter(|_| !has_quotes) {
-                *note = note.trim_matches('"');
+            // Between rows without ids, two such quotes make valid CSV.
+            for (_, notes) in rows.iter_mut().filter(|(has_id, _)| !(has_quotes && *has_id)) {
+                *notes = notes.map(|note| note.trim_matches('"'));
             }
             Table { title, has_header, is_by_name, separator, index, rows }
         },
@@ -233,7 +236,8 @@ proptest! {
             row.0 |= at == original || at == copy;
         }
         let text = table.text(|row| id(style, if row == copy { original } else { row }));
-        let flags = format!("verify --scheme text --list 99 --column {}", table.column());
+        let header = if table.has_header { "--header" } else { "--no-header" };
+        let flags = format!("verify --scheme text --list 99 {header} --column {}", table.column());
         let Ended { code, stdout: shown, stderr: errors, .. } = run(&flags, &text);
         let duplicate = format!(" {}, 2 times", id(style, original));
         let causes = [&*duplicate, "a duplicate of line", "a quote in this row", "but this row has"];

@@ -144,7 +144,7 @@ fn suspicious_input_gets_an_explanation() {
     for (arguments, input, code, part) in [
         ("inspect --scheme uuid-v7", "550e8400-e29b-4174-a716-446655440000", 1, "not a valid"),
         ("inspect --scheme uuid-v4", swapped, 1, "--from-bytes microsoft"),
-        ("convert uuid hex", swapped, 0, "--from-bytes microsoft"),
+        ("convert uuid hex", swapped, 1, "--from-bytes microsoft"),
         ("inspect", "550e8400-e29b-41d4-a716-44665544000", 1, "31 hex digits"),
         ("inspect", "informative", 1, "no scheme fits"),
         ("inspect", r#"{"scheme":"custom","id":"7"}"#, 1, "--layout"),

@@ -86,15 +86,15 @@ fn model_a_range_selects_its_rows_from_each_type_of_column() {
     for (dialect, name, column, flag) in [
         ("postgres", "snowflake", "BIGINT", ""),
         ("postgres", "uuid-v7", "UUID", ""),
-        ("postgres", "ulid", "UUID", ""),
+        ("postgres", "ulid", "UUID", " --column-type uuid"),
         ("postgres", "ulid", "CHAR(26)", " --column-type text"),
         ("mysql", "snowflake", "BIGINT", ""),
         ("mysql", "uuid-v7", "BINARY(16)", " --column-type binary"),
-        ("mysql", "uuid-v7", "CHAR(36)", ""),
+        ("mysql", "uuid-v7", "CHAR(36)", " --column-type uuid"),
         ("mysql", "ulid", "CHAR(26)", " --column-type text"),
         ("sqlite", "snowflake", "BIGINT", ""),
         ("sqlite", "uuid-v7", "BLOB", " --column-type binary"),
-        ("sqlite", "uuid-v7", "TEXT", ""),
+        ("sqlite", "uuid-v7", "TEXT", " --column-type uuid"),
         ("sqlite", "ulid", "CHAR(26)", " --column-type text"),
     ] {
         let range = format!("range {name} --from 2024-05-01 --to 2024-06-01");

@@ -151,8 +151,7 @@ fn every_command_that_reads_rows_takes_files() {
     assert!(run(&folder, "verify ulid", 0).stdout.starts_with("1 "));
     fs::write(folder.path().join(ID), "").unwrap();
     assert_eq!(run(&folder, &format!("convert twitter decimal {ID}"), 0).stdout.trim(), ID);
-    let Ended { stdout: id, stderr: note, .. } = run(&folder, "name uuid-v3 a.csv", 0);
-    assert!(id.lines().count() == 1 && note.contains("--input"), "{note}");
+    assert_eq!(run(&folder, "name uuid-v3 a.csv --exact", 0).stdout.lines().count(), 1);
 }
 
 #[test]

@@ -40,10 +40,10 @@ fn the_zone_applies_to_every_flag_with_a_time() {
 }
 
 #[test]
-fn ticks_of_dotnet_get_a_warning_or_their_unit() {
+fn ticks_of_dotnet_need_their_unit() {
     let ticks = "638396982000000000\n".repeat(200);
-    let (code, times, notes) = generate("--times", &ticks);
-    assert!(code == 0 && times[0].starts_with("1990-") && notes.matches("note:").count() == 1);
+    let (code, _, notes) = generate("--times", &ticks);
+    assert_eq!(code, 1);
     assert!(
         notes.contains("2024-01-01T09:30:00Z") && notes.contains("--time-unit dotnet"),
         "{notes}"
@@ -127,9 +127,9 @@ fn model_times_are_found_in_the_rows_and_columns_of_ids() {
 }
 
 #[test]
-fn an_unusual_header_gets_a_note_and_ids_are_not_taken_for_times() {
+fn an_unusual_header_is_skipped_and_ids_are_not_taken_for_times() {
     let (code, times, notes) = generate("--times", &format!("Bestellt\n{FIRST}\n"));
-    assert!(code == 0 && times == [FIRST] && notes.contains("treated as a header"), "{notes}");
+    assert!(code == 0 && times == [FIRST], "{notes}");
     let (code, times, errors) = generate("--times", "{\"id\": 1541815603606036480}\n");
     assert!(code == 1 && times.is_empty() && errors.contains("--key"), "{errors}");
 }
@@ -162,13 +162,13 @@ fn the_time_at_the_start_of_a_log_is_read_whole() {
 #[test]
 fn text_after_a_time_is_not_misread() {
     let flags = "--times --zone UTC --column 1";
-    for (row, is_doubtful) in [("123,INFO", false), ("123 Main Street", true)] {
-        let (_, times, notes) = generate(flags, &format!("2024-01-02 09:30:00,{row}\n"));
-        assert!(
-            times == [FIRST] && notes.contains("milliseconds") == is_doubtful,
-            "{row}: {notes}"
-        );
-    }
+    assert_eq!(generate(flags, "2024-01-02 09:30:00,123,INFO\n").1, [FIRST]);
+
+    let doubtful = "2024-01-02 09:30:00,123 Main Street\n";
+    let (code, _, errors) = generate(flags, doubtful);
+    assert!(code == 1 && errors.contains("milliseconds"), "{errors}");
+    assert_eq!(generate(&format!("{flags} --valid-csv"), doubtful).1, [FIRST]);
+
     for (line, advice) in [
         ("2024-01-02 09:30:00 NPT INFO created", "unknown zone NPT"),
         ("2024-01-02 09:30:00 order created", "cut off the rest"),
@@ -205,14 +205,14 @@ fn a_misplaced_file_or_time_gets_the_right_flag() {
 }
 
 #[test]
-fn both_passes_of_the_repeated_hour_get_one_warning() {
+fn both_passes_of_the_repeated_hour_fail_in_order() {
     let rows = |times: &str| times.split(' ').map(|it| format!("2024-10-27 {it}\n")).collect();
     let [both, one]: [String; 2] =
         ["01:59 02:10 02:50 02:05 02:40 03:01", "02:10 02:10 02:50"].map(rows);
     for pass in ["earlier", "later"] {
         let flags = format!("--times --in-order --zone Europe/Berlin --repeated-hour {pass}");
         let (code, _, notes) = generate(&flags, &both);
-        assert!(code == 0 && notes.matches("out of order").count() == 1, "{notes}");
+        assert!(code == 1 && notes.matches("out of order").count() == 1, "{notes}");
         assert_eq!(generate(&flags, &one).2, "");
     }
 }

@@ -173,7 +173,7 @@ fn unreadable_input_exits_with_1() {
         assert_eq!(code, 1, "{arguments:?}");
         assert!(errors.contains(expected), "{arguments:?}: {errors}");
     }
-    assert_eq!(verify(&["--scheme", "twitter"], "").code, 0);
+    assert_eq!(verify(&["--scheme", "twitter"], "").code, 1);
 }
 
 #[cfg(target_os = "linux")]

@@ -18,7 +18,6 @@ const START_MILLIS: u64 = 1_704_067_200_000;
 const STEP_MILLIS: u64 = 30_000;
 
 const SNOWFLAKE_EPOCH_MILLIS: u64 = 1_577_836_800_000;
-const TWITTER_EPOCH_MILLIS: u64 = 1_288_834_974_657;
 
 /// Runs a query on one thread, and prints its CPU time in seconds. Python's start does not count.
 const DUCKDB: &str = "
@@ -34,7 +33,6 @@ print(time.process_time() - start)
 enum Ids {
     Snowflakes,
     Uuids,
-    Tweets,
 }
 
 /// What both programs do with a file.
@@ -48,11 +46,10 @@ enum Task {
     Verify,
 }
 
-const JOBS: [(&str, Ids, Task); 6] = [
+const JOBS: [(&str, Ids, Task); 5] = [
     ("`inspect --scheme snowflake`", Ids::Snowflakes, Task::Time(&["--scheme", "snowflake"])),
     ("`inspect --scheme uuid`, UUIDv7s", Ids::Uuids, Task::Time(&["--scheme", "uuid"])),
     ("`inspect`, UUIDv7s", Ids::Uuids, Task::Time(&[])),
-    ("`inspect`, tweets", Ids::Tweets, Task::Time(&[])),
     ("`convert uuid hex`", Ids::Uuids, Task::Hex),
     ("`verify`, beside `count(distinct id)`", Ids::Snowflakes, Task::Verify),
 ];
@@ -66,7 +63,7 @@ struct Round {
 pub(crate) fn print_table(program: &str, folder: &Path, rounds: usize) -> Outcome<()> {
     // Both programs run in the folder, so that no query needs to quote a path.
     let program = fs::canonicalize(program)?;
-    for ids in [Ids::Snowflakes, Ids::Uuids, Ids::Tweets] {
+    for ids in [Ids::Snowflakes, Ids::Uuids] {
         ids.write_file(folder)?;
     }
 
@@ -103,7 +100,6 @@ impl Ids {
         let millis = START_MILLIS + row * STEP_MILLIS + random % STEP_MILLIS;
         match self {
             Self::Snowflakes => snowflake(millis - SNOWFLAKE_EPOCH_MILLIS, random % 4, row % 3),
-            Self::Tweets => snowflake(millis - TWITTER_EPOCH_MILLIS, 320 + random % 64, row % 3),
             Self::Uuids => {
                 let bits = (u128::from(millis) << 80) | (scattered(row) >> 48);
                 Form::Uuid.encode(Scheme::of::<UuidV7>().layout.stamp(bits)).to_string()
@@ -115,7 +111,6 @@ impl Ids {
     fn time_in_sql(self) -> String {
         match self {
             Self::Snowflakes => format!("epoch_ms((id >> 22) + {SNOWFLAKE_EPOCH_MILLIS})"),
-            Self::Tweets => format!("epoch_ms((id >> 22) + {TWITTER_EPOCH_MILLIS})"),
             // The conversion drops the time zone, with which formatting would be slower.
             Self::Uuids => "epoch_ms(epoch_ms(uuid_extract_timestamp(id::UUID)))".into(),
         }

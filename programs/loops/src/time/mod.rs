@@ -38,6 +38,14 @@ pub struct Rules {
     pub repeated_hour: Option<RepeatedHour>,
 }
 
+impl Rules {
+    /// Describes both meanings of the zone, if its sign is ambiguous, as in `JST+9`.
+    #[must_use]
+    pub fn ambiguity_of_zone(&self) -> Option<String> {
+        zone::ambiguity_of_sign(self.zone.as_deref()?)
+    }
+}
+
 /// How dates are written.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Format {
@@ -101,7 +109,6 @@ pub struct Times {
     pattern: Option<Pattern>,
     now: UnixTime,
     zones: RefCell<Zones>,
-    warning: OnceCell<String>,
     /// The last local time that was in a repeated hour, as seconds and nanoseconds.
     last_repeated: Cell<Option<(i64, u32)>>,
     /// The local seconds before and after the first step back within a repeated hour.
@@ -121,7 +128,6 @@ impl Times {
             pattern,
             now,
             zones: RefCell::default(),
-            warning: OnceCell::new(),
             last_repeated: Cell::new(None),
             step_back: OnceCell::new(),
         }
@@ -152,16 +158,13 @@ impl Times {
         self.reading(bare).map_err(|why| quoting(text, why))
     }
 
-    /// Returns a warning about the first number that was read as Unix time, but probably has
-    /// another unit.
-    pub fn warning(&self) -> Option<&str> {
-        self.warning.get().map(String::as_str)
-    }
-
-    /// Returns a warning if the zone of the rules probably has the wrong sign, as `JST+9` does.
-    #[doc(hidden)]
-    pub fn zone_warning(&self) -> Option<String> {
-        zone::warning_of_sign(self.rules.zone.as_deref()?)
+    /// Returns the start of the day after the one that has this time, in the zone of the rules.
+    #[must_use]
+    pub fn next_day(&self, time: UnixTime) -> Option<UnixTime> {
+        let zone = zone::find(self.rules.zone.as_deref().unwrap_or("UTC"))?;
+        let day = Timestamp::from_nanosecond(time.as_nanos()).ok()?.to_zoned(zone);
+        let next = day.tomorrow().ok()?.start_of_day().ok()?;
+        Some(UnixTime::from_nanos(next.timestamp().as_nanosecond()))
     }
 
     /// Describes the first step back within a repeated hour. In sorted rows, the second pass through
@@ -190,12 +193,7 @@ impl Times {
                 return self.in_unit(number, unit);
             }
             if let Some(time) = number.as_unix_time() {
-                if self.warning.get().is_none()
-                    && let Some(warning) = number.warning(text, time)
-                {
-                    _ = self.warning.set(warning);
-                }
-                return Ok(Reading::exact(time));
+                return number.ambiguity(text, time).map_or(Ok(Reading::exact(time)), Err);
             }
             let why = || partial_date(text).unwrap_or_else(|| number.refusal());
             return self.placed(&Written::compact(text).ok_or_else(why)?);

@@ -101,32 +101,33 @@ impl Number {
         (nanos < END).then(|| UnixTime::from_nanos(nanos))
     }
 
-    /// Returns a warning if the number was read as `time`, but more likely means another.
-    pub(super) fn warning(self, text: &str, time: UnixTime) -> Option<String> {
-        self.warning_of_hour(text, time).or_else(|| self.warning_of_ticks(text, time))
+    /// Returns the error for a number that gives `time` as Unix time, but more likely means another.
+    pub(super) fn ambiguity(self, text: &str, time: UnixTime) -> Option<Refusal> {
+        self.ambiguity_of_hour(text, time).or_else(|| self.ambiguity_of_ticks(time))
     }
 
     /// A date and an hour from the years 1970 to 2100 look like Unix seconds from 2032 to 2036.
-    fn warning_of_hour(self, text: &str, time: UnixTime) -> Option<String> {
+    fn ambiguity_of_hour(self, text: &str, time: UnixTime) -> Option<Refusal> {
         if text.len() != 10 || !(1970..=2100).contains(&(self.whole / 1_000_000)) {
             return None;
         }
 
-        let with_minutes = format!("{text}00");
-        let hour = super::civil(Written::compact(&with_minutes)?.seconds);
-        Some(format!(
-            "'{text}' was read as Unix seconds, which gives {time}; as a date and an hour it is \
-             {hour}; for that, write {with_minutes}, or else pass --time-unit s"
+        let hour = super::civil(Written::compact(&format!("{text}00"))?.seconds);
+        Some(refusal(
+            &format!(
+                "is ambiguous: as Unix seconds it is {time}, and as a date and an hour {hour}"
+            ),
+            "pass --time-unit s for seconds, or append 00 for the minutes of a date",
         ))
     }
 
     /// .NET ticks from the years 1970 to 2100 look like Unix nanoseconds from around 1990.
-    fn warning_of_ticks(self, text: &str, time: UnixTime) -> Option<String> {
+    fn ambiguity_of_ticks(self, time: UnixTime) -> Option<Refusal> {
         let ticks =
             Some(self).filter(|number| number.whole >= 10_u64.pow(17))?.recent(Unit::Dotnet)?;
-        Some(format!(
-            "'{text}' was read as Unix nanoseconds, which gives {time}; as .NET ticks it is \
-             {ticks}; choose with --time-unit dotnet or --time-unit ns"
+        Some(refusal(
+            &format!("is ambiguous: as Unix nanoseconds it is {time}, and as .NET ticks {ticks}"),
+            "choose with --time-unit dotnet or --time-unit ns",
         ))
     }
 

@@ -69,9 +69,9 @@ fn everyday_offset(name: &str) -> Option<String> {
     is_utc(short).then_some(offset)
 }
 
-/// Returns a warning if a name such as `JST+9` is a POSIX zone, but was probably meant with the
+/// Describes both meanings, if a name such as `JST+9` is a POSIX zone, but was probably meant with the
 /// everyday sign.
-pub(super) fn warning_of_sign(name: &str) -> Option<String> {
+pub(super) fn ambiguity_of_sign(name: &str) -> Option<String> {
     let (short, everyday) = with_offset(name)?;
     let posix = find(name)?.to_offset(Timestamp::UNIX_EPOCH).seconds();
     if is_utc(short) || posix == 0 {
@@ -87,7 +87,7 @@ pub(super) fn warning_of_sign(name: &str) -> Option<String> {
 
     let posix = shown_offset(posix);
     Some(format!(
-        "the zone '{name}' was read as UTC{posix}, because POSIX zones have the opposite sign; \
+        "the zone '{name}' is ambiguous, because POSIX zones have the opposite sign; \
          choose with --zone {everyday} or --zone {posix}"
     ))
 }

@@ -1,7 +1,5 @@
 //! Splits SQL into tokens, one byte at a time.
 
-use super::backslash::Backslash;
-use crate::encoding::lenient;
 use crate::error::{MAX_ID_BYTES, MAX_LINE_BYTES};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,8 +72,10 @@ pub(super) struct Lexer {
     pub(super) has_foreign_names: bool,
     /// What a backslash means in the current string.
     escapes: Escapes,
-    /// What happened to a backslash in the last token, if that was a guess.
-    pub(super) backslash: Option<Backslash>,
+    /// Whether the last token has a backslash that may or may not be an escape character.
+    pub(super) has_unclear_backslash: bool,
+    /// Whether psql's `\copy … from` has just ended, which loads rows.
+    pub(super) has_copied_rows: bool,
     /// The delimiter of the current dollar-quoted string, such as `$body$`.
     tag: Vec<u8>,
     /// The database of the last `USE` or `\connect`; empty before the first.
@@ -138,9 +138,6 @@ impl Lexer {
                 return self.end(Token::Text, false);
             }
             (State::AfterAmbiguousQuote, _) => {
-                if self.escapes == Escapes::Guessed {
-                    self.backslash = Some(Backslash::Decoded);
-                }
                 self.state = self.keep(b'\'', State::Quoted(b'\''));
                 return (None, false);
             }
@@ -167,7 +164,7 @@ impl Lexer {
 
     fn begin(&mut self, byte: u8, is_word: bool) -> Option<Token> {
         self.text.clear();
-        self.backslash = None;
+        self.has_unclear_backslash = false;
         self.state = match byte {
             _ if is_word => self.keep(byte, State::Word),
             _ if byte.is_ascii_whitespace() || byte == 0x1A => State::Between,
@@ -212,11 +209,14 @@ impl Lexer {
             self.learn(Dialect::Standard);
         } else if self.text.starts_with(b"!") {
             self.learn(Dialect::MySql);
+        } else if self.text.starts_with(b"\\copy ") {
+            self.has_copied_rows =
+                String::from_utf8_lossy(&self.text).to_lowercase().contains(" from ");
         } else if let Some(rest) =
             self.text.strip_prefix(b"\\connect ").or(self.text.strip_prefix(b"\\c "))
         {
             // pg_dumpall writes an unusual name as -reuse-previous=on "dbname='a-b'".
-            let rest = lenient(&rest[..rest.len().min(MAX_ID_BYTES)]);
+            let rest = String::from_utf8_lossy(&rest[..rest.len().min(MAX_ID_BYTES)]);
             let name = rest.split_once("dbname=").map_or(&*rest, |(_, name)| name);
             self.database = name.trim_matches([' ', '"', '\'', ';']).into();
         }
@@ -238,11 +238,10 @@ impl Lexer {
         }
 
         if self.has_foreign_names {
-            self.backslash = Some(Backslash::Kept);
             self.keep(b'\\', next);
             self.keep(byte, next)
         } else {
-            self.backslash = Some(Backslash::Decoded);
+            self.has_unclear_backslash = true;
             self.keep(unescaped(byte), next)
         }
     }

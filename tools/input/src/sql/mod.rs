@@ -1,10 +1,12 @@
 //! Reads one column of an SQL dump, as pg_dump, mysqldump and SQLite write them.
 //!
 //! The values come from `INSERT … VALUES` and from `COPY … FROM stdin`. `CREATE TABLE` gives the
-//! names of the columns if an `INSERT` has none. All other statements are skipped.
+//! names of the columns if an `INSERT` has none. `kinds` lists the statements that are skipped, and any
+//! other statement is invalid.
 
-mod backslash;
 mod definition;
+mod delimiter;
+mod kinds;
 mod lexer;
 mod row;
 mod selection;
@@ -49,12 +51,13 @@ pub(crate) fn is_client_message(line: &str) -> bool {
 
 /// Whether the line begins a statement that is usual at the start of a dump.
 pub(crate) fn is_statement(line: &str) -> bool {
-    const STARTS: [&str; 14] = [
+    const STARTS: [&str; 15] = [
         "insert into ",
         "insert ignore ",
         "insert or ",
         "insert [",
         "replace into ",
+        "upsert into ",
         "create table ",
         "create database ",
         "drop table ",

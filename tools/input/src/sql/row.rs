@@ -4,15 +4,13 @@
 //! PostgreSQL's `COPY`. Only the selected cell is kept. All cells are hashed, so that the caller
 //! can check whether two rows with the same id are equal.
 
-use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hasher};
 
-use super::backslash::Backslash;
 use super::lexer::{Lexer, Token, unescaped};
+use crate::doubt::Doubt;
 use crate::error::{Fault, MAX_LINE_BYTES};
-use crate::options::Content;
+use crate::options::{Content, Options};
 use crate::record::{MIN_ROW_COLUMNS, Record, Sink, deliver};
-use crate::warning::{Warning, Warnings};
 
 /// The position of the selected column in the rows of one statement.
 #[derive(Clone, Copy, Debug)]
@@ -21,6 +19,8 @@ pub(super) struct Place {
     pub(super) index: usize,
     /// The number of columns. `None` until a column list or the first row has determined it.
     pub(super) count: Option<usize>,
+    /// Whether a row may omit the last columns, as PostgreSQL allows.
+    pub(super) may_be_short: bool,
 }
 
 /// The state of the row that is being read. One `Row` is reused for the whole dump.
@@ -42,10 +42,8 @@ pub(super) struct Row {
     start: Vec<u8>,
     /// For `COPY`: whether the previous byte was a backslash that begins an escape sequence.
     is_escaped: bool,
-    /// The warnings about all rows so far.
-    pub(super) warnings: Warnings,
-    /// For each guess about a backslash, the first line in which it has changed the selected cell.
-    pub(super) backslashes: BTreeMap<Backslash, u64>,
+    /// Whether the selected cell has a backslash that may or may not be an escape character.
+    has_unclear_backslash: bool,
 }
 
 impl Row {
@@ -55,6 +53,7 @@ impl Row {
         self.index = 0;
         self.is_string = false;
         self.is_escaped = false;
+        self.has_unclear_backslash = false;
         self.hash = DefaultHasher::new();
         self.cell.clear();
         self.start.clear();
@@ -76,11 +75,7 @@ impl Row {
         }
 
         // Only MySQL has `_binary`.
-        if let Some(backslash) = lexer.backslash
-            && self.cell != b"_binary"
-        {
-            self.backslashes.entry(backslash).or_insert(self.number);
-        }
+        self.has_unclear_backslash |= lexer.has_unclear_backslash && self.cell != b"_binary";
 
         // A further token after a string makes the cell an expression, such as `'…'::uuid`. Restore
         // the quotes, so that the cell reads as SQL again.
@@ -133,16 +128,23 @@ impl Row {
 
     /// Ends the row, and passes the selected cell to the sink. Reports an invalid record instead if
     /// the cell is null or the row has the wrong number of cells.
-    pub(super) fn end(&mut self, content: Content, sink: &mut dyn Sink) {
+    pub(super) fn end(&mut self, options: &Options, sink: &mut dyn Sink) {
+        let content = options.content;
         let Some(place) = &mut self.place else { return };
         let found = self.index + 1;
         // Without a column list, the statement's first row sets the expected number of cells.
         let expected = *place.count.get_or_insert(found.max(place.index + 1));
-        if found != expected {
+        let is_short = place.may_be_short && (place.index + 1..expected).contains(&found);
+        if found != expected && !is_short {
             return self.refuse(Fault::Cells { found, expected }, sink);
         }
         if !self.is_string && self.cell.eq_ignore_ascii_case(b"null") {
             return self.refuse(Fault::Empty, sink);
+        }
+        if self.has_unclear_backslash {
+            let reason = "a backslash is ambiguous, because only MySQL reads it as an escape; add \
+                the first line `PRAGMA encoding;` to keep it, or `/*!40101 */;` to decode it";
+            return self.refuse(Fault::Sql(reason), sink);
         }
 
         if found >= MIN_ROW_COLUMNS {
@@ -155,9 +157,10 @@ impl Row {
         {
             self.cell = hexadecimal(&self.cell);
         }
-        // A name such as `replace('a', …)` is passed on as SQL text, without being evaluated.
-        if content == Content::Names && !self.is_string && self.cell.contains(&b'(') {
-            self.warnings.add(self.number, Warning::Expression);
+        let is_expression =
+            content == Content::Names && !self.is_string && self.cell.contains(&b'(');
+        if is_expression && !options.is_exact {
+            return self.refuse(Fault::Doubtful(Doubt::Expression), sink);
         }
         deliver(self.number, &self.cell, content, sink);
     }

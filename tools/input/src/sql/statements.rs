@@ -1,23 +1,39 @@
 //! Parses the statements of a dump with a state machine, and passes on each row's selected cell.
+//!
+//! **Invariant:** each statement gives rows, is of a [`Kind`] that holds none, or is invalid.
 
 use std::mem;
 
 use super::definition::Definition;
+use super::delimiter::Delimiter;
+use super::kinds::Kind;
 use super::lexer::{Dialect, Lexer, Token};
 use super::row::Row;
 use super::selection::Selection;
-use crate::encoding::{MARK, lenient};
+use crate::encoding::MARK;
 use crate::error::{Error, Fault, MAX_ID_BYTES};
-use crate::options::Content;
+use crate::options::Options;
 use crate::record::{Record, Sink};
-use crate::warning::Warnings;
 
 /// More columns than any database allows in a table.
 const MAX_COLUMNS: usize = 32_768;
 
 /// Words that may stand between a statement's first word and the name of its table.
-const BEFORE_NAME: [&str; 10] =
-    ["into", "ignore", "or", "replace", "delayed", "low_priority", "if", "not", "exists", "abort"];
+const BEFORE_NAME: [&str; 13] = [
+    "into",
+    "ignore",
+    "or",
+    "replace",
+    "delayed",
+    "low_priority",
+    "high_priority",
+    "if",
+    "not",
+    "exists",
+    "abort",
+    "fail",
+    "rollback",
+];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Statement {
@@ -29,8 +45,16 @@ enum Statement {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     Start,
-    /// In a statement without values.
-    Skipped,
+    /// In a statement without rows. Where semicolons are optional, an `INSERT INTO` may follow.
+    Skipped {
+        is_after_verb: bool,
+    },
+    /// In a definition, such as a rule, which may have an `INSERT` that it does not execute.
+    Definition,
+    /// In a statement that runs the SQL in a string.
+    Dynamic,
+    /// In the first line of an unknown statement, which may turn out to be a client's prompt.
+    Unknown,
     /// After `USE`.
     Use,
     /// After `CREATE`.
@@ -41,8 +65,8 @@ enum State {
     Body {
         is_after_semicolon: bool,
     },
-    /// After MySQL's `DELIMITER`, and this many further tokens.
-    Delimiter(usize),
+    /// In the line of MySQL's `DELIMITER`.
+    Delimiter,
     /// Before, in or after the table's name.
     Head(Statement),
     /// In the parenthesised column list. `is_at_name` is true at the start of an item.
@@ -62,10 +86,30 @@ enum State {
     CopyRows,
 }
 
+/// Words that begin a statement at the start of a line, even if no semicolon has ended the last one.
+const FIRST_WORDS: [&str; 11] = [
+    "insert",
+    "upsert",
+    "merge",
+    "load",
+    "bulk",
+    "exec",
+    "create",
+    "copy",
+    "delimiter",
+    "use",
+    "go",
+];
+
+const SKIPPED: State = State::Skipped { is_after_verb: false };
+
+const UNKNOWN: &str = "this statement may hold rows, but only INSERT with VALUES and COPY from stdin \
+    are read";
+
 /// Reads a dump as its bytes arrive.
 #[derive(Debug)]
 pub(crate) struct Dump {
-    content: Content,
+    options: Options,
     selection: Selection,
     lexer: Lexer,
     state: State,
@@ -73,12 +117,16 @@ pub(crate) struct Dump {
     table: String,
     columns: Vec<String>,
     definition: Definition,
+    /// Whether one of `columns` is generated.
+    has_generated: bool,
+    /// The line and the first word of the current statement.
+    first_line: u64,
+    first_word: Vec<u8>,
     /// SQLite leaves generated columns out of its rows, and does not name the others.
     is_sqlite: bool,
     /// The number of open brackets in a list of columns or in a row.
     depth: usize,
-    /// Whether MySQL's delimiter is not `;`. Dumps change it only around stored routines.
-    has_other_delimiter: bool,
+    delimiter: Delimiter,
     line: u64,
     /// Whether the last byte ended a line, and whether the current token began a line.
     is_after_line: bool,
@@ -89,9 +137,9 @@ pub(crate) struct Dump {
 }
 
 impl Dump {
-    pub(crate) fn new(selection: Option<&str>, content: Content) -> Self {
+    pub(crate) fn new(selection: Option<&str>, options: &Options) -> Self {
         Self {
-            content,
+            options: options.clone(),
             selection: Selection::new(selection),
             lexer: Lexer::default(),
             state: State::Start,
@@ -101,7 +149,10 @@ impl Dump {
             definition: Definition::default(),
             is_sqlite: false,
             depth: 0,
-            has_other_delimiter: false,
+            has_generated: false,
+            first_line: 0,
+            first_word: Vec::new(),
+            delimiter: Delimiter::default(),
             line: 1,
             is_after_line: true,
             begins_line: true,
@@ -116,7 +167,7 @@ impl Dump {
                 (State::CopyRows, b'\n') if self.row.ends_copy() => self.state = State::Start,
                 (State::CopyStart | State::CopyRows, b'\n') => {
                     if mem::replace(&mut self.state, State::CopyRows) == State::CopyRows {
-                        self.row.end(self.content, sink);
+                        self.row.end(&self.options, sink);
                     }
                     self.row.begin(self.line + 1);
                 }
@@ -125,7 +176,9 @@ impl Dump {
                 _ => self.lex(byte, sink)?,
             }
             self.is_after_line = byte == b'\n';
-            self.line += u64::from(self.is_after_line);
+            if self.is_after_line {
+                self.end_line(sink);
+            }
         }
         Ok(())
     }
@@ -140,6 +193,7 @@ impl Dump {
 
         let is_cut = match self.state {
             State::Row | State::Head(Statement::Insert) | State::Columns { .. } => true,
+            State::Body { .. } | State::CopyHead => true,
             State::Rows => self.last_token != Some(Token::Symbol(b')')),
             // Rows that were pasted from a dump often lack the end marker. They then also lack the
             // dump's header, so the dialect is unknown.
@@ -150,17 +204,21 @@ impl Dump {
             self.row
                 .refuse(Fault::Sql("it is cut off inside a statement, a quote or a comment"), sink);
         }
+        if self.state == State::Unknown {
+            self.refuse_statement(UNKNOWN, sink);
+        }
         self.selection.end()
     }
 
     pub(crate) fn note(&self) -> Option<String> {
-        let backslashes = self.row.backslashes.iter().map(|(kind, &line)| kind.warning(line));
-        let notes: Vec<_> = self.selection.note().into_iter().chain(backslashes).collect();
-        (!notes.is_empty()).then(|| notes.join("; also, "))
+        self.selection.note()
     }
 
-    pub(crate) fn warnings(&self) -> &Warnings {
-        &self.row.warnings
+    fn end_line(&mut self, sink: &mut dyn Sink) {
+        if mem::take(&mut self.lexer.has_copied_rows) {
+            sink.record(Record::invalid(self.line, br"\copy", Fault::Sql(UNKNOWN)));
+        }
+        self.line += 1;
     }
 
     fn lex(&mut self, byte: u8, sink: &mut dyn Sink) -> Result<(), Error> {
@@ -187,7 +245,7 @@ impl Dump {
     fn check_encoding(&mut self, token: Token, sink: &mut dyn Sink) {
         let is_foreign = self.state == State::Start
             && token == Token::Word
-            && !self.has_other_delimiter
+            && !self.delimiter.is_changed()
             && !self.lexer.text.is_ascii();
         if (is_foreign || token == Token::Symbol(0)) && !mem::replace(&mut self.is_garbled, true) {
             let fault = Fault::Sql(
@@ -200,42 +258,67 @@ impl Dump {
 
     /// Returns the state after a token.
     fn after(&mut self, token: Token, sink: &mut dyn Sink) -> Result<State, Error> {
+        if self.state == State::Row {
+            return Ok(self.in_row(token, sink));
+        }
+        if let Some(state) = self.under_delimiter(token, sink) {
+            return Ok(state);
+        }
+
         let is = |keyword: &str| token == Token::Word && self.lexer.is(keyword);
         let is_end = token == Token::Symbol(b';');
         // SQL Server's scripts have no semicolons. So a keyword at the start of a line, or after a
         // client's prompt, can also begin a new statement.
         let is_after_prompt = matches!(self.last_token, Some(Token::Symbol(b'>' | b'#')));
-        let begins = (self.begins_line || is_after_prompt)
-            && ["insert", "create", "copy", "delimiter", "use"].into_iter().any(is);
+        let begins = (self.begins_line || is_after_prompt) && FIRST_WORDS.into_iter().any(is);
 
-        // The order of the arms matters. Routine bodies and rows treat a semicolon specially, so
-        // they come before the general `is_end` arm.
+        // The order of the arms matters. Routine bodies treat a semicolon specially, so they come
+        // before the general `is_end` arm.
         Ok(match self.state {
-            State::Delimiter(seen) if !self.begins_line => {
-                self.has_other_delimiter = seen > 0 || !is_end;
-                State::Delimiter(seen + 1)
+            State::Start | State::Delimiter => self.begin(token),
+            State::Unknown => self.in_unknown(token, sink),
+            State::Routine | State::Body { .. } if begins && is("go") => State::Start,
+            State::Skipped { .. } | State::Definition | State::Dynamic | State::Create
+                if begins =>
+            {
+                self.begin(token)
             }
-            _ if self.has_other_delimiter && !(self.begins_line && is("delimiter")) => State::Start,
-            State::Start | State::Delimiter(_) => self.first_word(token),
-            State::Skipped | State::Rows if begins => self.first_word(token),
             State::Body { is_after_semicolon } if is("end") => {
-                if is_after_semicolon || self.begins_line { State::Skipped } else { self.state }
+                if is_after_semicolon || self.begins_line { SKIPPED } else { self.state }
             }
             State::Body { .. } => State::Body { is_after_semicolon: is_end },
-            State::Row => self.in_row(token, sink),
             State::CopyHead if is_end => State::CopyStart,
+            State::Head(Statement::Insert) if is_end => {
+                self.refuse_rows(sink);
+                State::Start
+            }
             _ if is_end => State::Start,
+            State::Skipped { is_after_verb: true } if is("into") => self.begin_insert(),
+            State::Skipped { .. } => State::Skipped {
+                is_after_verb: ["insert", "replace", "upsert"].into_iter().any(is),
+            },
+            State::Create if is("insert") => State::Skipped { is_after_verb: true },
+            State::Definition | State::Create if self.begins_line && is("replace") => {
+                State::Skipped { is_after_verb: true }
+            }
+            State::Dynamic if token == Token::Text && has_insert(&self.lexer.text) => {
+                self.refuse_statement(UNKNOWN, sink)
+            }
             State::Use if !matches!(token, Token::Symbol(_)) => {
                 self.lexer.database = self.name();
-                State::Skipped
+                SKIPPED
             }
             State::Create if is("table") => State::Head(Statement::Create),
-            State::Create if ["trigger", "function", "procedure"].into_iter().any(is) => {
+            State::Create if ["trigger", "function", "procedure", "proc"].into_iter().any(is) => {
                 State::Routine
             }
-            State::Create if is("as") || is("on") => State::Skipped,
+            State::Create if is("rule") || is("event") => State::Definition,
+            State::Create if is("as") || is("on") => SKIPPED,
             State::Routine if is("begin") => State::Body { is_after_semicolon: false },
             State::Head(statement) => self.in_head(statement, token, sink)?,
+            State::Columns { .. } if self.columns.len() > MAX_COLUMNS => {
+                self.refuse_statement("the table has more than the limit of 32,768 columns", sink)
+            }
             State::Columns { of, is_at_name } => self.in_columns(of, is_at_name, token),
             State::Rows if token == Token::Symbol(b'(') => {
                 self.row.begin(self.line);
@@ -243,35 +326,109 @@ impl Dump {
                 State::Row
             }
             State::Rows if token == Token::Symbol(b',') || is("row") => State::Rows,
+            // pg_dump writes OVERRIDING SYSTEM VALUE VALUES.
+            State::Rows if is("values") && self.last_token == Some(Token::Word) => State::Rows,
             // Such as ON CONFLICT.
-            State::Rows if token == Token::Word => State::Skipped,
+            State::Rows if is("on") || is("as") || is("returning") => SKIPPED,
+            State::Rows if token == Token::Word => self.begin(token),
             State::Rows => self.fail("something other than a row follows VALUES", sink),
             state => state,
         })
     }
 
-    fn first_word(&mut self, token: Token) -> State {
+    /// Handles a token of MySQL's `DELIMITER`, or of the routines that follow it. Returns `None` for
+    /// any other token.
+    fn under_delimiter(&mut self, token: Token, sink: &mut dyn Sink) -> Option<State> {
+        if self.state == State::Delimiter && !self.begins_line {
+            self.delimiter.define(token, &self.lexer);
+            return Some(State::Delimiter);
+        }
+        if !self.delimiter.is_changed() {
+            return None;
+        }
+
+        let is_first = self.delimiter.pass(token, &self.lexer);
+        if token == Token::Word && (is_first || (self.begins_line && self.lexer.is("delimiter"))) {
+            match self.begin(token) {
+                State::Delimiter => return Some(State::Delimiter),
+                State::Head(_) | State::Unknown => {
+                    self.refuse_statement(
+                        "rows are read only if the DELIMITER is a semicolon",
+                        sink,
+                    );
+                }
+                _ => {}
+            }
+        }
+        Some(State::Start)
+    }
+
+    /// Returns the state after the first token of a statement.
+    fn begin(&mut self, token: Token) -> State {
+        let insert = self.begin_insert();
+        self.first_word.clone_from(&self.lexer.text);
+
+        let kind = match token {
+            Token::Word => Kind::of(&self.lexer.text),
+            // Oracle ends a block with a slash.
+            Token::Symbol(b';' | b'/') => Kind::Separator,
+            // A comment, or a command of a client.
+            Token::Symbol(b'#' | b'.' | b'@' | b':') => Kind::WithoutRows,
+            _ => Kind::Unknown,
+        };
+        match kind {
+            Kind::Insert => insert,
+            Kind::Copy => State::Head(Statement::Copy),
+            Kind::Create => State::Create,
+            Kind::Delimiter => {
+                self.lexer.dialect = Dialect::MySql;
+                self.delimiter = Delimiter::default();
+                State::Delimiter
+            }
+            Kind::Use => State::Use,
+            Kind::Pragma => {
+                self.is_sqlite = true;
+                self.lexer.learn(Dialect::Standard);
+                SKIPPED
+            }
+            Kind::Separator => State::Start,
+            Kind::Dynamic => State::Dynamic,
+            Kind::Definition => State::Definition,
+            Kind::WithoutRows => SKIPPED,
+            Kind::Unknown => State::Unknown,
+        }
+    }
+
+    /// Forgets the last statement, and returns the state before the table's name in an `INSERT`.
+    fn begin_insert(&mut self) -> State {
         self.table.clear();
         self.columns.clear();
         self.definition = Definition::default();
-        match &*self.lexer.text.to_ascii_lowercase() {
-            _ if token == Token::Symbol(b';') => State::Start,
-            _ if token != Token::Word => State::Skipped,
-            b"" => State::Start, // a byte-order mark
-            b"insert" | b"replace" => State::Head(Statement::Insert),
-            b"copy" => State::Head(Statement::Copy),
-            b"create" => State::Create,
-            b"delimiter" => {
-                self.lexer.dialect = Dialect::MySql;
-                State::Delimiter(0)
+        self.has_generated = false;
+        self.first_line = self.line;
+        State::Head(Statement::Insert)
+    }
+
+    /// Handles a token of an unknown statement. It is invalid, unless it is a prompt such as `mysql>`.
+    fn in_unknown(&mut self, token: Token, sink: &mut dyn Sink) -> State {
+        match token {
+            _ if self.line > self.first_line && self.begins_line => {
+                self.refuse_statement(UNKNOWN, sink);
+                let next = self.begin(token);
+                if next == State::Unknown { SKIPPED } else { next }
             }
-            b"use" => State::Use,
-            b"pragma" => {
-                self.is_sqlite = true;
-                self.lexer.learn(Dialect::Standard);
-                State::Skipped
+            Token::Symbol(b'>' | b'#') => State::Start,
+            Token::Symbol(b';') => {
+                self.refuse_statement(UNKNOWN, sink);
+                State::Start
             }
-            _ => State::Skipped,
+            Token::Symbol(b',') => self.refuse_statement(UNKNOWN, sink),
+            Token::Word
+                if ["into", "insert", "values", "from"].iter().any(|word| self.lexer.is(word)) =>
+            {
+                self.refuse_statement(UNKNOWN, sink)
+            }
+            _ => State::Unknown,
         }
     }
 
@@ -295,27 +452,37 @@ impl Dump {
         let is = |keyword: &str| token == Token::Word && self.lexer.is(keyword);
         match token {
             _ if self.table.is_empty() && BEFORE_NAME.into_iter().any(is) => {}
-            _ if self.table.len() > 4 * MAX_ID_BYTES => return Ok(State::Skipped),
+            _ if self.table.len() > 4 * MAX_ID_BYTES => {
+                return Ok(
+                    self.refuse_statement("a table's name is longer than the limit of 1 KiB", sink)
+                );
+            }
+            // psql replies to each statement with `INSERT 0 1`.
+            Token::Word if self.table.is_empty() && is("0") => return Ok(SKIPPED),
             Token::Word | Token::Name | Token::Text if expects_name => self.table += &self.name(),
+            // The last word was not the table's name, as in `INSERT ALL INTO`.
+            _ if is("into") || is("table") => return Ok(self.refuse_statement(UNKNOWN, sink)),
             Token::Symbol(b'.') => self.table.push('.'),
             Token::Symbol(b'(') => {
                 self.depth = 1;
                 return Ok(State::Columns { of, is_at_name: true });
             }
-            _ if of == Statement::Create && is("as") => return Ok(State::Skipped),
-            _ if of == Statement::Insert && (is("select") || is("set")) => {
-                self.row.begin(self.line);
-                let is_selected = self.selection.allows(&self.whole_name(), &self.table);
-                return Ok(match is_selected {
-                    true => self.fail("an INSERT without VALUES", sink),
-                    false => State::Skipped,
-                });
+            _ if of == Statement::Create && is("as") => return Ok(self.refuse_rows(sink)),
+            _ if of == Statement::Insert && (is("select") || is("set") || is("default")) => {
+                return Ok(self.refuse_rows(sink));
             }
-            _ if (of == Statement::Insert && is("values"))
+            _ if of == Statement::Copy && is("to") => return Ok(SKIPPED),
+            Token::Text if of == Statement::Copy => return Ok(self.refuse_rows(sink)),
+            _ if (of == Statement::Insert && (is("values") || is("value")))
                 || (of == Statement::Copy && is("stdin")) =>
             {
                 self.row.place =
                     self.selection.place(&self.whole_name(), &self.table, &self.columns)?;
+                if let Some(place) = &mut self.row.place {
+                    place.may_be_short &= of == Statement::Insert
+                        && !self.is_sqlite
+                        && self.lexer.dialect != Dialect::MySql;
+                }
                 self.row.begin(self.line);
                 return Ok(if of == Statement::Copy { State::CopyHead } else { State::Rows });
             }
@@ -328,6 +495,7 @@ impl Dump {
     fn in_columns(&mut self, of: Statement, is_at_name: bool, token: Token) -> State {
         if self.depth == 1 && matches!(token, Token::Symbol(b',' | b')')) {
             let item = mem::take(&mut self.definition);
+            self.has_generated |= item.is_generated;
             if item.is_constraint || (item.is_generated && self.is_sqlite) {
                 self.columns.pop();
             }
@@ -342,13 +510,14 @@ impl Dump {
                     &self.whole_name(),
                     &self.table,
                     mem::take(&mut self.columns),
+                    self.has_generated,
                 );
-                return State::Skipped;
+                return SKIPPED;
             }
             Token::Symbol(b')') => return State::Head(of),
             Token::Symbol(b',') => return State::Columns { of, is_at_name: self.depth == 1 },
             Token::Symbol(_) => return self.state,
-            _ if is_at_name && self.columns.len() < MAX_COLUMNS => self.columns.push(self.name()),
+            _ if is_at_name => self.columns.push(self.name()),
             _ => {}
         }
         State::Columns { of, is_at_name: false }
@@ -370,7 +539,7 @@ impl Dump {
                 return State::Start;
             }
             Token::Symbol(b')') if self.depth == 1 => {
-                self.row.end(self.content, sink);
+                self.row.end(&self.options, sink);
                 return State::Rows;
             }
             Token::Symbol(b',') if self.depth == 1 => {
@@ -387,12 +556,30 @@ impl Dump {
 
     /// The last token as a name.
     fn name(&self) -> String {
-        lenient(&self.lexer.text[..self.lexer.text.len().min(MAX_ID_BYTES)]).into_owned()
+        String::from_utf8_lossy(&self.lexer.text[..self.lexer.text.len().min(MAX_ID_BYTES)])
+            .into_owned()
     }
 
-    /// Reports a fault, even in another table, because it may hide the rows that follow.
+    /// Reports a fault of a row, even in another table, because it may hide the rows that follow.
     fn fail(&self, reason: &'static str, sink: &mut dyn Sink) -> State {
         self.row.refuse(Fault::Sql(reason), sink);
-        State::Skipped
+        SKIPPED
     }
+
+    /// Reports a statement whose rows are not in the dump, unless the caller selects another table.
+    fn refuse_rows(&self, sink: &mut dyn Sink) -> State {
+        if self.selection.allows(&self.whole_name(), &self.table) {
+            self.refuse_statement(UNKNOWN, sink);
+        }
+        SKIPPED
+    }
+
+    fn refuse_statement(&self, reason: &'static str, sink: &mut dyn Sink) -> State {
+        sink.record(Record::invalid(self.first_line, &self.first_word, Fault::Sql(reason)));
+        SKIPPED
+    }
+}
+
+fn has_insert(text: &[u8]) -> bool {
+    text.windows("insert ".len()).any(|word| word.eq_ignore_ascii_case(b"insert "))
 }

@@ -256,7 +256,7 @@ proptest! {
         mut table in tables(),
         id in select([&MARKERS[..], &ORDINARY[1..]].concat()),
         [one, other] in any::<[Index; 2]>(),
-        [is_first, is_by_name, has_header] in any::<[bool; 3]>(),
+        [is_first, is_by_name, has_header, is_declared] in any::<[bool; 4]>(),
     ) {
         // No other row may repeat an id or lack one, because that would already fail the check.
         const UNIQUE: [&str; 12] = ["11", "12", "13", "14", "15", "16", "17", "18", "19", "20", "21", "22"];
@@ -286,7 +286,9 @@ proptest! {
 
         let column = if is_by_name { "id".into() } else { (table.index + 1).to_string() };
         let (text, _) = table.text();
-        let Ok(Rows(rows)) = read(&text, &Options::ids().verbatim().column(&column)) else {
+        let options = Options::ids().verbatim().column(&column);
+        let options = if is_declared { options.header(table.has_header) } else { options };
+        let Ok(Rows(rows)) = read(&text, &options) else {
             prop_assert!(!is_by_name, "\n{}", text);
             return Ok(());
         };
@@ -328,7 +330,8 @@ fn borders_and_footers_are_still_no_rows() {
         ),
         ("note id\n---- --\na    1\n---- --\n-------\n1 row selected.\n", &[3]),
         ("NAME id\na 1\n1 row in set (0.01 sec)\n", &[2]),
-        ("id\n1\n----\n3 rows in settings page\n", &[2]),
+        ("id\n1\n----\n3 rows in set\n", &[2]),
+        ("id\n1\n3 rows in settings page\n", &[2, 3]),
     ] {
         assert_eq!(numbers(text), expected, "{text}");
     }
@@ -336,7 +339,7 @@ fn borders_and_footers_are_still_no_rows() {
 
 #[test]
 fn a_table_in_which_each_line_may_be_a_title_is_read() {
-    let Rows(rows) = read("sep=,a\nsep=,b\n", &Options::ids().column("2")).unwrap();
+    let Rows(rows) = read("sep=,a\nsep=,b\n", &Options::ids().column("2").header(false)).unwrap();
     assert_eq!(rows, [(1, Ok("a".into())), (2, Ok("b".into()))]);
 }
 

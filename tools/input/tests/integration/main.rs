@@ -6,3 +6,5 @@
 mod compressed;
 mod conservation;
 mod reader;
+mod streams;
+mod written_csv;

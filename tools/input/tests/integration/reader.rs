@@ -140,9 +140,12 @@ fn doubtful_input_is_refused_with_its_cause() {
 #[test]
 fn latin_1_is_read_only_where_it_cannot_change_a_value() {
     assert_eq!(read(&b"{\"a\":\"\xe9\",\"id\":7}"[..], &Options::ids()), ["7"]);
-    assert_eq!(read(&b"a;cl\xe9\n\xe9;7"[..], &Options::ids().column("clé")), ["7"]);
+    let table = &b"a;cl\xe9\n\xe9;7"[..];
+    assert_eq!(read(table, &Options::ids().column("2")), ["7"]);
+    assert_eq!(read(table, &Options::ids().column("clé").encoding(Encoding::Latin1)), ["7"]);
+    assert!(read(table, &Options::ids().column("clé"))[0].contains("was not found"));
     assert!(read(&b"\xe9\x80"[..], &Options::names())[0].contains("Latin-1"));
-    assert!(read(&b"\xff\xfea\0\n\0bb\r\n"[..], &Options::names())[1].contains("mixes"));
+    assert!(read(&b"\xff\xfea\0\n\0b"[..], &Options::names())[1].contains("mixes"));
     assert!(read(&b"a;b\n\xe9;7"[..], &Options::names().column("a"))[0].contains("Latin-1"));
     assert_eq!(read(&b"\xe9\x80"[..], &Options::names().encoding(Encoding::Latin1)), ["é€"]);
 }
@@ -188,19 +191,21 @@ impl Sink for Numbers {
 proptest! {
     #[test]
     fn prop_names_survive_encodings_and_line_ends(
-        names in vec("[a-z]{2}\\PC{0,8}", 1..6),
+        names in vec("[a-z]{2}[\\PC&&[^\u{fffd}]]{0,8}", 1..6),
         end in select(vec!["\n", "\r\n", "\r", "\r\r\n"]),
         mark in select(vec!["", "\u{feff}"]),
         piece in 1..9_usize,
     ) {
         let text = mark.to_owned() + &names.join(end);
-        for bytes in [
-            text.clone().into_bytes(),
-            text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-            text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-            format!("\u{feff}{text}").chars().flat_map(|c| u32::from(c).to_le_bytes()).collect(),
+        for (encoding, bytes) in [
+            (Encoding::Utf8, text.clone().into_bytes()),
+            (Encoding::Utf16Le, text.encode_utf16().flat_map(u16::to_le_bytes).collect()),
+            (Encoding::Utf16Be, text.encode_utf16().flat_map(u16::to_be_bytes).collect()),
         ] {
-            prop_assert_eq!(&read(Pieces(&bytes, piece), &Options::names()), &names);
+            // A mark overrules the option.
+            let declared = if mark.is_empty() { encoding } else { Encoding::Latin1 };
+            let options = Options::names().exact().encoding(declared);
+            prop_assert_eq!(&read(Pieces(&bytes, piece), &options), &names);
         }
     }
 
@@ -229,12 +234,12 @@ proptest! {
             let cells = row.each_ref().map(|cell| format!("\"{}\"", cell.replace('"', "\"\"")));
             text += &format!("\r\n{}", cells.join(separator));
         }
-        let found = read(text.as_bytes(), &Options::names().column(["x", "y", "z"][column]));
+        let found = read(text.as_bytes(), &Options::names().exact().column(["x", "y", "z"][column]));
         prop_assert_eq!(found, Vec::from_iter(rows.iter().map(|row| &*row[column])));
     }
 
     #[test]
-    fn prop_json_is_read_as_serde_json_wrote_it(names in vec("[^\0]{1,9}", 1..5), other in ".*") {
+    fn prop_json_is_read_as_serde_json_wrote_it(names in vec("[^\0\u{fffd}]{1,9}", 1..5), other in ".*") {
         let object = |name| json!({"a": [other, {"k": 1.5}], "k": name, "z": null});
         let objects: Vec<_> = names.iter().map(object).collect();
         let lines: String = objects.iter().map(|object| format!("{object}\n")).collect();

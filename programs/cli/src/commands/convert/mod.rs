@@ -4,7 +4,7 @@ mod sides;
 
 pub(crate) use sides::obstacle;
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::error::Error;
 
 use clap::{Args, ValueEnum};
@@ -20,7 +20,7 @@ use idgen_loops::convert::{Conversion, Converter, Side};
 use serde::Serialize;
 
 use self::sides::{SHORT_UUID, conversion, own_scheme, side_names, sides, target_names, usage};
-use crate::exit::{Failure, note};
+use crate::exit::Failure;
 use crate::input::plausible::swap_advice;
 use crate::input::rounding::Watch;
 use crate::input::rows::{NewColumn, Rows};
@@ -95,6 +95,9 @@ pub(crate) struct Arguments {
     pub(crate) source: Source,
     #[command(flatten)]
     pub(crate) new_column: NewColumn,
+    /// Declare that the ids are intact and written as FROM says, even if they look rounded or swapped
+    #[arg(long)]
+    pub(crate) exact: bool,
     /// Print one JSON object per line: both schemes, both ids, and the input line
     #[arg(long)]
     pub(crate) json: bool,
@@ -136,20 +139,33 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let quick: &dyn Quick = if all.len() == 1 { &all[0] } else { &chosen };
     let quick = (!arguments.json).then_some(quick);
 
-    let mut first = Vec::new();
-    let mut rounding = Watch::default();
+    let first = RefCell::new(Vec::new());
+    let rounding = RefCell::new(Watch::default());
+    let check = |ids: &[&Id]| {
+        let mut first = first.borrow_mut();
+        let new = &ids[..ids.len().min(FIRST_IDS - first.len())];
+        first.extend(new.iter().map(|id| id.text.clone()));
+        if arguments.exact || new.is_empty() {
+            return Ok(());
+        }
+
+        rounding.borrow_mut().check(ids, &all[0].from.scheme)?;
+        check_notation(arguments, &all[0].from, &texts(&first))
+    };
+
     let output = arguments.new_column.output(arguments.json, !arguments.ids.is_empty())?;
     let rows = Rows {
         output,
+        scheme: all[0].from.codec.is_none().then_some(all[0].from.scheme),
+        check: Some(&check),
         quick,
         advice: "check the source scheme, and the column or key that you selected",
         ..Rows::default()
     };
-    let done = rows.each_id(&arguments.ids, &arguments.source, |ids| {
-        first.extend(ids.iter().take(FIRST_IDS - first.len()).map(|id| id.text.clone()));
-        rounding.see(ids);
+    rows.each_id(&arguments.ids, &arguments.source, |ids| {
         if chosen.0.get().is_none() {
-            let [(best, best_count), (_, other_count)] = Codec::of_short_uuids(&texts(&first));
+            let [(best, best_count), (_, other_count)] =
+                Codec::of_short_uuids(&texts(&first.borrow()));
             let is_best = |converter: &&Converter| {
                 converter.from.codec.is_some_and(|codec| codec.name == best.name)
             };
@@ -160,13 +176,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             }
         }
         ids.iter().map(|id| answer(arguments, chosen.0.get(), id)).collect()
-    });
-
-    if let Some(warning) = warning(arguments, &all[0].from, &texts(&first)) {
-        note(&warning);
-    }
-    rounding.note(&all[0].from.scheme);
-    done
+    })
 }
 
 fn texts(ids: &[String]) -> Vec<&str> {
@@ -250,31 +260,33 @@ fn conversion_error(converter: &Converter, word: u128, id: &Id, error: &dyn Erro
     }
 }
 
-/// Returns a warning if the first ids seem to be written in another way than FROM says. The scheme
+/// Fails if the first ids seem to be written in another way than FROM says. The scheme
 /// `uuid` accepts any bits, so it would convert them without an error.
-fn warning(arguments: &Arguments, from: &Side, ids: &[&str]) -> Option<String> {
+fn check_notation(arguments: &Arguments, from: &Side, ids: &[&str]) -> Result<(), Failure> {
     if from.scheme.text == Form::Base58 && from.scheme.name.as_str().starts_with("uuid") {
         let [(other, count), _] = Codec::of_short_uuids(ids);
         let own = ids.iter().filter(|id| Form::Base58.decode(id).is_ok_and(is_usual_uuid));
         if 2 * count > ids.len() && count >= own.count() {
             let Codec { name, about, .. } = other;
-            return Some(format!(
-                "base58 means Bitcoin's alphabet, but these ids look like {about}. If so, the \
-                 results are wrong; convert from {name} instead"
-            ));
+            let problem =
+                format!("base58 means Bitcoin's alphabet, but these ids look like {about}");
+            let tip = format!("convert from {name}; only if the alphabet is right, pass --exact");
+            return Err(Failure::data(problem).tip(tip));
         }
     }
 
     let may_be_swapped = from.scheme.name.as_str() == "uuid" && arguments.from_bytes.is_none();
-    if !may_be_swapped {
-        return None;
-    }
 
     // A correct id can look more plausible after a swap, by chance.
-    if ids.iter().all(|id| is_correct_as_written(id)) {
-        return None;
+    if !may_be_swapped || ids.iter().all(|id| is_correct_as_written(id)) {
+        return Ok(());
     }
-    swap_advice(&ids.iter().map(|&id| id.into()).collect::<Vec<_>>())
+    match swap_advice(&ids.iter().map(|&id| id.into()).collect::<Vec<_>>()) {
+        Some(advice) => {
+            Err(Failure::data(advice).tip("only if the byte order is right, pass --exact"))
+        }
+        None => Ok(()),
+    }
 }
 
 /// Returns whether a string is a UUID with the variant and a version from RFC 9562, or a ULID with

@@ -8,10 +8,10 @@ use idgen::{Scheme, UnixTime};
 use idgen_loops::time::Times;
 use idgen_loops::{Backdater, Line};
 
-use crate::exit::{Failure, note};
+use crate::exit::Failure;
 use crate::input::Source;
 use crate::input::rows::{NewColumn, Rows};
-use crate::input::times::{TimeFlags, at_hint, in_full, note_time_warning, of_flag};
+use crate::input::times::{TimeFlags, at_hint, in_full, of_flag};
 use crate::output::stdout;
 
 /// The flags that configure a generator. They conflict with `--at` and `--times`, which use none.
@@ -77,7 +77,7 @@ impl Backdated {
         line: &Line<'_>,
         json: bool,
     ) -> Result<(), Failure> {
-        let times = self.flags.reader();
+        let times = self.flags.reader()?;
         let at = self.at.as_deref().map(|text| of_flag(&times, "--at", text)).transpose()?;
         let ids = Backdater::new(scheme, &times, line, self.in_order);
         let ids = ids.map_err(|error| Failure::Usage(error.to_string()))?;
@@ -88,14 +88,13 @@ impl Backdated {
             None => self.write_each(&ids, &times, json),
         };
 
-        note_time_warning(&times);
         if self.in_order
             && let Some(step) = times.step_back()
         {
-            note(&format!(
+            return Err(Failure::data(format!(
                 "{step}; --repeated-hour gives all rows in that hour the same offset, so their \
                  ids are out of order. Export the times in UTC or with offsets"
-            ));
+            )));
         }
         done
     }

@@ -13,8 +13,8 @@ use serde_json::json;
 
 use super::Arguments;
 use super::text::{BOLD, percent};
-use crate::exit::{Failure, note};
-use crate::input::times::{in_full, note_time_warning};
+use crate::exit::Failure;
+use crate::input::times::in_full;
 use crate::input::{self, Id, Source, refusal, unreadable};
 use crate::output::stdout;
 use crate::scheme::arguments::form;
@@ -50,12 +50,11 @@ impl Recorded {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let times = arguments.time_flags.reader();
+    let times = arguments.time_flags.reader()?;
     let pairs = match &arguments.time_column {
         Some(name) => of_table(&arguments.source, name, &times)?,
         None => of_arguments(arguments, &times)?,
     };
-    note_time_warning(&times);
     let dated = pairs.iter().map(|&(ref id, Recorded { time, precision, is_local })| {
         let text = Text { id: &id.text, form: id.form.or(form(&arguments.form)) };
         Dated { text, time, precision, is_local }
@@ -64,16 +63,15 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let mut fits = fit(&dated.collect::<Vec<_>>(), now);
     let Some(best) = fits.first() else {
         return Err(Failure::data(
-            "no known format, and no epoch since 1970, decodes the ids to these times",
+            "no known format decodes the ids to these times, and neither does any epoch since 1970, \
+             which is searched only for 64-bit ids",
         )
         .tip("the ids may contain no timestamp, or the times may not be their creation times"));
     };
 
     if best.known.is_none() && pairs.iter().any(|(_, time)| time.is_local) {
-        note(
-            "the times have no time zone, so these flags decode ids to that same local time, \
-             labelled as UTC",
-        );
+        return Err(Failure::usage("the epoch is ambiguous, because the times have no time zone")
+            .tip("pass their zone with --zone, such as --zone UTC"));
     }
 
     // Without `--all`, hide results that are less than a hundredth as probable as the best one.

@@ -14,11 +14,11 @@ use idgen::succession::Succession;
 use idgen::text::Form;
 use idgen::{Scheme, UnixTime, typed};
 use idgen_guess::{Certainty, Format, Guess, Guesser, Reading, Text, TimeReader};
-use idgen_loops::column::{KnownTime, has_snowflakes};
+use idgen_loops::column::{KnownTime, time_line};
 use idgen_loops::inspect::{Answer, KnownJson};
 use idgen_loops::{Quick, QuickTimes};
 
-use self::column::Column;
+use self::column::{Column, refuse_bare_numbers};
 use self::stream::Stream;
 use self::text::View;
 use crate::exit::Failure;
@@ -48,7 +48,8 @@ improves the guess. idgen schemes lists the names.
 If you know when an id was created, pass --at. The command then works out the epoch and the tick, \
 and prints the flags that decode such ids. For a table with timestamps, pass --column and --time-column.
 
-With --add-column, the new column contains each id's timestamp.
+With --add-column, the new column contains each id's timestamp. Ids that are bare numbers then need \
+--scheme.
 
 If --config is a successor file, each id is decoded with the layout that made it.
 
@@ -78,6 +79,9 @@ pub(crate) struct Arguments {
     pub(crate) source: Source,
     #[command(flatten)]
     pub(crate) new_column: NewColumn,
+    /// Declare that the scheme is right, even if an id has a doubtful time, such as one in the future
+    #[arg(long, requires = "add_column")]
+    exact: bool,
     /// Print one JSON object per line: scheme, id, form, time, next, fields, guess, candidates and line
     #[arg(long)]
     pub(crate) json: bool,
@@ -134,8 +138,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let guesses_column = matches!(output, Output::Column(_)) && inspector.guesser.is_some();
     let stream = RefCell::new(Stream::new(arguments, inspector));
     let quick_times: QuickTimes<'_> = &|ids| stream.borrow_mut().certain_times(ids);
+    let check = |ids: &[&Id]| refuse_bare_numbers(ids, form, now);
     let rows = Rows {
         output,
+        scheme: known.and_then(|format| format.scheme),
+        check: (guesses_column && format.is_none()).then_some(&check),
         quick,
         fixed_batches: guesses_column.then_some(quick_times),
         advice: "check the scheme, the text form, and the column or key that you selected",
@@ -188,7 +195,7 @@ impl<'a> Inspector<'a> {
             form: form(&arguments.form),
             output,
             view: View { now: UnixTime::EPOCH, all: arguments.all, width: columns() },
-            column: Column::default(),
+            column: Column::new(arguments.exact),
             first_scheme: OnceCell::new(),
             was_certain: Cell::new(false),
         };
@@ -221,7 +228,6 @@ impl<'a> Inspector<'a> {
         for guess in &mut guesses {
             idgen_guess::put_layout_first(guess.readings_mut());
         }
-        self.column.see(has_snowflakes(&guesses));
         self.was_certain.set(guesses.iter().all(|guess| matches!(guess, Guess::Certain(_))));
 
         (answered..set.len()).map(|i| self.answer(set[i], texts[i], guesses.get(i))).collect()
@@ -240,7 +246,8 @@ impl<'a> Inspector<'a> {
             (None, Some(name), _) => self.recorded(name, text, id.is_from_link),
             (.., Some(Guess::Certain(certain))) => {
                 self.first_scheme.get_or_init(|| certain.format.scheme);
-                Ok(self.column.certain_cell(text.id, certain))
+                self.column.see_format(text.id, certain.format, Some(certain.form))?;
+                Ok(time_line(certain.time))
             }
             (.., Some(Guess::Ranked(found))) if !found.is_empty() => self.guessed(text, found),
             (Some(format), ..) => self.show(text, &[self.read(format, text)?], None),
@@ -260,7 +267,7 @@ impl<'a> Inspector<'a> {
         }
         let shown = self.show(text, found, Some(Certainty::of(found)))?;
         if matches!(self.output, Output::Column(_)) {
-            self.column.see_format(text.id, found[0].format, found[0].spelling.form());
+            self.column.see_format(text.id, found[0].format, found[0].spelling.form())?;
         }
         Ok(shown)
     }

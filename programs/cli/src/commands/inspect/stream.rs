@@ -57,12 +57,11 @@ impl<'a> Stream<'a> {
         let Inspector { guesser, form, column, .. } = &self.inspector;
         let earlier: Vec<_> =
             self.earlier.iter().map(|id| Text { id: &id.text, form: id.form.or(*form) }).collect();
-        let certain = certain_times_in(&column.formats(), guesser.as_ref()?, &earlier, ids, *form)?;
-        column.see(certain.has_snowflakes);
+        let times = certain_times_in(&column.formats(), guesser.as_ref()?, &earlier, ids, *form)?;
 
         let last = &ids[ids.len().saturating_sub(self.remembered)..];
         self.remember(last.iter().filter_map(|id| Id::id(id).ok()));
-        Some(certain.times)
+        Some(times)
     }
 
     /// Returns whether the note about rounded ids is decided, so that a fast path may take the next ids.
@@ -74,9 +73,8 @@ impl<'a> Stream<'a> {
         }
     }
 
-    /// Prints the warnings about the whole input.
+    /// Prints a note if the ids were rounded.
     pub(super) fn note(self) {
-        self.inspector.column.note();
         if let Some(Some(scheme)) = self.inspector.first_scheme.get() {
             self.rounding.note(scheme);
         }

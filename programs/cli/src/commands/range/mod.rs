@@ -18,7 +18,7 @@ use serde::Serialize;
 use self::clause::{Column, Dialect, binary_literal, text_literal};
 use crate::exit::{Failure, note};
 use crate::input;
-use crate::input::times::{TimeFlags, note_time_warning, of_flag};
+use crate::input::times::{TimeFlags, of_flag};
 use crate::output::stdout;
 use crate::scheme::arguments::{Custom, SchemeNames, codec_names, form, form_names, names};
 use crate::scheme::choice::{LIST_SCHEMES, with_succession};
@@ -35,7 +35,8 @@ Examples:
 
 The range holds the ids whose tick begins at --from or later, but before --to, so adjacent ranges \
 neither overlap nor leave a gap. A range that reaches past the scheme's epoch or last tick ends \
-there. With --at, the range is the one tick that contains the given time.
+there. With --at, the range is the one tick that contains the given time. With --at and --sql, a \
+date alone is the whole day.
 
 If --config is a successor file, the output covers both layouts. It can then be \
 several ranges: two lines or one JSON object for each, or one SQL clause for all.
@@ -81,12 +82,12 @@ pub(crate) struct Arguments {
     /// Print an SQL WHERE clause for this column, such as id or "order items".id
     #[arg(long, value_name = "COLUMN", value_parser = Column::parse)]
     pub(crate) sql: Option<Column>,
-    /// Type of the --sql column [default: text for ids such as ObjectIds, otherwise integer
-    /// for 64-bit ids and uuid for others]
+    /// Type of the --sql column [default: integer for decimal ids, and uuid for UUIDs with --dialect
+    /// postgres]
     #[arg(long, value_enum, requires = "sql")]
     pub(crate) column_type: Option<ColumnType>,
-    /// Database that will run the clause. With this flag, text ids are compared byte by byte,
-    /// regardless of the column's collation
+    /// Database that will run the clause. A text column needs it, so that the ids are compared
+    /// byte by byte, regardless of the column's collation
     #[arg(long, value_enum, requires = "sql")]
     pub(crate) dialect: Option<Dialect>,
 }
@@ -113,24 +114,22 @@ struct Period {
 
 impl Period {
     fn of(arguments: &Arguments) -> Result<Self, Failure> {
-        let times = arguments.time_flags.reader();
+        let times = arguments.time_flags.reader()?;
         let read = |flag, text: &Option<String>| {
             text.as_ref().map(|text| of_flag(&times, flag, text)).transpose()
         };
         let Arguments { from, to, at, .. } = arguments;
         let period =
             Self { from: read("--from", from)?, to: read("--to", to)?, at: read("--at", at)? };
-        note_time_warning(&times);
 
-        // Without --sql, a date is a usual way to ask for the first id of a day.
+        // In a query, a date means the whole day. Otherwise it asks for the first id of that day.
         if let Some(at) = at
             && arguments.sql.is_some()
             && (times.read(at).is_ok_and(|time| time.step_seconds == 86_400)
                 || ["today", "yesterday"].iter().any(|day| at.eq_ignore_ascii_case(day)))
         {
-            note(
-                "--at selects only the first tick of that day; for the whole day, pass --from and --to",
-            );
+            let to = period.at.and_then(|start| times.next_day(start));
+            return Ok(Self { from: period.at, to, at: None });
         }
         Ok(period)
     }
@@ -340,20 +339,12 @@ fn clause(
     kind: Option<ColumnType>,
     dialect: Option<Dialect>,
 ) -> Result<String, Failure> {
-    let is_guessed = kind.is_none();
-    let kind = kind.unwrap_or(match text.scheme.layout.width() {
-        _ if text.codec.is_some() => ColumnType::Text,
-        64 => ColumnType::Integer,
-        _ => ColumnType::Uuid,
-    });
+    let kind = kind.map_or_else(|| usual_column_type(text, dialect), Ok)?;
     check_column_type(text, kind)?;
     let column = column.written(dialect).map_err(Failure::usage)?;
 
     if kind == ColumnType::Text {
-        check_collation(text, dialect)?;
-    }
-    if is_guessed && kind == ColumnType::Uuid {
-        note_assumed_uuid(text, dialect);
+        check_collation(dialect)?;
     }
 
     let mut conditions = Vec::new();
@@ -415,48 +406,33 @@ fn check_sorts(text: &Text<'_>) -> Result<(), Failure> {
     Err(Failure::usage(format!("{form_name} strings do not sort in the order of the ids")).tip(tip))
 }
 
-/// Says what a text column's collation must do. Fails if a usual collation would select wrong rows.
-fn check_collation(text: &Text<'_>, dialect: Option<Dialect>) -> Result<(), Failure> {
-    if dialect.is_some() {
-        note(
-            "this clause compares bytes, so the stored ids must have the same letter case as its \
-             bounds",
-        );
-        return Ok(());
+/// Fails unless the clause can name a collation. A column's own collation may select wrong rows.
+fn check_collation(dialect: Option<Dialect>) -> Result<(), Failure> {
+    if dialect.is_none() {
+        return Err(Failure::usage("a text column needs a collation that compares bytes")
+            .tip("add --dialect postgres, mysql or sqlite to get a clause with such a collation"));
     }
 
-    let is_case_sensitive = match text.codec {
-        Some(codec) => text.form.is_none() && codec.has_cases(),
-        None => matches!(text.form(), Form::Base58 | Form::Base62),
-    };
-    if text.prefix.is_none() && is_case_sensitive {
-        return Err(Failure::usage(format!(
-            "{} strings need a collation that compares bytes, and most collations do not",
-            text.form_name()
-        ))
-        .tip("add --dialect postgres, mysql or sqlite to get a clause with such a collation"));
-    }
-
-    note("this clause needs a collation that sorts 0-9 before A-Z; pass --dialect to include one");
+    note(
+        "this clause compares bytes, so the stored ids must have the same letter case as its bounds",
+    );
     Ok(())
 }
 
-/// Warns if the default column type may be wrong, because a clause for the wrong type selects no
-/// rows. Only PostgreSQL usually stores these ids in a UUID column.
-fn note_assumed_uuid(text: &Text<'_>, dialect: Option<Dialect>) {
-    let is_uuid_form = text.form() == Form::Uuid;
-    let lacks_uuid_type = matches!(dialect, Some(Dialect::Mysql | Dialect::Sqlite));
-    if is_uuid_form && !lacks_uuid_type {
-        return;
-    }
-
+/// Returns the type of the column if only one is usual. A clause for the wrong type selects no rows.
+fn usual_column_type(text: &Text<'_>, dialect: Option<Dialect>) -> Result<ColumnType, Failure> {
+    let choices = match (text.codec, text.scheme.layout.width(), text.scheme.text) {
+        (None, 64, Form::Decimal) => return Ok(ColumnType::Integer),
+        (None, _, Form::Uuid) if dialect == Some(Dialect::Postgres) => return Ok(ColumnType::Uuid),
+        (_, 64, _) => "integer or text",
+        (Some(_), ..) => "text, or binary for BINARY or BLOB",
+        (None, ..) => "uuid, text, or binary for BINARY(16) or BLOB",
+    };
     let name = text.scheme.name;
-    let own =
-        if is_uuid_form { "" } else { ", or --column-type text for the scheme's own text form" };
-    note(&format!(
-        "this clause assumes that the column stores {name} ids as UUIDs with hyphens; add \
-         --column-type binary for BINARY(16) or BLOB{own}"
-    ));
+    Err(Failure::usage(format!(
+        "--sql needs the column's type, because {name} ids are stored in several ways"
+    ))
+    .tip(format!("pass --column-type {choices}")))
 }
 
 /// Formats the ends of a range as SQL literals.

@@ -9,7 +9,7 @@ use idgen_verify::{
     Bad, Cause, Disorder, Duplicates, Event, NodeReport, Place, Report, Span, VersionReport,
 };
 
-use super::outcome::{Outcome, when};
+use super::outcome::{Declarations, Outcome, when};
 use super::scheme::is_plain_number;
 use crate::input::advice;
 use crate::text::count::{counted, grouped};
@@ -19,11 +19,10 @@ use crate::text::width::{columns, hanging};
 pub(super) type Row = (String, String);
 
 /// Writes the report with at most `max_entries` entries in each list, and ends it with the verdict.
-/// `needs_order` says whether ids that are out of order fail the check.
 pub(super) fn write(
     outcome: &Outcome,
     max_entries: usize,
-    needs_order: bool,
+    declared: Declarations,
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let report = &outcome.report;
@@ -56,12 +55,13 @@ pub(super) fn write(
     write!(
         out,
         "\n{bold}{}{bold:#}",
-        hanging("", 0, &verdict(outcome, max_entries, needs_order), width)
+        hanging("", 0, &verdict(outcome, max_entries, declared), width)
     )
 }
 
 /// Returns the report's last line, which says whether the check passed and why.
-fn verdict(outcome: &Outcome, max_entries: usize, needs_order: bool) -> String {
+fn verdict(outcome: &Outcome, max_entries: usize, declared: Declarations) -> String {
+    let needs_order = declared.needs_order;
     let Report { ids, duplicates, bad, order, .. } = &outcome.report;
     let mut problems = Vec::new();
     let mut longest_cut_list = 0;
@@ -93,6 +93,9 @@ fn verdict(outcome: &Outcome, max_entries: usize, needs_order: bool) -> String {
     }
 
     if problems.is_empty() {
+        if let Some(doubt) = outcome.doubt(declared) {
+            return format!("failed: {doubt}");
+        }
         return match (*ids, order.of_nodes) {
             (0, _) => "passed: the input has no ids".into(),
             (_, 0) if needs_order => {

@@ -22,7 +22,7 @@ use indicatif::{ProgressBar, ProgressFinish};
 
 use self::files::Input;
 use self::notation::Written;
-use self::outcome::Outcome;
+use self::outcome::{Declarations, Outcome};
 use self::scheme::Guess;
 use crate::exit::{Failure, note};
 use crate::input::{PrintableJson, Source, unreadable};
@@ -51,7 +51,8 @@ input.
 
 Exit codes:
   0  no duplicates and no invalid records
-  1  duplicates, invalid records or unreadable files; with --ordered, also ordering errors
+  1  duplicates, invalid records, rounded ids, no ids or unreadable files; with --ordered, also
+     ordering errors
   2  usage: a bad flag or value";
 
 /// Input of at least this many bytes gets a progress bar.
@@ -79,6 +80,12 @@ pub(crate) struct Arguments {
     /// Treat out-of-order ids as an error
     #[arg(long)]
     pub(crate) ordered: bool,
+    /// Pass the check if the input has no ids
+    #[arg(long)]
+    pub(crate) allow_empty: bool,
+    /// Declare that the ids are intact, even if some look rounded or swapped
+    #[arg(long)]
+    pub(crate) exact: bool,
     /// Memory for sorting, such as 512M or 4G [default: half of the free memory]. It is lowered to fit
     /// ulimit and a container's limit
     #[arg(long, value_name = "SIZE", value_parser = size)]
@@ -101,6 +108,14 @@ pub(crate) struct Arguments {
 }
 
 impl Arguments {
+    fn declarations(&self) -> Declarations {
+        Declarations {
+            needs_order: self.ordered,
+            may_be_empty: self.allow_empty,
+            is_exact: self.exact,
+        }
+    }
+
     fn all_files(&self) -> Vec<PathBuf> {
         [&self.files, self.source.files()].concat()
     }
@@ -141,7 +156,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             outcome.title()
         )));
     }
-    let found = !report.is_clean() || (arguments.ordered && !report.is_ordered());
+    let found = !report.is_clean()
+        || (arguments.ordered && !report.is_ordered())
+        || outcome.doubt(arguments.declarations()).is_some();
     if found { Err(Failure::Reported) } else { Ok(()) }
 }
 
@@ -164,7 +181,7 @@ fn create_page(path: &Path) -> Result<Whole, Failure> {
 }
 
 fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Failure> {
-    let options = options(arguments);
+    let options = options(arguments, requested);
     let form = form(&arguments.form);
     let text = arguments.binary.is_none().then_some(&options.input);
     let mut inputs = files::open(&arguments.all_files(), text)?;
@@ -174,6 +191,8 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
     let mut guess = None;
     let named = if requested.is_none() { scheme::named(&inputs) } else { None };
     let name = arguments.scheme.as_deref().or(named.map(|format| format.name()));
+    let is_empty = arguments.allow_empty && inputs.iter().all(|input| input.first.is_empty());
+    let name = name.or((is_empty && requested.is_none()).then_some("text"));
     let name = name.filter(|name| form.is_none() || Written::is_needed(name));
     let notation = name.and_then(|name| scheme::notation(name, &inputs));
     let mut scheme = match requested.or(notation.map(Written::scheme)).or_else(|| named?.scheme) {
@@ -190,11 +209,15 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
     let bar = bar(&inputs);
     let mut checker =
         Checker::new(scheme, with_notation(&options, notation)).watched(watch(bar.clone()));
-    let mut doubt = None;
     for input in &mut inputs {
         let format = format(arguments, &scheme, guess.as_ref(), input);
-        if doubt.is_none() && requested.is_some() && form.is_none() {
-            doubt = scheme::doubt_about_form(&scheme, format, input);
+        if requested.is_some()
+            && form.is_none()
+            && let Some(doubt) = scheme::doubt_about_form(&scheme, format, input)
+        {
+            return Err(
+                Failure::data(doubt).tip("check --scheme, or pass the text form with --form")
+            );
         }
         input.check(&mut checker, format).map_err(data)?;
     }
@@ -237,7 +260,8 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
         scheme,
         guess,
         other_kinds,
-        caution: doubt.or(caution.map(Into::into)),
+        caution: caution.map(Into::into),
+        has_swapped_part: false,
         layouts: Vec::new(),
         number_range,
     }
@@ -267,15 +291,15 @@ fn check_order_is_meant(
 fn with_notation(options: &Options, notation: Option<Written>) -> Options {
     let mut options = options.clone();
     options.notation = notation.map(|notation| Arc::new(notation) as _);
-    if matches!(notation, Some(Written::Text | Written::Codes)) {
-        options.input = options.input.verbatim();
+    if matches!(notation, Some(Written::Codes)) {
+        options.input = options.input.verbatim_codes();
     }
     options
 }
 
 /// Checks a set with the ids of an old layout and of its successor.
 fn check_both(arguments: &Arguments, both: &Succession) -> Result<Outcome, Failure> {
-    let options = options(arguments);
+    let options = options(arguments, Some(both.any_word()));
     let mut inputs =
         files::open(&arguments.all_files(), arguments.binary.is_none().then_some(&options.input))?;
 
@@ -289,16 +313,23 @@ fn check_both(arguments: &Arguments, both: &Succession) -> Result<Outcome, Failu
     let other_kinds = scheme::other_kinds(both.successor(), &checker.sample());
     let report = checker.finish();
     bar.finish_and_clear();
-    let report = report.map_err(data)?;
+    let mut report = report.map_err(data)?;
 
     let begins = report.layouts.first().and_then(|old| old.span.as_ref()?.from);
     if let Some(since) = both.predecessor().since
         && begins.is_some_and(|from| from < since)
     {
+        // Those ids would get wrong times and nodes.
+        if let Some(span) = &mut report.span {
+            span.from = None;
+        }
+        let old = &mut report.layouts[0];
+        old.span = None;
+        old.profile = None;
+        old.nodes.clear();
         note(&format!(
-            "some ids are from a layout that ended at {since}. Duplicates among them are found, \
-             but their times and nodes are wrong; to get those right, pass the earlier file to \
-             --config"
+            "some ids are from a layout that ended at {since}. Duplicates among them are found; \
+             for the times and nodes of old ids, pass the earlier file to --config"
         ));
     }
 
@@ -308,13 +339,21 @@ fn check_both(arguments: &Arguments, both: &Succession) -> Result<Outcome, Failu
     Ok(Outcome { other_kinds, layouts, is_selected, ..Outcome::of(report, *both.successor()) })
 }
 
-fn options(arguments: &Arguments) -> Options {
+fn options(arguments: &Arguments, scheme: Option<Scheme>) -> Options {
+    let input = match scheme {
+        Some(scheme) => idgen::input::Options::ids().scheme(scheme),
+        None if arguments.scheme.as_deref() == Some("text") => {
+            idgen::input::Options::ids().verbatim()
+        }
+        None => idgen::input::Options::ids(),
+    };
+
     let mut options = Options::default();
     options.fit_memory(arguments.memory);
     options.compares_invalid = true;
     options.listed = arguments.list;
     options.folder = arguments.temp.clone().unwrap_or(options.folder);
-    options.input = arguments.source.applied_to(idgen::input::Options::ids());
+    options.input = arguments.source.applied_to(input);
     options.profile = arguments.html.is_some();
     options
 }
@@ -421,7 +460,7 @@ fn bar(inputs: &[Input]) -> ProgressBar {
 fn print(arguments: &Arguments, outcome: &Outcome) -> Result<(), Failure> {
     if !arguments.json {
         let mut out = BufWriter::new(stdout::Lines::report().styled());
-        findings::write(outcome, arguments.list, arguments.ordered, &mut out)?;
+        findings::write(outcome, arguments.list, arguments.declarations(), &mut out)?;
         return Ok(out.flush()?);
     }
 

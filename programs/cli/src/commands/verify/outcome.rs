@@ -12,6 +12,16 @@ use super::scheme::{Guess, swapped_part};
 use crate::input::rounding;
 use crate::text::count::{counted, grouped};
 
+/// What the user has declared about the ids.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Declarations {
+    /// Whether ids that are out of order fail the check.
+    pub(super) needs_order: bool,
+    pub(super) may_be_empty: bool,
+    /// Whether the ids are intact, even if they look rounded or swapped.
+    pub(super) is_exact: bool,
+}
+
 /// The report, and further facts that the command found.
 #[derive(Debug, Serialize)]
 pub(super) struct Outcome {
@@ -24,6 +34,9 @@ pub(super) struct Outcome {
     pub(super) other_kinds: Vec<&'static str>,
     /// A warning that the bits of the ids may not have the meaning that the scheme gives them.
     pub(super) caution: Option<String>,
+    /// Whether only some UUIDs seem to have their bytes swapped, which can hide a duplicate.
+    #[serde(skip)]
+    pub(super) has_swapped_part: bool,
     /// The outcome for each layout, if the set has ids of an old layout and its successor.
     #[serde(skip)]
     pub(super) layouts: Vec<Self>,
@@ -44,6 +57,7 @@ impl Outcome {
             guess: None,
             other_kinds: Vec::new(),
             caution: None,
+            has_swapped_part: false,
             layouts: Vec::new(),
             number_range: None,
             is_selected: false,
@@ -69,6 +83,7 @@ impl Outcome {
         } else if is_random {
             "the version bits look random, as in hashes or in UUIDs with swapped bytes".into()
         } else if let Some(warning) = (versions.len() > 1).then(|| swapped_part(sample)).flatten() {
+            self.has_swapped_part = true;
             warning
         } else {
             return self;
@@ -125,6 +140,21 @@ impl Outcome {
             causes.truncate(1);
         }
         self
+    }
+
+    /// Returns why the check fails even without duplicates and invalid records.
+    pub(super) fn doubt(&self, declared: Declarations) -> Option<String> {
+        let Report { ids, rounded, .. } = &self.report;
+        if *ids == 0 && !declared.may_be_empty {
+            Some("the input has no ids; to accept that, pass --allow-empty".into())
+        } else if declared.is_exact {
+            None
+        } else if rounded.as_ref().is_some_and(|rounded| rounded.is_certain) {
+            Some(format!("the ids were rounded; {}", rounding::REMEDY))
+        } else {
+            let swapped = "some ids look swapped; only if their byte order is right, pass --exact";
+            self.has_swapped_part.then(|| swapped.into())
+        }
     }
 
     /// Returns the report's title, such as `3 twitter ids` or `2 UUIDs, versions 4 and 7`.

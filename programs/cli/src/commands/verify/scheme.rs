@@ -214,7 +214,7 @@ fn why_no_scheme_fits(inputs: &[Input], source: &Source) -> Failure {
             in_full(&refusal(invalid, source.selects()))
         )),
         None => Failure::data("there are no ids in the input")
-            .tip("to accept empty input, pass --scheme"),
+            .tip("to accept empty input, pass --allow-empty"),
     }
 }
 
@@ -346,7 +346,7 @@ pub(super) fn has_serial_part(sample: &Sample) -> bool {
     digits.iter().any(|&digits| digits <= 9) && digits.iter().any(|&digits| digits >= 16)
 }
 
-/// Returns a warning if most of the first records of a file fit the scheme only in an unlikely text form.
+/// Describes the doubt if most of the first records of a file fit the scheme only in an unlikely text form.
 pub(super) fn doubt_about_form(
     scheme: &Scheme,
     format: idgen_verify::Format,

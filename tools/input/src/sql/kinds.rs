@@ -1,0 +1,52 @@
+//! Classifies a statement by its first word.
+//!
+//! **Invariant:** a statement is skipped only if it is listed here as holding no rows.
+
+/// Statements that hold no rows, and the commands and replies of SQL clients.
+const WITHOUT_ROWS: &str = "\
+    abort alter analyse analyze attach begin bye call change checkpoint close cluster comment \
+    commit connect database deallocate declare define delete deny desc describe detach disable \
+    discard disconnect drop else elsif empty enable end exception exit fetch flush grant if \
+    import install listen lock loop notify open optimize print prompt query quit raise raiserror \
+    reassign records refresh reindex release rem rename repair reset return revoke rollback \
+    savepoint security select set show spool start stop throw truncate unlock update vacuum when \
+    whenever while";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    Insert,
+    Copy,
+    Create,
+    Delimiter,
+    Use,
+    Pragma,
+    /// SQL Server's `GO`, or a byte-order mark.
+    Separator,
+    /// A statement that runs the SQL in a string.
+    Dynamic,
+    /// A statement that may have an `INSERT`, but does not execute it.
+    Definition,
+    WithoutRows,
+    /// Any other statement, such as `MERGE` or `LOAD DATA`. It may hold rows.
+    Unknown,
+}
+
+impl Kind {
+    pub(super) fn of(first_word: &[u8]) -> Self {
+        match &*first_word.to_ascii_lowercase() {
+            b"insert" | b"replace" | b"upsert" => Self::Insert,
+            b"copy" => Self::Copy,
+            b"create" => Self::Create,
+            b"delimiter" => Self::Delimiter,
+            b"use" => Self::Use,
+            b"pragma" => Self::Pragma,
+            b"go" | b"" => Self::Separator,
+            b"do" | b"exec" | b"execute" => Self::Dynamic,
+            b"explain" | b"prepare" => Self::Definition,
+            word if WITHOUT_ROWS.split(' ').any(|listed| listed.as_bytes() == word) => {
+                Self::WithoutRows
+            }
+            _ => Self::Unknown,
+        }
+    }
+}

@@ -172,7 +172,7 @@ async fn timed<T>(total: &mut Duration, work: impl Future<Output = T>) -> T {
     outcome
 }
 
-/// Prints the figures of the guide. It must run alone, because it reads the process's memory.
+/// Prints the rate and the memory. It must run alone, because it reads the process's memory.
 #[tokio::test]
 #[ignore = "a measurement; the thorough form of the step runs it"]
 async fn rate_and_memory() {

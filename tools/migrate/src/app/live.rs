@@ -169,7 +169,6 @@ impl Live {
                 phase: state.phase,
                 fence: state.plan.fence,
                 lanes: Some(state.plan.target.lanes()?),
-                ..before
             },
             None => {
                 Seen { phase: phase_without_record(before.phase).unwrap_or(before.phase), ..before }

@@ -198,11 +198,7 @@ pub enum Error {
     #[error("the record of the migration cannot be used: {}", escaped(.0))]
     Kept(String),
     /// A test stopped the migration.
-    #[cfg_attr(
-        not(feature = "failpoints"),
-        doc(hidden),
-        deprecated(note = "it is for tests, which enable the feature `failpoints`")
-    )]
+    #[cfg(feature = "failpoints")]
     #[error("stopped at the failpoint '{0}'")]
     Failpoint(String),
 }
@@ -237,5 +233,15 @@ impl Error {
     pub(crate) fn database(doing: impl Into<String>) -> impl FnOnce(sqlx::Error) -> Self {
         let doing = doing.into();
         move |source| Self::Database { doing, source }
+    }
+
+    /// Whether a test stopped the migration to simulate a crash. Callers must then skip their
+    /// cleanup.
+    pub(crate) fn is_failpoint(&self) -> bool {
+        match self {
+            #[cfg(feature = "failpoints")]
+            Self::Failpoint(_) => true,
+            _ => false,
+        }
     }
 }

@@ -1,9 +1,4 @@
 //! Places where a test can stop a migration.
-//!
-//! These items also exist without the feature `failpoints`, for compatibility with the first
-//! release. They are then deprecated and hidden from the documentation.
-
-#![allow(deprecated, reason = "this module is what the deprecated names stand for")]
 
 use std::fmt;
 use std::panic::RefUnwindSafe;
@@ -15,11 +10,6 @@ use crate::Error;
 ///
 /// The migration records each place that it passes. A test can therefore count the places in one
 /// run, and then stop at each place in turn.
-#[cfg_attr(
-    not(feature = "failpoints"),
-    doc(hidden),
-    deprecated(note = "it is for tests, which enable the feature `failpoints`")
-)]
 #[derive(Clone, Debug, Default)]
 pub struct Failpoints {
     state: Arc<Mutex<Passed>>,
@@ -91,14 +81,6 @@ impl Failpoints {
         }
         state.order.push(number);
         Ok(())
-    }
-}
-
-impl Error {
-    /// Whether a test stopped the migration to simulate a crash. Callers must then skip their
-    /// cleanup.
-    pub(crate) fn is_failpoint(&self) -> bool {
-        matches!(self, Self::Failpoint(_))
     }
 }
 

@@ -49,6 +49,7 @@ mod course;
 mod engine;
 mod error;
 mod evidence;
+#[cfg(feature = "failpoints")]
 mod failpoints;
 mod fnv;
 mod gate;
@@ -77,7 +78,7 @@ pub use check::Check;
 pub use engine::{Lock, Step, Work};
 pub use error::Error;
 pub use evidence::Evidence;
-#[allow(deprecated, reason = "only tests use it, and programs of the first release")]
+#[cfg(feature = "failpoints")]
 pub use failpoints::Failpoints;
 pub use headroom::Headroom;
 #[doc(inline)]

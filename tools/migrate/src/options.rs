@@ -1,13 +1,12 @@
 //! Sets how a migration is carried out: how long it waits, how fast it goes, and what it reports.
 
-#![allow(deprecated, reason = "without their feature, failpoints are deprecated options")]
-
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use idgen_core::clock::{Clock, SystemClock};
 
+#[cfg(feature = "failpoints")]
 use crate::failpoints::Failpoints;
 use crate::{Error, Phase};
 
@@ -129,11 +128,7 @@ pub struct Options {
     /// The operator's clock.
     pub clock: Arc<dyn Clock>,
     /// Where a test stops the migration.
-    #[cfg_attr(
-        not(feature = "failpoints"),
-        doc(hidden),
-        deprecated(note = "it is for tests, which enable the feature `failpoints`")
-    )]
+    #[cfg(feature = "failpoints")]
     pub failpoints: Failpoints,
 }
 
@@ -156,11 +151,13 @@ impl Default for Options {
             accepted: Vec::new(),
             watch: Arc::new(Unwatched),
             clock: Arc::new(SystemClock),
+            #[cfg(feature = "failpoints")]
             failpoints: Failpoints::default(),
         }
     }
 }
 
+#[cfg(feature = "failpoints")]
 impl Options {
     /// Marks a place where a test may stop the migration. Returns an error if the test does so.
     pub(crate) fn crash_point(&self, place: impl Into<String>) -> Result<(), Error> {
@@ -171,6 +168,20 @@ impl Options {
     pub(crate) fn pause_point(&self, place: &str) {
         self.failpoints.visit(place);
     }
+}
+
+#[cfg(not(feature = "failpoints"))]
+#[allow(
+    clippy::unused_self,
+    clippy::unnecessary_wraps,
+    reason = "the signatures match those above"
+)]
+impl Options {
+    pub(crate) fn crash_point(&self, _place: impl Into<String>) -> Result<(), Error> {
+        Ok(())
+    }
+
+    pub(crate) fn pause_point(&self, _place: &str) {}
 }
 
 impl fmt::Debug for Options {

@@ -18,8 +18,8 @@ impl Migration {
     /// warnings about it. This method changes nothing.
     ///
     /// Write `column` as for [`dismiss`](Self::dismiss). The ids of deleted rows move to `spare`,
-    /// another column of the same table. The script is safe to repeat, and changes no row if it
-    /// fails.
+    /// another column of the same table, or else stay. The script is safe to repeat, and changes no
+    /// row if it fails.
     ///
     /// # Errors
     /// - The migration has no [lookup](Self::lookup), or an id is both an old and a new one.
@@ -29,21 +29,9 @@ impl Migration {
     pub async fn repair_script(
         &mut self,
         column: &str,
-        spare: &str,
+        spare: Option<&str>,
     ) -> Result<(String, Vec<String>), Error> {
-        self.script(Request { column, spare: Some(spare), direction: Direction::Forward }).await
-    }
-
-    /// Like [`repair_script`](Self::repair_script), but the ids of deleted rows stay in the column,
-    /// which may be NOT NULL.
-    ///
-    /// # Errors
-    /// As for [`repair_script`](Self::repair_script).
-    pub async fn repair_script_without_spare(
-        &mut self,
-        column: &str,
-    ) -> Result<(String, Vec<String>), Error> {
-        self.script(Request { column, spare: None, direction: Direction::Forward }).await
+        self.script(Request { column, spare, direction: Direction::Forward }).await
     }
 
     /// Like [`repair_script`](Self::repair_script), but the script restores the old ids. Run it before
@@ -54,21 +42,9 @@ impl Migration {
     pub async fn undo_repair_script(
         &mut self,
         column: &str,
-        spare: &str,
+        spare: Option<&str>,
     ) -> Result<(String, Vec<String>), Error> {
-        self.script(Request { column, spare: Some(spare), direction: Direction::Undo }).await
-    }
-
-    /// Like [`undo_repair_script`](Self::undo_repair_script), for a table without a spare column.
-    ///
-    /// # Errors
-    /// As for [`undo_repair_script`](Self::undo_repair_script), or if the column holds new ids of
-    /// deleted rows. The next attempt could give those ids to other rows.
-    pub async fn undo_repair_script_without_spare(
-        &mut self,
-        column: &str,
-    ) -> Result<(String, Vec<String>), Error> {
-        self.script(Request { column, spare: None, direction: Direction::Undo }).await
+        self.script(Request { column, spare, direction: Direction::Undo }).await
     }
 
     /// Like [`repair_script`](Self::repair_script), for the migration `name` after

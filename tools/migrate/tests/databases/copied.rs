@@ -1,7 +1,5 @@
 //! Tests of `--to bigint` on MariaDB and MySQL, where it copies whole tables.
 
-#![allow(deprecated, reason = "without their feature, failpoints are deprecated options")]
-
 use idgen_migrate::plan::Wish;
 use idgen_migrate::session::Engine;
 use idgen_migrate::target::Target;

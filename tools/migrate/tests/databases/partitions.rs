@@ -1,7 +1,5 @@
 //! Partitioned tables on PostgreSQL, as owners of a key and as referrers.
 
-#![allow(deprecated, reason = "without their feature, failpoints are deprecated options")]
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;

@@ -116,11 +116,11 @@ impl Site {
     }
 
     async fn repair(&mut self) -> String {
-        self.migration.repair_script(COLUMN, "spare").await.unwrap().0
+        self.migration.repair_script(COLUMN, Some("spare")).await.unwrap().0
     }
 
     async fn undo(&mut self) -> String {
-        self.migration.undo_repair_script(COLUMN, "spare").await.unwrap().0
+        self.migration.undo_repair_script(COLUMN, Some("spare")).await.unwrap().0
     }
 
     async fn assert_twice(&mut self, script: &str, expected: &[Note]) {
@@ -138,7 +138,8 @@ impl Site {
     }
 
     async fn assert_refused(&mut self, column: &str, spare: &str, expected: &str) {
-        let error = self.migration.repair_script(column, spare).await.unwrap_err().to_string();
+        let error =
+            self.migration.repair_script(column, Some(spare)).await.unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
 }
@@ -244,7 +245,7 @@ async fn a_script_needs_its_lookup_and_outlives_the_migration(engine: Engine) {
     advance_to(&mut site.migration, Phase::Contracted).await;
     site.migration.rename().await.unwrap();
     assert_eq!(site.repair().await, script);
-    let error = site.migration.undo_repair_script(COLUMN, "spare").await.unwrap_err();
+    let error = site.migration.undo_repair_script(COLUMN, Some("spare")).await.unwrap_err();
     assert!(error.to_string().contains("keep the new ids"), "{error}");
     site.assert_twice(&script, &[held(&site.new_ids["1"].clone())]).await;
 }
@@ -253,7 +254,7 @@ async fn an_undo_after_a_rollback_advises_no_advance(engine: Engine) {
     let mut site = Site::new(engine, Key::Integer, flakes(), NOTES).await;
     back_to_planned(&mut site.migration).await;
 
-    let error = site.migration.undo_repair_script(COLUMN, "spare").await.unwrap_err();
+    let error = site.migration.undo_repair_script(COLUMN, Some("spare")).await.unwrap_err();
     assert!(error.to_string().contains("restore the column from a backup"), "{error}");
 }
 
@@ -303,7 +304,7 @@ async fn an_id_that_is_both_old_and_new_is_refused(engine: Engine) {
     let mut migration = begin_at_epoch(&trial).await;
     advance_to(&mut migration, Phase::Verified).await;
 
-    let error = migration.repair_script(COLUMN, "spare").await.unwrap_err().to_string();
+    let error = migration.repair_script(COLUMN, Some("spare")).await.unwrap_err().to_string();
     assert!(error.starts_with("4190") && error.contains("occurs twice"), "{error}");
 }
 
@@ -318,7 +319,7 @@ async fn triggers_and_unknown_types_get_a_warning(engine: Engine) {
     };
     let mut site = Site::new(engine, Key::Integer, flakes(), &format!("{NOTES}; {trigger}")).await;
 
-    let (_, warnings) = site.migration.repair_script(COLUMN, "spare").await.unwrap();
+    let (_, warnings) = site.migration.repair_script(COLUMN, Some("spare")).await.unwrap();
     let [unknown_type, trigger] = &warnings[..] else { panic!("{warnings:?}") };
     assert!(unknown_type.contains("no row of notes has the owner_type"), "{unknown_type}");
     assert!(trigger.contains("fires trigger audit of notes"), "{trigger}");
@@ -335,7 +336,7 @@ async fn names_and_types_stay_text(engine: Engine) {
     let mut site = Site::new(engine, Key::Integer, flakes(), &notes).await;
 
     let column = format!("{name}.owner_id:owner_type=x'\nDROP TABLE p; --");
-    let (script, _) = site.migration.repair_script(&column, "spare").await.unwrap();
+    let (script, _) = site.migration.repair_script(&column, Some("spare")).await.unwrap();
     site.trial.run(&script).await;
     assert_eq!(site.trial.count(&format!("p, {table} WHERE spare = '4'")).await, 3);
 }

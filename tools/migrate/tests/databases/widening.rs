@@ -1,7 +1,5 @@
 //! Tests of `--to bigint`, and of the report on how full the keys are.
 
-#![allow(deprecated, reason = "without their feature, failpoints are deprecated options")]
-
 use std::time::Duration;
 
 use idgen_core::clock::SystemClock;

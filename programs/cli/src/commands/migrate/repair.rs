@@ -49,11 +49,9 @@ async fn script(address: &str, arguments: &Arguments) -> Result<(String, Vec<Str
         opened => opened.map_err(failure)?,
     };
 
-    let found = match (undo, spare) {
-        (false, Some(spare)) => migration.repair_script(column, spare).await,
-        (false, None) => migration.repair_script_without_spare(column).await,
-        (true, Some(spare)) => migration.undo_repair_script(column, spare).await,
-        (true, None) => migration.undo_repair_script_without_spare(column).await,
+    let found = match undo {
+        false => migration.repair_script(column, spare).await,
+        true => migration.undo_repair_script(column, spare).await,
     };
     found.map_err(failure)
 }

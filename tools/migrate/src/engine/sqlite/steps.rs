@@ -187,12 +187,10 @@ pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     sql.extend(all_triggers(plan, lanes, Stage::Swapped)?);
     sql.extend(compile_checks(plan, Side::Old));
 
-    // If the old key stays the rowid, two more objects are needed: a trigger that stops earlier
-    // releases from rolling back incorrectly, and a table that keeps dumps restorable.
     let mut title = "recreate all tables with the new id as primary key";
     if plan.keeps_rowid() {
         title = "recreate all tables with foreign keys on the new ids";
-        sql.extend([drop_rollback_guard(plan), rollback_guard(plan), AUTOINCREMENT_TABLE.into()]);
+        sql.push(AUTOINCREMENT_TABLE.into());
     }
     Ok(rebuild_step(plan, title, sql)?.unless(keys_are_on(plan, Side::New)))
 }
@@ -205,31 +203,9 @@ pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
 const AUTOINCREMENT_TABLE: &str =
     "CREATE TABLE IF NOT EXISTS idgen_migrate_autoincrement (id INTEGER PRIMARY KEY AUTOINCREMENT)";
 
-/// Returns a trigger that keeps a rollback from ending while the tables are still swapped.
-///
-/// Suppose that the swap has kept the old key as the rowid, and a release before 0.1.5 rolls it back.
-/// That release sees the old primary key, concludes that there is nothing to undo, and records the
-/// earlier phase. Its check `schema` normally stops it, but not after an interrupted step, or if the
-/// operator accepts that check. This trigger refuses the update of the phase.
-fn rollback_guard(plan: &Plan) -> String {
-    format!(
-        "CREATE TRIGGER {trigger} BEFORE UPDATE ON {state} \
-         WHEN NEW.name = {migration} AND NEW.phase = '{phase}' AND NEW.under_way IS NULL AND EXISTS ({is_swapped}) \
-         BEGIN SELECT RAISE(ABORT, 'this rollback needs idgen 0.1.5 or later'); END",
-        trigger = rollback_guard_name(plan),
-        state = Sqlite.own_name("state"),
-        migration = Sqlite.literal(&plan.name),
-        phase = Phase::ReadingNew,
-        is_swapped = keys_are_on(plan, Side::New)
-    )
-}
-
+/// Drops the trigger on our state table that releases 0.1.5 to 0.1.8 created in the swap.
 fn drop_rollback_guard(plan: &Plan) -> String {
-    format!("DROP TRIGGER IF EXISTS {}", rollback_guard_name(plan))
-}
-
-fn rollback_guard_name(plan: &Plan) -> String {
-    Sqlite.own_name(&format!("{}_rollback", plan.name))
+    format!("DROP TRIGGER IF EXISTS {}", Sqlite.own_name(&format!("{}_rollback", plan.name)))
 }
 
 /// Returns the step that rolls the swap back, by recreating all tables from their original

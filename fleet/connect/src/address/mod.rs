@@ -28,7 +28,7 @@ use crate::options::Options;
 use crate::parts::{Parts, host_and_port, port};
 use crate::protection::{Protection, Request};
 use crate::secrecy::{shown_option, without};
-use crate::settings::{Origin, Settings};
+use crate::settings::Settings;
 use crate::table::{Effect, Level};
 use crate::targets::{Reader, Target};
 use crate::warning::Warning;
@@ -98,15 +98,13 @@ impl Address {
         address.warnings.extend(spelling::srv_warning(text));
         selection::check_ignored(&address.options.ignored)?;
 
-        let service = address.settings.missing_service.as_ref();
-        if service.is_some_and(|service| service.origin == Origin::Address)
-            && address.parts().hosts.is_empty()
-        {
-            return Err(
-                "no service file defines the address's service; set PGSERVICEFILE to the file's \
-                 path"
-                    .into(),
-            );
+        // Without its service, an address can lead to another database. psql refuses it too.
+        if let Some(service) = &address.settings.missing_service {
+            return Err(format!(
+                "no service file defines the service that {} names; check its spelling, or set \
+                 PGSERVICEFILE to the file's path",
+                service.subject()
+            ));
         }
         Ok(address)
     }

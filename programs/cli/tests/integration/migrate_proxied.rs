@@ -67,6 +67,18 @@ fn pgpool_gives_the_result_of_a_direct_connection() {
 
 #[test]
 #[ignore = "needs Pgpool-II: scripts/test schemas"]
+fn pgpool_caches_no_phase() {
+    let cluster = Cluster::start("memory_cache_enabled = on");
+    let direct = at(&cluster.primary.address());
+    direct.output("start p --to snowflake", 0);
+    cluster.pooled.assert_output("status", 0, &["p planned"]);
+
+    direct.output("advance p", 0);
+    cluster.pooled.assert_output("status", 0, &["p expanded"]);
+}
+
+#[test]
+#[ignore = "needs Pgpool-II: scripts/test schemas"]
 fn pgpool_is_refused_if_it_ignores_our_comment() {
     let for_each_statement = "statement_level_load_balance = on\nbackend_weight0 = 1";
     for settings in ["", for_each_statement] {

@@ -5,7 +5,7 @@
 //! `allow_sql_comments`. It always sends a message of several statements there.
 //!
 //! # Source
-//! "Load Balancing", in the manual of Pgpool-II.
+//! "Load Balancing" and "In Memory Query Cache", in the manual of Pgpool-II.
 
 use std::time::Duration;
 
@@ -15,8 +15,9 @@ use tokio::time::Instant;
 
 use super::pooler::connect_alone;
 
-/// The start of every statement.
-pub(super) const COMMENT: &str = "/*NO LOAD BALANCE*/ ";
+/// The start of every statement. Any comment keeps a statement on the primary, and this one also
+/// bypasses Pgpool-II's query cache, which misses writes from triggers and from direct connections.
+pub(super) const COMMENT: &str = "/*NO QUERY CACHE*/ ";
 
 /// Identifies a server. `pg_is_in_recovery` cannot, because it is volatile, and Pgpool-II sends such
 /// functions to the primary.

@@ -16,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import django
 from django.db import connection
-from project import DISMISSALS, install, migrate_json, run_next_version
+from project import install, migrate_json, run_next_version
 
 IDGEN, ADDRESS, *WIDENS = sys.argv[1:]
 
@@ -93,7 +93,8 @@ def main():
     if WIDENS:
         widen(QUERIES)
         return
-    plan = migrate_json("start", "users", "--to", "snowflake", *DISMISSALS)
+    columns = ("notes.object_id", "django_admin_log.object_id", "history.user_id")
+    plan = migrate_json("start", "users", "--to", "snowflake", *(f"--keep-old-ids={column}" for column in columns))
     assert plan["plan"]["order"]["time"]["column"]["name"] == "date_joined"
     expected = set()
     for phase in (leg["phase"] for leg in plan["course"]):

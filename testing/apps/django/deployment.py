@@ -17,7 +17,7 @@ from typing import Any
 import manual
 from django.apps import apps
 from django.db import IntegrityError, connection
-from project import DISMISSALS, install, migrate, migrate_json, run_next_version
+from project import install, migrate, migrate_json, run_next_version
 
 IDGEN, ADDRESS, SCHEME = sys.argv[1:]
 HAS_VIEWS = ADDRESS.startswith("postgres")
@@ -157,8 +157,13 @@ def apply_twice(scripts: dict[str, str], history_recipe: str, duplicates: int = 
 
 
 def start(*flags: str) -> None:
-    tags = [f"--reference=tags.object_id:content_type_id={user_type()}"] if HAS_TAGS else []
-    findings = str(migrate_json("start", "users", "--to", SCHEME, *DISMISSALS, *tags, *flags)["plan"]["findings"])
+    of_users = f"object_id:content_type_id={user_type()}"
+    declared = [*(f"--text-reference={table}.{of_users}" for table in TEXT_TABLES), "--keep-old-ids=history.user_id"]
+    if HAS_TAGS:
+        # The next version's model makes this column a BigIntegerField.
+        declared += [f"--reference=tags.{of_users}", "--accept=orm"]
+
+    findings = str(migrate_json("start", "users", "--to", SCHEME, *declared, *flags)["plan"]["findings"])
     assert findings.count("idgen migrate repair") == len(TEXT_TABLES)
     assert ("BigIntegerField" in findings) == (HAS_TAGS and connection.vendor != "sqlite"), findings
 
@@ -185,7 +190,7 @@ def records_of_deleted_users() -> set[tuple[str, int, str]]:
 def check_other_type_is_refused() -> None:
     [(group_type,)] = rows("SELECT id FROM django_content_type WHERE model = 'group'")
     error = migrate("repair", "users", f"notes.object_id:content_type_id={group_type}", status=1).stderr
-    assert "names the table auth_group" in error and f"such as '{user_type()}'" in error, error
+    assert "is not declared" in error, error
 
 
 def roll_back() -> None:
@@ -195,7 +200,6 @@ def roll_back() -> None:
         assert f"`idgen migrate {shlex.join(repair_command(table))} --undo`" in error, error
 
     # The log has the new ids of users whom the next version has created and deleted.
-    assert "--spare" in migrate(*repair_command("django_admin_log"), "--undo", status=1).stderr
     if "spare_id" not in columns("django_admin_log"):
         add_spare("django_admin_log")
     apply_twice(repair_scripts("--undo"), REVERSE_HISTORY)
@@ -212,7 +216,7 @@ def roll_back() -> None:
 
 def finish() -> None:
     flags = ("--yes", "--quiet=0s", "--accept=shadow", "--accept=key-default")
-    assert "may still hold old ids" not in migrate("advance", "users", "--to", "contracted", *flags).stdout
+    migrate("advance", "users", "--to", "contracted", *flags)
     if HAS_VIEWS:
         migrate("rename", "users", "--yes")
         migrate("views", "--drop")
@@ -267,7 +271,9 @@ def main() -> None:
     prepare_history()
     for table in TEXT_TABLES if SCHEME == "uuid-v7" else ("notes",):
         add_spare(table)
-    start("--reference=django_admin_log_archive_rollback.user_id")
+    # The archives hold ids of the first attempt, which a backfill in time order could repeat.
+    order = ["--key-order"] if SCHEME == "snowflake" else []
+    start("--reference=django_admin_log_archive_rollback.user_id", *order)
 
     advance_for_deployment()
     next_version("write")

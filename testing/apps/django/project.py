@@ -20,9 +20,6 @@ from django.db import connection
 
 CONTRIB = ("admin", "auth", "contenttypes")
 
-# The columns that hold ids of users, but stay outside a migration to new ids.
-DISMISSALS = ["--dismiss=notes.object_id", "--dismiss=django_admin_log.object_id", "--dismiss=history.user_id"]
-
 
 def database() -> dict[str, Any]:
     url = urlsplit(os.environ["IDGEN_DATABASE"])

@@ -26,6 +26,8 @@ IDGEN, SERVER, FOLDER = sys.argv[1], urlsplit(sys.argv[2]), Path(sys.argv[3])
 WIDENS = sys.argv[4:] == ["bigint"]
 ON_POSTGRES = SERVER.scheme != "mysql"
 IS_RAILS = FOLDER.name == "rails"
+# The models of the Rails app pin their keys, which the operator has to confirm.
+PINNED_KEYS = ["--accept", "orm"] if IS_RAILS else []
 NAME = f"idgen_{FOLDER.name}_{os.getpid()}"
 OWNER = NAME if ON_POSTGRES else str(SERVER.username)
 TEAMS = ["team-1", "team-2", "team-3"]
@@ -199,7 +201,7 @@ def create_tables() -> None:
 def with_views(stack: ExitStack, load: Load, old: App) -> App:
     tables = ["users", "teams"]
     for table in tables:
-        load.migrate("start", table, "--to", "snowflake", "--key-order")
+        load.migrate("start", table, "--to", "snowflake", "--key-order", *PINNED_KEYS)
         load.migrate("advance", table, "--to", "verified")
     sql(load.migrate("views", *tables, *([] if IS_RAILS else ["--all-tables"])), SERVER.geturl())
     new = App(stack, "next", f"{NAME}_next")
@@ -225,7 +227,7 @@ def with_views(stack: ExitStack, load: Load, old: App) -> App:
 
 
 def without_views(stack: ExitStack, load: Load, old: App) -> App:
-    load.migrate("start", "users", "--to", "snowflake", "--key-order")
+    load.migrate("start", "users", "--to", "snowflake", "--key-order", *PINNED_KEYS)
     load.migrate("advance", "users", "--to", "swapped", "--accept", "shadow")
     new = App(stack, "next", OWNER)
     # A process of the old version that starts now finds the new key in the catalog.

@@ -20,8 +20,11 @@ pub(crate) enum Rule {
     Rename,
     /// It closes a gate or stops a plan, and cannot be accepted.
     Firm,
-    /// It only warns.
-    Warning,
+    /// It stops `idgen migrate views`, unless it is accepted. Listed in [`Check::OF_VIEWS`].
+    Views,
+    /// It asks for a fact that only the operator knows. The plan records an acceptance, so that no
+    /// later gate asks about the same subject again: see `gate/questions.rs`.
+    AskedOnce,
     /// It can pass without the operator's help, so a gate waits for it.
     PassesByItself,
     /// It needs a running app, which a copy does not have. A rehearsal ignores it.
@@ -104,7 +107,7 @@ table! {
     DOMAINS = "domains": [Firm];
 
     /// Views, triggers and routines that mention an old column in their SQL text.
-    READERS = "readers": [Gate, Rename, RehearsalAccepts];
+    READERS = "readers": [Gate, Rename, Views, RehearsalAccepts];
 
     /// Objects, such as check constraints, that would be dropped together with the old columns.
     LOST = "lost": [Gate, Finding];
@@ -144,7 +147,8 @@ table! {
     ABOVE = "above": [Segments];
 
     /// Columns that hold old ids without a foreign key, and that the operator has not declared.
-    /// In a rollback to `planned`, dismissed text columns that hold new ids.
+    /// Also text references that hold old ids before the last phase, or new ids before a rollback
+    /// to `planned`.
     UNLINKED = "unlinked": [Gate, Finding];
 
     /// Declarations of polymorphic columns that would replace the ids of other tables.
@@ -159,7 +163,7 @@ table! {
 
     /// The views for the next version of an app have the columns, defaults and privileges of their
     /// tables.
-    VIEWS = "views": [Gate];
+    VIEWS = "views": [Gate, Views];
 
     /// No client takes numbers from the old key's sequence, and writes them as new ids.
     SEQUENCE = "sequence": [Gate];
@@ -169,7 +173,7 @@ table! {
 
     /// On SQLite, the old key stops being the rowid in the phase `swapped`, so
     /// `last_insert_rowid()` may no longer return the old id.
-    ROWID = "rowid": [Warning];
+    ROWID = "rowid": [Gate, Finding, AskedOnce];
 
     /// On SQLite, the new column of a polymorphic reference changes no id of another table.
     CONVERSION = "conversion": [Gate, Finding];
@@ -178,7 +182,31 @@ table! {
     STORAGE = "storage": [Gate];
 
     /// The new id of a row is the old id of another row.
-    OVERLAP = "overlap": [Warning];
+    OVERLAP = "overlap": [Gate, AskedOnce, RehearsalAccepts];
+
+    /// The backfill could give other rows the ids of an attempt that was rolled back.
+    REUSE = "reuse": [Gate, Finding, AskedOnce];
+
+    /// The app's framework would lose updates or miss rows, unless its models are changed.
+    ORM = "orm": [Gate, Finding, AskedOnce];
+
+    /// The creation times may be local ones, and the operator has not named their zone.
+    ZONE = "zone": [Firm];
+
+    /// On SQLite, the creation times are strings that do not sort by time.
+    TIMES = "times": [Finding];
+
+    /// The lookup of an earlier migration would be replaced, although an app may still read it.
+    LOOKUP = "lookup": [Finding];
+
+    /// Logical subscribers must change their columns first, or they silently diverge.
+    SUBSCRIBERS = "subscribers": [Gate, Rename, NeedsApp];
+
+    /// Row-security policies that read only old ids, which an app on the views does not have.
+    POLICIES = "policies": [Views];
+
+    /// The app's own views, which keep showing old ids to an app on the migration's views.
+    APP_VIEWS = "app-views": [Views];
 }
 
 /// The result of one check.
@@ -216,11 +244,12 @@ impl Check {
         TRIGGERS,
         CONVERSION,
         STORAGE,
+        ROWID,
+        OVERLAP,
+        REUSE,
+        ORM,
+        SUBSCRIBERS,
     ];
-
-    /// The first twelve of [`ACCEPTABLE`](Self::ACCEPTABLE). This array cannot grow, because its
-    /// length is part of its type.
-    pub const NAMES: [&str; 12] = *Self::ACCEPTABLE.first_chunk().unwrap();
 
     /// The names of the checks whose failure the operator may override with `--accept`, when a
     /// table switches to segments (ranges of numbers that the app hands out itself).
@@ -228,10 +257,13 @@ impl Check {
 
     /// The names of the checks whose failure the operator may override with `--accept`, when
     /// [`Migration::rename`](crate::Migration::rename) gives the new columns the old names.
-    pub const OF_RENAME: &[&str] = &[INSTANCES, READERS, LOCKED];
+    pub const OF_RENAME: &[&str] = &[INSTANCES, READERS, LOCKED, SUBSCRIBERS];
+
+    /// The names of the hazards that the operator may accept when creating [`Views`](crate::Views).
+    pub const OF_VIEWS: &[&str] = &[POLICIES, READERS, APP_VIEWS, VIEWS];
 
     pub(crate) fn new(name: &'static str, open: bool, found: impl Into<String>) -> Self {
-        let rules = [Rule::Gate, Rule::Segments, Rule::Firm, Rule::Warning];
+        let rules = [Rule::Gate, Rule::Segments, Rule::Firm, Rule::Views];
         debug_assert!(
             rules.iter().any(|rule| rule.applies_to(name)),
             "{name} is not listed as a check"
@@ -266,6 +298,7 @@ mod tests {
             (Rule::Finding, Finding::ACCEPTABLE),
             (Rule::Segments, &Check::OF_SEGMENTS),
             (Rule::Rename, Check::OF_RENAME),
+            (Rule::Views, Check::OF_VIEWS),
         ] {
             let listed = BTreeSet::from_iter(list.iter().copied());
             assert_eq!(listed, BTreeSet::from_iter(rule.names()), "{rule:?}");

@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::Error;
+use crate::engine::KeyRange;
 use crate::schema::{Catalog, Column, FoundReference, Kind, Table, TableId};
 use crate::session::Session;
 
@@ -25,8 +26,12 @@ pub struct Headroom {
     /// The key's last number: its greatest value, or its counter if that is further. `None` if this
     /// user may not read it.
     pub last: Option<i128>,
-    /// The greatest number that the column and its counter can hold.
+    /// The number at which the column runs out. That is normally the greatest one that it and its
+    /// counter can hold. It is the least one if the counter counts down.
     pub greatest: i128,
+    /// Where the key has begun: see [`KeyRange`].
+    #[serde(skip)]
+    first: i128,
     /// How fast the key grew between two readings, in numbers per second.
     pub per_second: Option<f64>,
 }
@@ -43,14 +48,15 @@ impl Headroom {
         let catalog = sql.catalog(session).await;
         let catalog = session.end_reading(catalog).await?;
 
-        let entry = |table: &Table, column: &Column, refers_to, last, greatest| Self {
+        let entry = |table: &Table, column: &Column, refers_to, range: KeyRange| Self {
             schema: table.schema.clone(),
             table: table.name.clone(),
             column: column.name.clone(),
             sql_type: column.sql_type.clone(),
             refers_to,
-            last,
-            greatest,
+            last: range.last,
+            greatest: range.end,
+            first: range.first,
             per_second: None,
         };
 
@@ -60,17 +66,17 @@ impl Headroom {
         {
             // `None` for a table that cannot be migrated, which `catalog.tables` omits.
             let id = catalog.tables.id_of(table);
-            let Some(KeyRange { last, greatest }) =
-                read_key_range(session, &catalog, id, table, column).await?
-            else {
+            let Some(range) = read_key_range(session, &catalog, id, table, column).await? else {
                 continue;
             };
-            all.push(entry(table, column, None, last, greatest));
+            all.push(entry(table, column, None, range));
 
             let name = format!("{}.{}", table.name, column.name);
             let referring = id.map(|id| referring_columns(&catalog, id, &column.name));
             for (table, column) in referring.into_iter().flatten() {
-                all.push(entry(table, column, Some(name.clone()), last, sql.greatest(column)));
+                let greatest = sql.greatest(column);
+                let end = if range.end < range.first { -greatest - 1 } else { greatest };
+                all.push(entry(table, column, Some(name.clone()), KeyRange { end, ..range }));
             }
         }
 
@@ -103,36 +109,42 @@ impl Headroom {
 
         self.per_second = match (self.last, before) {
             (Some(now), Some(before)) if !ago.is_zero() => {
-                Some((now - before).max(0) as f64 / ago.as_secs_f64())
+                Some(((now - before) * self.direction()).max(0) as f64 / ago.as_secs_f64())
             }
             _ => None,
         };
     }
 
-    /// The part of the positive numbers that is used. It is above 1 if a key has outgrown a
+    /// The part of the key's numbers that is used. It is above 1 if a key has outgrown a
     /// reference.
     #[must_use]
     pub fn used(&self) -> Option<f64> {
-        Some(self.last?.max(0) as f64 / self.greatest as f64)
+        let taken = ((self.last? - self.first) * self.direction()).max(0);
+        Some(taken as f64 / self.greatest.abs_diff(self.first).max(1) as f64)
+    }
+
+    /// How many numbers are left. `None` if this user may not read the key.
+    #[must_use]
+    pub fn left(&self) -> Option<i128> {
+        Some(((self.greatest - self.last?) * self.direction()).max(0))
+    }
+
+    /// Returns 1 if the key counts up, and -1 if it counts down.
+    fn direction(&self) -> i128 {
+        if self.greatest < self.first { -1 } else { 1 }
     }
 
     /// The seconds until the column runs out at its present rate. `None` if it does not grow.
     #[must_use]
     pub fn seconds_left(&self) -> Option<f64> {
-        match self.greatest - self.last? {
-            ..=0 => Some(0.0),
+        match self.left()? {
+            0 => Some(0.0),
             left => Some(left as f64 / self.per_second.filter(|rate| *rate > 0.0)?),
         }
     }
 }
 
-/// A key's last number and its limit: see the same fields of [`Headroom`].
-struct KeyRange {
-    last: Option<i128>,
-    greatest: i128,
-}
-
-/// Returns the last and the greatest number of a column, or `None` if the column is not a key. A
+/// Returns the numbers that a column runs through, or `None` if the column is not a key. A
 /// primary key that has a foreign key and no counter is listed as a reference instead.
 async fn read_key_range(
     session: &mut Session,
@@ -143,21 +155,26 @@ async fn read_key_range(
 ) -> Result<Option<KeyRange>, Error> {
     let sql = session.sql();
     let is_primary = catalog.is_primary_key(table, column);
-    let counter_range = match is_primary || column.default.is_some() {
-        true => {
-            session.begin_reading().await?;
-            let counter_range = sql.counted(session, table, column).await;
-            session.end_reading(counter_range).await?
-        }
-        false => None,
-    };
+    if !is_primary && column.default.is_none() {
+        return Ok(None);
+    }
+
+    session.begin_reading().await?;
+    let negative_range = sql.negative_counter(session, table, column).await;
+    if let Some(range) = session.end_reading(negative_range).await? {
+        return Ok(Some(range));
+    }
+
+    session.begin_reading().await?;
+    let counter_range = sql.counted(session, table, column).await;
+    let counter_range = session.end_reading(counter_range).await?;
 
     let is_on_column = |reference: &FoundReference| {
         Some(reference.table) == id && reference.columns == [column.name.as_str()]
     };
     // Such a column is a key only if it has a counter of its own.
     if !is_primary || catalog.references.iter().any(is_on_column) {
-        return Ok(counter_range.map(|(last, greatest)| KeyRange { last: Some(last), greatest }));
+        return Ok(counter_range.map(|(last, end)| KeyRange { first: 0, last: Some(last), end }));
     }
 
     let name = sql.name_of(table);
@@ -178,7 +195,7 @@ async fn read_key_range(
     let greatest = counter_range.map_or(sql.greatest(column), |(_, greatest)| greatest);
     // `None` is less than any number, so this takes whichever is known, or the greater of both.
     let last = stored.max(counter_range.map(|(last, _)| last));
-    Ok(Some(KeyRange { last, greatest }))
+    Ok(Some(KeyRange { first: 0, last, end: greatest }))
 }
 
 /// The integer columns that refer to a key, directly or through other foreign keys.

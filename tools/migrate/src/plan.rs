@@ -18,6 +18,6 @@ pub use crate::course::{
 };
 pub use crate::schema::{
     Breakage, Carrier, Column, Definition, Finding, Fingerprint, Index, Kind, Made, Order, Plan,
-    Reference, Risk, Table,
+    Reference, Risk, Role, Table,
 };
 pub use crate::survey::{Links, Wish, survey, survey_with};

@@ -17,7 +17,7 @@
 //! tick has more rows than positions: its extra rows spill over into later ticks.
 //!
 //! **Invariant:** the slots in a chunk depend only on its [`Start`] and its rows. So chunks can run
-//! in any order and more than once, with the same result.
+//! in any order and more than once, with the same slots.
 
 use serde::{Deserialize, Serialize};
 

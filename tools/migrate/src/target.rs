@@ -14,6 +14,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use idgen_core::layout::{Field, Kind, Layout, Parts, RangeError};
+use idgen_core::random::{RandomSource as _, SystemRandom};
 use idgen_core::text::Form;
 use idgen_core::{IdScheme, Name, Scheme, Timebase, TimebaseError, UnixTime};
 use serde::{Deserialize, Serialize};
@@ -21,8 +22,7 @@ use serde::{Deserialize, Serialize};
 /// A layout for UUIDs of version 7 that contain a sequence and a node id.
 ///
 /// The RFC's field `rand_a` holds the 12-bit sequence, and `rand_b` begins with the 10-bit node id.
-/// The remaining 52 bits are filled with random or random-looking values, so they differ from id to
-/// id as in an ordinary UUID.
+/// The remaining 52 bits are for random values, as in an ordinary UUID.
 ///
 /// # Source
 /// RFC 9562, section 5.7, leaves the use of rand_a and rand_b to the implementation.
@@ -211,8 +211,8 @@ impl Target {
 
         // Make one id for each reserved node id, so that an invalid target fails now and not in the
         // middle of a backfill.
-        lanes.pack_id(lanes.backfill, 0)?;
-        lanes.pack_id(lanes.trigger, 0)?;
+        lanes.pack_id(lanes.backfill, 0, 0)?;
+        lanes.pack_id(lanes.trigger, 0, 0)?;
         Ok(lanes)
     }
 }
@@ -275,20 +275,35 @@ impl Lanes {
     }
 
     /// Returns the id that the backfill gives an old row. `slot` is the id's position: its tick and
-    /// sequence as one integer.
+    /// sequence as one integer. A UUID gets fresh random bits in each call.
     ///
     /// # Errors
     /// If the position is past the layout's end.
     pub fn backfilled(&self, slot: i64) -> Result<u128, TargetError> {
-        self.pack_id(self.backfill, slot)
+        let payload = match self.scheme.layout.payload_bits() {
+            0 => 0,
+            bits => SystemRandom.word() >> (128 - bits),
+        };
+        self.pack_id(self.backfill, slot, payload)
     }
 
-    /// Returns the id that a trigger makes from a position (tick and sequence as one integer).
+    /// Like [`backfilled`](Self::backfilled), but the random bits of a UUID are zero.
+    pub(crate) fn least_backfilled(&self, slot: i64) -> Result<u128, TargetError> {
+        self.pack_id(self.backfill, slot, 0)
+    }
+
+    /// Sets the random bits of an id to zero, if it has any.
+    pub(crate) fn without_random_bits(&self, id: u128) -> Result<u128, TargetError> {
+        Ok(self.scheme.pack(Parts { payload: 0, ..self.scheme.layout.unpack(id) })?)
+    }
+
+    /// Returns the id that a trigger makes from a position (tick and sequence as one integer). The
+    /// random bits of a UUID, which the database draws, are zero.
     ///
     /// # Errors
     /// If the position is past the layout's end.
     pub fn triggered(&self, position: i64) -> Result<u128, TargetError> {
-        self.pack_id(self.trigger, position)
+        self.pack_id(self.trigger, position, 0)
     }
 
     /// Returns the smallest id of a tick.
@@ -345,29 +360,12 @@ impl Lanes {
         Ok(Some((weight_of(1)? - weight_of(0)?, count, self.trigger)))
     }
 
-    fn pack_id(&self, node: u64, position: i64) -> Result<u128, TargetError> {
+    fn pack_id(&self, node: u64, position: i64, payload: u128) -> Result<u128, TargetError> {
         let at = u64::try_from(position).map_err(|_| TargetError::Position { position })?;
         let per_tick = self.per_tick.unsigned_abs();
-        let payload = match self.scheme.layout.payload_bits() {
-            0 => 0,
-            bits => scattered(at) >> (128 - bits),
-        };
         let parts = Parts { tick: at / per_tick, node, sequence: at % per_tick, payload };
         Ok(self.scheme.pack(parts)?)
     }
-}
-
-/// Derives 128 random-looking bits from a position, with two rounds of SplitMix64. The same
-/// position always gives the same bits.
-fn scattered(position: u64) -> u128 {
-    let mix = |seed: u64| {
-        let mut z = seed.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
-    };
-    let high = mix(position);
-    u128::from(high) << 64 | u128::from(mix(high))
 }
 
 /// Why no ids can be made for a target.

@@ -36,7 +36,7 @@ pub struct Report {
     /// The number of chunks that still contain exactly the id pairs that the backfill wrote. In the
     /// other chunks, rows have since been deleted or have changed their old id.
     pub unchanged_chunks: i64,
-    /// The digest of all pairs of an old and a new id.
+    /// The digest of all pairs of an old and a new id. No digest covers the random bits of a UUID.
     pub digest: String,
 }
 
@@ -307,7 +307,11 @@ fn reference_counts_query(plan: &Plan, number: usize) -> String {
 #[derive(Clone, Copy, Default)]
 struct ChunkSum {
     rows: i64,
+    /// The sum that the backfill has stored, if the chunk is unchanged.
     sum: i64,
+    /// The sum for the report, which omits the random bits. Otherwise the digest of a few rows would
+    /// give those bits away.
+    shown_sum: i64,
 }
 
 /// Reads every pair of an old and a new id, and adds these results to `report`:
@@ -322,7 +326,7 @@ async fn add_digests_and_makers(
     report: &mut Report,
 ) -> Result<(), Error> {
     let chunks = store::chunks(session, &plan.name, 0).await?;
-    let ends = chunks.iter().map(|chunk| lanes.backfilled(chunk.last_slot));
+    let ends = chunks.iter().map(|chunk| lanes.least_backfilled(chunk.last_slot));
     let ends: Vec<u128> = ends.collect::<Result<_, _>>()?;
     let mut sums = vec![ChunkSum::default(); chunks.len()];
     let mut whole = 0_i64;
@@ -338,8 +342,9 @@ async fn add_digests_and_makers(
             ))
         })?;
 
-        let sum = digest(&old, &new);
-        whole = whole.wrapping_add(sum);
+        let word = lanes.without_random_bits(word)?;
+        let shown_digest = digest(&old, &lanes.scheme().format(word).to_string());
+        whole = whole.wrapping_add(shown_digest);
 
         // An insert through a view uses the backfill's node id, but a tick after the fence.
         let maker = match lanes.maker(word) {
@@ -354,7 +359,8 @@ async fn add_digests_and_makers(
                 let chunk_number = ends.partition_point(|end| *end < word);
                 if let Some(chunk) = sums.get_mut(chunk_number) {
                     chunk.rows += 1;
-                    chunk.sum = chunk.sum.wrapping_add(sum);
+                    chunk.sum = chunk.sum.wrapping_add(digest(&old, &new));
+                    chunk.shown_sum = chunk.shown_sum.wrapping_add(shown_digest);
                 }
             }
             Maker::Trigger => makers.trigger += 1,
@@ -367,9 +373,13 @@ async fn add_digests_and_makers(
     })
     .await?;
 
-    for (chunk, ChunkSum { rows, sum }) in chunks.iter().zip(sums) {
+    for (chunk, ChunkSum { rows, sum, shown_sum }) in chunks.iter().zip(sums) {
         report.unchanged_chunks += i64::from(sum == chunk.digest);
-        report.chunks.push(Digest { chunk: chunk.number, rows, digest: format!("{sum:016x}") });
+        report.chunks.push(Digest {
+            chunk: chunk.number,
+            rows,
+            digest: format!("{shown_sum:016x}"),
+        });
     }
     report.digest = format!("{whole:016x}");
     Ok(())

@@ -4,6 +4,7 @@
 //! Such a schema *shows* the new ids of certain migrations. Its `Contents` are its stored record of
 //! them, and a `Scope` adds the present state of all migrations.
 
+use crate::check::Check;
 use crate::engine::Step;
 use crate::engine::viewing::{Contents, Scope, Viewing};
 use crate::options::Options;
@@ -42,6 +43,10 @@ pub struct Views {
     event: String,
     steps: Vec<Step>,
     warnings: Vec<String>,
+    /// A failed check for each hazard that the operator has not accepted.
+    hazards: Vec<Check>,
+    /// Whether the schema exists already.
+    is_refresh: bool,
 }
 
 impl Views {
@@ -103,6 +108,8 @@ impl Views {
             event: format!("views in {schema}"),
             steps: Vec::new(),
             warnings: Vec::new(),
+            hazards: Vec::new(),
+            is_refresh,
         };
         // There are no extra tables yet, but this also computes the steps and the warnings.
         views.extend_and_plan(Vec::new()).await?;
@@ -150,16 +157,35 @@ impl Views {
 
         let earlier_count = scope.further.len();
         scope.further.extend(tables);
-        let comparison = viewing.compare(&mut self.session, scope).await?;
+        let mut comparison = viewing.compare(&mut self.session, scope).await?;
         if !comparison.obstacles.is_empty() {
             // Remove the tables again, so that the caller can still apply the change without them.
             scope.further.truncate(earlier_count);
             return Err(Error::Schema(comparison.obstacles.join("; ")));
         }
 
-        let (steps, warnings) = viewing.prepare(&mut self.session, scope).await?;
+        // Record the hazards that the operator accepts. The steps store that record, so they must
+        // then be built again.
+        let mut hazards = viewing.mixing_objects(&mut self.session, scope).await?;
+        hazards.append(&mut comparison.hazards);
+        let accepted_count = scope.contents.accepted.len();
+        self.hazards.clear();
+        for hazard in &hazards {
+            let check = Check::new(hazard.check, false, &hazard.what);
+            if !gate::blocks_gate(&check, &self.options) {
+                scope.contents.accepted.insert(hazard.subject.clone());
+            } else if !scope.contents.accepted.contains(&hazard.subject) {
+                self.hazards.push(check);
+            }
+        }
+        if scope.contents.accepted.len() > accepted_count {
+            comparison = viewing.compare(&mut self.session, scope).await?;
+        }
+
+        let (steps, warnings) = viewing.prepare(scope)?;
+        let hazards = hazards.into_iter().map(|hazard| hazard.what).collect();
         self.steps = [steps, comparison.steps].concat();
-        self.warnings = [warnings, comparison.strays, comparison.warnings].concat();
+        self.warnings = [warnings, hazards, comparison.strays, comparison.warnings].concat();
 
         let catalog = self.session.sql().catalog(&mut self.session).await?;
         for running in &scope.migrations {
@@ -175,8 +201,10 @@ impl Views {
     /// name joins both names, as in `app_next`. `None` stands for the owner of the migrated table.
     ///
     /// # Errors
-    /// If there is no such role, or the views are to be dropped.
+    /// If there is no such role, the views are to be dropped, or they have a
+    /// [hazard](Self::check_hazards).
     pub async fn role_statements(&mut self, role: Option<&str>) -> Result<Vec<String>, Error> {
+        self.check_hazards()?;
         let scope = self.scope.as_ref().ok_or_else(being_dropped_error)?;
         viewing(&self.session, &scope.schema)?.role(&mut self.session, scope, role).await
     }
@@ -217,7 +245,17 @@ impl Views {
 
         let steps = viewing.remove(&mut session, schema, &contents).await?;
         let event = format!("dropped the views in {schema}");
-        Ok(Self { session, options, scope: None, migrations, event, steps, warnings })
+        Ok(Self {
+            session,
+            options,
+            scope: None,
+            migrations,
+            event,
+            steps,
+            warnings,
+            hazards: Vec::new(),
+            is_refresh: true,
+        })
     }
 
     /// The steps that [`apply`](Self::apply) runs.
@@ -232,11 +270,25 @@ impl Views {
         &self.warnings
     }
 
+    /// Checks that an app on the views would not silently read or write wrong values. The options can
+    /// accept the names in [`Check::OF_VIEWS`], which the schema then records.
+    ///
+    /// # Errors
+    /// If there is such a hazard, and the operator has not accepted it.
+    pub fn check_hazards(&self) -> Result<(), Error> {
+        gate::enforce("the views", &self.hazards, &self.options)
+    }
+
     /// Carries the change out. After an interruption, prepare and apply it again.
     ///
     /// # Errors
-    /// If the database refuses.
+    /// If the database refuses, or a new schema would have a [hazard](Self::check_hazards). A refresh
+    /// always runs, because an app may depend on it.
     pub async fn apply(mut self) -> Result<Vec<Done>, Error> {
+        if !self.is_refresh {
+            self.check_hazards()?;
+        }
+
         let done = runner::carry_out(&mut self.session, &self.steps, &self.options).await?;
         for migration in self.scope.iter().flat_map(|scope| &scope.migrations) {
             // The app's role needs to read our objects for its backups. A failure only yields a

@@ -1,7 +1,7 @@
 //! Atomic replacement of files: the old content stays until all of the new content is on the disk.
 
 use std::fs::{self, File};
-use std::io::{self, BufWriter, Write};
+use std::io::{self, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 
 use tempfile::TempPath;
@@ -16,6 +16,48 @@ pub(crate) struct Whole {
     /// The temporary file, in the same folder as `path`. This is `None` if `path` is not a regular
     /// file (a terminal, for example), in which case we write to `path` directly.
     temporary: Option<TempPath>,
+}
+
+/// A kind of file that a command writes. Such a file replaces only another of its kind, because it
+/// is easy to type `--html ids.txt` or `-o shop.db` and destroy the input.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FileKind {
+    /// The flag that names the file.
+    pub(crate) flag: &'static str,
+    /// The kind in a message, such as "an HTML file".
+    pub(crate) name: &'static str,
+    pub(crate) extensions: &'static [&'static str],
+    /// How our own output begins, which identifies it under any name.
+    pub(crate) beginning: &'static str,
+}
+
+pub(crate) const HTML: FileKind = FileKind {
+    flag: "--html",
+    name: "an HTML file",
+    extensions: &["html", "htm"],
+    beginning: "<!doctype html>",
+};
+
+impl FileKind {
+    /// Fails if `path` is a file of another kind, unless it is empty.
+    pub(crate) fn check_replaceable(self, path: &Path) -> Result<(), Failure> {
+        let extension = path.extension().unwrap_or_default();
+        let has_extension = self.extensions.iter().any(|own| extension.eq_ignore_ascii_case(own));
+        if has_extension || !has_content(path) || begins_with(path, self.beginning) {
+            return Ok(());
+        }
+
+        let Self { flag, name, .. } = self;
+        let what = format!("{flag} would overwrite {}, which is not {name}", path.display());
+        Err(Failure::usage(what).tip(format!("choose another file for {flag}")))
+    }
+}
+
+/// Whether a file begins with this text, apart from a byte-order mark.
+fn begins_with(path: &Path, beginning: &str) -> bool {
+    let mut start = Vec::new();
+    let is_read = File::open(path).and_then(|file| file.take(64).read_to_end(&mut start)).is_ok();
+    is_read && String::from_utf8_lossy(&start).trim_start_matches('\u{feff}').starts_with(beginning)
 }
 
 /// Replaces a file, or creates it.

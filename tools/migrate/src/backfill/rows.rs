@@ -22,7 +22,9 @@ pub(super) fn select_and_order_lists(plan: &Plan) -> (Vec<String>, String) {
     let sql = dialect(plan.engine);
     let quoted = |column: &Column| format!("c.{}", sql.quote(&column.name));
     let time = match &plan.order {
-        Order::Time { column, .. } => sql.millis(&quoted(column), column),
+        Order::Time { column, .. } => {
+            crate::survey::zone::unix_millis(plan, &quoted(column), column)
+        }
         Order::Key { millis } => millis.to_string(),
         // The time is decoded from the old id instead.
         Order::Id { .. } => "0".into(),

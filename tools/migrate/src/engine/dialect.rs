@@ -139,6 +139,17 @@ pub(crate) trait Dialect: Reader + Numbers + Repairing + Sync {
     /// timestamps, or numbers as in [`millis_of_number`].
     fn millis(&self, expression: &str, column: &Column) -> String;
 
+    /// Whether a time column stores instants, rather than the readings of some local clock.
+    fn stores_instants(&self, _column: &Column) -> bool {
+        false
+    }
+
+    /// Returns SQL that converts a time from the zone with this name to UTC, or `None` if the engine
+    /// knows no zones.
+    fn in_utc(&self, _expression: &str, _zone: &str) -> Option<String> {
+        None
+    }
+
     /// Returns `None` if the engine does not expose the physical locations of rows.
     fn row_locations(&self) -> Option<&'static dyn RowLocations> {
         None

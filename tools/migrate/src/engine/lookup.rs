@@ -9,6 +9,7 @@
 //! reads directly, so there the view reads a function of the same name.
 
 use super::{Dialect, Step, dialect, mapping};
+use crate::check::LOOKUP;
 use crate::schema::keys::LACKS_VIEW_RIGHTS;
 use crate::schema::{Finding, Plan, suffixed};
 use crate::session::Session;
@@ -40,10 +41,13 @@ pub(crate) async fn of_earlier(session: &mut Session, plan: &Plan) -> Option<Fin
     // The query normally fails, because there is no such view. Any other failure costs only this
     // warning.
     session.run(&format!("SELECT 1 FROM {view} LIMIT 0")).await.ok()?;
-    Some(Finding::care(format!(
-        "an earlier migration has left the view {view}, which the phase verified replaces: if \
+    Some(Finding::stop(
+        LOOKUP,
+        format!(
+            "an earlier migration has left the view {view}, which the phase verified replaces: if \
          an app still looks up ids there, give this migration another --name"
-    )))
+        ),
+    ))
 }
 
 /// Returns the statements that let the view read the migrated table.

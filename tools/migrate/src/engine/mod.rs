@@ -51,7 +51,7 @@ pub(crate) use dialect::{Dialect, DumpGrant, Facts, Link};
 pub(crate) use ids::made_by_trigger;
 use method::Method;
 pub(crate) use mismatch::Mismatch;
-pub(crate) use numbers::Grant;
+pub(crate) use numbers::{Grant, KeyRange};
 pub(crate) use programs::column_counts;
 pub(crate) use reader::{OUTDATED, RECREATED, SAFEGUARD, UNREAD};
 pub(crate) use rehearsing::{Blocking, statements};

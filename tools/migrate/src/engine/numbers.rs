@@ -5,6 +5,17 @@ use crate::Error;
 use crate::schema::{Column, Counter, Source, Table};
 use crate::session::Session;
 
+/// The numbers that a key runs through.
+#[derive(Clone, Copy)]
+pub(crate) struct KeyRange {
+    /// Where the key has begun, which is 0 unless its counter was turned to the negative numbers.
+    pub(crate) first: i128,
+    /// The key's last number, if this user may read it.
+    pub(crate) last: Option<i128>,
+    /// The number at which the key runs out. It is less than `first` if the key counts down.
+    pub(crate) end: i128,
+}
+
 /// Access to an engine's counters, such as sequences and AUTO_INCREMENT.
 pub(crate) trait Numbers {
     /// Finds the counter that generates the values of the column `key`. Returns `None` if there is
@@ -28,6 +39,16 @@ pub(crate) trait Numbers {
         _table: &'a Table,
         _column: &'a Column,
     ) -> Answer<'a, Option<(i128, i128)>> {
+        Box::pin(async { Ok(None) })
+    }
+
+    /// Returns the course of a column's counter if it counts down, or is among the negative numbers.
+    fn negative_counter<'a>(
+        &self,
+        _session: &'a mut Session,
+        _table: &'a Table,
+        _column: &'a Column,
+    ) -> Answer<'a, Option<KeyRange>> {
         Box::pin(async { Ok(None) })
     }
 

@@ -87,9 +87,11 @@ pub(crate) trait Reader {
     fn local_zone<'a>(
         &self,
         _session: &'a mut Session,
-        _column: &'a Column,
+        column: &'a Column,
     ) -> Answer<'a, Option<String>> {
-        Box::pin(async { Ok(None) })
+        // Without a server, only a default such as `datetime('now', 'localtime')` shows a zone.
+        let is_local = column.default.as_ref().is_some_and(|sql| sql.contains("'localtime'"));
+        Box::pin(async move { Ok(is_local.then(|| "the local time".into())) })
     }
 
     /// Describes the app's triggers that would miss or misread an UPDATE that sets only new ids.

@@ -6,7 +6,7 @@
 use serde::Deserialize;
 
 use super::reader::Answer;
-use super::tokens::{Syntax, Token, tokens_of};
+use super::tokens::{Syntax, tokens_of};
 use crate::Error;
 use crate::schema::Plan;
 use crate::session::Session;
@@ -15,6 +15,10 @@ use crate::session::Session;
 pub(crate) struct Rehearsing {
     /// Yields 1 if the database may be a replica.
     pub(crate) is_replica: &'static str,
+    /// Whether another client is connected to the database, as far as this user can tell.
+    pub(crate) has_other_clients: for<'a> fn(&'a mut Session) -> Answer<'a, bool>,
+    /// Yields the name of the database, or the path of its file.
+    pub(crate) database_name: &'static str,
     /// Statements whose rows are [`SchemaObject`]s.
     pub(super) objects: &'static str,
     /// Statements whose rows are [`Callable`]s.
@@ -75,14 +79,8 @@ pub(crate) struct Blocking {
 /// If a statement would end the transaction that undoes the probes.
 pub(crate) fn statements(syntax: Syntax, script: &str) -> Result<Vec<&str>, Error> {
     let tokens = tokens_of(syntax, script);
-    let mut open_tag = None;
-    let ends_statement = |token: &Token<'_>| {
-        open_tag = open_tag_after(&script[token.start..token.end()], open_tag);
-        open_tag.is_none() && token.is_word(";")
-    };
-
     let mut found = Vec::new();
-    for statement in tokens.split(ends_statement) {
+    for statement in tokens.split(|token| token.is_word(";")) {
         let Some((first, last)) = statement.first().zip(statement.last()) else { continue };
         if first.is_any(&["BEGIN", "START", "COMMIT", "END", "ROLLBACK", "ABORT", "USE", "ATTACH"])
         {
@@ -96,26 +94,13 @@ pub(crate) fn statements(syntax: Syntax, script: &str) -> Result<Vec<&str>, Erro
     Ok(found)
 }
 
-/// Returns the tag of the dollar quote, such as `$body$`, that is open after `token`. `before` is
-/// the one that was open before it. One token can both open and close a quote.
-fn open_tag_after<'a>(token: &'a str, before: Option<&'a str>) -> Option<&'a str> {
-    let (tag, rest) = match before {
-        Some(tag) => (tag, token),
-        None => {
-            let name_length = token.strip_prefix('$')?.find('$')?;
-            token.split_at(name_length + "$$".len())
-        }
-    };
-    if rest.contains(tag) { None } else { Some(tag) }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn only_a_semicolon_outside_quotes_ends_a_statement() {
-        let syntax = Syntax { brackets_quote: false, quotes_of_code: &[] };
+        let syntax = Syntax::POSTGRES;
         let found =
             statements(syntax, "-- a;\nSELECT ';', $$a$$;; DO $x$BEGIN f(); END$x$; SELECT 2");
         assert_eq!(found.unwrap(), ["SELECT ';', $$a$$", "DO $x$BEGIN f(); END$x$", "SELECT 2"]);

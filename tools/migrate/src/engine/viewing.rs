@@ -3,15 +3,15 @@
 //! In these views, the new ids have the names of the old columns. So the app's next version can use
 //! them before the migration ends. A migration is *shown* if the views have its new ids.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use super::reader::Answer;
 use super::step::Step;
-use crate::Phase;
 use crate::schema::{Plan, Table};
 use crate::session::Session;
+use crate::{Error, Phase};
 
 /// What a schema of views records about itself. The record outlives the migrations.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,6 +27,9 @@ pub(crate) struct Contents {
     /// name.
     #[serde(default)]
     pub(crate) fences: BTreeMap<String, Option<u64>>,
+    /// The subjects of the hazards that the operator has accepted.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) accepted: BTreeSet<String>,
 }
 
 impl Contents {
@@ -76,6 +79,18 @@ impl Scope {
     }
 }
 
+/// Something that makes an app on the views read or write wrong values without an error.
+#[derive(Clone, Debug)]
+pub(crate) struct Hazard {
+    /// The name for `--accept`.
+    pub(crate) check: &'static str,
+    /// The object that it is about.
+    // Stored text: the record of a schema lists the accepted subjects.
+    pub(crate) subject: String,
+    /// What goes wrong, and what to do about it.
+    pub(crate) what: String,
+}
+
 /// The result of comparing the views with their tables.
 #[derive(Debug, Default)]
 pub(crate) struct Comparison {
@@ -88,7 +103,8 @@ pub(crate) struct Comparison {
     pub(crate) strays: Vec<String>,
     /// Why `steps` must not run.
     pub(crate) obstacles: Vec<String>,
-    /// What an app on the views may get wrong, and what to do about it.
+    pub(crate) hazards: Vec<Hazard>,
+    /// What else differs for an app on the views, and what to do about it.
     pub(crate) warnings: Vec<String>,
     /// The steps that create or refresh the schema.
     pub(crate) steps: Vec<Step>,
@@ -113,13 +129,15 @@ pub(crate) trait Viewing: Sync {
         plan: &'a Plan,
     ) -> Answer<'a, Vec<(String, Contents)>>;
 
-    /// Returns the steps that prepare the migrations for writes through the views, and warnings
-    /// about the app's own objects.
-    fn prepare<'a>(
+    /// Returns the steps that prepare the migrations for writes through the views, and warnings.
+    fn prepare(&self, scope: &Scope) -> Result<(Vec<Step>, Vec<String>), Error>;
+
+    /// Finds the app's own routines and views that would mix old and new ids.
+    fn mixing_objects<'a>(
         &self,
         session: &'a mut Session,
         scope: &'a Scope,
-    ) -> Answer<'a, (Vec<Step>, Vec<String>)>;
+    ) -> Answer<'a, Vec<Hazard>>;
 
     /// Compares the views with the tables as they are now.
     fn compare<'a>(&self, session: &'a mut Session, scope: &'a Scope) -> Answer<'a, Comparison>;

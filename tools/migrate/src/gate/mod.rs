@@ -9,6 +9,7 @@ pub(crate) mod locks;
 mod needed;
 mod objects;
 pub(crate) mod owners;
+pub(crate) mod questions;
 pub(crate) mod schema;
 mod storage;
 pub(crate) mod triggers;
@@ -26,10 +27,10 @@ use idgen_core::UnixTime;
 
 use crate::backfill::{self, copies_existing_ids, count_unfilled, missing_ids_check};
 use crate::check::{
-    CONVERSION, Check, DEPENDENTS, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE,
-    REFERENCES, ROWID, SCHEMA, SHADOW, STORAGE, UNLINKED,
+    CONVERSION, Check, DEPENDENTS, DUPLICATES, KEY_DEFAULT, LOST, MISSING, OLD_WRITERS, ON_UPDATE,
+    OVERLAP, REFERENCES, ROWID, SCHEMA, SHADOW, STORAGE, UNLINKED,
 };
-use crate::engine::{Mismatch, Side, dialect, made_by_trigger};
+use crate::engine::{Mismatch, Side, and_refers, dialect, made_by_trigger};
 use crate::options::Options;
 use crate::schema::keys::VIEW_SCHEMA;
 use crate::schema::{Carrier, KEY, Plan, ROOT};
@@ -133,7 +134,10 @@ async fn other_checks_for_advance(
         locks::check_and_record(session, &mut state.plan.clone(), &altered, to, options).await?,
     );
     checks.extend(views::checks(session, state).await?);
-    checks.extend(state.plan.rowid_warning().map(|warning| Check::new(ROWID, true, warning)));
+    checks.extend(questions::unanswered(session, state, to).await?);
+    if checks.iter().all(|check| check.name != ROWID) {
+        checks.extend(state.plan.rowid_warning().map(|warning| Check::new(ROWID, true, warning)));
+    }
     Ok(checks)
 }
 
@@ -180,6 +184,10 @@ async fn has_replaced_columns(session: &mut Session, state: &State) -> Result<bo
 /// are slow, so `status` does not run them.
 pub(crate) fn row_check_names(state: &State, from: Phase, to: Phase) -> Vec<&'static str> {
     let mut names = row_checks_of_all_engines(state, from, to).to_vec();
+    let may_overlap = names.contains(&MISSING) && survey::overlap::can_overlap(&state.plan);
+    if to > from && may_overlap && state.is_idle() {
+        names.push(OVERLAP);
+    }
     if to > from && !survey::conversion::columns(&state.plan).is_empty() {
         names.push(CONVERSION);
     }
@@ -219,7 +227,8 @@ fn row_checks_of_all_engines(state: &State, from: Phase, to: Phase) -> &'static 
 
 /// Runs the slow checks that `asked` names.
 ///
-/// - `MISSING`: every row has its new id. This also warns if a new id is another row's old id.
+/// - `MISSING`: every row has its new id.
+/// - `OVERLAP`: no new id is another row's old id.
 /// - `REFERENCES`: in every referring row, the old id and the new id point to the same row.
 /// - `UNLINKED`: no column without a foreign key holds old ids.
 /// - `CONVERSION` and `STORAGE`: SQLite's flexible typing has damaged no id.
@@ -248,8 +257,8 @@ pub(crate) async fn run_row_checks(
         }
     }
 
-    if asks(MISSING) {
-        checks.extend(survey::overlap::warning(session, &state.plan).await?);
+    if asks(OVERLAP) {
+        checks.extend(survey::overlap::check(session, &state.plan).await?);
     }
     if asks(REFERENCES) {
         let repeated = survey::repeated_keys(session, &state.plan).await?;
@@ -265,11 +274,49 @@ pub(crate) async fn run_row_checks(
     }
     if asks(UNLINKED) {
         checks.push(objects::no_unlinked_references(session, &state.plan).await?);
+        checks.extend(unchecked_ids_without_row(session, &state.plan).await?);
     }
     // The next phase adds foreign keys on the new ids. A reference to a row that does not exist
     // would violate them, so look for such references first.
     if asks(MISSING) && state.phase == Phase::Backfilled {
         checks.extend(survey::dangling_indirectly(session, &state.plan).await?);
+    }
+    Ok(checks)
+}
+
+/// Returns a failed check for each column with old ids that match no row, and that the last phase
+/// would therefore turn into NULL. A composite foreign key allows them if another part is NULL.
+async fn unchecked_ids_without_row(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Vec<Check>, Error> {
+    let sql = session.sql();
+    let cell = |column: &str| format!("c.{}", sql.quote(column));
+
+    let mut checks = Vec::new();
+    for carrier in &plan.carriers {
+        if and_refers(plan, carrier, &cell).is_empty() {
+            continue;
+        }
+
+        let query = format!(
+            "SELECT count(*) FROM {table} c WHERE {old} IS NOT NULL AND {new} IS NULL",
+            table = sql.table(plan, carrier.table),
+            old = cell(&carrier.column.name),
+            new = cell(&carrier.new)
+        );
+        let count = session.number(&query, &[]).await?;
+        if count > 0 {
+            let found = format!(
+                "{table}.{column} has an id without a new id in {rows}, which its composite foreign \
+                 key does not check, and the last phase would turn it into NULL: copy these values \
+                 to another column, and clear them",
+                table = plan.tables[carrier.table].name,
+                column = carrier.column.name,
+                rows = plural::rows(count)
+            );
+            checks.push(Check::new(LOST, false, found));
+        }
     }
     Ok(checks)
 }

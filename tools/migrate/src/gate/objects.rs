@@ -121,41 +121,38 @@ pub(super) async fn programs_survive_new_columns(
 }
 
 /// Checks that no column without a foreign key holds old ids, except for those that the operator
-/// accepted with the plan. Old ids in a dismissed text column get only a warning.
+/// accepted with the plan, or has declared to keep them.
 pub(super) async fn no_unlinked_references(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Check, Error> {
     let catalog = dialect(plan.engine).catalog(session).await?;
     let mut closing = Vec::new();
-    let mut to_do = Vec::new();
     let mut others = Vec::new();
     for suspect in survey::suspects(session, &catalog, plan).await? {
         let description = format!("{} {}", suspect.name, suspect.why);
         let is_accepted = plan.has_blocking_finding(UNLINKED, &suspect.name);
         match suspect.likelihood {
             Likelihood::Likely if !is_accepted => closing.push(description),
-            Likelihood::Probable => to_do.push(description),
             _ => others.push(description),
         }
     }
 
-    let is_open = closing.is_empty();
-    let urgent = [closing, to_do].concat();
     let mut found = Vec::new();
-    if !urgent.is_empty() {
+    if !closing.is_empty() {
         found.push(format!(
             "{columns}: no foreign key leads to such a column, so it would {harm}; {advice}",
-            columns = urgent.join(", "),
+            columns = closing.join(", "),
             harm = plan.goal().unlinked_harm,
             advice = plan.goal().unlinked_advice
         ));
     }
+    found.extend(survey::text_search::old_ids_before_last_phase(session, &catalog, plan).await?);
+
+    let is_open = found.is_empty();
     if is_open && !others.is_empty() {
         found.push(format!("these columns keep their values: {}", others.join("; ")));
     }
-    let pairs = survey::text_search::pairs_in_table(plan);
-    found.extend(survey::text_search::old_ids(session, &catalog, plan, &pairs).await?);
     if found.is_empty() {
         found.push("a sample of each column without a foreign key shows no reference".into());
     }

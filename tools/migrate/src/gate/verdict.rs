@@ -31,7 +31,7 @@ pub(crate) fn reason_to_wait(checks: &[Check], options: &Options) -> Option<Stri
 /// Checks that each name in `options.accepted` belongs to an existing finding or check.
 pub(crate) fn check_accepted_names(options: &Options) -> Result<(), Error> {
     let mut known = Vec::from_iter(
-        [Rule::Finding, Rule::Gate, Rule::Segments].into_iter().flat_map(Rule::names),
+        [Rule::Finding, Rule::Gate, Rule::Segments, Rule::Views].into_iter().flat_map(Rule::names),
     );
     let is_known = |name: &&String| {
         let name = name.as_str();
@@ -131,7 +131,8 @@ mod tests {
         for name in ["shadows", ""] {
             let error = check_accepted_names(&accepting(name)).unwrap_err().to_string();
             assert!(
-                error.contains(&format!("'{name}'")) && error.contains("late, locked, lost"),
+                error.contains(&format!("'{name}'"))
+                    && error.contains("late, locked, lookup, lost"),
                 "{error}"
             );
         }

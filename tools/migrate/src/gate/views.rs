@@ -2,8 +2,8 @@
 //!
 //! The views show the new ids under the old column names, in a schema of their own.
 
-use crate::check::{Check, VIEWS};
-use crate::engine::viewing::{Comparison, Contents, Running, Scope};
+use crate::check::{Check, DEPENDENTS, VIEWS};
+use crate::engine::viewing::{Comparison, Contents, Hazard, Running, Scope};
 use crate::schema::keys::VIEW_SCHEMA;
 use crate::session::Session;
 use crate::store::{self, State};
@@ -37,7 +37,23 @@ pub(crate) async fn checks(session: &mut Session, state: &State) -> Result<Vec<C
         let scope = scope(session, &schema, contents).await?;
         let comparison = viewing.compare(session, &scope).await?;
         checks.push(verdict(&schema, &comparison));
-        let warnings = comparison.warnings.iter().map(|warning| format!("warning: {warning}"));
+
+        // The check `schema` reports a reference that is not in the plan.
+        let mut warnings = comparison.warnings;
+        for Hazard { check, subject, what } in comparison.hazards {
+            if check == DEPENDENTS || scope.contents.accepted.contains(&subject) || !state.is_idle()
+            {
+                warnings.push(what);
+            } else {
+                let found = format!(
+                    "{what}; only if that cannot happen, run `idgen migrate views --schema {} \
+                     --accept {check}`",
+                    idgen_lease::shell::quoted(&schema)
+                );
+                checks.push(Check::new(VIEWS, false, found));
+            }
+        }
+        let warnings = warnings.iter().map(|warning| format!("warning: {warning}"));
         checks.extend(warnings.map(|warning| Check::new(VIEWS, true, warning)));
     }
     Ok(checks)

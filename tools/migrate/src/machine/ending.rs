@@ -1,12 +1,10 @@
-//! What an operator does around the last phase: dismiss a column, export the mapping, rename the
-//! new columns to the old names, and forget the migration.
-
-use idgen_input::escaped;
+//! What an operator does around the last phase: export the mapping, rename the new columns to the
+//! old names, and forget the migration.
 
 use super::Migration;
 use crate::engine::{Step, dialect, lookup, mapping};
 use crate::store::Note;
-use crate::{Done, Error, Phase, gate, runner, store, survey, verify};
+use crate::{Done, Error, Phase, gate, runner, store, verify};
 
 /// What becomes of the table of old and new ids when a migration is forgotten.
 #[derive(Clone, Copy, PartialEq)]
@@ -16,23 +14,6 @@ enum MappingOutcome {
 }
 
 impl Migration {
-    /// Records that a column holds no ids of the migrated table, so that it does not block the last
-    /// phase. Write it as `table.column` or `schema.table.column`. For one type of a polymorphic
-    /// column, append `:type_column=value`.
-    ///
-    /// # Errors
-    /// If there is no such column, or another operator is at work.
-    pub async fn dismiss(&mut self, column: &str) -> Result<(), Error> {
-        self.lock_and_reload().await?;
-        let mut plan = self.state.plan.clone();
-        let catalog = dialect(plan.engine).catalog(&mut self.session).await?;
-        survey::dismiss(&catalog, &mut plan, column)?;
-
-        // The audit trail has room for 200 characters of an event.
-        let event: String = format!("dismissed {}", escaped(column)).chars().take(200).collect();
-        self.store_under_way(self.state.under_way, &plan, &event).await
-    }
-
     /// Returns the quoted name of the table in which the last phase has kept each `old_id` with its
     /// `new_id`. Returns `None` before that phase, and if the table was dropped.
     ///
@@ -93,13 +74,6 @@ impl Migration {
         )))
     }
 
-    /// If PostgreSQL publishes one of the tables, says what each logical subscriber must do before
-    /// the last phase. After that phase, says what it must do before [`rename`](Self::rename).
-    #[must_use]
-    pub fn subscriber_steps(&self) -> Option<String> {
-        self.state.plan.method().subscriber_steps(&self.state.plan, self.state.phase)
-    }
-
     /// Returns the steps of [`rename`](Self::rename).
     ///
     /// # Errors
@@ -137,6 +111,7 @@ impl Migration {
             gate::no_instance_remains(&mut self.session, &self.state, &self.options).await?,
             gate::no_program_uses_new_names(&mut self.session, &self.state.plan).await?,
         ];
+        checks.extend(gate::questions::subscribers(&self.state.plan, self.state.phase));
         let plan = &mut self.state.plan;
         checks.extend(
             gate::locks::check_and_record_for_rename(&mut self.session, plan, &self.options)
@@ -165,7 +140,8 @@ impl Migration {
     /// [lookup](Self::lookup).
     ///
     /// # Errors
-    /// As for [`forget`](Self::forget).
+    /// As for [`forget`](Self::forget), or if a column [still needs the
+    /// mapping](Self::unrepaired_columns).
     pub async fn forget_with_mapping(self) -> Result<(), Error> {
         self.remove(MappingOutcome::Drop).await
     }
@@ -183,6 +159,12 @@ impl Migration {
                 gate::no_instance_remains(&mut self.session, &self.state, &self.options).await?;
             gate::enforce_without_accept_hint("forgotten", &[check], &self.options)?;
             if outcome == MappingOutcome::Drop {
+                let unrepaired = self.unrepaired_columns().await?;
+                if !unrepaired.is_empty() {
+                    let reasons = unrepaired.join("; ");
+                    return Err(Error::Schema(format!("the mapping is still needed: {reasons}")));
+                }
+
                 if lookup::is_offered(&self.state.plan) {
                     self.session.run(&lookup::drop(&self.state.plan)).await?;
                 }

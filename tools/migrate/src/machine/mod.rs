@@ -4,6 +4,7 @@
 //! `Evidence` holds those results.
 
 mod adoption;
+mod declarations;
 mod ending;
 mod following;
 mod restoration;
@@ -24,7 +25,7 @@ use crate::schema::{KEY, Plan, check_name};
 use crate::session::{Address, Session, without_password};
 use crate::status::{self, Status};
 use crate::store::{self, Note, State, Transition};
-use crate::survey::{self, conflict, sharing};
+use crate::survey::{self, conflict, reuse, sharing};
 use crate::verify::{self, Report};
 use crate::{Error, Phase, runner};
 
@@ -157,6 +158,8 @@ impl Migration {
         let trigger_digest = self.trigger_digest(to).await?;
         let checks = self.run_gate(from, to).await?;
         gate::enforce(to.name(), &checks, &self.options)?;
+        gate::questions::record_answers(&mut self.state.plan, &checks);
+        self.record_accepted_columns(&checks).await?;
         if to.is_destructive() {
             backfill::wait_for_exchange(&mut self.session, &self.state, &self.options).await?;
         }
@@ -170,6 +173,9 @@ impl Migration {
 
         // Choose the fence (the first tick that apps may use) now. The steps depend on it, so it
         // must be stored before they run.
+        if to == Phase::Expanded && self.state.plan.fence.is_none() {
+            reuse::postpone(&mut self.session, &mut self.state.plan).await?;
+        }
         self.state.plan = self.plan_with_fence(to)?;
         // The `preparing` steps run before the change is recorded as under way, and the `entering`
         // steps after that.
@@ -201,8 +207,8 @@ impl Migration {
 
     /// Goes back to the previous phase, or undoes an unfinished advance.
     ///
-    /// A rollback from `expanded` deletes the new ids. If the migration then advances again, a
-    /// deleted id may be assigned to a different row. That rollback first runs
+    /// A rollback from `expanded` deletes the new ids, and records that no later attempt may give
+    /// them to other rows. That rollback first runs
     /// [`check_dropping_new_ids`](Self::check_dropping_new_ids).
     ///
     /// # Errors
@@ -210,10 +216,11 @@ impl Migration {
     pub async fn roll_back(&mut self) -> Result<Evidence, Error> {
         self.lock_and_reload().await?;
         let (from, to) = self.way_back()?;
-        let mut checks = self.run_gate(from, to).await?;
+        let checks = self.run_gate(from, to).await?;
         gate::enforce(to.name(), &checks, &self.options)?;
         if from == Phase::Expanded {
-            checks.extend(self.check_dropping_new_ids().await?);
+            self.check_dropping_new_ids().await?;
+            reuse::record(&mut self.session, &self.state.plan, &self.options).await?;
         }
 
         let _lock = self.lock_shared_indexes().await?;

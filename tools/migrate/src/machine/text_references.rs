@@ -6,11 +6,11 @@ use crate::check::{Check, UNLINKED};
 use crate::engine::text_repair::Direction;
 use crate::engine::{lookup, mapping};
 use crate::options::Options;
-use crate::schema::Plan;
+use crate::schema::{Plan, Role};
 use crate::session::Session;
-use crate::store::Forgotten;
+use crate::store::{Forgotten, Note};
 use crate::survey::text_repair::{self, Request};
-use crate::survey::text_search;
+use crate::survey::{roles, text_search};
 use crate::{Error, Phase, gate, store};
 
 impl Migration {
@@ -23,7 +23,7 @@ impl Migration {
     ///
     /// # Errors
     /// - The migration has no [lookup](Self::lookup), or an id is both an old and a new one.
-    /// - The column is polymorphic, and `column` names no type, or the type of another table.
+    /// - `column` is not [declared](Self::declare) as a text reference.
     /// - One of the two columns is missing, holds no text, is too short, or is NOT NULL.
     /// - The table has no transactions.
     pub async fn repair_script(
@@ -35,7 +35,7 @@ impl Migration {
     }
 
     /// Like [`repair_script`](Self::repair_script), but the script restores the old ids. Run it before
-    /// a rollback. The type of another table gets only a warning.
+    /// a rollback.
     ///
     /// # Errors
     /// As for [`repair_script`](Self::repair_script), or if the last phase has begun.
@@ -66,19 +66,49 @@ impl Migration {
         text_repair::script(&mut session, &plan, &pairs, request).await
     }
 
-    /// After the last phase, returns a warning for each dismissed text column that may still hold
-    /// old ids. This reads all rows of these columns.
+    /// Declares a text reference of the migration `name` after [`forget`](Self::forget).
+    ///
+    /// # Errors
+    /// As for [`declare`](Self::declare), and if the migration
+    /// [cannot be repaired](Self::repair_script_after_forget).
+    pub async fn declare_text_reference_after_forget(
+        address: &str,
+        name: &str,
+        column: &str,
+        options: &Options,
+    ) -> Result<(), Error> {
+        let mut session = Session::connect_for_long(address).await?;
+        let (mut plan, _) = load_forgotten(&mut session, name).await?;
+        let catalog = session.sql().catalog(&mut session).await?;
+        roles::declare(&mut session, &catalog, &mut plan, column, Role::TextReference).await?;
+        store::note(&mut session, name, &Note::revised(options, &plan)?).await
+    }
+
+    /// After the last phase, describes each column that still needs the mapping: the text references
+    /// with old ids, and the columns that [keep their old ids](Role::OldIds). This reads all rows of
+    /// the text references.
     ///
     /// # Errors
     /// If the database refuses.
     pub async fn unrepaired_columns(&mut self) -> Result<Vec<String>, Error> {
         let Some(pairs) = self.mapping().await? else { return Ok(Vec::new()) };
         let catalog = self.session.sql().catalog(&mut self.session).await?;
-        text_search::old_ids(&mut self.session, &catalog, &self.state.plan, &pairs).await
+        let plan = &self.state.plan;
+
+        let searched = roles::text_rows(&catalog, plan);
+        let mut found = text_search::old_ids(&mut self.session, plan, &searched, &pairs).await?;
+        for name in roles::keeping_old_ids(&catalog, plan) {
+            found.push(format!(
+                "{name} keeps its old ids, which lead to no row without the mapping: only once \
+                 nothing needs them, pass `--withdraw {}` to `idgen migrate forget`",
+                idgen_core::shell::quoted(&name)
+            ));
+        }
+        Ok(found)
     }
 
-    /// Checks that no dismissed text column holds new ids, which a rollback to `planned` would cut
-    /// off from their rows. Returns a warning for each column that cannot be read.
+    /// Checks that no text reference holds new ids, which a rollback to `planned` would cut off from
+    /// their rows.
     ///
     /// [`roll_back`](Self::roll_back) runs this check when it leaves `expanded`. Call it before the
     /// first of several rollbacks too, because undoing a repair needs the phase `verified`.
@@ -87,15 +117,16 @@ impl Migration {
     /// plan's findings of that name does not skip it.
     ///
     /// # Errors
-    /// If a column holds new ids, or the database refuses.
-    pub async fn check_dropping_new_ids(&mut self) -> Result<Vec<Check>, Error> {
+    /// If a column holds new ids or cannot be read, or the database refuses.
+    pub async fn check_dropping_new_ids(&mut self) -> Result<(), Error> {
         if self.skips_search_for_new_ids {
-            return Ok(Vec::new());
+            return Ok(());
         }
 
-        let checks = text_search::new_ids(&mut self.session, &self.state).await?;
-        gate::enforce(Phase::Planned.name(), &checks, &Options::default())?;
-        Ok(checks)
+        let faults = text_search::new_ids(&mut self.session, &self.state).await?;
+        let checks =
+            Vec::from_iter(faults.into_iter().map(|what| Check::new(UNLINKED, false, what)));
+        gate::enforce(Phase::Planned.name(), &checks, &Options::default())
     }
 
     async fn script(&mut self, request: Request<'_>) -> Result<(String, Vec<String>), Error> {
@@ -108,7 +139,7 @@ impl Migration {
 
     fn check_undo_is_possible(&self) -> Result<(), Error> {
         let name = &self.state.plan.name;
-        // A later attempt computes other new ids, so an undo could then choose the wrong rows.
+        // A later attempt computes other new ids, so an undo would then find no row.
         let if_dropped = "if a rollback to planned has dropped the new ids after a repair, restore \
             the column from a backup before you advance again";
 

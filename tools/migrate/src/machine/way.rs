@@ -1,15 +1,12 @@
 //! Lists the steps that lead forward and back from the current phase.
 
-use std::time::Duration;
+use idgen_core::UnixTime;
 
 use super::Migration;
 use crate::engine::Step;
+use crate::schema::keys::USED_UNTIL;
 use crate::schema::{Order, Plan};
-use crate::{Error, Phase, course, millis, slot};
-
-/// Time that is added to the fence (the first tick that apps may use for new ids). It covers the
-/// delay between choosing the fence and running the steps that create the new columns.
-const FENCE_MARGIN: Duration = Duration::from_secs(1);
+use crate::{Error, Phase, course, millis};
 
 impl Migration {
     /// The next phase, and the steps that lead there.
@@ -74,17 +71,9 @@ impl Migration {
             return Ok(plan);
         }
 
-        let lanes = plan.target.lanes()?;
         let now = self.options.clock.wall();
-
-        // The ids for all old rows must fit below the fence. The app may insert more rows before
-        // the new columns exist, and the backfill needs ids for those rows too. So leave room for
-        // twice the planned number of rows, plus as many ids as fit in 1,000 ticks.
-        let rows = plan.root().rows.saturating_mul(2).saturating_add(lanes.per_tick() * 1_000);
-        let last = slot::bound(rows, lanes.begin(now)) / lanes.per_tick();
-        let margin = i64::try_from(lanes.timebase().ticks_in(FENCE_MARGIN)).unwrap_or(i64::MAX);
-        // The sum is never negative, so the conversion cannot fail.
-        plan.fence = u64::try_from(last.saturating_add(margin)).ok();
+        let used_until = plan.json_of(USED_UNTIL).map_or(now, UnixTime::from_millis);
+        plan.fence = Some(plan.fence_at(now.max(used_until))?);
 
         // The backfill clamps each row's creation time to the range `believed`. Move the end of
         // that range up to now, so that rows created since the plan was made keep their real times.

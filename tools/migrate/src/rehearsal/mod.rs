@@ -14,11 +14,11 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::check::{CONVERSION, Rule};
+use crate::check::{CONVERSION, INSTANCES, Rule};
 use crate::engine::{Blocking, dialect, statements};
 use crate::schema::{Plan, Risk, full_name};
-use crate::session::{Session, shortened};
-use crate::survey::{Likelihood, Links, Wish, survey_with, suspects};
+use crate::session::{Session, file_of, shortened};
+use crate::survey::{Links, Wish, survey_with};
 use crate::{Error, Migration, Options, Phase};
 use answers::{Answer, MOST_ROWS, Question, ask};
 
@@ -62,8 +62,9 @@ impl Rehearsal {
     /// the migration and after each phase, and rolls them back.
     ///
     /// # Errors
-    /// If the copy may be the real database, or the migration stops at something that cannot be
-    /// accepted.
+    /// - The copy may be the real database.
+    /// - The copy has other clients, and `options` does not accept `instances`.
+    /// - The migration stops at something that cannot be accepted.
     pub async fn run(
         real: &str,
         copy: &str,
@@ -73,6 +74,9 @@ impl Rehearsal {
         mut options: Options,
     ) -> Result<Self, Error> {
         proof::check_apart(real, copy).await?;
+        if !options.accepted.iter().any(|name| name == INSTANCES) {
+            proof::check_unused(copy).await?;
+        }
         let mut app = Session::connect(copy).await?;
         let probes = statements(dialect(app.engine()).facts().syntax, probes)?;
         let mut session = Session::connect(copy).await?;
@@ -80,7 +84,6 @@ impl Rehearsal {
         let stops = plan.findings.iter().filter(|finding| finding.risk == Risk::Stop);
         let obstacles = stops.map(|finding| format!("{finding} ({})", finding.name)).collect();
         let mut report = Self { obstacles, ..Self::default() };
-        report.list_probable_references(&mut session, &plan).await?;
 
         // Record the state before. Asking twice shows which answers vary by themselves.
         let mut questions = report.questions(&mut session, &plan).await?;
@@ -140,30 +143,26 @@ impl Rehearsal {
         Ok(report)
     }
 
+    /// Returns the name of the database that a rehearsal on `copy` would change, for the operator to
+    /// confirm. On SQLite, that is the name of the file.
+    ///
+    /// # Errors
+    /// If the database cannot be reached.
+    pub async fn database_name(copy: &str) -> Result<String, Error> {
+        // Merely opening a file under a second name can damage its write-ahead log.
+        if let Some(path) = file_of(copy) {
+            return Ok(path.file_name().unwrap_or_default().to_string_lossy().into_owned());
+        }
+
+        let mut session = Session::connect(copy).await?;
+        let query = session.sql().facts().rehearsing.database_name;
+        Ok(session.text(query, &[]).await?.unwrap_or_default())
+    }
+
     /// Whether nothing was in the way, and every difference is planned.
     #[must_use]
     pub fn is_clean(&self) -> bool {
         self.obstacles.is_empty() && self.differences.iter().all(|difference| difference.planned)
-    }
-
-    /// Lists the plan's to-dos about columns without a foreign key as unchecked. Such a column keeps
-    /// its values, so no comparison shows that its references are cut off.
-    async fn list_probable_references(
-        &mut self,
-        session: &mut Session,
-        plan: &Plan,
-    ) -> Result<(), Error> {
-        let catalog = session.sql().catalog(session).await?;
-        for suspect in suspects(session, &catalog, plan).await? {
-            if suspect.likelihood == Likelihood::Probable {
-                self.unchecked.push(format!(
-                    "{name} {why}, but is not migrated: pass --reference or --dismiss for it",
-                    name = suspect.name,
-                    why = suspect.why
-                ));
-            }
-        }
-        Ok(())
     }
 
     /// Returns a question for each view and routine that can be called safely. Lists the others as

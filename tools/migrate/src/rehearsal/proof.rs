@@ -1,4 +1,4 @@
-//! Proves that a copy is not the real database under another address.
+//! Proves that a copy is not the real database under another address, and that no app uses it.
 
 use std::hash::{BuildHasher, RandomState};
 use std::path::Path;
@@ -10,6 +10,9 @@ use crate::session::{Session, file_of};
 
 /// How long a change may take to reach another writable node of a cluster.
 const REPLICATION: Duration = Duration::from_secs(1);
+
+/// How long a server may keep listing a client that has left.
+const DISCONNECTING: Duration = Duration::from_secs(1);
 
 /// Fails unless the addresses lead to different databases. Writes nothing through `real`.
 pub(super) async fn check_apart(real: &str, copy: &str) -> Result<(), Error> {
@@ -44,6 +47,26 @@ pub(super) async fn check_apart(real: &str, copy: &str) -> Result<(), Error> {
         }
         false => Ok(()),
     }
+}
+
+/// Fails if the copy has other clients. The operator may then have exchanged the two addresses.
+pub(super) async fn check_unused(copy: &str) -> Result<(), Error> {
+    let mut session = Session::connect(copy).await?;
+    let has_other_clients = session.sql().facts().rehearsing.has_other_clients;
+    if !has_other_clients(&mut session).await? {
+        return Ok(());
+    }
+
+    // The client that has made the copy may still be disconnecting.
+    tokio::time::sleep(DISCONNECTING).await;
+    if !has_other_clients(&mut session).await? {
+        return Ok(());
+    }
+    Err(Error::Schema(
+        "the database of --on has other clients, so it may be the real one, and a rehearsal cannot \
+         be undone; check that the two addresses are not exchanged, and disconnect from the copy"
+            .into(),
+    ))
 }
 
 /// Whether two sessions are connected to the same database. There are two tests:

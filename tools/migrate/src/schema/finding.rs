@@ -12,7 +12,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::check::{
-    CASCADES, CONVERSION, LATE, LOCKED, LOST, ON_UPDATE, OUTLYING, OUTSIDE, Rule, TYPES, UNLINKED,
+    CASCADES, CONVERSION, LATE, LOCKED, LOOKUP, LOST, ON_UPDATE, ORM, OUTLYING, OUTSIDE, REUSE,
+    ROWID, Rule, TIMES, TYPES, UNLINKED,
 };
 
 /// Stored advice, and what is printed in its place.
@@ -42,12 +43,10 @@ pub struct Finding {
 
 impl Finding {
     /// The names of all findings that can be accepted.
-    pub const ACCEPTABLE: &[&str] =
-        &[LOST, OUTSIDE, LOCKED, ON_UPDATE, CASCADES, LATE, OUTLYING, UNLINKED, TYPES, CONVERSION];
-
-    /// The first seven of [`ACCEPTABLE`](Self::ACCEPTABLE). This array cannot grow, because its
-    /// length is part of its type.
-    pub const NAMES: [&str; 7] = [LOST, OUTSIDE, LOCKED, ON_UPDATE, CASCADES, LATE, OUTLYING];
+    pub const ACCEPTABLE: &[&str] = &[
+        LOST, OUTSIDE, LOCKED, ON_UPDATE, CASCADES, LATE, OUTLYING, UNLINKED, TYPES, CONVERSION,
+        ROWID, REUSE, ORM, TIMES, LOOKUP,
+    ];
 
     /// Whether the migration cannot begin even if the operator accepts the finding.
     #[must_use]

@@ -34,10 +34,11 @@ pub(super) static NEW_IDS: Goal = Goal {
     reader_advice: "change it to use new ids",
     no_readers: "no view, trigger or routine uses old ids",
     unlinked_harm: "keep the old ids",
-    unlinked_advice: "take it in with `idgen migrate adopt --reference` (not on SQLite), or exclude it \
-        with --dismiss and, if it is a reference, replace its ids from the lookup once the old version has stopped \
-        (`idgen migrate repair` prints the SQL for a text column)",
-    list_advice: "dismiss the list, and replace its ids from the lookup once the old version has stopped",
+    unlinked_advice: "take it in with `idgen migrate adopt --reference` (not on SQLite), or pass \
+        --text-reference if it holds ids as text, which `idgen migrate repair` replaces, --keep-old-ids \
+        if it is to keep them, or --dismiss if it holds no ids",
+    list_advice: "declare it with --keep-old-ids, and replace its ids from the lookup once the old version \
+        has stopped",
     mismatch: ["reference", "references", "ids of two different rows"],
     starting_again: "roll back to planned and plan again, which destroys all new ids, even those that \
         clients have seen",

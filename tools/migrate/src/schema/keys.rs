@@ -31,9 +31,15 @@ pub(crate) const KEEPS_OLD_KEYS: Key<Whole, Flag> = Key::stored("keeps-old-keys"
 /// swap that way.
 pub(crate) const ROWID_MOVED: Key<Whole, Flag> = Key::stored("rowid-moved");
 
-/// The operator has said that the column with this full name holds no old ids. If
-/// `:TYPE_COLUMN=VALUE` follows the name, that holds for the rows of this type.
+/// A release before 0.2.0 has dismissed the column with this full name, or the type in
+/// `:TYPE_COLUMN=VALUE` after it. Text references were dismissed too, so a text column is undecided.
 pub(crate) const DISMISSED: Key<PerName, Flag> = Key::stored("dismissed");
+
+/// The operator's zone for creation times that are stored without one: an offset, or a name.
+pub(crate) const CREATED_ZONE: Key<Whole, Text> = Key::stored("created-zone");
+
+/// The Unix millisecond before which lie all ids of the attempts that were rolled back.
+pub(crate) const USED_UNTIL: Key<Whole, Json<i64>> = Key::stored("used-until");
 
 /// A sequence of 16 or 32 bits makes the old ids. The value is its quoted name, and its original
 /// least and greatest value.
@@ -60,10 +66,6 @@ pub(crate) const SUBJECT: Key<PerFinding, Flag> = Key::stored("subject");
 
 /// The plan records the subjects of its findings.
 pub(crate) const HAS_SUBJECTS: Key<Whole, Flag> = Key::stored("has-subjects");
-
-/// The plan has searched for references in every spelling of a UUID. Earlier releases searched only
-/// for the spelling of a text key.
-pub(crate) const SEARCHED_SPELLINGS: Key<Whole, Flag> = Key::stored("searched-spellings");
 
 /// Another migration shares this index and uses our suffix. The value ends the names of our twins
 /// instead.

@@ -13,6 +13,7 @@
 //!   to it. Its `number` is its position in `plan.carriers`.
 //! - A *declared* reference has no foreign key: the operator has named it, and it may also hold
 //!   values that are not ids.
+//! - A column outside the migration can have a `Role`, such as *text reference*.
 //! - A *polymorphic* column refers to rows of several tables, and its *type column* says which
 //!   table each row means.
 //! - An integer is *narrow* if it has fewer than 64 bits.
@@ -68,6 +69,7 @@ mod plan;
 pub(crate) mod plan_properties;
 pub(crate) mod property;
 mod revision;
+mod role;
 mod rowid;
 mod setting;
 mod source;
@@ -91,6 +93,8 @@ pub(crate) use name::{check_name, words_of};
 pub(crate) use plan::{KEPT, KEY, LONGEST_SUFFIX, ROOT, suffixed};
 pub use plan::{Order, Plan};
 pub(crate) use revision::{Edit, PlannedIndex, REPAIRS, Repair, Repairs};
+pub(crate) use role::ROLE;
+pub use role::Role;
 pub(crate) use setting::{Setting, Settings};
 pub use source::{Counter, Source};
 pub use table::{Carrier, Column, Definition, Index, Kind, Made, Reference, Table};

@@ -3,14 +3,17 @@
 //! **Invariant:** a plan is made once and kept in the target database. The steps of all phases are
 //! derived only from the plan, so they are the same before and after a crash.
 
+use std::time::Duration;
+
+use idgen_core::UnixTime;
 use serde::{Deserialize, Serialize};
 
 use super::goal::{Goal, NEW_IDS, WIDER_KEY};
 use super::keys::{KEPT_NAME, NOT_VALID, PARTITIONED, SHAPE, TWIN_NAME};
 use super::{Carrier, Column, Definition, Finding, Fingerprint, Index, Reference, Table};
-use crate::Phase;
 use crate::session::Engine;
-use crate::target::Target;
+use crate::target::{Target, TargetError};
+use crate::{Phase, slot};
 
 /// The position of the migrated table in `plan.tables`.
 pub(crate) const ROOT: usize = 0;
@@ -24,6 +27,10 @@ pub(crate) const LONGEST_SUFFIX: usize = 54;
 
 /// The suffix of the index that keeps the old ids unique once they are no longer the primary key.
 pub(crate) const KEPT: &str = "_old";
+
+/// Time that is added to the fence (the first tick that apps may use for new ids). It covers the
+/// delay between choosing the fence and running the steps that create the new columns.
+const FENCE_MARGIN: Duration = Duration::from_secs(1);
 
 /// The plan of a migration, from which all its steps follow.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -110,6 +117,20 @@ impl Plan {
     pub fn phases(&self) -> impl Iterator<Item = Phase> {
         let last = if self.keep_key { Phase::ReadingNew } else { Phase::Contracted };
         self.goal().phases.iter().copied().filter(move |phase| *phase <= last)
+    }
+
+    /// Returns the fence for a backfill whose times end at `latest`.
+    pub(crate) fn fence_at(&self, latest: UnixTime) -> Result<u64, TargetError> {
+        let lanes = self.target.lanes()?;
+
+        // The ids for all old rows must fit below the fence. The app may insert more rows before
+        // the new columns exist, and the backfill needs ids for those rows too. So leave room for
+        // twice the planned number of rows, plus as many ids as fit in 1,000 ticks.
+        let rows = self.root().rows.saturating_mul(2).saturating_add(lanes.per_tick() * 1_000);
+        let last = slot::bound(rows, lanes.begin(latest)) / lanes.per_tick();
+        let margin = i64::try_from(lanes.timebase().ticks_in(FENCE_MARGIN)).unwrap_or(i64::MAX);
+        // The sum is never negative.
+        Ok(last.saturating_add(margin).unsigned_abs())
     }
 
     pub(crate) fn has_phase(&self, phase: Phase) -> bool {

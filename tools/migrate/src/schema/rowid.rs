@@ -7,6 +7,7 @@
 
 use super::keys::{KEEPS_OLD_KEYS, ROWID_MOVED};
 use super::{Finding, Order, Plan};
+use crate::check::ROWID;
 
 impl Plan {
     /// On SQLite, makes the new id the declared primary key in the phase `swapped`, even if the old
@@ -19,6 +20,17 @@ impl Plan {
             self.set(KEEPS_OLD_KEYS, false);
             self.findings.extend(self.rowid_warning().map(Finding::care));
         }
+
+        // This call also answers the question about a key that cannot stay the rowid.
+        for finding in self.findings.iter_mut().filter(|finding| finding.name == ROWID) {
+            *finding = Finding::care(std::mem::take(&mut finding.what));
+        }
+    }
+
+    /// Returns the warning if the key must stop being the rowid in the swap, so that the operator
+    /// has to accept that.
+    pub(crate) fn rowid_question(&self) -> Option<String> {
+        if self.can_keep_rowid() { None } else { self.rowid_warning() }
     }
 
     /// Whether the swap leaves the old key as SQLite's rowid and primary key, so that only the

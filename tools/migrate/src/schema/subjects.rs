@@ -16,6 +16,22 @@ impl Plan {
         self.findings.push(Finding::stop(name, what));
     }
 
+    /// Like `stop_at`, for a question that a gate asks too. Its subject is its fact.
+    pub(crate) fn ask(&mut self, name: &str, question: String) {
+        self.record_answer(name, &question);
+        self.findings.push(Finding::stop(name, question));
+    }
+
+    /// Records that the operator has accepted a question.
+    pub(crate) fn record_answer(&mut self, name: &str, question: &str) {
+        self.set(SUBJECT.of(name, fact_of(question)), true);
+    }
+
+    /// Whether the operator has accepted a question, at the start or at a gate.
+    pub(crate) fn is_answered(&self, name: &str, question: &str) -> bool {
+        self.has(SUBJECT.of(name, fact_of(question)))
+    }
+
     /// Whether the plan has a finding of this name about `subject`.
     pub(crate) fn has_blocking_finding(&self, name: &str, subject: &str) -> bool {
         if self.has(HAS_SUBJECTS) {
@@ -25,6 +41,11 @@ impl Plan {
         let start = format!("{subject} ");
         self.findings.iter().any(|found| found.name == name && found.what.starts_with(&start))
     }
+}
+
+/// Returns a question without its advice, which follows the first ": ".
+fn fact_of(question: &str) -> &str {
+    question.split_once(": ").map_or(question, |(fact, _)| fact)
 }
 
 #[cfg(test)]

@@ -19,6 +19,10 @@ const PHASE_SEPARATOR: &str = " -> ";
 // Stored text: `forgotten` finds the entry by it.
 const FORGOTTEN: &str = "forgotten";
 
+/// The event of a declaration after `idgen migrate forget`.
+// Stored text: `forgotten` finds the entry by it.
+const REVISED: &str = "declared after it was forgotten";
+
 /// An entry of the audit trail.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Entry {
@@ -68,6 +72,11 @@ impl Note {
         let detail = plan.map(format::write).transpose()?.unwrap_or_default();
         Ok(Self::new(options, FORGOTTEN, detail))
     }
+
+    /// Creates the entry that replaces the plan of a forgotten migration.
+    pub(crate) fn revised(options: &Options, plan: &Plan) -> Result<Self, Error> {
+        Ok(Self::new(options, REVISED, format::write(plan)?))
+    }
 }
 
 /// Appends an entry to the audit trail.
@@ -92,6 +101,10 @@ pub(crate) async fn note(session: &mut Session, name: &str, entry: &Note) -> Res
 
 /// Returns the names of all migrations, including forgotten ones.
 pub(crate) async fn migration_names(session: &mut Session) -> Result<Vec<String>, Error> {
+    if !is_prepared(session).await? {
+        return Ok(Vec::new());
+    }
+
     let query = format!("SELECT DISTINCT name FROM {}", session.sql().own_name("audit"));
     session.texts(&query).await
 }
@@ -138,7 +151,8 @@ pub(crate) async fn forgotten(
         return Ok(None);
     };
 
-    Ok(match trail[end..].iter().find(|entry| entry.event == FORGOTTEN) {
+    let revised = trail[end..].iter().rfind(|entry| entry.event == REVISED);
+    Ok(match revised.or(trail[end..].iter().find(|entry| entry.event == FORGOTTEN)) {
         None => None,
         Some(entry) if entry.detail.is_empty() => Some(Forgotten::WithoutPlan),
         Some(entry) => Some(Forgotten::WithPlan(Box::new(format::read(&entry.detail)?))),

@@ -35,7 +35,7 @@ pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<F
     for carrier in columns(plan) {
         findings.push(match describe_changes(session, plan, carrier).await? {
             Some(changes) => {
-                Finding::stop(CONVERSION, format!("{changes}: {}", advice_to_dismiss(plan, carrier)))
+                Finding::stop(CONVERSION, format!("{changes}: {}", advice_to_exclude(plan, carrier)))
             }
             None => Finding::care(format!(
                 "{} becomes an INT column, which stores a later id such as '007' as 7: make sure that \
@@ -63,9 +63,9 @@ pub(crate) async fn checks(
 
         // Once apps read the new ids, starting again would change ids that clients hold.
         let advice = if phase < Phase::ReadingNew {
-            let dismiss = advice_to_dismiss(plan, carrier);
+            let exclude = advice_to_exclude(plan, carrier);
             format!(
-                "roll back to planned, forget the migration, and when you start again, {dismiss}"
+                "roll back to planned, forget the migration, and when you start again, {exclude}"
             )
         } else {
             advice_to_copy(plan, carrier)
@@ -98,9 +98,9 @@ async fn describe_changes(
     }))
 }
 
-fn advice_to_dismiss(plan: &Plan, carrier: &Carrier) -> String {
+fn advice_to_exclude(plan: &Plan, carrier: &Carrier) -> String {
     format!(
-        "pass --dismiss {} instead of --reference, and replace its ids with `idgen migrate repair` \
+        "pass --text-reference {} instead of --reference, and replace its ids with `idgen migrate repair` \
          ({GUIDE})",
         quoted(&name(plan, carrier))
     )

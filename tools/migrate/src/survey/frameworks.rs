@@ -1,18 +1,27 @@
-//! Warns of what a web framework does by itself, if the database belongs to one of its apps.
+//! Reports what a web framework does by itself, if the database belongs to one of its apps.
 
+use crate::Phase;
 use crate::engine::dialect;
 use crate::schema::{Catalog, Finding, Kind, Plan};
 
-/// Returns what the operator must change in the app's models.
-pub(super) fn findings(catalog: &Catalog, plan: &Plan) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    if has_table(catalog, "ar_internal_metadata") {
-        findings.extend(rails_columns(plan));
+const RAILS_COLUMNS: &str = "the database belongs to a Rails app, which would use the new columns by \
+    itself and can then lose updates: before you advance, set primary_key and ignored_columns in the \
+    model of each table of this plan (docs/guides/migration/orms.md)";
+
+/// Returns the changes to the app's models without which it would lose updates or miss rows.
+pub(crate) fn questions(catalog: &Catalog, plan: &Plan) -> Vec<String> {
+    let mut questions = Vec::new();
+    if is_rails(catalog) && plan.has_phase(Phase::Swapped) {
+        questions.push(RAILS_COLUMNS.into());
     }
     if is_django(catalog) {
-        findings.extend(django_integer_fields(plan));
+        questions.extend(django_integer_fields(plan));
     }
-    findings
+    questions
+}
+
+fn is_rails(catalog: &Catalog) -> bool {
+    has_table(catalog, "ar_internal_metadata")
 }
 
 pub(super) fn is_django(catalog: &Catalog) -> bool {
@@ -23,11 +32,10 @@ fn has_table(catalog: &Catalog, name: &str) -> bool {
     catalog.tables.iter().any(|table| table.name == name)
 }
 
-/// Rails reads its keys and columns from the catalog, so the old version has to change before the
-/// migration does.
-fn rails_columns(plan: &Plan) -> Option<Finding> {
+/// Rails reads its columns from the catalog. If its primary key stays, that causes only errors.
+pub(super) fn rails_to_do(catalog: &Catalog, plan: &Plan) -> Option<Finding> {
     // A widening that copies whole tables adds no column to the app's tables.
-    if plan.table_copies().is_some() {
+    if !is_rails(catalog) || plan.table_copies().is_some() {
         return None;
     }
 
@@ -39,16 +47,12 @@ fn rails_columns(plan: &Plan) -> Option<Finding> {
             new = plan.key().new
         )));
     }
-    Some(Finding::care(
-        "the database belongs to a Rails app, which would use the new columns by itself and can \
-         then lose updates: before you advance, set primary_key and ignored_columns in the model \
-         of each table of this plan (docs/guides/migration/orms.md)",
-    ))
+    plan.keep_key.then(|| Finding::care(RAILS_COLUMNS))
 }
 
 /// Django gives a foreign key the type of its target, but a column such as `object_id` has a field
 /// of its own.
-fn django_integer_fields(plan: &Plan) -> Vec<Finding> {
+fn django_integer_fields(plan: &Plan) -> Vec<String> {
     if plan.target.is_uuid() || plan.keep_key {
         return Vec::new();
     }
@@ -59,12 +63,12 @@ fn django_integer_fields(plan: &Plan) -> Vec<Finding> {
         let is_narrow =
             column.kind == Kind::Integer && dialect(plan.engine).greatest(column) < i64::MAX.into();
         if is_narrow && plan.references_through(carrier).next().is_none() {
-            findings.push(Finding::care(format!(
+            findings.push(format!(
                 "{table}.{column} gets 64-bit ids: if it is an IntegerField in Django, make it a \
                  BigIntegerField, or filters silently find no rows (docs/guides/migration/orms.md#django)",
                 table = plan.tables[carrier.table].name,
                 column = column.name
-            )));
+            ));
         }
     }
     findings

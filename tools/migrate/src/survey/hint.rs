@@ -33,6 +33,13 @@ pub(super) enum Hint {
     NoClue,
 }
 
+impl Hint {
+    /// Whether the column's name suggests a reference, so that one matching value is evidence.
+    pub(super) fn suggests_reference(&self) -> bool {
+        matches!(self, Self::NamedAfterRoot | Self::Polymorphic { .. } | Self::NamedLikeReference)
+    }
+}
+
 /// Returns the first hint that fits, in the order of their strength.
 pub(super) fn hint(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> Hint {
     if names_the_root(catalog, plan, table, column) {

@@ -1,22 +1,21 @@
 //! Lets the operator say which columns without a foreign key refer to the migrated table. The
 //! catalog cannot show that, and such columns would otherwise keep their old ids.
 //!
-//! The operator *declares* a column that refers to the migrated table, and *dismisses* one that
-//! does not.
+//! The operator *declares* a column that the migration is to change. Any other gets a `Role`.
 
 use super::polymorphic::{Meaning, find_type_column, read_type, read_types};
-use super::text_references;
+use super::{roles, text_references};
 use crate::check::TYPES;
 use crate::engine::{dialect, keeps_value_condition, type_constant};
-use crate::schema::keys::DISMISSED;
 use crate::schema::{
-    Carrier, Catalog, Column, DECLARED, Declared, Finding, Kind, Plan, ROOT, Risk, Table, TableId,
+    Carrier, Catalog, Column, DECLARED, Declared, Finding, Kind, Plan, ROOT, Risk, Role, Table,
+    TableId,
 };
 use crate::session::Session;
 use crate::{Error, plural, schema};
 
 /// The advice for a column with ids of rows that no longer exist, and so get no new id.
-pub(crate) const HISTORY_ADVICE: &str = "a history table that must keep such ids needs --dismiss and a \
+pub(crate) const HISTORY_ADVICE: &str = "a history table that must keep such ids needs --keep-old-ids and a \
     second column instead (docs/guides/migration/references.md#history-tables)";
 
 /// Says which columns without a foreign key refer to the migrated table, and which do not.
@@ -36,7 +35,7 @@ pub(crate) const HISTORY_ADVICE: &str = "a history table that must keep such ids
 #[must_use]
 pub struct Links {
     declared: Vec<Declaration>,
-    dismissed: Vec<String>,
+    roles: Vec<(String, Role)>,
 }
 
 /// A column that the operator has declared, under the name that the operator has written.
@@ -76,8 +75,14 @@ impl Links {
 
     /// Declares that `column` holds no ids of the migrated table, even if its values look like them.
     /// For one type of a polymorphic column, write `table.column:type_column=value`.
-    pub fn dismiss(mut self, column: &str) -> Self {
-        self.dismissed.push(column.into());
+    pub fn dismiss(self, column: &str) -> Self {
+        self.role(column, Role::NoIds)
+    }
+
+    /// Declares what a column holds that stays outside the migration. Write it as for
+    /// [`dismiss`](Self::dismiss).
+    pub fn role(mut self, column: &str, role: Role) -> Self {
+        self.roles.push((column.into(), role));
         self
     }
 
@@ -91,15 +96,15 @@ impl Links {
     }
 }
 
-/// Records the declarations and the dismissals in the plan, and adds their findings.
+/// Records the declarations and the roles in the plan, and adds their findings.
 pub(super) async fn record(
     session: &mut Session,
     catalog: &Catalog,
     links: &Links,
     plan: &mut Plan,
 ) -> Result<(), Error> {
-    for name in &links.dismissed {
-        dismiss(catalog, plan, name)?;
+    for (name, role) in &links.roles {
+        roles::declare(session, catalog, plan, name, *role).await?;
     }
 
     // Skip the key. Any other column without a foreign key is in the plan because it was declared.
@@ -130,14 +135,6 @@ pub(super) async fn record(
         }
         plan.findings.extend(found);
     }
-    Ok(())
-}
-
-/// Records in the plan that the column `name`, or one of its types, holds no ids of the migrated table.
-pub(crate) fn dismiss(catalog: &Catalog, plan: &mut Plan, name: &str) -> Result<(), Error> {
-    let (table, column, of_type) = find_column_and_type(catalog, name)?;
-    // Stored text: the last gate looks this name up in the plan.
-    plan.set(DISMISSED.of(&(full_name(table, column) + of_type)), true);
     Ok(())
 }
 
@@ -181,8 +178,8 @@ fn find_declarable_column<'a>(
 ) -> Result<(TableId, &'a Column), Error> {
     if catalog.unmigratable.iter().any(|(table, column)| has_name(table, column, name)) {
         return Err(Error::Schema(format!(
-            "{name} is in a partitioned or system-versioned table, which cannot be migrated; add \
-             --accept unlinked, and replace its ids with the pairs from `idgen migrate export`"
+            "{name} is in a partitioned or system-versioned table, which cannot be migrated; pass \
+             --keep-old-ids for it, and replace its ids with the pairs from `idgen migrate export`"
         )));
     }
 
@@ -273,9 +270,12 @@ pub(super) fn misfit(plan: &Plan, column: &Column, is_polymorphic: bool) -> Opti
         if plan.widens() {
             return Some(Misfit { cause, advice: "widen it yourself".into() });
         }
+        let otherwise = match text_references::is_text(column) {
+            true => text_references::advice(),
+            false => "declare it with --keep-old-ids".into(),
+        };
         let advice = format!(
-            "change the column's type to the key's before you use --reference, or dismiss it and {}",
-            text_references::advice()
+            "change the column's type to the key's before you use --reference, or {otherwise}"
         );
         Some(Misfit { cause, advice })
     } else if is_polymorphic && column.kind != new.kind {
@@ -355,7 +355,7 @@ async fn wrong_types(
                     format!("{name} is declared, but no row has this type: check its spelling");
                 // The type may be misspelt. The search for undeclared types normally finds the
                 // right spelling, so a warning is enough. But that search skips a dismissed column.
-                let is_dismissed = plan.has(DISMISSED.of(&full_name(table, &carrier.column)));
+                let is_dismissed = roles::is_excluded(plan, &full_name(table, &carrier.column), "");
                 findings.push(if is_dismissed {
                     Finding::stop(TYPES, what)
                 } else {

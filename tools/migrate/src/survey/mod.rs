@@ -6,7 +6,7 @@ mod comparison;
 pub(crate) mod conflict;
 pub(crate) mod conversion;
 mod dangling;
-mod frameworks;
+pub(crate) mod frameworks;
 mod graph;
 mod hint;
 mod links;
@@ -15,6 +15,8 @@ mod naming;
 mod order;
 pub(crate) mod overlap;
 mod polymorphic;
+pub(crate) mod reuse;
+pub(crate) mod roles;
 mod rows;
 mod running;
 mod sample;
@@ -23,15 +25,15 @@ pub(crate) mod text_references;
 pub(crate) mod text_repair;
 pub(crate) mod text_search;
 pub(crate) mod triggers;
-mod twins;
 mod unlinked;
 mod widening;
+pub(crate) mod zone;
 
 pub(crate) use adoption::revise_plan;
 pub(crate) use comparison::{Difference, Remedy, differences, follow_twins};
 pub(crate) use dangling::dangling_indirectly;
+pub(crate) use links::HISTORY_ADVICE;
 pub use links::Links;
-pub(crate) use links::{HISTORY_ADVICE, dismiss};
 pub(crate) use rows::{check_old_ids, has_backfilled_ids, repeated_keys};
 pub(crate) use unlinked::{Likelihood, suspects};
 
@@ -44,7 +46,7 @@ use order::find_order;
 use rows::count_and_check_rows;
 
 use crate::Error;
-use crate::check::{DEPENDENTS, ON_UPDATE};
+use crate::check::{DEPENDENTS, ON_UPDATE, ORM, REUSE, ZONE};
 use crate::engine::{column_counts, lookup};
 use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table, TableId, check_name};
 use crate::session::Session;
@@ -64,6 +66,9 @@ pub struct Wish {
     /// `created_at`. An empty string means that no column is used: see
     /// [`in_key_order`](Self::in_key_order).
     pub created: Option<String>,
+    /// The time zone of that column, if its type has none: `UTC`, an offset such as `+09:00`, or a
+    /// name that the database knows. Without it, a plan stops if the database uses local times.
+    pub zone: Option<String>,
     /// The scheme of the old ids. If it is set, each row's order and time come from its old id.
     pub source: Option<Target>,
     /// The scheme of the new ids.
@@ -96,6 +101,7 @@ impl Wish {
             table: table.into(),
             key: None,
             created: None,
+            zone: None,
             source: None,
             target,
             suffix: "_new".into(),
@@ -156,6 +162,9 @@ pub async fn survey_with(
 
     // Choose the order of the new ids. Findings about time columns are listed further down.
     let mut time_column_findings = Vec::new();
+    if let Some(name) = &wish.zone {
+        zone::declare(session, &mut plan, name).await?;
+    }
     if plan.widens() {
         widening::check(session, &plan, wish).await?;
     } else {
@@ -164,6 +173,9 @@ pub async fn survey_with(
         plan.order = order;
         time_column_findings.extend(findings);
     }
+    zone::check_applies(&plan)?;
+    let zone_question = zone::question(session, &plan).await?;
+    time_column_findings.extend(zone_question.map(|what| Finding::stop(ZONE, what)));
 
     // Name the new indexes, some of which other migrations may share.
     sharing::choose_twin_suffixes(&mut plan, &others, 0);
@@ -205,7 +217,14 @@ pub async fn survey_with(
     let left = rows::numbers_left(session, &plan).await?;
     let cheaper = rows::advice_on_random_uuids(session, &plan).await?;
     plan.findings.extend(left.into_iter().chain(cheaper));
-    plan.findings.extend(frameworks::findings(&catalog, &plan));
+    plan.findings.extend(frameworks::rails_to_do(&catalog, &plan));
+    for question in frameworks::questions(&catalog, &plan) {
+        plan.ask(ORM, question);
+    }
+    // This role may not be allowed to read the audit trail. The first gate then asks.
+    if let Ok(Some(question)) = reuse::question(session, &plan).await {
+        plan.ask(REUSE, question);
+    }
     plan.findings.extend(text_references::warnings(&catalog, &plan).into_iter().map(Finding::care));
     unlinked::find(session, &catalog, &mut plan).await?;
     Ok(plan)

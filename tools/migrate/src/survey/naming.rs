@@ -30,27 +30,6 @@ pub(super) fn is_named_after(column: &str, table: &str, key: &str) -> bool {
     })
 }
 
-/// Whether a column's name has the form `TABLE_WORD_id`, as `issue_from_id` has for `issues`. It does
-/// not count if one of `tables` is named WORD or TABLE_WORD, as `roles` is for `user_role_id`.
-pub(super) fn is_named_after_with_role(column: &str, root: &Table, tables: &FoundTables) -> bool {
-    let words = words_of(column);
-    let [noun @ .., _role, id] = &words[..] else { return false };
-    if id != "id" || !is_named_after(&format!("{}_id", noun.join("_")), &root.name, "id") {
-        return false;
-    }
-
-    // All tables may share a prefix, as `wp_terms` and `wp_term_taxonomy` do.
-    let prefix = words_of(&root.name).into_iter().next();
-    !tables.iter().any(|table| {
-        let mut words = words_of(&table.name);
-        if words.first() == prefix.as_ref() {
-            words.remove(0);
-        }
-        let unprefixed = Table::new(None, words.join("_"));
-        names_whole_table(column, table) || names_whole_table(column, &unprefixed)
-    })
-}
-
 /// Whether a column's name is just the table's last word and `id`, as `owner_id` is for
 /// `crate_owners`.
 pub(super) fn is_named_after_noun(column: &str, table: &str) -> bool {
@@ -110,17 +89,6 @@ pub(super) fn role(column: &str) -> String {
 pub(super) fn tables_of_class<'a>(class: &str, tables: &'a FoundTables) -> Vec<&'a Table> {
     let best = tables.iter().filter_map(|table| fit(class, table)).max();
     tables.iter().filter(|table| best.is_some() && fit(class, table) == best).collect()
-}
-
-/// Whether the whole name of a table is the end of a class's name. The reverse counts only for a
-/// prefix that `root` has too: `Post` fits `blog_posts` beside `blog_users`, but not beside `users`.
-pub(super) fn fits_wholly(class: &str, table: &str, root: &Table) -> bool {
-    let class_length = words_of(class).concat().len();
-    let shares_prefix = words_of(table).first() == words_of(&root.name).first();
-    let found = fit(class, &Table::new(None, table.to_owned()));
-    found.is_some_and(|fit| {
-        fit.is_whole_name || (shares_prefix && fit.common_length == class_length)
-    })
 }
 
 /// Whether a column's name has more words in common with `other` than with `table`, as

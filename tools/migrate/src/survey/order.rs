@@ -7,7 +7,7 @@ use idgen_core::clock::Clock;
 use serde::Deserialize;
 
 use super::rows::can_hold_time;
-use super::{Wish, overlap};
+use super::{Wish, overlap, zone};
 use crate::engine::dialect;
 use crate::schema::{Column, Finding, Kind, Order, Plan, ROOT, words_of};
 use crate::session::Session;
@@ -59,33 +59,14 @@ pub(super) async fn find_order(
         return Ok((Order::Id { source: source.clone(), believed: (from, now) }, Vec::new()));
     }
 
-    let (column, mut findings) = match wish.created.as_deref() {
+    let (column, findings) = match wish.created.as_deref() {
         // An empty name is how the operator asks for the order of the keys.
         Some("") => (None, Vec::new()),
         Some(name) => (Some(find_column(columns, name, plan)?), Vec::new()),
         None => guess_time_column(session, columns, plan, (epoch, now)).await?,
     };
     let Some(column) = column else { return Ok((Order::Key { millis: now }, findings)) };
-
-    findings.extend(time_zone_finding(session, column).await?);
     Ok((Order::Time { column: column.clone(), believed: (earliest, now) }, findings))
-}
-
-/// Returns a finding if the column may hold local times, which the backfill reads as UTC.
-async fn time_zone_finding(
-    session: &mut Session,
-    column: &Column,
-) -> Result<Option<Finding>, Error> {
-    let Some(zone) = session.sql().local_zone(session, column).await? else { return Ok(None) };
-    let what = format!(
-        "{name} has no time zone and is read as UTC, although the server uses {zone}: if it holds \
-         local times, the times in the new ids are off by that zone's offset; to avoid that, choose \
-         a column with UTC times using --created",
-        name = column.name
-    );
-
-    // A default such as CURRENT_TIMESTAMP writes local times, whereas most ORMs write UTC.
-    Ok(Some(if column.default.is_some() { Finding::care(what) } else { Finding::note(what) }))
 }
 
 fn find_column<'a>(columns: &[&'a Column], name: &str, plan: &Plan) -> Result<&'a Column, Error> {
@@ -219,7 +200,7 @@ async fn reason_to_skip(
     }
 
     let sql = dialect(plan.engine);
-    let at = sql.millis(&sql.quote(&column.name), column);
+    let at = zone::unix_millis(plan, &sql.quote(&column.name), column);
     let query = format!(
         "SELECT count(*) AS row_count, count({at}) AS with_time, \
          count(CASE WHEN {at} BETWEEN ? AND ? THEN 1 END) AS plausible FROM {}",

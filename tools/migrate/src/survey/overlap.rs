@@ -20,7 +20,7 @@ const NARROW_KEYS: u128 = 1 << 32;
 /// period lose their exact time.
 const LONGEST_DELAY_MILLIS: i64 = 24 * 60 * 60 * 1_000;
 
-fn can_overlap(plan: &Plan) -> bool {
+pub(crate) fn can_overlap(plan: &Plan) -> bool {
     plan.key().column.kind == Kind::Integer && !plan.target.is_uuid() && !plan.widens()
 }
 
@@ -70,13 +70,9 @@ fn first_millis_above(lanes: &Lanes, number: u128) -> i64 {
     whole.saturating_add(i64::from(UnixTime::from_millis(whole) < start))
 }
 
-/// Returns a warning if the new ids of some rows are the old ids of others. That happens with very
-/// large keys, and in the plans of earlier releases.
-pub(crate) async fn warning(session: &mut Session, plan: &Plan) -> Result<Option<Check>, Error> {
-    if !can_overlap(plan) || !plan.has_old_ids(ROOT) {
-        return Ok(None);
-    }
-
+/// Returns a check if some row's new id is the old id of another. That happens with very large keys, and in
+/// the plans of earlier releases.
+pub(crate) async fn check(session: &mut Session, plan: &Plan) -> Result<Option<Check>, Error> {
     let sql = dialect(plan.engine);
     let table = sql.table(plan, ROOT);
     let old = sql.quote(&plan.key().column.name);
@@ -91,14 +87,14 @@ pub(crate) async fn warning(session: &mut Session, plan: &Plan) -> Result<Option
     }
 
     let found = format!(
-        "{rows} of {table} {have} a new id that is another row's old id, so an old link can show \
-         the wrong row: make the app tell old links from new ones by their path, or {start_again}",
+        "an old link can show the wrong row: {rows} of {table} {have} a new id that is another \
+         row's old id; make the app tell old links from new ones by their path, or {start_again}",
         rows = plural::rows(count),
         table = plan.root().name,
         have = plural::form(count, "has", "have"),
         start_again = plan.goal().starting_again
     );
-    Ok(Some(Check::new(OVERLAP, true, found)))
+    Ok(Some(Check::new(OVERLAP, plan.is_answered(OVERLAP, &found), found)))
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 
 use serde::Deserialize;
 
-use super::naming::{fits_wholly, is_named_after, tables_of_class};
+use super::naming::{is_named_after, tables_of_class};
 use crate::Error;
 use crate::engine::{dialect, type_constant};
 use crate::schema::{Catalog, Column, Kind, Plan, Table, words_of};
@@ -34,19 +34,8 @@ pub(super) struct Type {
     /// The app and the model, if the value is a content type of Django.
     pub(super) model: Option<String>,
     pub(super) meaning: Meaning,
-    /// Whether the type names another table, by more than the last words of both names.
-    pub(super) clearly_names_other_table: bool,
     /// An SQL condition for the rows of this type. Their table has the alias `c`.
     pub(super) rows: String,
-}
-
-impl Type {
-    /// Whether the type clearly names another table, but is only a class. A class can be named unlike
-    /// its table, so it may still stand for the migrated table. A content type of Django is surer,
-    /// because it also names its app.
-    pub(super) fn is_class_of_other_table(&self) -> bool {
-        self.clearly_names_other_table && self.model.is_none()
-    }
 }
 
 /// Returns the type column that belongs to `column` by its name. Examples are `owner_id` with
@@ -160,29 +149,14 @@ pub(super) async fn read_types(
 
         let class = model.as_deref().or(value.as_deref()).unwrap_or("");
         let meaning = meaning(catalog, plan, class);
-        let clearly_names_other_table =
-            matches!(&meaning, Meaning::Other(other) if fits_wholly(class, other, plan.root()));
 
         let rows = match &value {
             Some(value) => format!("{among} AND {cell} = {}", type_constant(plan, column, value)),
             None => format!("{among} AND {cell} IS NULL"),
         };
-        Type { value, model, meaning, clearly_names_other_table, rows }
+        Type { value, model, meaning, rows }
     });
     Ok(found.collect())
-}
-
-/// Lists the values of a type column that name the migrated table.
-pub(super) async fn migrated_types(
-    session: &mut Session,
-    catalog: &Catalog,
-    plan: &Plan,
-    table: &Table,
-    column: &Column,
-) -> Result<Vec<String>, Error> {
-    let all = read_types(session, catalog, plan, table, column, "1 = 1").await?;
-    let migrated = all.into_iter().filter(|found| found.meaning == Meaning::Migrated);
-    Ok(migrated.filter_map(|found| found.value).collect())
 }
 
 /// Reads the type `value`, whose rows `condition` selects. Returns `None` if there is no such row.

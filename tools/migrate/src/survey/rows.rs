@@ -83,7 +83,7 @@ async fn check_creation_times(
         "SELECT count(*) - count({at}) AS without_time, min({at}) AS earliest, max({at}) AS latest, \
          count(CASE WHEN {at} < ? THEN 1 END) AS too_early, \
          count(CASE WHEN {at} > ? THEN 1 END) AS too_late FROM {table}",
-        at = sql.millis(&sql.quote(&column.name), column),
+        at = super::zone::unix_millis(plan, &sql.quote(&column.name), column),
         table = sql.table(plan, ROOT)
     );
     // `from` may be slightly after the epoch, but a time in between is no sign of a wrong column.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::Deserialize;
 
+use super::naming::is_named_after;
 use crate::Error;
 use crate::engine::dialect;
 use crate::schema::{Column, Kind, Plan, ROOT, Table, words_of};
@@ -18,6 +19,12 @@ const VALUES: usize = 1_000;
 /// Longer values are not taken for ids.
 const LONGEST: usize = 100;
 
+/// Only this many characters of a JSON document are read.
+const DOCUMENT_LENGTH: usize = 20_000;
+
+/// A value of this many characters does not equal an id by chance.
+pub(super) const DISTINCTIVE: usize = 12;
+
 /// The distinct values of a column.
 #[derive(Default)]
 pub(super) struct Sample {
@@ -27,6 +34,8 @@ pub(super) struct Sample {
     pub(super) ids: Vec<String>,
     /// Whether all of these are UUIDs that the key stores in another spelling.
     pub(super) is_respelled: bool,
+    /// Whether the values were found inside JSON documents.
+    pub(super) is_in_documents: bool,
 }
 
 /// Whether a column is an array, or is a text or JSON whose name ends in `ids`.
@@ -34,6 +43,93 @@ pub(super) fn is_list(column: &Column) -> bool {
     let is_array = column.stored_type().ends_with("[]");
     let is_named_ids = words_of(&column.name).last().is_some_and(|word| word == "ids");
     is_array || (matches!(column.kind, Kind::Text | Kind::Other) && is_named_ids)
+}
+
+pub(super) fn is_json(column: &Column) -> bool {
+    ["json", "jsonb"].contains(&column.stored_type().to_lowercase().as_str())
+}
+
+/// Like [`sample`], but if the first rows hold no id, searches all the others.
+pub(super) async fn search(
+    session: &mut Session,
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+    among: &str,
+) -> Result<Sample, Error> {
+    let first = sample(session, plan, table, column, among).await?;
+    if !first.ids.is_empty() || first.values == 0 || is_list(column) || is_json(column) {
+        return Ok(first);
+    }
+
+    let among = format!("{among} AND {}", is_old_id(plan, column));
+    let matching = sample(session, plan, table, column, &among).await?;
+    Ok(Sample { values: first.values + matching.values, ..matching })
+}
+
+/// Returns an SQL condition that holds at least for the rows `c` in which `column` is an old id.
+fn is_old_id(plan: &Plan, column: &Column) -> String {
+    let sql = dialect(plan.engine);
+    let key = &plan.key().column;
+    let root = sql.table(plan, ROOT);
+    let value = format!("c.{}", sql.quote(&column.name));
+    let id = format!("r.{}", sql.quote(&key.name));
+    if column.kind == key.kind && key.kind != Kind::Text {
+        return format!("{value} IN (SELECT {id} FROM {root} r)");
+    }
+
+    // Compare the rest as text, which has neither a collation nor the spellings of a UUID.
+    let [value, id] = [(value, column.kind), (id, key.kind)].map(|(expression, kind)| {
+        let text = sql.as_text(&sql.read(&expression, kind), LONGEST);
+        format!("lower({})", sql.without_hyphens(&text))
+    });
+    format!("{value} IN (SELECT {id} FROM {root} r)")
+}
+
+/// Samples the values inside the JSON documents of a column. A small number counts only under a
+/// key that names the migrated table, as in `{"user_id": 7}`.
+pub(super) async fn sample_documents(
+    session: &mut Session,
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+) -> Result<Sample, Error> {
+    let sql = dialect(plan.engine);
+    let name = sql.quote(&column.name);
+    let text = sql.as_text("s.v", DOCUMENT_LENGTH);
+    let query = format!(
+        "SELECT substr({text}, 1, {DOCUMENT_LENGTH}) FROM (SELECT {name} AS v FROM {table} c WHERE {name} IS NOT NULL LIMIT {ROWS}) s \
+         WHERE substr({text}, 1, 1) IN ('{{', '[') LIMIT {VALUES}",
+        table = sql.name_of(table)
+    );
+    // On SQLite, a text column can hold the bytes of UUIDs, which are no valid text.
+    let rows = match session.rows(&query, &[]).await {
+        Err(_) if !sql.enforces_types() => Vec::new(),
+        rows => rows?,
+    };
+
+    let root = &plan.root().name;
+    let key = &plan.key().column.name;
+    let mut values = BTreeSet::new();
+    for document in rows.iter().filter_map(|row| row.optional(0)) {
+        let mut previous = "";
+        for item in document.split(is_separator).filter(|item| !item.is_empty()) {
+            let is_distinctive = (DISTINCTIVE..=LONGEST).contains(&item.len());
+            if is_distinctive
+                || (item.parse::<i64>().is_ok() && is_named_after(previous, root, key))
+            {
+                values.insert(item.to_owned());
+            }
+            previous = item;
+        }
+    }
+
+    let values = Vec::from_iter(values.into_iter().take(ROWS));
+    let mut ids = Vec::new();
+    for some in values.chunks(VALUES) {
+        ids.extend(compare(session, plan, some.to_vec()).await?.ids);
+    }
+    Ok(Sample { values: values.len(), ids, is_respelled: false, is_in_documents: true })
 }
 
 /// Samples a column in the rows that meet the SQL condition `among`. The table has the alias `c`.
@@ -81,7 +177,16 @@ pub(super) async fn sample(
     }
     // Many schemas write 0 for "no row", so it is not evidence for or against a reference.
     read.retain(|value| value != "0");
+    compare(session, plan, read).await
+}
 
+/// Finds out which of the values that were `read` are old ids.
+async fn compare(
+    session: &mut Session,
+    plan: &Plan,
+    mut read: Vec<String>,
+) -> Result<Sample, Error> {
+    let key = &plan.key().column;
     let mut matching_ids = old_ids(session, plan, read.iter().map(String::as_str)).await?;
     let mut is_respelled = false;
     // Django, for example, stores a key as 32 digits, but a generic reference with hyphens.
@@ -94,11 +199,11 @@ pub(super) async fn sample(
 
     let values = read.len();
     read.retain(|value| matching_ids.contains(&normalized(value)));
-    Ok(Sample { values, ids: read, is_respelled })
+    Ok(Sample { values, ids: read, is_respelled, is_in_documents: false })
 }
 
 /// Returns a UUID with and without hyphens, in both letter cases.
-pub(super) fn spellings(uuid: &str) -> [String; 4] {
+fn spellings(uuid: &str) -> [String; 4] {
     let digits = normalized(uuid);
     let hyphenated = [0..8, 8..12, 12..16, 16..20, 20..32].map(|group| &digits[group]).join("-");
     [digits.to_uppercase(), hyphenated.to_uppercase(), digits, hyphenated]
@@ -106,12 +211,15 @@ pub(super) fn spellings(uuid: &str) -> [String; 4] {
 
 /// Splits lists such as `{1,2}`, `[1, 2]` or YAML's `--- - 1` into their distinct items.
 fn items_of(lists: &[String]) -> Vec<String> {
-    let is_separator = |character: char| !character.is_alphanumeric() && !"-_".contains(character);
     let may_be_id = |item: &&str| item.len() <= LONGEST && !["", "-", "---", "NULL"].contains(item);
 
     let items: BTreeSet<_> =
         lists.iter().flat_map(|list| list.split(is_separator)).filter(may_be_id).collect();
     items.into_iter().take(VALUES).map(String::from).collect()
+}
+
+fn is_separator(character: char) -> bool {
+    !character.is_alphanumeric() && !"-_".contains(character)
 }
 
 /// Returns those of `values` that are old ids, in the form of `normalized`.
@@ -120,18 +228,9 @@ async fn old_ids(
     plan: &Plan,
     values: impl Iterator<Item = &str>,
 ) -> Result<BTreeSet<String>, Error> {
-    let root = dialect(plan.engine).table(plan, ROOT);
-    ids_in(session, &root, &plan.key().column, values).await
-}
-
-/// Returns those of `values` that the column `key` of `table` holds, in the form of `normalized`.
-pub(super) async fn ids_in(
-    session: &mut Session,
-    table: &str,
-    key: &Column,
-    values: impl Iterator<Item = &str>,
-) -> Result<BTreeSet<String>, Error> {
     let sql = session.sql();
+    let table = sql.table(plan, ROOT);
+    let key = &plan.key().column;
 
     // A value that the key's type cannot hold is not an id, and would make the query fail.
     let constant = |value: &str| {

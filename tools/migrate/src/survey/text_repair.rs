@@ -5,14 +5,13 @@
 use idgen_core::UnixTime;
 
 use super::frameworks::is_django;
-use super::hint::is_carrier;
-use super::links::find_column_and_type;
-use super::polymorphic::{Meaning, find_type_column, migrated_types, read_type};
+use super::links::{find_column_and_type, full_name};
+use super::roles::{check_text_reference, find_sibling, parse_type};
 use super::sample::is_uuid;
-use super::text_references::{GUIDE, is_text};
+use super::text_references::GUIDE;
 use crate::Error;
 use crate::engine::text_repair::{Direction, Form, Forms, TextRepair};
-use crate::schema::{Carrier, Catalog, Column, Kind, Order, Plan, ROOT, Table};
+use crate::schema::{Carrier, Catalog, Column, Kind, Order, Plan, ROLE, ROOT, Role, Table};
 use crate::session::Session;
 
 /// How many old ids are read to see whether they are UUIDs.
@@ -36,10 +35,16 @@ pub(crate) async fn script(
 ) -> Result<(String, Vec<String>), Error> {
     let catalog = session.sql().catalog(session).await?;
     let (table, column, of_type) = find_column_and_type(&catalog, request.column)?;
-    let of_type = match of_type.strip_prefix(':').and_then(|of_type| of_type.split_once('=')) {
-        Some((name, value)) => Some((named_type_column(&catalog, table, name, value)?, value)),
-        None => None,
-    };
+    let role = plan.json_of(ROLE.of(&(full_name(table, column) + of_type)));
+    if role != Some(Role::TextReference) {
+        return Err(Error::Schema(format!(
+            "{name} is not declared as a text reference, and a repair replaces every value that \
+             equals an id; if all its values refer to {root}, add --declare",
+            name = request.column,
+            root = plan.root().name
+        )));
+    }
+    let of_type = parse_type(&catalog, table, of_type)?;
     let spare = request.spare.map(|name| find_spare(&catalog, table, name)).transpose()?;
 
     let mut repair = TextRepair {
@@ -54,19 +59,13 @@ pub(crate) async fn script(
         forms: read_forms(session, plan, lookup).await?,
         adds_hyphens: is_django(&catalog),
     };
-    check_type_is_given(session, &catalog, &repair).await?;
     check_columns(&repair)?;
     check_lengths(session, &repair).await?;
     check_transactions(session, &mut repair.table).await?;
     check_ids_are_distinct(session, &repair).await?;
 
-    let mut warnings = Vec::from_iter(match check_type(session, &catalog, &repair).await {
-        // The operator may lack the privilege to read Django's content types.
-        Err(error @ Error::Database { .. }) => Some(format!("the type was not checked: {error}")),
-        checked => checked?,
-    });
-    warnings.extend(check_dead_values(session, &repair).await?);
-    warnings.extend(doubtful_values(session, &repair).await?);
+    let mut warnings = Vec::from_iter(unused_type(session, &repair).await?);
+    warnings.extend(dead_values(session, &repair).await?);
     warnings.extend(trigger_warnings(session, &repair).await?);
     Ok((repair.script(), warnings))
 }
@@ -78,26 +77,6 @@ fn find_spare<'a>(catalog: &'a Catalog, table: &Table, name: &str) -> Result<&'a
             table.name
         ))
     })
-}
-
-fn find_sibling<'a>(catalog: &'a Catalog, table: &Table, name: &str) -> Option<&'a Column> {
-    let mut all = catalog.all_columns();
-    all.find(|(other, column)| other.is_same(table) && column.name == name).map(|(_, found)| found)
-}
-
-fn named_type_column<'a>(
-    catalog: &'a Catalog,
-    table: &Table,
-    name: &str,
-    value: &str,
-) -> Result<&'a Column, Error> {
-    let column = find_sibling(catalog, table, name).ok_or_else(|| {
-        Error::Schema(format!("{} has no column {name}; check its spelling", table.name))
-    })?;
-    if column.kind == Kind::Integer && value.parse::<i64>().is_err() {
-        return Err(Error::Schema(format!("{name} holds integers; replace '{value}' with one")));
-    }
-    Ok(column)
 }
 
 /// Lists the other columns of each unique index that includes `column`.
@@ -145,34 +124,8 @@ fn least_new_id(plan: &Plan) -> Result<u128, Error> {
     let (Order::Time { believed: (earliest, _), .. }
     | Order::Id { believed: (earliest, _), .. }
     | Order::Key { millis: earliest }) = plan.order;
-    let earliest = UnixTime::from_millis(earliest);
     let lanes = plan.target.lanes()?;
-
-    // A UUID ends in scattered bits, so its first position is no lower bound.
-    if plan.target.is_uuid() {
-        return Ok(lanes.least_of(lanes.timebase().nearest_tick(earliest))?);
-    }
-    Ok(lanes.backfilled(lanes.begin(earliest))?)
-}
-
-/// Fails if the column is polymorphic, and the operator has named no type.
-async fn check_type_is_given(
-    session: &mut Session,
-    catalog: &Catalog,
-    TextRepair { plan, table, column, of_type, .. }: &TextRepair<'_>,
-) -> Result<(), Error> {
-    if of_type.is_some() {
-        return Ok(());
-    }
-    let found = find_type_column(session, catalog, plan, table, column).await?;
-    let Some(Column { name: types, .. }) = found else { return Ok(()) };
-
-    let name = format!("{}.{}", table.name, column.name);
-    Err(Error::Schema(format!(
-        "{name} has the type column {types}, so it may hold ids of other tables; write \
-         {name}:{types}=VALUE, with the value that stands for {root}",
-        root = plan.root().name
-    )))
+    Ok(lanes.least_backfilled(lanes.begin(UnixTime::from_millis(earliest)))?)
 }
 
 fn check_columns(repair: &TextRepair<'_>) -> Result<(), Error> {
@@ -187,18 +140,14 @@ fn check_columns(repair: &TextRepair<'_>) -> Result<(), Error> {
     }
 
     for column in [*column].into_iter().chain(*spare) {
-        let fault = if is_carrier(plan, table, column) {
-            "is part of the migration, which replaces its ids; choose a column outside it".into()
-        } else if !is_text(column) {
-            format!("is of type {}; a repair needs text columns", column.sql_type)
-        } else if spare.is_some() && !column.nullable {
-            "is NOT NULL, but the id of a deleted row moves between the column and its spare; make \
-             it nullable"
-                .into()
-        } else {
-            continue;
-        };
-        return Err(Error::Schema(format!("{}.{} {fault}", table.name, column.name)));
+        check_text_reference(plan, table, column)?;
+        if spare.is_some() && !column.nullable {
+            return Err(Error::Schema(format!(
+                "{}.{} is NOT NULL, but the id of a deleted row moves between the column and its \
+                 spare; make it nullable",
+                table.name, column.name
+            )));
+        }
     }
     Ok(())
 }
@@ -260,92 +209,40 @@ async fn check_ids_are_distinct(
     )))
 }
 
-/// Fails if a content type of Django names another table. An undo gets only a warning, because it must
-/// be able to undo that mistake. So does a type that no row has, or that only resembles a table. A
-/// class always gets only a warning, because it can be named unlike its table.
-async fn check_type(
+/// Warns if no row has the declared type.
+async fn unused_type(
     session: &mut Session,
-    catalog: &Catalog,
     repair: &TextRepair<'_>,
 ) -> Result<Option<String>, Error> {
-    let TextRepair { plan, table, of_type, direction, .. } = repair;
+    let TextRepair { table, of_type, .. } = repair;
     let Some((types, value)) = *of_type else { return Ok(None) };
 
-    let rows = repair.is_of_type();
-    let Some(found) = read_type(session, catalog, plan, table, (types, value), &rows).await? else {
-        return Ok(Some(format!(
-            "no row of {} has the {} '{value}'; check its spelling",
-            table.name, types.name
-        )));
-    };
-    let Meaning::Other(other) = &found.meaning else { return Ok(None) };
-
-    let root = &plan.root().name;
-    if found.is_class_of_other_table() || !found.clearly_names_other_table {
-        return Ok(Some(format!(
-            "the {} '{value}' resembles the table {other}; run the script only if this type stands \
-             for {root}, or it replaces the ids of that table",
-            types.name
-        )));
+    let name = session.sql().name_of(table);
+    let query = format!("SELECT 1 FROM {name} c WHERE {} LIMIT 1", repair.is_of_type());
+    if session.row(&query, &[]).await?.is_some() {
+        return Ok(None);
     }
-
-    let fault = format!(
-        "the {} '{value}' names the table {other}, so the script would replace its ids as if they \
-         were ids of {root}",
-        types.name
-    );
-    if *direction == Direction::Undo {
-        return Ok(Some(format!("{fault}; run it only to undo a repair with this type")));
-    }
-
-    let ours = migrated_types(session, catalog, plan, table, types).await?;
-    let such_as = ours.first().map(|value| format!(", such as '{value}'")).unwrap_or_default();
-    Err(Error::Schema(format!("{fault}; write the type that stands for {root}{such_as}")))
+    Ok(Some(format!(
+        "no row of {} has the {} '{value}'; check its spelling",
+        table.name, types.name
+    )))
 }
 
-/// Without a spare column, the ids of deleted rows stay. Fails if they are new ids, and returns a
-/// warning if they are old ids of another form than the new key's.
-async fn check_dead_values(
+/// Without a spare column, the ids of deleted rows stay. Warns if they have another form than the
+/// ids that the app expects after the script.
+async fn dead_values(
     session: &mut Session,
     repair: &TextRepair<'_>,
 ) -> Result<Option<String>, Error> {
-    let TextRepair { plan, table, column, spare, forms, direction, .. } = repair;
-    let keeps_form = *direction == Direction::Forward && forms.old == forms.new;
-    if spare.is_some() || keeps_form {
+    let TextRepair { plan, table, column, spare, forms, .. } = repair;
+    if spare.is_some() || forms.old == forms.new {
         return Ok(None);
     }
     let Some(id) = session.text(&repair.dead_value_query(), &[]).await? else { return Ok(None) };
 
-    let name = format!("{}.{}", table.name, column.name);
-    let root = &plan.root().name;
-    match direction {
-        Direction::Forward => Ok(Some(format!(
-            "{name} keeps the old ids of deleted rows of {root}, such as {id}, although the new key \
-             has another form; if the app fails on them, move them aside with --spare ({GUIDE})"
-        ))),
-        Direction::Undo => Err(Error::Schema(format!(
-            "{name} holds new ids of deleted rows of {root}, such as {id}, and the next attempt can \
-             give them to other rows; move them aside with --spare ({GUIDE})"
-        ))),
-    }
-}
-
-/// Warns if an undo leaves values that may be new ids of deleted rows. Even a spare column does not
-/// get them, because they may be old ids too.
-async fn doubtful_values(
-    session: &mut Session,
-    repair: &TextRepair<'_>,
-) -> Result<Option<String>, Error> {
-    let TextRepair { plan, table, column, direction, .. } = repair;
-    let (Direction::Undo, Some(query)) = (direction, repair.doubtful_value_query()) else {
-        return Ok(None);
-    };
-    let Some(id) = session.text(&query, &[]).await? else { return Ok(None) };
-
     Ok(Some(format!(
-        "{table}.{column} keeps values that match no row of {root}, such as {id}, because they may be \
-         old ids; if they are new ones, archive their rows, or the next attempt can give them to \
-         other rows",
+        "{table}.{column} keeps the ids of deleted rows of {root}, such as {id}, although the other \
+         ids get another form; if the app fails on them, move them aside with --spare ({GUIDE})",
         table = table.name,
         column = column.name,
         root = plan.root().name

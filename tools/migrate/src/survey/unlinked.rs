@@ -2,8 +2,8 @@
 //! their references would be cut off in the last phase.
 //!
 //! The values decide. A UUID or a long number does not match an id by chance, so one match is
-//! enough. A small number does, so it blocks the migration only if the column's name points to the
-//! table.
+//! enough. A small number does, so it blocks the migration only if the column's name suggests a
+//! reference.
 //!
 //! A polymorphic column is judged once for each type, also after some of its types are declared.
 
@@ -13,21 +13,19 @@ use idgen_core::shell::quoted;
 
 use super::hint::{Hint, hint, is_carrier};
 use super::links::{HISTORY_ADVICE, full_name, misfit, shortest_name};
-use super::naming::{
-    is_named_after_user, is_named_after_with_role, may_name_a_row, names_a_category, names_a_person,
+use super::naming::{is_named_after_user, may_name_a_row, names_a_category, names_a_person};
+use super::polymorphic::{Meaning, Type, read_types};
+use super::roles::{declared_type_column, is_excluded};
+use super::sample::{
+    DISTINCTIVE, Sample, is_json, is_list, maximum_is_near_last_id, sample, sample_documents,
+    search,
 };
-use super::polymorphic::{Meaning, Type, guess_type_column, read_types};
-use super::sample::{Sample, is_list, maximum_is_near_last_id, sample};
 use super::text_references::{self, is_text};
 use crate::Error;
 use crate::check::UNLINKED;
 use crate::engine::{dialect, keeps_value_condition};
-use crate::schema::keys::{DISMISSED, SEARCHED_SPELLINGS};
 use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table};
 use crate::session::Session;
-
-/// A value of this many characters does not equal an id by chance.
-const DISTINCTIVE: usize = 12;
 
 /// How many distinct small numbers must be ids if the column's name gives no hint.
 const SEVERAL: usize = 5;
@@ -41,6 +39,8 @@ pub(crate) struct Suspect {
     /// The argument for `--reference` and `--dismiss`.
     // Stored text: the subject of an `unlinked` finding, which the last gate looks up in the plan.
     pub(crate) name: String,
+    /// The full name, without quotes.
+    pub(crate) full_name: String,
     pub(crate) likelihood: Likelihood,
     /// How many distinct values of the sample are old ids.
     matches: usize,
@@ -80,11 +80,8 @@ pub(super) async fn find(
     catalog: &Catalog,
     plan: &mut Plan,
 ) -> Result<(), Error> {
-    plan.set(SEARCHED_SPELLINGS, plan.key().column.kind == Kind::Text);
-
     let harm = plan.goal().unlinked_harm;
     let root = plan.root().name.clone();
-    let mut to_do = Vec::new();
     for Suspect { name, likelihood, why, advice, .. } in suspects(session, catalog, plan).await? {
         let warning = format!(
             "{name} {why}: no foreign key leads to it, so it would {harm}; if it is a reference \
@@ -92,16 +89,12 @@ pub(super) async fn find(
         );
         match likelihood {
             Likelihood::Likely => plan.stop_at(UNLINKED, &name, warning),
-            Likelihood::Probable => to_do.push(Finding::care(warning)),
             Likelihood::Possible | Likelihood::Unlikely => {
                 let note = format!("{name} {why}: if it is a reference, {advice}");
                 plan.findings.push(Finding::note(note));
             }
         }
     }
-
-    // A short plan shows only its first findings, and no later check enforces these.
-    plan.findings.splice(..0, to_do);
     Ok(())
 }
 
@@ -120,14 +113,20 @@ pub(crate) async fn suspects(
     let mut suspects = Vec::new();
     for (table, column) in catalog.all_columns() {
         let full_name = full_name(table, column);
-        if plan.has(DISMISSED.of(&full_name)) {
+        if is_excluded(plan, &full_name, "") {
             continue;
         }
 
         let hint = match undeclared_types(plan, table, column) {
             Some(hint) => hint,
             None if is_candidate(catalog, plan, table, column) => {
-                hint(catalog, plan, table, column)
+                match declared_type_column(catalog, plan, table, column) {
+                    Some(types) => Hint::Polymorphic {
+                        type_column: types.clone(),
+                        undeclared_rows: "1 = 1".into(),
+                    },
+                    None => hint(catalog, plan, table, column),
+                }
             }
             None => continue,
         };
@@ -139,16 +138,17 @@ pub(crate) async fn suspects(
             // The operator may lack the privilege to read this table. That must not prevent a plan,
             // so the column is reported as unread, and judged by its name alone.
             Err(_) => {
-                let likelihood = match hint {
-                    Hint::NamedAfterRoot | Hint::Polymorphic { .. } => Likelihood::Likely,
-                    _ => Likelihood::Possible,
+                let likelihood = if hint.suggests_reference() {
+                    Likelihood::Likely
+                } else {
+                    Likelihood::Possible
                 };
                 vec![Evidence::new(likelihood, "could not be read".into())]
             }
         };
 
         found.retain(|evidence| match &evidence.of_type {
-            Some(of_type) => !plan.has(DISMISSED.of(&format!("{full_name}{of_type}"))),
+            Some(of_type) => !is_excluded(plan, &full_name, of_type),
             None => true,
         });
         // A widening changes the whole column, so one type is enough.
@@ -214,6 +214,9 @@ fn has_fitting_type(plan: &Plan, column: &Column) -> bool {
         let is_narrow = column.kind == Kind::Integer && sql.greatest(column) < i64::MAX.into();
         return is_narrow || ["integer[]", "smallint[]"].contains(&column.stored_type());
     }
+    if is_json(column) {
+        return true;
+    }
     if is_list(column) {
         return !["real[]", "double precision[]"].contains(&column.stored_type());
     }
@@ -242,8 +245,6 @@ pub(crate) enum Likelihood {
     Unlikely,
     /// The column gets a note.
     Possible,
-    /// The column is a to-do, but closes no gate.
-    Probable,
     /// The column blocks the migration until the operator declares, dismisses or accepts it.
     Likely,
 }
@@ -265,7 +266,7 @@ impl Candidate<'_> {
         session: &mut Session,
         hint: &Hint,
     ) -> Result<Vec<Evidence>, Error> {
-        let Self { catalog, plan, table, column } = self;
+        let Self { catalog, plan, table, .. } = self;
         if let Hint::Polymorphic { type_column, undeclared_rows } = hint {
             let mut found = Vec::new();
             for row_type in
@@ -276,19 +277,29 @@ impl Candidate<'_> {
             return Ok(found);
         }
 
-        let mut found = self.evidence_from_all_rows(session, hint).await?;
-        // The column may be polymorphic, so that ids of other tables have diluted the sample. Guess
-        // its type column, and sample only the rows of our type. Since that is a guess, the
-        // evidence still names the whole column.
-        if matches!(hint, Hint::NamedLikeReference)
-            && !found.as_ref().is_some_and(Evidence::is_likely)
-            && let Some((types, row_type)) =
-                guess_type_column(session, catalog, plan, table, column).await?
-        {
-            let typed = self.evidence_from_type(session, types, &row_type).await?;
-            found = typed.map(Evidence::for_whole_column).or(found);
+        let found = self.evidence_from_all_rows(session, hint).await?;
+        if found.as_ref().is_some_and(Evidence::is_likely) {
+            return Ok(Vec::from_iter(found));
         }
-        Ok(Vec::from_iter(found))
+        Ok(Vec::from_iter(self.evidence_from_documents(session).await?.or(found)))
+    }
+
+    /// Looks for ids inside JSON, if the column can hold any.
+    async fn evidence_from_documents(
+        self,
+        session: &mut Session,
+    ) -> Result<Option<Evidence>, Error> {
+        let Self { plan, table, column, .. } = self;
+        if plan.widens() || !(is_json(column) || is_text(column)) {
+            return Ok(None);
+        }
+
+        let sample = sample_documents(session, plan, table, column).await?;
+        if sample.ids.is_empty() {
+            return Ok(None);
+        }
+        let why = self.describe_matches(true, &sample) + " inside JSON";
+        Ok(Some(Evidence { of_type: None, likelihood: Likelihood::Likely, why, sample }))
     }
 
     /// Weighs a sample of all rows of the column.
@@ -298,33 +309,29 @@ impl Candidate<'_> {
         hint: &Hint,
     ) -> Result<Option<Evidence>, Error> {
         let Self { plan, table, column, .. } = self;
-        let sample = sample(session, plan, table, column, "1 = 1").await?;
+        // A sample sees only the first rows, which may all refer to deleted ones. So search all rows
+        // if one match is enough.
+        let is_of_key_type = column.kind == plan.key().column.kind;
+        let has_uuids = is_of_key_type && matches!(column.kind, Kind::Uuid | Kind::Bytes);
+        let sample = match hint.suggests_reference() || has_uuids {
+            true => search(session, plan, table, column, "1 = 1").await?,
+            false => sample(session, plan, table, column, "1 = 1").await?,
+        };
         if matches!(hint, Hint::NamedAfterRoot) && sample.values == 0 {
             let why = format!("is named like a reference to {}, but is empty", plan.root().name);
             return Ok(Some(Evidence::new(Likelihood::Possible, why)));
         }
 
-        let mut likelihood = self.likelihood(session, hint, &sample).await?;
-        if nearly_all_match(&sample) && self.is_reference_with_role() {
-            likelihood = likelihood.max(Likelihood::Probable);
-        }
+        let likelihood = self.likelihood(session, hint, &sample).await?;
         if likelihood == Likelihood::Unlikely {
             return Ok(None);
         }
 
-        let why = self.describe_matches(likelihood == Likelihood::Likely, &sample);
+        // Under a name such as `buyer_id`, small numbers may still be the ids of another table.
+        let is_certain = likelihood == Likelihood::Likely
+            && (is_distinctive(&sample) || !matches!(hint, Hint::NamedLikeReference));
+        let why = self.describe_matches(is_certain, &sample);
         Ok(Some(Evidence { of_type: None, likelihood, why, sample }))
-    }
-
-    /// Whether the column is part of an index, and is named like `issue_from_id`. That is no proof,
-    /// because the app may keep the roles of a `user_role_id` in its code.
-    fn is_reference_with_role(self) -> bool {
-        let Self { catalog, plan, table, column } = self;
-        let is_in_index =
-            catalog.indexes_of(table).any(|found| found.columns.contains(&column.name));
-        is_in_index
-            && !column.is_counted()
-            && is_named_after_with_role(&column.name, plan.root(), &catalog.tables)
     }
 
     /// Judges a column by its name, and by the share of its sampled values that are old ids.
@@ -341,29 +348,27 @@ impl Candidate<'_> {
         if ids == 0 {
             return Ok(Likelihood::Unlikely);
         }
-        if is_distinctive(sample) || matches!(hint, Hint::NamedAfterRoot) {
+        if is_distinctive(sample) || hint.suggests_reference() {
             return Ok(Likelihood::Likely);
         }
         if matches!(hint, Hint::IdOfOtherTable) {
             return Ok(Likelihood::Unlikely);
         }
 
-        // Without a foreign key, references to deleted users stay behind and match no id. So if the
-        // column is named after a user, it is enough that half of its values match.
-        let half_match = ids * 2 >= sample.values;
-        if half_match && is_named_after_user(&column.name, root) {
-            return Ok(Likelihood::Likely);
-        }
-
-        if !nearly_all_match(sample) {
+        // Without a foreign key, references to deleted rows stay behind and match no id. So it is
+        // enough that half of the values match.
+        if ids * 2 < sample.values {
             return Ok(Likelihood::Unlikely);
         }
-        self.likelihood_if_nearly_all_match(session, hint, sample).await
+        if is_named_after_user(&column.name, root) {
+            return Ok(Likelihood::Likely);
+        }
+        self.likelihood_if_most_match(session, hint, sample).await
     }
 
-    /// Nearly all sampled values are old ids. That is also true of a quantity or a status whose small
+    /// Most sampled values are old ids. That is also true of a quantity or a status whose small
     /// numbers equal the first ids, so this looks for further signs of a reference.
-    async fn likelihood_if_nearly_all_match(
+    async fn likelihood_if_most_match(
         self,
         session: &mut Session,
         hint: &Hint,
@@ -409,9 +414,15 @@ impl Candidate<'_> {
         types: &Column,
         row_type: &Type,
     ) -> Result<Option<Evidence>, Error> {
-        let sample = sample(session, self.plan, self.table, self.column, &row_type.rows).await?;
-        let is_certain = row_type.meaning == Meaning::Migrated || is_distinctive(&sample);
+        let Self { plan, table, column, .. } = self;
+        let is_ours = row_type.meaning == Meaning::Migrated;
         let is_undecided = row_type.meaning == Meaning::Unknown && row_type.value.is_some();
+        let sample = match is_ours || is_undecided {
+            true => search(session, plan, table, column, &row_type.rows).await?,
+            false => sample(session, plan, table, column, &row_type.rows).await?,
+        };
+
+        let is_certain = is_ours || is_distinctive(&sample);
         if sample.ids.is_empty() || !(is_certain || is_undecided) {
             return Ok(None);
         }
@@ -422,11 +433,9 @@ impl Candidate<'_> {
             }
             _ => String::new(),
         };
-        // References to deleted rows stay behind and match no id, so half of the values are enough.
-        let is_likely = is_certain || sample.ids.len() * 2 >= sample.values;
         Ok(Some(Evidence {
             of_type: row_type.value.as_ref().map(|value| format!(":{}={value}", types.name)),
-            likelihood: if is_likely { Likelihood::Likely } else { Likelihood::Possible },
+            likelihood: Likelihood::Likely,
             why: self.describe_matches(is_certain, &sample) + &doubt,
             sample,
         }))
@@ -457,28 +466,24 @@ impl Candidate<'_> {
         )
     }
 
-    fn suspect(self, Evidence { of_type, mut likelihood, why, sample }: Evidence) -> Suspect {
+    fn suspect(self, Evidence { of_type, likelihood, why, sample }: Evidence) -> Suspect {
         let Self { catalog, plan, table, column } = self;
+        let full_name = full_name(table, column) + of_type.as_deref().unwrap_or("");
         let mut name = shortest_name(catalog, table, column);
         if let Some(of_type) = &of_type {
             name = quoted(&format!("{name}{of_type}")).to_string();
         }
 
-        // The plan of an earlier release could not report this column, so it must not close a gate.
-        if sample.is_respelled && !plan.has(SEARCHED_SPELLINGS) {
-            likelihood = likelihood.min(Likelihood::Probable);
-        }
-
         let is_polymorphic = of_type.is_some();
         let has_unmatched = sample.ids.len() < sample.values;
-        let advice = if is_list(column) {
+        let advice = if is_list(column) || sample.is_in_documents {
             plan.goal().list_advice.into()
         } else if sample.is_respelled && is_text(column) {
             // A declared reference must equal its key.
-            format!("dismiss it, and {}", text_references::advice())
+            text_references::advice()
         } else if is_polymorphic && is_text(column) && plan.key().column.kind != Kind::Text {
             // Other tables may need the column's type, even if SQLite would allow a declaration.
-            format!("dismiss it, and {}", text_references::advice())
+            text_references::advice()
         } else if let Some(misfit) = misfit(plan, column, is_polymorphic) {
             misfit.advice
         } else if has_unmatched && !plan.widens() {
@@ -488,12 +493,8 @@ impl Candidate<'_> {
         } else {
             "migrate it with --reference".into()
         };
-        Suspect { name, likelihood, matches: sample.ids.len(), why, advice }
+        Suspect { name, full_name, likelihood, matches: sample.ids.len(), why, advice }
     }
-}
-
-fn nearly_all_match(sample: &Sample) -> bool {
-    !sample.ids.is_empty() && sample.ids.len() * 10 >= sample.values * 9
 }
 
 fn is_distinctive(sample: &Sample) -> bool {

@@ -95,7 +95,7 @@ async fn postgres_the_views_show_an_added_reference_only_with_its_new_ids() {
         let options = Options { failpoints, ..accepting(&[]) };
         Migration::open(&address, "p", options).await?.adopt(&Links::default()).await
     };
-    assert!(refresh().await.unwrap().contains("migrate adopt p"));
+    assert!(refresh().await.unwrap_err().to_string().contains("migrate adopt p"));
     adopt(Failpoints::stop_at(3)).await.unwrap_err();
     assert!(refresh().await.unwrap_err().to_string().contains("adopt` again"));
     adopt(Failpoints::default()).await.unwrap();

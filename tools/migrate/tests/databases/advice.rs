@@ -183,17 +183,18 @@ async fn postgres_a_migration_starts_although_pg_roles_is_hidden() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a PostgreSQL: scripts/test schemas"]
-async fn postgres_the_views_warn_of_an_accepted_text_reference() {
+async fn postgres_the_views_warn_of_a_text_reference() {
     let notes = "CREATE TABLE notes (owner_type text, owner_id text); INSERT INTO notes VALUES ('a b', '1')";
-    let trial = Trial::new(Engine::Postgres, &format!("{PAIR}; {notes}")).await;
-    advance_to(&mut trial.begin(&["unlinked"]).await, Phase::Verified).await;
+    let mut trial = Trial::new(Engine::Postgres, &format!("{PAIR}; {notes}")).await;
+    let role = idgen_migrate::plan::Role::TextReference;
+    let links = Links::default().role("notes.owner_id:owner_type=a b", role);
+    advance_to(&mut begin(&mut trial, &links).await, Phase::Verified).await;
 
     let views = Views::create(&trial.database.address, "next", &["p".into()], accepting(&[]))
         .await
         .unwrap();
     let warnings = views.warnings().join("\n");
-    assert!(warnings.contains("notes.owner_id is not migrated"), "{warnings}");
-    assert!(!warnings.contains("owner_type"), "{warnings}");
+    assert!(warnings.contains("repair p 'notes.owner_id:owner_type=a b'"), "{warnings}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -80,7 +80,7 @@ async fn sqlite_the_early_advice_leads_to_the_end() {
     trial.run(ATTACH).await;
     let reasons = closed(&mut migration).await;
     assert!(
-        reasons.contains("roll back") && reasons.contains("--dismiss attachment.id "),
+        reasons.contains("roll back") && reasons.contains("--text-reference attachment.id "),
         "{reasons}"
     );
 

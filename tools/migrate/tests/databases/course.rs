@@ -24,8 +24,8 @@ pub(crate) fn options() -> Options {
     let chunk_rows = quarter.clamp(50, Options::default().chunk_rows);
     // Let the migration advance even if the check `shadow` fails. That check needs an app that
     // looks rows up by both ids (shadow reads), and most tests run no such app. Nor do they insert
-    // rows without a key after the last phase.
-    let accepted = vec!["shadow".into(), "key-default".into()];
+    // rows without a key after the last phase, keep new ids after a rollback, or have subscribers.
+    let accepted = ["shadow", "key-default", "reuse", "subscribers"].map(String::from).into();
     Options { chunk_rows, quiet: Duration::from_millis(300), accepted, ..Options::default() }
 }
 

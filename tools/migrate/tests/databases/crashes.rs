@@ -45,8 +45,21 @@ impl Left {
         let both = dump::contents(&mut database.session().await).await;
         advance_to(&mut migration, Phase::Contracted).await;
         let new = dump::contracted(&mut database.session().await).await;
-        Self { both, new }
+        Self { both: without_random_bits(&both), new: without_random_bits(&new) }
     }
+}
+
+/// Cuts the random bits off each backfilled UUID, because they differ from run to run.
+fn without_random_bits(rows: &[String]) -> Vec<String> {
+    let is_separator = |character: char| !character.is_ascii_hexdigit() && character != '-';
+    let cut = |part: &str| {
+        let digits = part.trim_end_matches(is_separator).replace('-', "").to_lowercase();
+        // The variant and the backfill's node id end the part that is not random.
+        let is_backfilled =
+            digits.len() == 32 && digits[12..13] == *"7" && digits[16..19] == *"bff";
+        if is_backfilled { format!("{} ", &digits[..19]) } else { part.to_owned() }
+    };
+    rows.iter().map(|row| row.split_inclusive(is_separator).map(cut).collect()).collect()
 }
 
 /// The contents of the tables after a run without crashes. The result is cached for tests with the

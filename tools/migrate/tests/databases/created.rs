@@ -125,5 +125,5 @@ async fn sqlite_times_with_different_offsets_are_a_finding() {
     let mut trial = Trial::new(Engine::Sqlite, schema).await;
     assert_eq!(trial.plan().await.findings, []);
     trial.run("INSERT INTO p VALUES (3, '2024-05-01 11:00:00-05:00')").await;
-    trial.assert_finding("", "does not sort by time").await;
+    trial.assert_finding("times", "does not sort by time").await;
 }

@@ -68,8 +68,8 @@ async fn the_lookup_has_one_name_from_verified_on(engine: Engine) {
 
     // The next migration of the table takes the name, and its plan says so.
     trial.wish.target = Target::uuid();
-    trial.assert_finding("", "lookup_p").await;
-    let mut migration = trial.begin(&[]).await;
+    trial.assert_finding("lookup", "lookup_p").await;
+    let mut migration = trial.begin(&["lookup"]).await;
     advance_to(&mut migration, Phase::Contracted).await;
     assert_eq!(trial.count(&format!("{lookup} JOIN p ON id_new = new_id AND old_id > 2")).await, 2);
     migration.forget_with_mapping().await.unwrap();

@@ -164,6 +164,9 @@ async fn a_partially_null_reference_refers_to_nothing(engine: Engine) {
         }
     }
     migration.roll_back().await.unwrap();
+
+    // The last gate stays closed while ids that match no row would be lost.
+    run(&mut session, "DELETE FROM s WHERE c_id IN (77, 99)").await;
     advance_to(&mut migration, Phase::Contracted).await;
     let whole = "SELECT count(*) FROM s JOIN o ON o.c_id_new = s.c_id_new AND o.n = s.n";
     assert_eq!(session.number(whole, &[]).await.unwrap(), 4);

@@ -1,17 +1,16 @@
 //! Tests what the plan and the gates say about the schemas and habits of real applications.
 
 use idgen_core::clock::SystemClock;
+use idgen_migrate::Phase;
 use idgen_migrate::plan::{Links, Plan, Risk, survey_with};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::target::Target;
-use idgen_migrate::{Migration, Phase};
 
 use crate::course::advance_to;
 use crate::obstacles::closed;
-use crate::rehearsal::rehearse;
 use crate::server::Database;
 use crate::shop::flakes;
-use crate::trial::{PAIR, Trial, accepting};
+use crate::trial::{PAIR, Trial};
 use crate::unlinked::stopping;
 use crate::{dump, every_engine};
 
@@ -36,32 +35,16 @@ async fn tracker(engine: Engine) -> Trial {
     Trial::of(engine, &schema, "issues", flakes()).await
 }
 
-async fn a_reference_with_a_role_is_a_to_do_until_the_last_gate(engine: Engine) {
-    let trial = tracker(engine).await;
-    let columns = ["issue_relations.issue_from_id", "issue_relations.issue_to_id"];
-    let plan = trial.plan().await;
-    let to_do = subjects(&plan, Risk::Care);
-    assert_eq!(to_do[..2], columns);
-    assert!(!to_do.iter().any(|column| column.starts_with("workflows")), "{to_do:?}");
-
-    let evidence = advance_to(&mut trial.begin(&[]).await, Phase::Contracted).await;
-    let checks = &evidence.last().unwrap().checks;
-    let check = checks.iter().find(|check| check.name == "unlinked").unwrap();
-    let (urgent, _) = check.found.split_once("adopt --reference").unwrap();
-    assert!(check.open && columns.iter().all(|column| urgent.contains(column)), "{check:?}");
-}
-
-async fn notes_with_more_matches_come_first(engine: Engine) {
-    let plan = tracker(engine).await.plan().await;
-    let mut notes = subjects(&plan, Risk::Note);
-    notes.retain(|subject| subject.contains('.'));
-    assert_eq!(notes, ["boards.topic_id", "workflows.issue_loose_id", "boards.entry_id"]);
-}
-
-async fn a_rehearsal_names_a_reference_with_a_role(engine: Engine) {
-    let report = rehearse(&tracker(engine).await, &Links::default(), "").await;
-    let is_named = report.unchecked.iter().any(|line| line.contains("issue_to_id may hold ids"));
-    assert!(is_named && report.obstacles.is_empty(), "{report:#?}");
+async fn a_reference_with_a_role_stops_the_plan_unless_the_role_is_a_table(engine: Engine) {
+    let columns = [
+        "boards.entry_id",
+        "boards.topic_id",
+        "issue_relations.issue_from_id",
+        "issue_relations.issue_to_id",
+        "workflows.issue_far_id",
+        "workflows.issue_loose_id",
+    ];
+    assert_eq!(stopping(&tracker(engine).await).await, columns);
 }
 
 const DIGITS: &str = "d9428888122b41b8b85c61cd3cbb3210";
@@ -92,20 +75,6 @@ async fn a_uuid_is_found_in_another_spelling(engine: Engine) {
     }
 }
 
-async fn another_spelling_closes_no_gate_of_an_earlier_release(engine: Engine) {
-    let mut trial = with_text_key(engine, DIGITS).await;
-    let mut stored = serde_json::to_value(trial.plan().await).unwrap();
-    let facts = stored["fingerprint"].as_object_mut().unwrap();
-    facts.retain(|name, _| !name.ends_with("searched-spellings"));
-    let plan = serde_json::from_value(stored).unwrap();
-    trial.run(&format!("INSERT INTO notes VALUES ('{HYPHENATED}')")).await;
-
-    let begun = Migration::begin(&trial.database.address, &plan, accepting(&[])).await;
-    let evidence = advance_to(&mut begun.unwrap(), Phase::Contracted).await;
-    let checks = &evidence.last().unwrap().checks;
-    assert!(checks.iter().any(|check| check.found.contains("notes.subject holds")), "{checks:#?}");
-}
-
 async fn django_is_told_to_widen_a_declared_integer_field(engine: Engine) {
     let schema = format!(
         "{PAIR}; CREATE TABLE django_migrations (id INT); CREATE TABLE tags (object_id INT, wide_id BIGINT)"
@@ -118,7 +87,7 @@ async fn django_is_told_to_widen_a_declared_integer_field(engine: Engine) {
 
     // On SQLite, Django knows that every integer has 64 bits.
     let expected: &[&str] = if engine == Engine::Sqlite { &[] } else { &["tags.object_id"] };
-    assert_eq!(subjects(&plan, Risk::Care), expected);
+    assert_eq!(subjects(&plan, Risk::Stop), expected);
 }
 
 /// Drops two twins, as an ORM does that removes unknown indexes, and runs the gate's statements.
@@ -164,11 +133,8 @@ async fn the_gate_prints_the_statements_that_restore_dropped_twins(engine: Engin
 
 every_engine!(
     schemas:
-    a_reference_with_a_role_is_a_to_do_until_the_last_gate,
-    notes_with_more_matches_come_first,
-    a_rehearsal_names_a_reference_with_a_role,
+    a_reference_with_a_role_stops_the_plan_unless_the_role_is_a_table,
     a_uuid_is_found_in_another_spelling,
-    another_spelling_closes_no_gate_of_an_earlier_release,
     django_is_told_to_widen_a_declared_integer_field,
     the_gate_prints_the_statements_that_restore_dropped_twins
 );
@@ -192,12 +158,12 @@ async fn postgres_rails_is_told_to_ignore_the_copies_of_a_widening() {
 }
 
 async fn mentions_zone(trial: &Trial) -> bool {
-    trial.plan().await.findings.iter().any(|finding| finding.what.contains("is read as UTC"))
+    trial.plan().await.findings.iter().any(|finding| finding.name == "zone")
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a PostgreSQL: scripts/test schemas"]
-async fn postgres_a_local_time_is_said_to_be_read_as_utc() {
+async fn postgres_a_local_time_stops_the_plan() {
     let schema = "CREATE TABLE p (id INT PRIMARY KEY, created_at timestamp(3) DEFAULT now())";
     let mut trial = Trial::new(Engine::Postgres, schema).await;
     let name = trial.database.address.rsplit_once('/').unwrap().1.to_owned();
@@ -229,7 +195,7 @@ async fn postgres_hidden_role_settings_stop_no_plan() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a MariaDB: scripts/test schemas"]
-async fn mariadb_a_local_time_is_said_to_be_read_as_utc() {
+async fn mariadb_a_local_time_stops_the_plan() {
     let schema =
         "CREATE TABLE p (id INT PRIMARY KEY, created_at DATETIME DEFAULT CURRENT_TIMESTAMP)";
     let database = Database::on(Engine::MariaDb, "IDGEN_TEST_MYSQL_LOGGING").await;

@@ -15,7 +15,7 @@ async fn sqlite_the_plan_tells_an_app_to_pin_its_key() {
     let breakages = trial.plan().await.breakages();
     let found = breakages.iter().find(|it| it.name == "catalog-key").unwrap();
     assert!(found.from == Phase::Swapped && found.what.contains("pin the key id"), "{found:?}");
-    trial.assert_finding("", "primary_key and ignored_columns").await;
+    trial.assert_finding("orm", "primary_key and ignored_columns").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -28,11 +28,11 @@ pub(crate) fn snowflakes() -> Target {
 }
 
 /// Begins a migration whose old rows start at the epoch, as those of earlier releases do.
-pub(crate) async fn begin_at_epoch(trial: &Trial) -> Migration {
+pub(crate) async fn begin_at_epoch(trial: &Trial, accepted: &[&str]) -> Migration {
     let mut plan = trial.plan().await;
     let Order::Time { believed, .. } = &mut plan.order else { panic!("{:?}", plan.order) };
     believed.0 = plan.target.epoch_millis;
-    Migration::begin(&trial.database.address, &plan, accepting(&[])).await.unwrap()
+    Migration::begin(&trial.database.address, &plan, accepting(accepted)).await.unwrap()
 }
 
 fn overlap_checks(evidence: Vec<Evidence>) -> Vec<Check> {
@@ -59,14 +59,19 @@ async fn no_new_id_is_an_old_id(engine: Engine) {
     }
 }
 
-async fn equal_ids_that_remain_close_no_gate_but_are_reported(engine: Engine) {
+async fn equal_ids_that_remain_close_a_gate_once(engine: Engine) {
     let mut trial = old_table(engine, snowflakes(), 4_190_100).await;
-    let mut migration = begin_at_epoch(&trial).await;
+    let mut migration = begin_at_epoch(&trial, &[]).await;
+    advance_to(&mut migration, Phase::Backfilled).await;
+    let reasons = crate::obstacles::closed(&mut migration).await;
+    assert!(reasons.contains("100 rows of p have a new id"), "{reasons}");
+    drop(migration);
 
-    for phase in [Phase::Verified, Phase::Contracted] {
-        let checks = overlap_checks(advance_to(&mut migration, phase).await);
-        let last = checks.last().unwrap();
-        assert!(last.open && last.found.starts_with("100 rows of p have a new id"), "{last:?}");
+    // The later gates only repeat what the operator has accepted.
+    for (accepted, phase) in [(&["overlap"][..], Phase::Constrained), (&[], Phase::Contracted)] {
+        let opened = Migration::open(&trial.database.address, "p", accepting(accepted)).await;
+        let checks = overlap_checks(advance_to(&mut opened.unwrap(), phase).await);
+        assert_eq!(checks.last().unwrap().open, accepted.is_empty(), "{checks:?}");
     }
     assert_eq!(trial.count("p WHERE id_new BETWEEN 4190208 AND 4190307").await, 100);
 }
@@ -92,6 +97,6 @@ async fn sqlite_old_rows_never_begin_after_the_time_of_the_plan() {
 every_engine!(
     schemas:
     no_new_id_is_an_old_id,
-    equal_ids_that_remain_close_no_gate_but_are_reported,
+    equal_ids_that_remain_close_a_gate_once,
     rows_from_the_first_second_of_the_epoch_are_not_outlying
 );

@@ -103,7 +103,7 @@ async fn its_values_give_a_type_column_away(engine: Engine) {
         INSERT INTO l VALUES ('Post', 1), ('Photo', 2), ('Photo', 3)";
     let mut trial = blog(engine, schema).await;
     let plain = Links::default().reference("l.target_id");
-    assert_stops(&mut trial, Links::default(), &["l.target_id holds"]).await;
+    assert_stops(&mut trial, Links::default(), &["l.target_id may hold"]).await;
     assert_stops(&mut trial, plain.clone(), &["l.target_id is declared for all its rows"]).await;
     assert_stops(&mut trial, Links::default().polymorphic("l.target_id", "type", "Post"), &[])
         .await;
@@ -119,9 +119,7 @@ async fn postgres_the_plan_advises_no_declaration_that_it_refuses() {
     let mut trial = blog(Engine::Postgres, &schema).await;
     trial.wish.target = Target::uuid();
     trial.assert_finding("unlinked", "into a column of their own").await;
-    trial
-        .assert_finding("unlinked", "replace its ids as soon as the old version has stopped")
-        .await;
+    trial.assert_finding("unlinked", "declare it with --text-reference").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

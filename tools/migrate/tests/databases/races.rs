@@ -146,11 +146,7 @@ async fn a_dangling_reference_closes_the_gate_until_it_is_cleared(engine: Engine
     let mut session = database.session().await;
     let written = "INSERT INTO o (n, c_id) VALUES (99, 77)";
     let past = match engine {
-        Engine::Postgres => {
-            format!(
-                "SET session_replication_role = replica; {written}; SET session_replication_role = origin"
-            )
-        }
+        Engine::Postgres => crate::server::past_triggers_of_postgres(written),
         Engine::MariaDb => {
             format!("SET foreign_key_checks = 0; {written}; SET foreign_key_checks = 1")
         }

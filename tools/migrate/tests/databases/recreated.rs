@@ -176,7 +176,8 @@ async fn postgres_the_last_phase_recreates_views_as_they_were() {
         let mut trial = Trial::of(Postgres, &format!("{PAIR}; {LOG}"), "p", target).await;
         trial.session.run(VIEWS).await.unwrap();
         let (copy, links) = (&trial.database.address, Links::default());
-        let report = Rehearsal::run(&real.address, copy, &trial.wish, &links, "", accepting(&[]));
+        let report =
+            Rehearsal::run(&real.address, copy, &trial.wish, &links, "", accepting(&["instances"]));
         let report = report.await.unwrap();
         assert!(report.is_clean() && report.same == 7, "{report:#?}");
         trial.run("REFRESH MATERIALIZED VIEW m").await;

@@ -223,12 +223,7 @@ async fn postgres_rows_are_checked_before_every_step_that_could_lose_them() {
     let database = shop(Engine::Postgres).await;
     let mut session = database.session().await;
     let mut migration = begun(&database).await;
-    // Write without firing triggers, as replication does.
-    let past = |sql: &str| {
-        format!(
-            "SET session_replication_role = replica; {sql}; SET session_replication_role = origin"
-        )
-    };
+    let past = crate::server::past_triggers_of_postgres;
     let key = "SELECT count(*) FROM pg_attribute a JOIN pg_constraint k ON a.attnum = ANY (k.conkey) \
         AND a.attrelid = k.conrelid WHERE k.conname = 'c_pkey' AND a.attname = 'id_new'";
     for (phase, new) in [(Phase::ReadingNew, 0), (Phase::OldWritesStopped, 1)] {

@@ -19,7 +19,8 @@ async fn beside(real: &str, copy: &Trial, links: &Links, probes: &str) -> Result
         &copy.wish,
         links,
         probes,
-        hurried(Options::default()),
+        // The test itself stays connected to the copy.
+        hurried(Options { accepted: vec!["instances".into()], ..Options::default() }),
     )
     .await
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use idgen_migrate::plan::Role;
 use idgen_migrate::session::Engine;
 use idgen_migrate::target::Target;
 use idgen_migrate::{Migration, Phase};
@@ -79,6 +80,15 @@ fn set_aside(value: &str) -> Note {
     (None, Some(value.into()))
 }
 
+async fn declare_and_repair(
+    migration: &mut Migration,
+    column: &str,
+    spare: &str,
+) -> Result<(String, Vec<String>), idgen_migrate::Error> {
+    migration.declare(column, Role::TextReference).await?;
+    migration.repair_script(column, Some(spare)).await
+}
+
 /// A verified migration of `p`, beside the table `notes`.
 struct Site {
     trial: Trial,
@@ -116,10 +126,11 @@ impl Site {
     }
 
     async fn repair(&mut self) -> String {
-        self.migration.repair_script(COLUMN, Some("spare")).await.unwrap().0
+        declare_and_repair(&mut self.migration, COLUMN, "spare").await.unwrap().0
     }
 
     async fn undo(&mut self) -> String {
+        self.migration.declare(COLUMN, Role::TextReference).await.unwrap();
         self.migration.undo_repair_script(COLUMN, Some("spare")).await.unwrap().0
     }
 
@@ -139,7 +150,7 @@ impl Site {
 
     async fn assert_refused(&mut self, column: &str, spare: &str, expected: &str) {
         let error =
-            self.migration.repair_script(column, Some(spare)).await.unwrap_err().to_string();
+            declare_and_repair(&mut self.migration, column, spare).await.unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
 }
@@ -241,7 +252,7 @@ async fn a_script_needs_its_lookup_and_outlives_the_migration(engine: Engine) {
     site.assert_refused(COLUMN, "spare", "advance it to verified").await;
     site.assert_fails(&script).await;
 
-    site.migration.dismiss("notes.owner_id").await.unwrap();
+    site.migration.declare(COLUMN, Role::OldIds).await.unwrap();
     advance_to(&mut site.migration, Phase::Contracted).await;
     site.migration.rename().await.unwrap();
     assert_eq!(site.repair().await, script);
@@ -270,13 +281,12 @@ async fn a_value_in_the_spare_column_is_not_overwritten(engine: Engine) {
 async fn unsuitable_columns_are_refused(engine: Engine) {
     let notes = format!(
         "{NOTES}; CREATE TABLE log (fine TEXT, needed VARCHAR(40) NOT NULL, short VARCHAR(12), number BIGINT); \
-         CREATE TABLE events (model VARCHAR(20), target TEXT, spare TEXT); INSERT INTO events VALUES ('P', '1', NULL)"
+         INSERT INTO notes (n, owner_type) VALUES (1, 'P'), (2, 'Q')"
     );
     let mut site = Site::new(engine, Key::Integer, flakes(), &notes).await;
 
     for (column, spare, expected) in [
         ("notes.owner_id", "spare", "write notes.owner_id:owner_type=VALUE"),
-        ("events.target", "spare", "write events.target:model=VALUE"),
         ("notes.owner_id:kind=P", "spare", "notes has no column kind"),
         ("notes.owner_id:n=P", "spare", "n holds integers"),
         (COLUMN, "owner_type", "cannot be the spare column"),
@@ -301,10 +311,10 @@ async fn unsuitable_columns_are_refused(engine: Engine) {
 async fn an_id_that_is_both_old_and_new_is_refused(engine: Engine) {
     let mut trial = old_table(engine, snowflakes(), 4_190_100).await;
     trial.run(NOTES).await;
-    let mut migration = begin_at_epoch(&trial).await;
+    let mut migration = begin_at_epoch(&trial, &["overlap"]).await;
     advance_to(&mut migration, Phase::Verified).await;
 
-    let error = migration.repair_script(COLUMN, Some("spare")).await.unwrap_err().to_string();
+    let error = declare_and_repair(&mut migration, COLUMN, "spare").await.unwrap_err().to_string();
     assert!(error.starts_with("4190") && error.contains("occurs twice"), "{error}");
 }
 
@@ -319,7 +329,7 @@ async fn triggers_and_unknown_types_get_a_warning(engine: Engine) {
     };
     let mut site = Site::new(engine, Key::Integer, flakes(), &format!("{NOTES}; {trigger}")).await;
 
-    let (_, warnings) = site.migration.repair_script(COLUMN, Some("spare")).await.unwrap();
+    let (_, warnings) = declare_and_repair(&mut site.migration, COLUMN, "spare").await.unwrap();
     let [unknown_type, trigger] = &warnings[..] else { panic!("{warnings:?}") };
     assert!(unknown_type.contains("no row of notes has the owner_type"), "{unknown_type}");
     assert!(trigger.contains("fires trigger audit of notes"), "{trigger}");
@@ -336,7 +346,7 @@ async fn names_and_types_stay_text(engine: Engine) {
     let mut site = Site::new(engine, Key::Integer, flakes(), &notes).await;
 
     let column = format!("{name}.owner_id:owner_type=x'\nDROP TABLE p; --");
-    let (script, _) = site.migration.repair_script(&column, Some("spare")).await.unwrap();
+    let (script, _) = declare_and_repair(&mut site.migration, &column, "spare").await.unwrap();
     site.trial.run(&script).await;
     assert_eq!(site.trial.count(&format!("p, {table} WHERE spare = '4'")).await, 3);
 }

@@ -173,7 +173,7 @@ async fn a_rollback_restores_all_objects_of_the_app(engine: Engine) {
         run(&mut session, &sql.replace("$id", path.old_type(engine).0)).await;
     }
     let before = (dump::schema(&database).await, dump::old(&mut session).await);
-    let accepted = ["lost", "on-update", "late", "shadow"].map(String::from).to_vec();
+    let accepted = ["lost", "on-update", "late", "shadow", "reuse"].map(String::from).to_vec();
     let patient = hurried(Options { quiet: Duration::ZERO, accepted, ..options() });
     let plan = survey(&mut session, &path.wish(), &SystemClock).await.unwrap();
     for phase in [Phase::Expanded, Phase::Backfilled, Phase::Constrained, Phase::OldWritesStopped] {

@@ -96,10 +96,7 @@ pub(crate) async fn run_past_triggers(
     sql: &str,
 ) {
     let (name, definition) = match session.engine() {
-        Engine::Postgres => {
-            let role = "SET session_replication_role";
-            return run(session, &format!("{role} = replica; {sql}; {role} = origin")).await;
-        }
+        Engine::Postgres => return run(session, &past_triggers_of_postgres(sql)).await,
         Engine::MariaDb => (
             format!("idgen_{migration}_{table:02}_update"),
             "SELECT CONCAT('CREATE TRIGGER ', trigger_name, ' BEFORE UPDATE ON ', event_object_table, \
@@ -113,6 +110,22 @@ pub(crate) async fn run_past_triggers(
     };
     let create = session.row(definition, &[name.as_str().into()]).await.unwrap().unwrap();
     run(session, &format!("DROP TRIGGER {name}; {sql}; {}", create.text(0).unwrap())).await;
+}
+
+/// Returns statements that run `sql` on PostgreSQL without firing any trigger or foreign key.
+pub(crate) fn past_triggers_of_postgres(sql: &str) -> String {
+    let for_ours = |action: &str, mode: char| {
+        format!(
+            "DO $$DECLARE g record; BEGIN FOR g IN SELECT tgrelid::regclass AS on_table, tgname FROM pg_trigger \
+             WHERE tgname ~ '^(00|zz)_idgen_' AND tgenabled = '{mode}' LOOP \
+             EXECUTE format('ALTER TABLE %s {action} TRIGGER %I', g.on_table, g.tgname); END LOOP; END$$"
+        )
+    };
+    format!(
+        "{disable}; SET session_replication_role = replica; {sql}; SET session_replication_role = origin; {enable}",
+        disable = for_ours("DISABLE", 'A'),
+        enable = for_ours("ENABLE ALWAYS", 'D')
+    )
 }
 
 /// Runs statements that must succeed.

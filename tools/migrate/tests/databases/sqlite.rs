@@ -41,7 +41,7 @@ async fn people() -> (Database, Session) {
 }
 
 fn quick_options() -> Options {
-    let accepted = ["shadow", "lost"].map(String::from).into();
+    let accepted = ["shadow", "lost", "reuse"].map(String::from).into();
     Options { quiet: Duration::ZERO, chunk_rows: 7, accepted, ..options() }
 }
 

@@ -1,5 +1,6 @@
 //! Tests the search for new ids in `roll_back`. The command's tests cover the rest of that search.
 
+use idgen_migrate::plan::Role;
 use idgen_migrate::session::Engine;
 use idgen_migrate::{Migration, Phase};
 
@@ -19,7 +20,7 @@ async fn sqlite_the_last_rollback_searches_although_the_plan_was_accepted() {
         migration.roll_back().await.unwrap();
     }
     let error = migration.roll_back().await.unwrap_err().to_string();
-    assert!(error.contains("`idgen migrate repair p notes.p_id --undo`"), "{error}");
+    assert!(error.contains("notes.p_id holds new ids"), "{error}");
     drop(migration);
 
     let reopened = Migration::open(&trial.database.address, "p", accepting(&["unlinked"])).await;
@@ -32,11 +33,11 @@ async fn sqlite_a_new_id_that_is_also_an_old_one_stops_no_rollback() {
         CREATE TABLE notes (subject TEXT)";
     let mut trial = Trial::new(Engine::Sqlite, schema).await;
     let mut migration = trial.begin(&[]).await;
-    migration.dismiss("notes.subject").await.unwrap();
+    migration.declare("notes.subject", Role::TextReference).await.unwrap();
     advance_to(&mut migration, Phase::Verified).await;
 
     trial.run("INSERT INTO notes SELECT id_new FROM p").await;
     migration.check_dropping_new_ids().await.unwrap_err();
     trial.run("INSERT INTO p (id) SELECT id_new FROM p").await;
-    assert_eq!(migration.check_dropping_new_ids().await.unwrap(), []);
+    migration.check_dropping_new_ids().await.unwrap();
 }

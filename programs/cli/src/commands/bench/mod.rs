@@ -111,6 +111,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         file::write(file, &format!("{:#}\n", json::object(&report)))?;
     }
     if let Some(file) = &arguments.html {
+        file::HTML.check_replaceable(file)?;
         file::write(file, &page::html(&report))?;
     }
 

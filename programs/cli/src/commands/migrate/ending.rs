@@ -5,6 +5,7 @@ use clap::builder::PossibleValuesParser;
 use idgen::input::escaped;
 use idgen_migrate::{Check, Migration, Options};
 
+use super::roles::Roles;
 use super::{ask, failure, show, with_operator};
 use crate::exit::{self, Failure};
 
@@ -21,6 +22,24 @@ pub(super) struct Rename {
     /// Continue even if this check fails; can be repeated
     #[arg(long, value_name = "CHECK", value_parser = PossibleValuesParser::new(Check::OF_RENAME))]
     accept: Vec<String>,
+}
+
+#[derive(Args, Debug)]
+pub(super) struct Forget {
+    /// Name of the migration
+    pub(super) name: String,
+    /// Also drop the table and the view that map old to new ids, unless a column still needs them
+    #[arg(long)]
+    drop_mapping: bool,
+    /// Withdraw a column's --keep-old-ids, because nothing needs its old ids any more; can be
+    /// repeated
+    #[arg(long, value_name = "COLUMN", requires = "drop_mapping")]
+    withdraw: Vec<String>,
+    /// Skip the confirmation before the mapping is dropped
+    #[arg(short, long)]
+    yes: bool,
+    #[command(flatten)]
+    roles: Roles,
 }
 
 pub(super) async fn rename(address: &str, arguments: &Rename) -> Result<(), Failure> {
@@ -40,7 +59,6 @@ pub(super) async fn rename(address: &str, arguments: &Rename) -> Result<(), Fail
     let what = format!(
         "after {new} is renamed to {old}, every query that uses the new column names will fail"
     );
-    note_subscribers(&migration);
     ask::confirm(&arguments.name, &what, arguments.yes)?;
 
     migration.rename().await.map_err(failure)?;
@@ -48,14 +66,6 @@ pub(super) async fn rename(address: &str, arguments: &Rename) -> Result<(), Fail
         "renamed {new} to {old}; the columns that reference it have their old names too"
     ));
     Ok(())
-}
-
-/// Prints what logical replication subscribers must do first. This is only a warning, because a
-/// subscriber may not need any change.
-pub(super) fn note_subscribers(migration: &Migration) {
-    if let Some(steps) = migration.subscriber_steps() {
-        exit::note(&steps);
-    }
 }
 
 /// Prints the names of the view and the table that map old ids to new ids, if they exist and the
@@ -73,20 +83,27 @@ pub(super) async fn note_mapping(migration: &mut Migration, json: bool) {
     }
 }
 
-pub(super) async fn forget(mut migration: Migration, drop_mapping: bool) -> Result<(), Failure> {
-    // Old ids are only a suspicion, so not even a failed search stops the command.
+pub(super) async fn forget(mut migration: Migration, arguments: &Forget) -> Result<(), Failure> {
+    let name = &arguments.name;
+    let mapping = migration.mapping().await.map_err(failure)?;
+    if arguments.drop_mapping && mapping.is_some() {
+        let what =
+            format!("dropping the mapping of {name} makes its old ids lead nowhere, for good");
+        ask::confirm(name, &what, arguments.yes)?;
+    }
+
+    arguments.roles.declare(&mut migration).await?;
+    if arguments.drop_mapping {
+        for column in &arguments.withdraw {
+            migration.withdraw(column).await.map_err(failure)?;
+        }
+        return migration.forget_with_mapping().await.map_err(failure);
+    }
+
+    // The mapping stays, so not even a failed search stops the command.
     let unrepaired = migration.unrepaired_columns().await.unwrap_or_default();
     unrepaired.iter().for_each(|warning| exit::note(&escaped(warning)));
 
-    if drop_mapping {
-        migration.forget_with_mapping().await.map_err(failure)?;
-        if !unrepaired.is_empty() {
-            exit::note("the mapping is dropped, so take the new ids from an export or a backup");
-        }
-        return Ok(());
-    }
-
-    let mapping = migration.mapping().await.map_err(failure)?;
     // For compatibility, ignore an error: the view is broken if an earlier release of idgen ran the
     // last phase.
     let lookup = migration.lookup().await.ok().flatten();

@@ -77,8 +77,8 @@ fn described(column: &Headroom, shows_schema: bool) -> String {
 
     // An unknown share is `None`, which compares as less than any `Some`.
     let is_nearly_full = column.used() >= Some(0.99);
-    if is_nearly_full && let Some(last) = column.last {
-        text += &format!(", {} left", (column.greatest - last).max(0));
+    if is_nearly_full && let Some(left) = column.left() {
+        text += &format!(", {left} left");
     }
     text
 }

@@ -10,6 +10,7 @@ mod overview;
 mod plan;
 mod rehearse;
 mod repair;
+mod roles;
 mod segments;
 mod show;
 mod views;
@@ -20,9 +21,9 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, RangedU64ValueParser};
 use clap::{Args, Subcommand};
-use idgen::input::escaped;
 use idgen_migrate::{Check, Error, Migration, Options, Phase};
 
+use self::roles::Roles;
 use self::watch::Progress;
 use crate::exit::{self, Failure};
 
@@ -132,13 +133,7 @@ enum Action {
     /// After the last phase, give the new columns, indexes and foreign keys the old names
     Rename(ending::Rename),
     /// Forget a migration that has ended, or has only been planned; the audit trail stays
-    Forget {
-        /// Name of the migration
-        name: String,
-        /// Also drop the table and the view that map old to new ids
-        #[arg(long)]
-        drop_mapping: bool,
-    },
+    Forget(ending::Forget),
 }
 
 #[derive(Args, Debug)]
@@ -150,7 +145,7 @@ struct Move {
     to: Option<Phase>,
     /// Print the next phase's SQL without running it. For the backfill, print the SQL of only
     /// one chunk
-    #[arg(long)]
+    #[arg(long, conflicts_with_all = Roles::FLAGS)]
     dry_run: bool,
     /// Skip the confirmation before ids are destroyed
     #[arg(short, long)]
@@ -166,6 +161,8 @@ struct Move {
     /// Continue even if this check fails; can be repeated
     #[arg(long, value_name = "CHECK", value_parser = PossibleValuesParser::new(Check::ACCEPTABLE))]
     accept: Vec<String>,
+    #[command(flatten)]
+    roles: Roles,
 }
 
 #[derive(Args, Debug)]
@@ -193,10 +190,10 @@ struct Advance {
     /// client has written an old id alone for this period
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = idgen::config::parse_duration)]
     quiet: Duration,
-    /// Ignore a column that only appears to hold this table's ids: TABLE.COLUMN or
-    /// TABLE.COLUMN:TYPE_COLUMN=VALUE; can be repeated
-    #[arg(long, value_name = "COLUMN", conflicts_with = "dry_run")]
-    dismiss: Vec<String>,
+    /// Before the backfill, declare the time zone of creation times whose type has none: UTC, an
+    /// offset such as +09:00, or a name such as Asia/Tokyo
+    #[arg(long, value_name = "ZONE", allow_hyphen_values = true, conflicts_with = "dry_run")]
+    zone: Option<String>,
 }
 
 /// Parses the fraction of time that a worker is busy.
@@ -211,13 +208,6 @@ fn duty(text: &str) -> Result<f64, String> {
 fn phase(name: &str) -> Result<Phase, String> {
     name.parse().map_err(|error: idgen_migrate::UnknownPhase| error.to_string())
 }
-
-/// The warning for a rollback that drops the new ids.
-///
-/// Another system may already have stored some of those ids. A later migration computes the ids
-/// afresh from the rows that exist by then, so it may give a stored id to a different row.
-const REUSED: &str = "the next attempt may give one of them to another row, so remove them from other systems, and \
-     those of deleted rows from dismissed text columns";
 
 /// Classifies an error as bad usage or bad data, which have different exit codes.
 fn failure(error: Error) -> Failure {
@@ -301,9 +291,7 @@ async fn act(address: &str, action: &Action) -> Result<(), Failure> {
             export::run(&mut open(&arguments.name).await?, arguments).await
         }
         Action::Segments(action) => segments::act(address, action).await,
-        Action::Forget { name, drop_mapping } => {
-            ending::forget(open(name).await?, *drop_mapping).await
-        }
+        Action::Forget(arguments) => ending::forget(open(&arguments.name).await?, arguments).await,
     }
 }
 
@@ -335,7 +323,7 @@ async fn advance(address: &str, arguments: &Advance) -> Result<(), Failure> {
         ..options(&arguments.movement, &progress)
     };
 
-    let dismissed = &arguments.dismiss;
+    let zone = &arguments.zone;
     let arguments = &arguments.movement;
     let mut migration =
         Migration::open(address, &arguments.name, options).await.map_err(failure)?;
@@ -346,25 +334,26 @@ async fn advance(address: &str, arguments: &Advance) -> Result<(), Failure> {
         return show::steps(migration.phase().name(), to.name(), &steps);
     }
 
+    arguments.roles.declare(&mut migration).await?;
+    if let Some(zone) = zone {
+        migration.declare_zone(zone).await.map_err(failure)?;
+    }
+
     // An interrupted run may have finished its work, so repeating it is not an error.
     let is_there = arguments.to == Some(migration.phase()) && migration.under_way().is_none();
-    if is_there && dismissed.is_empty() {
+    if is_there {
         exit::note(&format!("{} is already at {}", arguments.name, migration.phase()));
         return Ok(());
     }
 
     let last = target_phase(&migration, arguments)?;
     if last.is_destructive() {
-        ending::note_subscribers(&migration);
         let dropped = if migration.plan().widens() { "narrow columns" } else { "old ids" };
         let what =
             format!("advancing to {last} permanently drops the {dropped} of {}", arguments.name);
         ask::confirm(&arguments.name, &what, arguments.yes)?;
     }
 
-    for column in dismissed {
-        migration.dismiss(column).await.map_err(failure)?;
-    }
     while migration.phase() < last {
         let evidence = migration.advance().await.map_err(failure)?;
         progress.clear();
@@ -452,28 +441,22 @@ async fn roll_back(address: &str, arguments: &Move) -> Result<(), Failure> {
         .tip(format!("finish that rollback with --to {next}")));
     }
 
-    let drops_ids = !migration.plan().widens();
-    if last == Phase::Planned && drops_ids {
+    arguments.roles.declare(&mut migration).await?;
+    if last == Phase::Planned && !migration.plan().widens() {
         // Search now, because the earlier steps drop the lookup that `repair --undo` needs.
-        for warning in migration.check_dropping_new_ids().await.map_err(failure)? {
-            exit::note(&escaped(&warning.found));
-        }
+        migration.check_dropping_new_ids().await.map_err(failure)?;
 
         let what = format!(
-            "rolling back to {last} drops the new ids of {name}; {REUSED} (`idgen migrate export` \
-             lists them), and first undo any `idgen migrate repair` with --undo"
+            "rolling back to {last} drops the new ids of {name}, so links and other systems that \
+             hold them will find no row (`idgen migrate export` lists them)"
         );
         ask::confirm(name, &what, arguments.yes)?;
     }
 
     while migration.phase() > last || migration.under_way().is_some() {
-        let (to, _) = migration.steps_back().map_err(failure)?;
         let evidence = migration.roll_back().await.map_err(failure)?;
         progress.clear();
         show::evidence(&evidence, arguments.json)?;
-        if to == Phase::Planned && drops_ids {
-            exit::note(&format!("the new ids are gone; {REUSED}"));
-        }
     }
     Ok(())
 }

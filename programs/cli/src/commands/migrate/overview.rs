@@ -185,8 +185,10 @@ fn findings(all: &[Finding], most: usize) -> String {
     }
 
     let mut text = String::new();
-    for ((_, heading), found) in &kinds {
+    for ((Reverse(risk), heading), found) in &kinds {
         let found = Vec::from_iter(found.iter().map(String::as_str));
+        // The operator sees all open questions at once.
+        let most = if *risk == Risk::Stop { usize::MAX } else { most };
         let _ = write!(text, "\n  {heading}:\n{}", listed(&found, most));
     }
     text

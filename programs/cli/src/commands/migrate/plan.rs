@@ -13,10 +13,11 @@ use idgen_migrate::{Migration, Options};
 use serde_json::json;
 
 use super::node_ids::{self, Report};
+use super::roles::Roles;
 use super::{failure, overview, show, with_operator};
 use crate::exit::Failure;
 use crate::leases::unleased::Leases;
-use crate::output::file;
+use crate::output::file::{self, FileKind};
 use crate::scheme::arguments::{SchemeNames, has_ended, names_that};
 use crate::scheme::choice;
 
@@ -38,6 +39,10 @@ pub(super) struct Request {
     /// are tried
     #[arg(long, value_name = "COLUMN")]
     created: Option<String>,
+    /// Time zone of the creation times, if their type has none: UTC, an offset such as +09:00, or a
+    /// name such as Asia/Tokyo
+    #[arg(long, value_name = "ZONE", allow_hyphen_values = true, conflicts_with_all = ["key_order", "from"])]
+    zone: Option<String>,
     /// Ignore creation times. The new ids of existing rows follow the order of the old keys, and
     /// contain the current time
     #[arg(long, conflicts_with_all = ["created", "from"])]
@@ -56,10 +61,8 @@ pub(super) struct Request {
     /// TABLE.COLUMN:TYPE_COLUMN=VALUE if it is polymorphic; can be repeated
     #[arg(long, value_name = "COLUMN")]
     reference: Vec<String>,
-    /// Ignore a column that only appears to hold this table's ids: TABLE.COLUMN or
-    /// TABLE.COLUMN:TYPE_COLUMN=VALUE; can be repeated
-    #[arg(long, value_name = "COLUMN")]
-    dismiss: Vec<String>,
+    #[command(flatten)]
+    roles: Roles,
     /// Server from which processes lease node ids. The migration prefers node ids outside its range,
     /// and changes nothing there [default: $IDGEN_STORE]
     #[arg(long, value_name = "URL")]
@@ -113,6 +116,9 @@ fn rate(text: &str) -> Result<f64, String> {
         false => Err("expected a number of rows per second above 0".into()),
     }
 }
+
+const SVG: FileKind =
+    FileKind { flag: "--svg", name: "an SVG file", extensions: &["svg"], beginning: "<svg " };
 
 /// The only value of `--to` that is not a scheme.
 const BIGINT: &str = "bigint";
@@ -175,6 +181,7 @@ fn wish_with_leases(arguments: &Request, leases: &Leases) -> Result<Wish, Failur
         table: arguments.table.clone(),
         key: arguments.key.clone(),
         created: arguments.created.clone(),
+        zone: arguments.zone.clone(),
         source: arguments.from.as_deref().map(target).transpose()?,
         target: match widens {
             true => Target::bigint(),
@@ -187,11 +194,14 @@ fn wish_with_leases(arguments: &Request, leases: &Leases) -> Result<Wish, Failur
 }
 
 async fn plan(address: &str, arguments: &Arguments) -> Result<(Plan, Option<Report>), Failure> {
+    if let Some(path) = &arguments.svg {
+        SVG.check_replaceable(path)?;
+    }
     let leases = leases(&arguments.request)?;
     let wish = wish_with_leases(&arguments.request, &leases)?;
 
     let mut session = Session::connect(address).await.map_err(failure)?;
-    let mut plan = survey_with(&mut session, &wish, &links(&arguments.request), &SystemClock)
+    let mut plan = survey_with(&mut session, &wish, &links(&arguments.request)?, &SystemClock)
         .await
         .map_err(failure)?;
     if arguments.early_primary_key {
@@ -200,11 +210,8 @@ async fn plan(address: &str, arguments: &Arguments) -> Result<(Plan, Option<Repo
     Report::of(&plan, &leases).map(|node_ids| (plan, node_ids))
 }
 
-pub(super) fn links(arguments: &Request) -> Links {
-    arguments
-        .dismiss
-        .iter()
-        .fold(declared(&arguments.reference), |links, column| links.dismiss(column))
+pub(super) fn links(arguments: &Request) -> Result<Links, Failure> {
+    arguments.roles.add_to(declared(&arguments.reference))
 }
 
 /// Parses the values of `--reference`.

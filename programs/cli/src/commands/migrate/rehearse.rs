@@ -10,7 +10,7 @@ use idgen_input::prose::counted;
 use idgen_migrate::{Options, Rehearsal};
 
 use super::watch::Progress;
-use super::{failure, overview, plan, show, with_operator};
+use super::{ask, failure, overview, plan, show, with_operator};
 use crate::exit::Failure;
 
 #[derive(Args, Debug)]
@@ -20,6 +20,10 @@ pub(super) struct Arguments {
     /// Address of a throwaway copy of the database. The rehearsal changes it permanently
     #[arg(long, value_name = "COPY")]
     on: String,
+    /// Skip the confirmation, if the database of --on has this name. On SQLite, pass the name of the
+    /// file
+    #[arg(long, value_name = "NAME")]
+    confirm: Option<String>,
     /// Also compare the results of the SQL statements in this file, which are rolled back
     #[arg(long, value_name = "FILE")]
     probe: Option<PathBuf>,
@@ -30,12 +34,14 @@ pub(super) struct Arguments {
 
 pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Failure> {
     let wish = plan::wish(&arguments.request)?;
-    let links = plan::links(&arguments.request);
+    let links = plan::links(&arguments.request)?;
     let probes = match &arguments.probe {
         Some(file) => std::fs::read_to_string(file)
             .map_err(|error| Failure::Usage(format!("cannot read {}: {error}", file.display())))?,
         None => String::new(),
     };
+
+    confirm(arguments).await?;
 
     let progress = Arc::<Progress>::default();
     let options =
@@ -58,6 +64,19 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
         show::prose(&text(&report))?;
     }
     if report.is_clean() { Ok(()) } else { Err(Failure::Reported) }
+}
+
+/// Makes the operator name the database that is about to change. A `--yes` would also confirm two
+/// exchanged addresses.
+async fn confirm(arguments: &Arguments) -> Result<(), Failure> {
+    let name = Rehearsal::database_name(&arguments.on).await.map_err(failure)?;
+    let what = format!("a rehearsal permanently changes the database {name}, which --on names");
+    match &arguments.confirm {
+        Some(confirmed) if *confirmed == name => Ok(()),
+        Some(confirmed) => Err(Failure::usage(escaped(&format!("{what}, and not {confirmed}")))
+            .tip("--on takes the copy, and --database the real database")),
+        None => ask::for_name(&name, &what, "if that is the copy, pass its name with --confirm"),
+    }
 }
 
 fn text(report: &Rehearsal) -> String {

@@ -2,17 +2,21 @@
 
 use clap::Args;
 use idgen::input::escaped;
+use idgen_migrate::plan::Role;
 use idgen_migrate::{Error, Migration, Options};
 
-use super::{failure, show};
+use super::{failure, show, with_operator};
 use crate::exit::{self, Failure};
 
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
     /// Name of the migration
     name: String,
-    /// The text column: TABLE.COLUMN, or TABLE.COLUMN:TYPE_COLUMN=VALUE if it is polymorphic
+    /// The text reference, as it was declared: TABLE.COLUMN or TABLE.COLUMN:TYPE_COLUMN=VALUE
     column: String,
+    /// First declare that the column holds ids of this table, as --text-reference does
+    #[arg(long)]
+    declare: bool,
     /// A nullable text column of the same table, which receives the ids of deleted rows. Without
     /// it, those ids stay in the column
     #[arg(long, value_name = "COLUMN")]
@@ -32,12 +36,20 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
 
 /// Returns the script and its warnings.
 async fn script(address: &str, arguments: &Arguments) -> Result<(String, Vec<String>), Failure> {
-    let Arguments { name, column, spare, undo } = arguments;
+    let Arguments { name, column, declare, spare, undo } = arguments;
     let spare = spare.as_deref();
+    let options = with_operator(Options::default());
 
-    let mut migration = match Migration::open(address, name, Options::default()).await {
+    let mut migration = match Migration::open(address, name, options.clone()).await {
         Err(Error::Unknown { .. }) => {
-            return match Migration::repair_script_after_forget(address, name, column, spare).await {
+            let found = async {
+                if *declare {
+                    Migration::declare_text_reference_after_forget(address, name, column, &options)
+                        .await?;
+                }
+                Migration::repair_script_after_forget(address, name, column, spare).await
+            };
+            return match found.await {
                 Ok(_) | Err(Error::Kept(_)) if *undo => Err(Failure::usage(escaped(&format!(
                     "{name} has ended, so its old ids would match no row; keep the new ids"
                 )))),
@@ -49,6 +61,9 @@ async fn script(address: &str, arguments: &Arguments) -> Result<(String, Vec<Str
         opened => opened.map_err(failure)?,
     };
 
+    if *declare {
+        migration.declare(column, Role::TextReference).await.map_err(failure)?;
+    }
     let found = match undo {
         false => migration.repair_script(column, spare).await,
         true => migration.undo_repair_script(column, spare).await,

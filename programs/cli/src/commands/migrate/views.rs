@@ -1,7 +1,8 @@
 //! `idgen migrate views`: a schema in which the new ids have the old column names.
 
 use clap::Args;
-use idgen_migrate::{Options, Views};
+use clap::builder::PossibleValuesParser;
+use idgen_migrate::{Check, Options, Views};
 
 use super::{ask, failure, show, with_operator};
 use crate::exit::{self, Failure};
@@ -30,6 +31,9 @@ pub(super) struct Arguments {
     /// version [default: the owner of the migrated table]
     #[arg(long, value_name = "ROLE", conflicts_with_all = ["drop", "dry_run"])]
     role: Option<String>,
+    /// Continue despite the hazards with this name, which the schema then records; can be repeated
+    #[arg(long, value_name = "CHECK", conflicts_with = "drop", value_parser = PossibleValuesParser::new(Check::OF_VIEWS))]
+    accept: Vec<String>,
     /// Drop the views and their schema
     #[arg(long, conflicts_with = "names")]
     drop: bool,
@@ -43,7 +47,8 @@ pub(super) struct Arguments {
 
 pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Failure> {
     let schema = &arguments.schema;
-    let options = with_operator(Options::default());
+    let options =
+        with_operator(Options { accepted: arguments.accept.clone(), ..Options::default() });
     let views = match arguments.drop {
         true => Views::remove(address, schema, options).await,
         false => Views::create(address, schema, &arguments.names, options).await,
@@ -57,6 +62,11 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
         views.add_all_tables().await.map_err(failure)?;
     }
 
+    let prints_role = arguments.role.is_some() || !arguments.names.is_empty();
+    if prints_role && !arguments.dry_run {
+        views.check_hazards().map_err(failure)?;
+    }
+
     if arguments.drop && !arguments.dry_run && !views.warnings().is_empty() {
         ask::confirm(schema, &views.warnings().join("; "), arguments.yes)?;
     } else {
@@ -66,7 +76,7 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
         return show::steps("tables", "views", views.steps());
     }
 
-    let role = match arguments.role.is_some() || !arguments.names.is_empty() {
+    let role = match prints_role {
         true => views.role_statements(arguments.role.as_deref()).await.map_err(failure)?,
         false => Vec::new(),
     };

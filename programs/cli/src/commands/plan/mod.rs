@@ -238,5 +238,6 @@ fn write_page(report: &Report, path: &Path) -> Result<(), Failure> {
         ))
         .tip("choose another file for --html"));
     }
+    file::HTML.check_replaceable(path)?;
     file::write(path, &report.html())
 }

@@ -1,9 +1,12 @@
 //! A temporary SQLite database, and commands that work on it.
 
+use std::collections::BTreeMap;
 use std::env;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use idgen_migrate::session::Session;
 use tempfile::TempDir;
+use tokio::runtime::Runtime;
 
 use super::{idgen, words};
 
@@ -23,10 +26,28 @@ impl Database {
     }
 
     pub(crate) fn run(&self, sql: &str) {
-        let done =
-            async { idgen_migrate::session::Session::connect(&self.address).await?.run(sql).await };
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        runtime.unwrap().block_on(done).unwrap();
+        block_on(async { Session::connect(&self.address).await?.run(sql).await }).unwrap();
+    }
+
+    /// Runs a query whose result is one number.
+    pub(crate) fn number(&self, query: &str) -> i64 {
+        let read = async { Session::connect(&self.address).await?.number(query, &[]).await };
+        block_on(read).unwrap()
+    }
+
+    /// Opens a session that has read the database. It stays connected while it exists.
+    pub(crate) fn client(&self, table: &str) -> (Session, Runtime) {
+        let runtime = runtime();
+        let mut session = runtime.block_on(Session::connect(&self.address)).unwrap();
+        runtime.block_on(session.run(&format!("SELECT * FROM {table}"))).unwrap();
+        (session, runtime)
+    }
+
+    /// Returns the new id of each old id.
+    pub(crate) fn pairs(&self, migration: &str) -> BTreeMap<String, String> {
+        let csv = idgen(Some(&self.address), &["export", migration]).exits(0).stdout;
+        let pairs = csv.lines().skip(1).map(|line| line.split_once(',').unwrap());
+        pairs.map(|(old, new)| (old.into(), new.into())).collect()
     }
 
     /// The output of a command, whose arguments are separated by single spaces.
@@ -44,6 +65,23 @@ impl Database {
     }
 }
 
+fn runtime() -> Runtime {
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap()
+}
+
+fn block_on<T>(future: impl Future<Output = T>) -> T {
+    runtime().block_on(future)
+}
+
+/// Returns a list for VALUES, with one row for each number.
+pub(crate) fn rows(numbers: impl Iterator<Item = i32>, row: impl Fn(i32) -> String) -> String {
+    Vec::from_iter(numbers.map(|number| format!("({})", row(number)))).join(", ")
+}
+
+/// Advances the migration `users` through its last phase.
+pub(crate) const FINISH: &str =
+    "advance users --to contracted --yes --quiet 0s --accept shadow --accept key-default";
+
 /// Returns an empty database on the server that `variable` names.
 pub(crate) fn on_server(variable: &str) -> Database {
     static COUNT: AtomicU32 = AtomicU32::new(0);
@@ -56,3 +94,31 @@ pub(crate) fn on_server(variable: &str) -> Database {
     database.address = format!("{}/{name}", database.address.rsplit_once('/').unwrap().0);
     database
 }
+
+/// Makes a test of each function for each engine. The function receives a source of empty databases.
+macro_rules! on_every_engine {
+    ($($check:ident),+) => {
+        $(mod $check {
+            use $crate::migrate::database::{Database, on_server};
+
+            #[test]
+            #[ignore = "needs a PostgreSQL: scripts/test migrate"]
+            fn postgres() {
+                super::$check(|| on_server("IDGEN_TEST_POSTGRES"));
+            }
+
+            #[test]
+            #[ignore = "needs a MariaDB: scripts/test migrate"]
+            fn mariadb() {
+                super::$check(|| on_server("IDGEN_TEST_MYSQL"));
+            }
+
+            #[test]
+            fn sqlite() {
+                super::$check(|| Database::with("SELECT 1"));
+            }
+        })+
+    };
+}
+
+pub(crate) use on_every_engine;

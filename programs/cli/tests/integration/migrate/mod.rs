@@ -3,15 +3,21 @@
 
 mod advice;
 pub(crate) mod database;
+mod files;
 mod first_time;
 mod last_release;
 #[cfg(feature = "stores")]
 mod node_ids;
 mod old_apps;
+mod postgres;
+mod questions;
+mod random_bits;
 mod rowid;
+mod second_attempt;
 #[cfg(unix)]
 mod terminal;
 mod text_references;
+mod unlinked;
 mod views;
 
 use std::path::Path;
@@ -265,16 +271,11 @@ fn whole_migration(database: &str, pairs: &Path) {
             .contains("to go forward, use `idgen migrate advance`")
     );
     let back = ["rollback", "people", "--to", "planned"];
-    for (arguments, code) in [(&back[..], 2), (&[&back[..], &["--yes"]].concat(), 0)] {
-        let message = migrate(arguments, code);
-        assert!(
-            message.contains("the next attempt may give one of them to another row"),
-            "{message}"
-        );
-    }
+    assert!(migrate(&back, 2).contains("drops the new ids"));
+    migrate(&[&back[..], &["--yes"]].concat(), 0);
     assert!(migrate(&["rollback", "people"], 2).contains("nothing to roll back"));
 
-    let end = [&to_the_end[..], &["--yes", "--quiet", "0s"]].concat();
+    let end = [&to_the_end[..], &["--yes", "--quiet", "0s", "--accept", "reuse"]].concat();
     migrate(&end, 0);
     for arguments in [&["advance", "people"][..], &["advance", "people", "--to", "swapped"]] {
         let message = migrate(arguments, 2);
@@ -285,7 +286,7 @@ fn whole_migration(database: &str, pairs: &Path) {
     }
     export(database, pairs, 0, "500 pairs were written\n");
     std::fs::remove_file(pairs).unwrap();
-    assert_eq!(migrate(&["forget", "people", "--drop-mapping"], 0), "");
+    assert_eq!(migrate(&["forget", "people", "--drop-mapping", "--yes"], 0), "");
     assert!(migrate(&["status"], 0).is_empty());
 }
 

@@ -10,10 +10,14 @@ fn repair_prints_only_sql_and_changes_nothing() {
          CREATE TABLE notes (owner_type TEXT, owner_id TEXT, spare TEXT); INSERT INTO notes VALUES ('User', '1', NULL); \
          CREATE TRIGGER audit AFTER UPDATE ON notes BEGIN SELECT 1; END",
     );
-    let start = "start users --to snowflake --dismiss notes.owner_id";
-    database.assert_output(start, 0, &["`idgen migrate repair`"]);
+    let start = "start users --to snowflake --text-reference notes.owner_id:owner_type=User";
+    database.assert_output(
+        start,
+        0,
+        &["`idgen migrate repair users notes.owner_id:owner_type=User`"],
+    );
     database.output("advance users --to verified", 0);
-    database.assert_output("repair users notes.owner_id --spare spare", 1, &[":owner_type=VALUE"]);
+    database.assert_output("repair users notes.owner_id --spare spare", 1, &["is not declared"]);
 
     let arguments = ["repair", "users", "notes.owner_id:owner_type=User", "--spare", "spare"];
     let repair = idgen(Some(&database.address), &arguments).exits(0);
@@ -27,22 +31,4 @@ fn repair_prints_only_sql_and_changes_nothing() {
             "{script} INSERT INTO proof SELECT (SELECT 1 FROM notes, users WHERE owner_id = {id})"
         ));
     }
-}
-
-#[test]
-fn plan_and_start_show_references_with_a_role() {
-    let weak: String = (0..9)
-        .map(|n| format!("CREATE TABLE a{n} (entry_id INT); INSERT INTO a{n} VALUES (1);"))
-        .collect();
-    let strong: String = (0..5)
-        .map(|n| {
-            format!("CREATE TABLE r{n} (issue_to_id INT UNIQUE); INSERT INTO r{n} VALUES (2);")
-        })
-        .collect();
-    let database = Database::with(&format!(
-        "CREATE TABLE issues (id INT PRIMARY KEY); INSERT INTO issues VALUES (1), (2); {weak} {strong}"
-    ));
-
-    database.assert_output("plan issues --to snowflake", 0, &["to do: - r0.issue_to_id may hold"]);
-    database.assert_output("start issues --to snowflake", 0, &["r0.issue_to_id", "r4.issue_to_id"]);
 }

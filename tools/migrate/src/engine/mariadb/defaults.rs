@@ -58,5 +58,5 @@ pub(super) fn of_new_key(plan: &Plan, lanes: &Lanes) -> Result<String, Error> {
         return Ok(String::new());
     }
     let sequence = format!("floor(rand() * {})", lanes.per_tick());
-    Ok(format!(" DEFAULT ({})", ids::of_parts(lanes, &Uuid, FACTS.now, &sequence)?))
+    Ok(format!(" DEFAULT ({})", ids::of_parts(lanes, &Uuid::of(plan), FACTS.now, &sequence)?))
 }

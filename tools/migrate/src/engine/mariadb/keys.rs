@@ -5,6 +5,9 @@ use crate::schema::property::{Flag, Key, PerObject, PerTable, Text, Whole};
 /// This table has no primary key, and InnoDB stores its rows in a unique index on old ids.
 pub(crate) const CLUSTERED: Key<PerTable, Flag> = Key::stored("clustered");
 
+/// The server has RANDOM_BYTES, as MySQL and MariaDB 10.10 or later do.
+pub(crate) const HAS_RANDOM_BYTES: Key<Whole, Flag> = Key::stored("random-bytes");
+
 /// This table has virtual columns.
 pub(crate) const HAS_VIRTUAL: Key<PerTable, Flag> = Key::stored("virtual");
 

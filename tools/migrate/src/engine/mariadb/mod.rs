@@ -49,7 +49,7 @@ pub(super) struct MariaDb;
 const INNODB: &str = "ENGINE = InnoDB ROW_FORMAT = DYNAMIC";
 
 static FACTS: Facts = Facts {
-    syntax: Syntax { brackets_quote: false, quotes_of_code: &['\'', '"'] },
+    syntax: Syntax::MARIADB,
     rehearsing: rehearsing::QUERIES,
     begin: "START TRANSACTION",
     now: "(TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) DIV 1000)",
@@ -153,6 +153,14 @@ impl Dialect for MariaDb {
 
     fn write_bound<'a>(&self, bound: &'a str, column: &Column) -> (String, &'a str) {
         bounds::write(bound, column)
+    }
+
+    fn stores_instants(&self, column: &Column) -> bool {
+        column.sql_type.starts_with("timestamp")
+    }
+
+    fn in_utc(&self, expression: &str, zone: &str) -> Option<String> {
+        Some(format!("CONVERT_TZ({expression}, {}, '+00:00')", self.literal(zone)))
     }
 
     fn millis(&self, expression: &str, column: &Column) -> String {

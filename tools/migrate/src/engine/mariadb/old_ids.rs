@@ -88,10 +88,12 @@ fn assignment(plan: &Plan) -> Option<String> {
         (Some(default), _) if default == "identity" => return None,
         (Some(default), _) => default.clone(),
         (None, Kind::Integer) => return Some(take_number(plan)),
-        (None, Kind::Bytes) => "unhex(replace(uuid(), '-', ''))".into(),
+        (None, Kind::Bytes) => {
+            format!("unhex(replace({}, '-', space(0)))", Uuid::of(plan).version_4())
+        }
         (None, _) => match ids::random_digits(column) {
-            None => "uuid()".into(),
-            Some(digits) => Uuid.random(digits),
+            None => Uuid::of(plan).version_4(),
+            Some(digits) => Uuid::of(plan).random(digits),
         },
     };
     Some(format!("SET NEW.{} = {made}", MariaDb.quote(&column.name)))

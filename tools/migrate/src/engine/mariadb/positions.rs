@@ -6,7 +6,7 @@
 //! ends. Different connections use different rows where possible, so that they rarely wait for each
 //! other.
 
-use super::keys::SNAPSHOT_ISOLATION;
+use super::keys::{HAS_RANDOM_BYTES, SNAPSHOT_ISOLATION};
 use super::{INNODB, MariaDb, own_name};
 use crate::Error;
 use crate::engine::ids::{self, Pieces};
@@ -60,7 +60,7 @@ pub(super) fn give_id(plan: &Plan, lanes: &Lanes, new: &str) -> Result<String, E
     let per_tick = lanes.per_tick();
     let per_shard = ids_per_shard(lanes);
     let advance = begin_and_advance(plan, lanes);
-    let id = ids::of_position(&MariaDb, lanes, &Uuid)?;
+    let id = ids::of_position(&MariaDb, lanes, &Uuid::of(plan))?;
 
     // The shard `s` counts only its own ids. The second SET turns that count into a position: the
     // start of the tick, plus the start of the shard's share, plus the offset in that share.
@@ -113,7 +113,23 @@ SET tick = greatest({fence}, (TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMES
 }
 
 /// How MariaDB writes the parts of a UUID.
-pub(super) struct Uuid;
+pub(super) struct Uuid {
+    has_random_bytes: bool,
+}
+
+impl Uuid {
+    pub(super) fn of(plan: &Plan) -> Self {
+        Self { has_random_bytes: plan.has(HAS_RANDOM_BYTES) }
+    }
+
+    /// Returns SQL for a UUID of version 4, as text.
+    pub(super) fn version_4(&self) -> String {
+        let [first, second, third, fourth, fifth] = [8, 4, 3, 3, 12].map(|n| self.random(n));
+        format!(
+            "concat_ws('-', {first}, {second}, concat('4', {third}), concat('8', {fourth}), {fifth})"
+        )
+    }
+}
 
 impl Pieces for Uuid {
     fn hex(&self, number: &str, digits: usize) -> String {
@@ -121,7 +137,12 @@ impl Pieces for Uuid {
     }
 
     fn random(&self, digits: usize) -> String {
-        format!("substr(sha2(concat(uuid(), rand()), 256), 1, {digits})")
+        if self.has_random_bytes {
+            format!("substr(lower(hex(random_bytes(16))), 1, {digits})")
+        } else {
+            // An older server has no cryptographic source.
+            format!("substr(sha2(concat(uuid(), rand()), 256), 1, {digits})")
+        }
     }
 
     fn uuid(&self, pieces: &[String]) -> String {

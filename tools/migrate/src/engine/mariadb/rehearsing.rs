@@ -5,8 +5,13 @@
 
 use crate::engine::rehearsing::Rehearsing;
 
+/// Without the PROCESS privilege, a user sees only its own connections.
+const OTHER_CLIENTS: &str = "SELECT count(*) FROM information_schema.processlist WHERE db = DATABASE() AND id <> CONNECTION_ID()";
+
 pub(super) const QUERIES: Rehearsing = Rehearsing {
     is_replica: "SELECT CONCAT(@@read_only) NOT IN ('0', 'OFF')",
+    has_other_clients: |session| Box::pin(async { Ok(session.number(OTHER_CLIENTS, &[]).await? > 0) }),
+    database_name: "SELECT DATABASE()",
     objects: "
 SELECT CONCAT('trigger ', trigger_name) AS what, NULL AS owning_column,
     concat_ws(' ', definer, action_timing, event_manipulation, event_object_table, action_statement) AS definition

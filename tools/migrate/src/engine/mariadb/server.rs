@@ -4,8 +4,8 @@
 use serde::Deserialize;
 
 use super::keys::{
-    ADDED_CLAUSES, CLUSTERED, COLUMN_COMMENT, FIRST_TRIGGER, HAS_VIRTUAL, LACKS_BLANKS,
-    OTHER_DEFINER, SNAPSHOT_ISOLATION, VISIBLE,
+    ADDED_CLAUSES, CLUSTERED, COLUMN_COMMENT, FIRST_TRIGGER, HAS_RANDOM_BYTES, HAS_VIRTUAL,
+    LACKS_BLANKS, OTHER_DEFINER, SNAPSHOT_ISOLATION, VISIBLE,
 };
 use super::lookup::{describes_table, is_trigger_of};
 use super::{Dialect, MariaDb, blanks, catalog, numbers, triggers};
@@ -84,6 +84,9 @@ async fn timestamp_without_default(
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let setting = session.row("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'", &[]).await?;
     plan.set(SNAPSHOT_ISOLATION, setting.is_some());
+
+    let has_random_bytes = "SELECT version() NOT REGEXP '^10[.][0-9][.].*MariaDB'";
+    plan.set(HAS_RANDOM_BYTES, session.number(has_random_bytes, &[]).await? == 1);
 
     // The probe always fails, and only error 1142 says that a privilege is missing.
     let is_denied = session.run(VIEW_PROBE).await.is_err_and(|error| error.has_code(&["1142"]));

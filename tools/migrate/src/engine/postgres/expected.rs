@@ -18,7 +18,8 @@ pub(super) fn of_new_ids(plan: &Plan, stages: [Stage; 2]) -> Vec<Expected> {
     let carriers =
         plan.carriers.iter().enumerate().filter(|(_, carrier)| plan.has_old_ids(carrier.table));
     let each = carriers.map(|(i, carrier)| {
-        // The writes of a subscription fire only the triggers that are enabled ALWAYS.
+        // The writes of a subscription fire only the triggers that are enabled ALWAYS. Elsewhere the
+        // default mode passes too, which earlier releases used, and which ENABLE TRIGGER restores.
         let mut usual = Vec::new();
         let mut always = always_enabled_names(plan, i, stages[0]);
         if !plan.has(SUBSCRIBED.of(carrier.table)) {

@@ -73,7 +73,7 @@ pub(super) struct Postgres;
 const SCHEMA: &str = "idgen_migrate";
 
 static FACTS: Facts = Facts {
-    syntax: Syntax { brackets_quote: false, quotes_of_code: &['\''] },
+    syntax: Syntax::POSTGRES,
     rehearsing: rehearsing::QUERIES,
     begin: "BEGIN ISOLATION LEVEL READ COMMITTED",
     now: "floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint",
@@ -206,6 +206,14 @@ impl Dialect for Postgres {
             new_type = self.new_column(&plan.target, "").sql_type,
             body = names::dollar_quoted(query)
         ))
+    }
+
+    fn stores_instants(&self, column: &Column) -> bool {
+        column.stored_type().ends_with("with time zone")
+    }
+
+    fn in_utc(&self, expression: &str, zone: &str) -> Option<String> {
+        Some(format!("({expression}::timestamp AT TIME ZONE {})", self.literal(zone)))
     }
 
     fn millis(&self, expression: &str, column: &Column) -> String {

@@ -174,7 +174,7 @@ fn disabled_triggers(plan: &Plan) -> Option<Breakage> {
     let example = &plan.references.iter().find(acts)?.name;
 
     let what = format!(
-        "an update with DISABLE TRIGGER or session_replication_role = replica leaves a stale new id, \
+        "an update with DISABLE TRIGGER leaves a stale new id, \
          so an ON DELETE action, such as that of {example}, deletes or changes the wrong rows without an \
          error: write both columns while triggers are off",
     );

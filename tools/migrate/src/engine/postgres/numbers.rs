@@ -4,7 +4,9 @@ use serde::Deserialize;
 
 use super::{Dialect, Postgres, counters};
 use crate::Error;
-use crate::engine::numbers::{Cache, Grant, Numbers, check_increment, unsupported_counter};
+use crate::engine::numbers::{
+    Cache, Grant, KeyRange, Numbers, check_increment, unsupported_counter,
+};
 use crate::engine::reader::Answer;
 use crate::schema::{Column, Counter, Source, Table};
 use crate::session::Session;
@@ -51,6 +53,20 @@ struct UsageRow {
     seqmax: i64,
 }
 
+/// Finds the sequence that fills a column, if it can count down or below zero.
+const SIGNED_SEQUENCE: &str = "\
+    SELECT s.seqrelid::regclass::text AS name, s.seqincrement, s.seqmin, s.seqmax FROM pg_attribute a, pg_sequence s \
+    WHERE a.attrelid = to_regclass(?::text) AND a.attname = ?::text AND s.seqmin < 0 \
+    AND has_sequence_privilege(s.seqrelid, 'SELECT') AND has_table_privilege(a.attrelid, 'SELECT') AND s.seqrelid IN";
+
+#[derive(Deserialize)]
+struct SignedSequence {
+    name: String,
+    seqincrement: i64,
+    seqmin: i64,
+    seqmax: i64,
+}
+
 /// An expression that makes its transaction wait for the disk. With `synchronous_commit = off`, a crash
 /// could otherwise undo a reservation whose numbers an app already uses.
 const DURABLE: &str = "current_setting('synchronous_commit') IN ('on', 'remote_apply') \
@@ -76,6 +92,43 @@ impl Numbers for Postgres {
 
             let greatest = Self.greatest(column).min(row.seqmax.into());
             Ok(Some((row.last_value.into(), greatest)))
+        })
+    }
+
+    fn negative_counter<'a>(
+        &self,
+        session: &'a mut Session,
+        table: &'a Table,
+        column: &'a Column,
+    ) -> Answer<'a, Option<KeyRange>> {
+        Box::pin(async {
+            let table = Self.name_of(table);
+            let query = format!("{SIGNED_SEQUENCE} {}", counters::feeding());
+            let parameters = [table.as_str().into(), column.name.as_str().into()];
+            let Some(sequence) = session.row_as::<SignedSequence>(&query, &parameters).await?
+            else {
+                return Ok(None);
+            };
+
+            let position = format!("SELECT last_value FROM {}", sequence.name);
+            let position = session.number(&position, &[]).await?;
+            let last = Some(position.into());
+            let least = i128::from(sequence.seqmin).max(-Self.greatest(column) - 1);
+            if sequence.seqincrement < 0 {
+                return Ok(Some(KeyRange { first: position.max(0).into(), last, end: least }));
+            }
+            if position >= 0 {
+                return Ok(None);
+            }
+
+            // The sequence climbs until it meets a key that was issued before it ran out.
+            let key = Self.quote(&column.name);
+            let query = format!(
+                "SELECT least(min({key})::bigint - 1, {greatest}) FROM {table} WHERE {key} > {position}",
+                greatest = Self.greatest(column).min(sequence.seqmax.into())
+            );
+            let end = session.number(&query, &[]).await?.into();
+            Ok(Some(KeyRange { first: least, last, end }))
         })
     }
 

@@ -8,9 +8,11 @@ use serde::Deserialize;
 use super::names::table_literal;
 use super::{Dialect, FACTS, Postgres, comparisons};
 use crate::Error;
+use crate::check::POLICIES;
 use crate::engine::SAFEGUARD;
 use crate::engine::reader::Dependents;
 use crate::engine::tokens::{Token, tokens_of};
+use crate::engine::viewing::Hazard;
 use crate::schema::{Carrier, Plan, ROOT};
 use crate::session::Session;
 
@@ -66,22 +68,23 @@ pub(super) async fn describe(session: &mut Session, plan: &Plan) -> Result<Depen
     Ok(policies.into_iter().map(describe).collect())
 }
 
-/// Warns of each policy that uses only old ids, with a statement that lets it use the new ids for
+/// Finds each policy that uses only old ids, with a statement that lets it use the new ids for
 /// clients of the views in `schema`.
 pub(super) async fn for_both_versions(
     session: &mut Session,
     plan: &Plan,
     schema: &str,
-) -> Result<Vec<String>, Error> {
+) -> Result<Vec<Hazard>, Error> {
     let uses_views = format!("{} = ANY (current_schemas(false))", Postgres.literal(schema));
     let describe = |policy: Policy| {
         let statement = policy
             .statement(|old, new| format!("CASE WHEN {uses_views} THEN {new} ELSE {old} END"));
-        format!(
-            "policy {} on table {} uses old ids, so it shows wrong rows if an app on the views gives \
-             it new ids, as in a setting: before you deploy such an app, run `{statement}`",
-            policy.name, policy.table
-        )
+        let subject = format!("policy {} on table {}", policy.name, policy.table);
+        let what = format!(
+            "{subject} uses old ids, so it shows wrong rows if an app on the views gives \
+             it new ids, as in a setting: before you deploy such an app, run `{statement}`"
+        );
+        Hazard { check: POLICIES, subject, what }
     };
 
     let old = policy_uses_columns(plan, |carrier| &carrier.column.name);

@@ -10,8 +10,14 @@ use crate::engine::rehearsing::{Blocking, Rehearsing};
 use crate::schema::Plan;
 use crate::session::Session;
 
+/// An ordinary role sees no `backend_type` of other roles. Autovacuum has no `usesysid`.
+const OTHER_CLIENTS: &str = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() \
+    AND pid <> pg_backend_pid() AND usesysid IS NOT NULL AND coalesce(backend_type = 'client backend', true)";
+
 pub(super) const QUERIES: Rehearsing = Rehearsing {
     is_replica: "SELECT pg_is_in_recovery()",
+    has_other_clients: |session| Box::pin(async { Ok(session.number(OTHER_CLIENTS, &[]).await? > 0) }),
+    database_name: "SELECT current_database()::text",
     objects: "
 WITH n AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$|idgen_migrate$)'),
 t AS (SELECT *, oid::regclass::text AS name FROM pg_class WHERE relkind IN ('r', 'p', 'v', 'm', 'S') AND relnamespace IN (TABLE n))

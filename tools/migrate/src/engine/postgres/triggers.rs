@@ -1,6 +1,5 @@
 //! The triggers that keep a row's old and new ids consistent, however a client writes the row.
 
-use super::keys::SUBSCRIBED;
 use super::names::{
     changed, create_function, edited_function, function_name, next_function,
     old_ids as old_sequence, positions, settling_function, settling_trigger, trigger_name,
@@ -70,13 +69,11 @@ pub(super) fn triggers(plan: &Plan, table: usize, stage: Stage) -> Vec<String> {
         sql.extend(settle::trigger(plan, i, stage));
         sql.extend(clearing::triggers(plan, i, stage));
 
-        // The table may receive rows through logical replication (a subscription). Those writes do
-        // not fire ordinary triggers, so mark our triggers as ENABLE ALWAYS.
-        if plan.has(SUBSCRIBED.of(table)) {
-            for trigger in always_enabled_names(plan, i, stage) {
-                let trigger = Postgres.quote(&trigger);
-                sql.push(format!("ALTER TABLE {name} ENABLE ALWAYS TRIGGER {trigger}"));
-            }
+        // Ordinary triggers fire neither for a subscription, nor for a client that has set
+        // `session_replication_role = replica`. Their writes would leave stale ids.
+        for trigger in always_enabled_names(plan, i, stage) {
+            let trigger = Postgres.quote(&trigger);
+            sql.push(format!("ALTER TABLE {name} ENABLE ALWAYS TRIGGER {trigger}"));
         }
     }
 
@@ -135,7 +132,7 @@ fn completing_triggers(plan: &Plan, i: usize, stage: Stage) -> [String; 2] {
     ]
 }
 
-/// The triggers of `plan.carriers[i]` that must also fire for the writes of a subscription.
+/// The triggers of `plan.carriers[i]` that must also fire when ordinary triggers are off.
 pub(super) fn always_enabled_names(plan: &Plan, i: usize, stage: Stage) -> Vec<String> {
     let mut names = vec![trigger_name(plan, i, "insert"), trigger_name(plan, i, "update")];
     if i == KEY {

@@ -249,15 +249,14 @@ fn sources<'a>(plan: &'a Plan, carrier: &Carrier, programs: &'a [Program]) -> Ve
 /// Splits SQL into lower-case tokens. String literals are split into tokens too, because a program
 /// may run a string as SQL, for example with EXECUTE.
 fn words(syntax: Syntax, text: &str) -> Vec<Word> {
-    let mut words = Vec::new();
+    let mut found = Vec::new();
     for token in tokens_of(syntax, text) {
-        words.push(Word::of(&token));
-        let may_be_sql = token.text.starts_with(syntax.quotes_of_code);
-        if may_be_sql && let Some(inner) = token.label() {
-            words.extend(tokens_of(syntax, &inner).iter().map(Word::of));
+        found.push(Word::of(&token));
+        if let Some(code) = token.code(syntax) {
+            found.extend(words(syntax, &code));
         }
     }
-    words
+    found
 }
 
 fn lower(text: &str) -> impl Iterator<Item = char> {
@@ -447,7 +446,7 @@ mod tests {
             ("INSERT INTO other (n, id) SELECT n, id_new FROM p", false),
             ("UPDATE p SET n = NEW.id", false),
         ] {
-            let syntax = Syntax { brackets_quote: false, quotes_of_code: &['\''] };
+            let syntax = Syntax::POSTGRES;
             let program =
                 Program { table: Some("other".into()), ..Program::parse(syntax, text, "") };
             assert_eq!(program.reads(&["p"], "id"), reads, "{text}");

@@ -327,7 +327,7 @@ mod tests {
             ("", "r p; SELECT a, b INTO r.a, r.b FROM p", false),
             ("", "r o%ROWTYPE; SELECT * INTO r FROM p", true),
         ] {
-            let syntax = Syntax { brackets_quote: false, quotes_of_code: &['\''] };
+            let syntax = Syntax::POSTGRES;
             let program = Program::parse(syntax, text, result);
             assert_eq!(program.relies_on_order(&["p"]), relies, "{text}");
         }

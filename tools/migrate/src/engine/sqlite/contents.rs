@@ -6,6 +6,7 @@ use super::keys::UTF16;
 use super::parser::parse;
 use super::{Dialect, Sqlite, table};
 use crate::Error;
+use crate::check::TIMES;
 use crate::plural;
 use crate::schema::{Column, Finding, Kind, Order, Plan, ROOT, Table};
 use crate::session::Session;
@@ -280,7 +281,7 @@ async fn check_times(session: &mut Session, plan: &mut Plan) -> Result<(), Error
     );
     let formats = session.number(&formats, &[]).await?;
     if formats > 1 {
-        plan.findings.push(Finding::care(format!(
+        plan.findings.push(Finding::stop(TIMES, format!(
             "{name} has {formats} formats, so its text does not sort by time: convert all values to \
              one format"
         )));
@@ -291,7 +292,7 @@ async fn check_times(session: &mut Session, plan: &mut Plan) -> Result<(), Error
     );
     let offsets = session.number(&offsets, &[]).await?;
     if offsets > 1 {
-        plan.findings.push(Finding::care(format!(
+        plan.findings.push(Finding::stop(TIMES, format!(
             "{name} has {offsets} offsets from UTC, so its text does not sort by time: convert all \
              values to UTC, or new ids will be out of order by up to the difference"
         )));

@@ -39,7 +39,7 @@ use crate::target::Lanes;
 pub(super) struct Sqlite;
 
 static FACTS: Facts = Facts {
-    syntax: Syntax { brackets_quote: true, quotes_of_code: &[] },
+    syntax: Syntax::SQLITE,
     rehearsing: rehearsing::QUERIES,
     // IMMEDIATE takes the write lock at the start. Otherwise, a transaction that reads and then
     // writes would fail if another transaction wrote in between.

@@ -3,6 +3,7 @@
 use super::{
     Sqlite, breakages, catalog, changes, contents, fired, losses, search_indexes, steps, triggers,
 };
+use crate::check::ROWID;
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
 use crate::engine::fired::Firing;
@@ -56,7 +57,9 @@ impl Method for NewIds {
             contents::inspect(session, plan).await?;
             if plan.is_rebuilt() {
                 plan.set(KEEPS_OLD_KEYS, true);
-                plan.findings.extend(plan.rowid_warning().map(Finding::care));
+                if let Some(question) = plan.rowid_question() {
+                    plan.ask(ROWID, question);
+                }
 
                 // The foreign keys act in the order of their tables' creation, which copying changes.
                 let catalog = catalog::read(session).await?;

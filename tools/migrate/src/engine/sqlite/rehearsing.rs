@@ -6,6 +6,8 @@ use crate::session::Session;
 
 pub(super) const QUERIES: Rehearsing = Rehearsing {
     is_replica: "SELECT 0",
+    has_other_clients: |session| Box::pin(has_other_clients(session)),
+    database_name: "SELECT file FROM pragma_database_list WHERE name = 'main'",
     // A renamed column comes back in quotes, so the strings are compared without them.
     objects: "
 SELECT type || ' ' || name AS what, NULL AS owning_column,
@@ -24,6 +26,18 @@ SELECT 'view ' || name AS what, printf('SELECT * FROM \"%w\"', name) AS call_sql
     FROM sqlite_schema WHERE type = 'view' ORDER BY 1",
     blocking: |session, _| Box::pin(blocking(session)),
 };
+
+/// In WAL mode, each client that has read the database holds a shared lock until it closes the file.
+/// In the other modes, only a transaction shows a client.
+async fn has_other_clients(session: &mut Session) -> Result<bool, Error> {
+    let locked = session.run("PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE; COMMIT").await;
+    // The exclusive lock ends with the first read in the normal mode.
+    session.run("PRAGMA locking_mode = NORMAL; SELECT count(*) FROM sqlite_schema").await?;
+    match locked {
+        Err(error) if error.is_lock_timeout() => Ok(true),
+        locked => locked.map(|()| false),
+    }
+}
 
 const BLOCKING: &str = "
 SELECT type || ' ' || name AS what, printf('DROP %s \"%w\"', type, name) AS \"drop\", sql AS \"create\" FROM sqlite_schema

@@ -97,14 +97,6 @@ impl Forms {
         format!("({}) AND NOT ({})", self.can_be_new(id), self.can_be_old(id))
     }
 
-    /// Whether a string can be an old id as well as a new one.
-    pub(super) fn overlap(&self) -> bool {
-        match (self.old, self.new) {
-            (Form::Integer, Form::Integer) => self.least_new < self.beyond_old,
-            (old, new) => old == new || old == Form::Other,
-        }
-    }
-
     /// Returns the fewest characters that a new id has.
     pub(super) fn shortest_new(&self) -> usize {
         if self.new == Form::Uuid { 32 } else { self.least_new.to_string().len() }

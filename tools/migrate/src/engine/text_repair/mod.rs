@@ -91,39 +91,28 @@ impl TextRepair<'_> {
     /// Returns a query for one dead value of the column.
     pub(crate) fn dead_value_query(&self) -> String {
         match self.direction {
-            Direction::Forward => self.unmatched_query(Forms::can_only_be_old, &[Side::Old]),
-            Direction::Undo => self.unmatched_query(Forms::can_only_be_new, &[Side::New]),
+            Direction::Forward => self.unmatched_query(Forms::can_only_be_old, Side::Old),
+            Direction::Undo => self.unmatched_query(Forms::can_only_be_new, Side::New),
         }
     }
 
-    /// Returns a query for one value that matches no row, and may be a new id. Returns `None` if
-    /// every such value is dead, because no old id has that form.
-    pub(crate) fn doubtful_value_query(&self) -> Option<String> {
-        let is_either = |forms: &Forms, id: &str| {
-            format!("{} AND {}", forms.can_be_new(id), forms.can_be_old(id))
-        };
-        self.forms.overlap().then(|| self.unmatched_query(is_either, &[Side::Old, Side::New]))
-    }
-
-    /// Returns a query for one value that meets `condition`, and is no row's id on these `sides`.
+    /// Returns a query for one value that meets `condition`, and is no row's id on this `side`.
     /// It has no join, for the reason that [`search`] gives.
-    fn unmatched_query(&self, condition: fn(&Forms, &str) -> String, sides: &[Side]) -> String {
+    fn unmatched_query(&self, condition: fn(&Forms, &str) -> String, side: Side) -> String {
         let value = self.forms.text(&self.cell(self.column));
         let id = self.forms.normalized(&value);
-        let mut sources = vec![format!(
+        let values = format!(
             "SELECT {id} AS id, {value} AS held FROM {table} c WHERE {is_of_type} AND {condition}",
             table = self.sql().name_of(&self.table),
             is_of_type = self.is_of_type(),
             condition = condition(&self.forms, &id)
-        )];
+        );
 
-        for side in sides {
-            let id = self.forms.normalized(&self.forms.id_of_pair(self.plan, *side));
-            sources.push(format!("SELECT {id}, NULL FROM {}", self.lookup));
-        }
+        let id = self.forms.normalized(&self.forms.id_of_pair(self.plan, side));
         format!(
-            "SELECT max(held) FROM ({}) ids GROUP BY id HAVING count(held) = count(*) LIMIT 1",
-            sources.join(" UNION ALL ")
+            "SELECT max(held) FROM ({values} UNION ALL SELECT {id}, NULL FROM {lookup}) ids \
+             GROUP BY id HAVING count(held) = count(*) LIMIT 1",
+            lookup = self.lookup
         )
     }
 
@@ -182,12 +171,10 @@ impl TextRepair<'_> {
 
     /// Returns the condition that the row `c` has the right type.
     pub(crate) fn is_of_type(&self) -> String {
-        let Some((column, value)) = self.of_type else { return "1 = 1".into() };
-        let constant = match self.sql().safer_literal(value) {
-            Some(literal) => literal,
-            None => type_constant(self.plan, column, value),
-        };
-        format!("{} = {constant}", self.cell(column))
+        match self.of_type {
+            Some((column, value)) => type_condition(self.plan, column, value),
+            None => "1 = 1".into(),
+        }
     }
 
     /// Returns the lines of a query with a row for each value that changes:
@@ -298,6 +285,13 @@ impl TextRepair<'_> {
             key = key.join(", ")
         )
     }
+}
+
+/// Returns the condition that the row `c` has this value in its type column.
+pub(crate) fn type_condition(plan: &Plan, column: &Column, value: &str) -> String {
+    let sql = dialect(plan.engine);
+    let constant = sql.safer_literal(value).unwrap_or_else(|| type_constant(plan, column, value));
+    format!("c.{} = {constant}", sql.quote(&column.name))
 }
 
 fn indented(lines: Vec<String>) -> impl Iterator<Item = String> {

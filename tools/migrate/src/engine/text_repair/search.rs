@@ -20,39 +20,31 @@ pub(crate) struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Returns the condition for the rows whose value can match, judged by its form alone.
-    pub(crate) fn is_candidate(&self) -> String {
-        self.may_match(&self.value())
-    }
-
-    /// Returns a query for the ids in the first `limit` rows that meet the condition `among`.
-    pub(crate) fn first_ids_query(&self, among: &str, limit: usize) -> String {
-        let id = self.forms.normalized(&self.value());
-        format!("SELECT {id} FROM {} c WHERE {among} LIMIT {limit}", self.sql().name_of(self.table))
+    /// Returns a query that yields a row if a value can match, judged by its form alone. It reads the
+    /// rows that meet the condition `among`.
+    pub(crate) fn any_candidate_query(&self, among: &str) -> String {
+        format!("SELECT 1 FROM {} LIMIT 1", self.candidates(among))
     }
 
     /// Returns a query that yields a row if any row that meets the condition `among` matches. It
-    /// reads all pairs. A value that is also in the column `except` is no match.
-    pub(crate) fn any_match_query(&self, among: &str, except: Option<(&Table, &Column)>) -> String {
-        let mut sources = vec![
-            format!(
-                "SELECT {id} AS id, 0 AS origin FROM {table} c WHERE {among}",
-                id = self.forms.normalized(&self.value()),
-                table = self.sql().name_of(self.table)
-            ),
+    /// reads all pairs.
+    pub(crate) fn any_match_query(&self, among: &str) -> String {
+        let id = self.forms.normalized(&self.value());
+        let sources = [
+            format!("SELECT {id} AS id, 0 AS origin FROM {}", self.candidates(among)),
             self.ids_query(self.side, 1),
             self.ids_query(self.side.other(), 2),
         ];
-        if let Some((table, key)) = except {
-            let id = self.forms.text(&self.sql().read(&self.sql().quote(&key.name), key.kind));
-            let id = self.forms.normalized(&id);
-            sources.push(format!("SELECT {id}, 2 FROM {}", self.sql().name_of(table)));
-        }
-
         format!(
             "SELECT 1 FROM ({}) ids GROUP BY id HAVING min(origin) = 0 AND max(origin) = 1 LIMIT 1",
             sources.join(" UNION ALL ")
         )
+    }
+
+    /// Returns the table and the WHERE clause for the values that have the right form.
+    fn candidates(&self, among: &str) -> String {
+        let table = self.sql().name_of(self.table);
+        format!("{table} c WHERE {among} AND {}", self.may_match(&self.value()))
     }
 
     fn ids_query(&self, side: Side, origin: u8) -> String {

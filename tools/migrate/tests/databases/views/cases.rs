@@ -114,7 +114,7 @@ async fn postgres_a_later_migration_recreates_a_view_in_the_closed_schema() {
 
     // A second migration of the same name must not change the ids that the schema shows.
     trial.wish = Wish { source: Some(flakes()), ..Wish::new("users", Target::uuid()) };
-    advance_to(&mut trial.begin(&[]).await, Phase::Verified).await;
+    advance_to(&mut trial.begin(&["lookup"]).await, Phase::Verified).await;
     let error = views(&trial, &["users"]).await.unwrap_err().to_string();
     assert!(error.contains("an earlier migration users"), "{error}");
     views(&trial, &[]).await.unwrap();

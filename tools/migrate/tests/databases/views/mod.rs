@@ -30,10 +30,11 @@ async fn desk(more: &str) -> (Trial, Migration) {
     (trial, migration)
 }
 
-/// Creates or refreshes the schema `next`, and returns the warnings.
+/// Creates or refreshes the schema `next` despite any hazards, and returns the warnings.
 async fn views(trial: &Trial, names: &[&str]) -> Result<Vec<String>, Error> {
     let names: Vec<_> = names.iter().map(|name| (*name).to_owned()).collect();
-    let views = Views::create(&trial.database.address, "next", &names, Options::default()).await?;
+    let options = accepting(Check::OF_VIEWS);
+    let views = Views::create(&trial.database.address, "next", &names, options).await?;
     let warnings = views.warnings().to_vec();
     views.apply().await.map(|_| warnings)
 }

@@ -27,8 +27,7 @@ pub(super) async fn compare(session: &mut Session, scope: &Scope) -> Result<Comp
 
     let mut comparison = compare_snapshot(scope, &snapshot)?;
     for plan in plans {
-        let warnings = policies::for_both_versions(session, plan, &scope.schema).await?;
-        comparison.warnings.extend(warnings);
+        comparison.hazards.extend(policies::for_both_versions(session, plan, &scope.schema).await?);
     }
     Ok(comparison)
 }
@@ -52,7 +51,8 @@ impl Differences {
 fn compare_snapshot(scope: &Scope, snapshot: &Snapshot) -> Result<Comparison, Error> {
     let schema = &scope.schema;
     let mut differences = compare_schema_rights(schema, snapshot);
-    let mut warnings = warnings::of_references(scope, snapshot);
+    let mut hazards = warnings::of_references(scope, snapshot);
+    let mut warnings = Vec::new();
     let mut contents = record_without_tables(scope);
 
     // Each view that differs from what its table needs gets a step.
@@ -76,6 +76,7 @@ fn compare_snapshot(scope: &Scope, snapshot: &Snapshot) -> Result<Comparison, Er
             steps.push(Step::exclusive(format!("show {} in {name}", table.name), sql));
         }
 
+        hazards.extend(warnings::hazards_of_view(scope, table));
         warnings.extend(warnings::of_view(scope, table, &wanted));
         contents.views.push(table.name.clone());
         contents.tables.push(wanted.table);
@@ -107,6 +108,7 @@ fn compare_snapshot(scope: &Scope, snapshot: &Snapshot) -> Result<Comparison, Er
         gaps,
         strays: stray_tables(schema, snapshot),
         obstacles: obstacles(scope, snapshot),
+        hazards,
         warnings,
         steps: all_steps,
     })
@@ -124,7 +126,7 @@ fn record_without_tables(scope: &Scope) -> Contents {
     for name in &scope.contents.migrations {
         fences.entry(name.clone()).or_insert(Some(0));
     }
-    Contents { migrations: scope.contents.migrations.clone(), fences, ..Contents::default() }
+    Contents { views: Vec::new(), tables: Vec::new(), fences, ..scope.contents.clone() }
 }
 
 /// Adds the statements that create or refresh the schema itself to the steps in `views`.

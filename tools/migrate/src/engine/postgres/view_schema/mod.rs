@@ -19,9 +19,10 @@ pub(super) use record::{is_closed, refresh};
 pub(super) use statements::with_create_privilege;
 
 use super::Postgres;
+use crate::Error;
 use crate::engine::Step;
 use crate::engine::reader::Answer;
-use crate::engine::viewing::{Comparison, Contents, Scope, Viewing};
+use crate::engine::viewing::{Comparison, Contents, Hazard, Scope, Viewing};
 use crate::schema::Plan;
 use crate::session::Session;
 
@@ -42,19 +43,27 @@ impl Viewing for Postgres {
         Box::pin(record::schemas(session, plan))
     }
 
-    fn prepare<'a>(
+    fn prepare(&self, scope: &Scope) -> Result<(Vec<Step>, Vec<String>), Error> {
+        let mut steps = Vec::new();
+        let mut warnings = Vec::new();
+        for shown in scope.unfinished() {
+            steps.extend(writes::prepare(shown, &scope.schema)?);
+            warnings.extend(writes::warning(shown));
+        }
+        Ok((steps, warnings))
+    }
+
+    fn mixing_objects<'a>(
         &self,
         session: &'a mut Session,
         scope: &'a Scope,
-    ) -> Answer<'a, (Vec<Step>, Vec<String>)> {
+    ) -> Answer<'a, Vec<Hazard>> {
         Box::pin(async move {
-            let mut steps = Vec::new();
-            let mut warnings = Vec::new();
+            let mut hazards = Vec::new();
             for shown in scope.unfinished().collect::<Vec<_>>() {
-                steps.extend(writes::prepare(shown, &scope.schema)?);
-                warnings.extend(writes::warn(session, shown, &scope.schema).await?);
+                hazards.extend(writes::mixing_objects(session, &shown.plan, &scope.schema).await?);
             }
-            Ok((steps, warnings))
+            Ok(hazards)
         })
     }
 

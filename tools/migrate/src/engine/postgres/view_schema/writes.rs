@@ -1,12 +1,12 @@
-//! Prepares a migration for writes through the views, and warns of the app's objects that would mix
+//! Prepares a migration for writes through the views, and finds the app's objects that would mix
 //! old and new ids.
 
-use crate::check::READERS;
+use crate::check::{APP_VIEWS, READERS};
 use crate::engine::conditions::Stage;
 use crate::engine::postgres::names::{literals, view_function, view_positions};
 use crate::engine::postgres::partitions::tree_of;
 use crate::engine::postgres::{Postgres, SCHEMA, next, steps};
-use crate::engine::viewing::Running;
+use crate::engine::viewing::{Hazard, Running};
 use crate::engine::{Dialect, Step, lookup};
 use crate::schema::Plan;
 use crate::schema::keys::VIEW_SCHEMA;
@@ -58,28 +58,33 @@ fn key_function(plan: &Plan) -> Result<Vec<String>, Error> {
     ])
 }
 
-/// Lists what does not work for an app on the views.
-pub(super) async fn warn(
-    session: &mut Session,
-    shown: &Running,
-    schema: &str,
-) -> Result<Vec<String>, Error> {
-    let Running { plan, phase, .. } = shown;
-    let mut warnings = Vec::new();
-    if *phase < Phase::Swapped && plan.key().column.default.is_none() {
-        warnings.push(format!(
+/// Warns if an INSERT through the view of the migrated table fails for now.
+pub(super) fn warning(Running { plan, phase, .. }: &Running) -> Option<String> {
+    let lacks_old_ids = *phase < Phase::Swapped && plan.key().column.default.is_none();
+    lacks_old_ids.then(|| {
+        format!(
             "the database does not make the old ids of {}, so an INSERT through its view fails \
              before the phase swapped: advance first, and deploy then",
             plan.root().name
-        ));
-    }
+        )
+    })
+}
 
-    for (kind, what) in plan.method().dependents(session, plan).await? {
+/// Finds the app's routines and views that would mix old and new ids for an app on the views.
+pub(super) async fn mixing_objects(
+    session: &mut Session,
+    plan: &Plan,
+    schema: &str,
+) -> Result<Vec<Hazard>, Error> {
+    let mut hazards = Vec::new();
+    for (kind, subject) in plan.method().dependents(session, plan).await? {
         if kind == READERS {
-            warnings.push(format!(
-                "{what} uses old ids, and would find new ones under the search_path of {schema}: \
-                 qualify its tables with their schema, or give its function a search_path"
-            ));
+            let what = format!(
+                "{subject} uses old ids, and would find new ones under the search_path of {schema}: \
+                 qualify its tables with their schema, or give its function a search_path, and then \
+                 accept this"
+            );
+            hazards.push(Hazard { check: READERS, subject, what });
         }
     }
 
@@ -91,15 +96,18 @@ pub(super) async fn warn(
         "SELECT DISTINCT c.oid::regclass::text FROM pg_depend d \
          JOIN pg_attribute a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid \
          JOIN pg_rewrite w ON d.classid = 'pg_rewrite'::regclass AND w.oid = d.objid AND w.rulename = '_RETURN' \
-         JOIN pg_class c ON c.oid = w.ev_class WHERE c.relnamespace::regnamespace::text <> '{SCHEMA}' AND ({}) ORDER BY 1",
-        old_columns.collect::<Vec<_>>().join(" OR ")
+         JOIN pg_class c ON c.oid = w.ev_class WHERE c.relnamespace::regnamespace::text <> '{SCHEMA}' AND ({}) \
+         AND to_regclass(quote_ident({}) || '.' || quote_ident(c.relname)) IS NULL ORDER BY 1",
+        old_columns.collect::<Vec<_>>().join(" OR "),
+        Postgres.literal(schema)
     );
-    warnings.extend(session.texts(&views).await?.into_iter().map(|view| {
-        format!(
-            "the view {view} uses old ids until the last phase: if the app reads ids from it, \
-             create a view with that name in the schema {schema}, and drop it after the rename; \
-             grant yourself CREATE on the schema for that, and revoke it again"
-        )
-    }));
-    Ok(warnings)
+    for view in session.texts(&views).await? {
+        let what = format!(
+            "the view {view} uses old ids until the last phase, so a join with new ids finds nothing: \
+             accept this only if the app reads no ids from it, or if you will create a view with that \
+             name in the schema {schema} before you deploy (docs/guides/migration/views.md)"
+        );
+        hazards.push(Hazard { check: APP_VIEWS, subject: format!("view {view}"), what });
+    }
+    Ok(hazards)
 }

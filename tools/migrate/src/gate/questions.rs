@@ -1,0 +1,62 @@
+//! The checks that ask for a fact that only the operator knows.
+//!
+//! A new plan asks them as findings. The gates ask what has come up since, and what the plan of an
+//! earlier release has not asked. They ask only between phases, and only on the way forward.
+
+use crate::check::{Check, ORM, REUSE, ROWID, Rule, SUBSCRIBERS, ZONE};
+use crate::schema::Plan;
+use crate::session::Session;
+use crate::store::State;
+use crate::survey::{frameworks, reuse, zone};
+use crate::{Error, Phase};
+
+/// Returns a failed check for each question that must be answered before the phase `to`.
+pub(super) async fn unanswered(
+    session: &mut Session,
+    state: &State,
+    to: Phase,
+) -> Result<Vec<Check>, Error> {
+    // The phase `backfilled` resumes a backfill, whose earlier run may have been interrupted.
+    if !state.is_idle() || to == Phase::Backfilled {
+        return Ok(Vec::new());
+    }
+
+    let plan = &state.plan;
+    let catalog = session.sql().catalog(session).await?;
+    let mut questions = Vec::new();
+    questions.extend(frameworks::questions(&catalog, plan).into_iter().map(|what| (ORM, what)));
+    if !zone::is_settled(session, state).await? {
+        questions.extend(zone::question(session, plan).await?.map(|what| (ZONE, what)));
+    }
+    match to {
+        Phase::Expanded => {
+            questions.extend(reuse::question(session, plan).await?.map(|what| (REUSE, what)));
+        }
+        Phase::Swapped => questions.extend(plan.rowid_question().map(|what| (ROWID, what))),
+        _ => {}
+    }
+
+    questions.retain(|(name, what)| !plan.is_answered(name, what));
+    let mut checks =
+        Vec::from_iter(questions.into_iter().map(|(name, what)| Check::new(name, false, what)));
+    if to == Phase::Contracted {
+        checks.extend(subscribers(plan, state.phase));
+    }
+    Ok(checks)
+}
+
+/// Returns a failed check if logical subscribers must follow the next change of columns. We cannot
+/// see their tables, so only the operator can tell that they are ready.
+pub(crate) fn subscribers(plan: &Plan, phase: Phase) -> Option<Check> {
+    let steps = plan.method().subscriber_steps(plan, phase)?;
+    Some(Check::new(SUBSCRIBERS, false, steps))
+}
+
+/// Records the questions that the operator has accepted. `checks` are those of an open gate.
+pub(crate) fn record_answers(plan: &mut Plan, checks: &[Check]) {
+    for check in checks {
+        if !check.open && Rule::AskedOnce.applies_to(check.name) {
+            plan.record_answer(check.name, &check.found);
+        }
+    }
+}

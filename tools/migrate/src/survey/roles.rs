@@ -1,0 +1,244 @@
+//! Records and reads the [`Role`]s of the columns that stay outside a migration.
+//!
+//! A text column is *undecided* if an earlier release has dismissed it, or if the operator has
+//! accepted it as `unlinked`. It may be a text reference, so it is searched like one.
+
+use super::hint::is_carrier;
+use super::links::{find_column_and_type, full_name, has_name, shortest_name};
+use super::polymorphic::type_column;
+use super::sample::is_list;
+use super::text_references::is_text;
+use crate::Error;
+use crate::check::UNLINKED;
+use crate::engine::text_repair::type_condition;
+use crate::schema::keys::{DISMISSED, SUBJECT};
+use crate::schema::{Catalog, Column, Kind, Plan, ROLE, Role, Table};
+use crate::session::Session;
+
+/// Rows of a text column that hold ids of the migrated table, or may do so.
+pub(crate) struct TextRows<'a> {
+    pub(crate) table: &'a Table,
+    pub(crate) column: &'a Column,
+    /// The argument for `--text-reference` and `idgen migrate repair`.
+    pub(crate) name: String,
+    /// An SQL condition for the rows. Their table has the alias `c`.
+    pub(crate) rows: String,
+    pub(crate) certainty: Certainty,
+}
+
+/// Why the rows of a text column are searched.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Certainty {
+    /// They are a text reference.
+    Declared,
+    /// An earlier release has dismissed the column, or the app has dropped its declared type column.
+    Undecided,
+    /// The operator has accepted that the column keeps its old ids.
+    Accepted,
+}
+
+/// Gives a role to `name`, which is `table.column` or `table.column:type_column=value`. It replaces
+/// an earlier role of the same name.
+pub(crate) async fn declare(
+    session: &mut Session,
+    catalog: &Catalog,
+    plan: &mut Plan,
+    name: &str,
+    role: Role,
+) -> Result<(), Error> {
+    let (table, column, of_type) = find_column_and_type(catalog, name)?;
+    parse_type(catalog, table, of_type)?;
+    if role == Role::TextReference {
+        check_text_reference(plan, table, column)?;
+        if of_type.is_empty() {
+            check_has_one_type(session, catalog, plan, table, column).await?;
+        }
+    }
+
+    // Stored text: the gates look this name up in the plan.
+    plan.set_json(ROLE.of(&(full_name(table, column) + of_type)), &role)
+}
+
+/// Withdraws the declaration that the column `name`, or one of its types, keeps its old ids.
+pub(crate) fn withdraw(catalog: &Catalog, plan: &mut Plan, name: &str) -> Result<(), Error> {
+    let (table, column, of_type) = find_column_and_type(catalog, name)?;
+    let shortest = shortest_name(catalog, table, column) + of_type;
+    if !keeping_old_ids(catalog, plan).contains(&shortest) {
+        return Err(Error::Schema(format!(
+            "{name} is not declared to keep its old ids, so there is nothing to withdraw"
+        )));
+    }
+    plan.set_json(ROLE.of(&(full_name(table, column) + of_type)), &Role::NoIds)
+}
+
+/// Whether the operator has said anything about this whole column, or else about this type of it.
+pub(super) fn is_excluded(plan: &Plan, column: &str, of_type: &str) -> bool {
+    let name = format!("{column}{of_type}");
+    plan.has(ROLE.of(&name)) || plan.has(DISMISSED.of(&name))
+}
+
+/// Names the columns and types that keep their old ids, and so need the mapping.
+pub(crate) fn keeping_old_ids(catalog: &Catalog, plan: &Plan) -> Vec<String> {
+    let mut names = Vec::new();
+    for (table, column) in catalog.all_columns() {
+        let name = shortest_name(catalog, table, column);
+        let roles = plan.roles_of(&full_name(table, column));
+        let declared = roles.iter().filter(|(_, role)| *role == Role::OldIds);
+        names.extend(declared.map(|(of_type, _)| format!("{name}{of_type}")));
+
+        // An accepted text column is searched instead.
+        let has_role = roles.iter().any(|(of_type, _)| of_type.is_empty());
+        if !has_role && !holds_one_string(column) && is_accepted(plan, table, column) {
+            names.push(name);
+        }
+    }
+    names
+}
+
+/// Lists the text references, and the undecided text columns.
+pub(crate) fn text_rows<'a>(catalog: &'a Catalog, plan: &Plan) -> Vec<TextRows<'a>> {
+    let mut found = Vec::new();
+    if plan.widens() {
+        return found;
+    }
+
+    for (table, column) in catalog.all_columns() {
+        if !is_text(column) || is_carrier(plan, table, column) {
+            continue;
+        }
+        let name = shortest_name(catalog, table, column);
+        let roles = plan.roles_of(&full_name(table, column));
+
+        // Each type has its own role, and the role of the whole column covers the other rows.
+        let mut other_rows = "1 = 1".to_owned();
+        let mut has_lost_type_column = false;
+        for (of_type, role) in roles.iter().filter(|(of_type, _)| !of_type.is_empty()) {
+            let Ok(Some((types, value))) = parse_type(catalog, table, of_type) else {
+                has_lost_type_column |= *role == Role::TextReference;
+                continue;
+            };
+            let rows = type_condition(plan, types, value);
+            other_rows += &format!(" AND ({rows}) IS NOT TRUE");
+            if *role == Role::TextReference {
+                let name = format!("{name}{of_type}");
+                found.push(TextRows { table, column, name, rows, certainty: Certainty::Declared });
+            }
+        }
+
+        let certainty = match roles.iter().find(|(of_type, _)| of_type.is_empty()) {
+            Some((_, Role::TextReference)) => Certainty::Declared,
+            Some(_) => continue,
+            None if !holds_one_string(column) => continue,
+            None if has_lost_type_column || is_dismissed(plan, table, column) => {
+                Certainty::Undecided
+            }
+            None if is_accepted(plan, table, column) => Certainty::Accepted,
+            None => continue,
+        };
+        found.push(TextRows { table, column, name, rows: other_rows, certainty });
+    }
+    found
+}
+
+/// Returns the type column that the operator has named in a role of this column.
+pub(super) fn declared_type_column<'a>(
+    catalog: &'a Catalog,
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+) -> Option<&'a Column> {
+    let mut roles = plan.roles_of(&full_name(table, column)).into_iter();
+    let (types, _) = roles.find_map(|(of_type, _)| parse_type(catalog, table, of_type).ok()?)?;
+    Some(types)
+}
+
+/// Parses `:type_column=value`. Returns `None` for an empty string.
+pub(super) fn parse_type<'a, 'b>(
+    catalog: &'a Catalog,
+    table: &Table,
+    of_type: &'b str,
+) -> Result<Option<(&'a Column, &'b str)>, Error> {
+    let Some((name, value)) = of_type.strip_prefix(':').and_then(|rest| rest.split_once('='))
+    else {
+        return Ok(None);
+    };
+
+    let column = find_sibling(catalog, table, name).ok_or_else(|| {
+        Error::Schema(format!("{} has no column {name}; check its spelling", table.name))
+    })?;
+    if column.kind == Kind::Integer && value.parse::<i64>().is_err() {
+        return Err(Error::Schema(format!("{name} holds integers; replace '{value}' with one")));
+    }
+    Ok(Some((column, value)))
+}
+
+pub(super) fn find_sibling<'a>(
+    catalog: &'a Catalog,
+    table: &Table,
+    name: &str,
+) -> Option<&'a Column> {
+    let mut all = catalog.all_columns();
+    all.find(|(other, column)| other.is_same(table) && column.name == name).map(|(_, found)| found)
+}
+
+/// Fails unless a repair can write ids into this column.
+pub(super) fn check_text_reference(
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+) -> Result<(), Error> {
+    let fault = if is_carrier(plan, table, column) {
+        "is part of the migration, which replaces its ids; choose a column outside it".into()
+    } else if !is_text(column) {
+        format!("is of type {}; a repair needs text columns", column.sql_type)
+    } else {
+        return Ok(());
+    };
+    Err(Error::Schema(format!("{}.{} {fault}", table.name, column.name)))
+}
+
+/// Fails if a column has a type column with several values, whose rows would all count as ours.
+async fn check_has_one_type(
+    session: &mut Session,
+    catalog: &Catalog,
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+) -> Result<(), Error> {
+    let Some(types) = type_column(catalog, table, column) else { return Ok(()) };
+    let sql = session.sql();
+    let query = format!(
+        "SELECT count(DISTINCT {value}) FROM {table}",
+        value = sql.read(&sql.quote(&types.name), Kind::Other),
+        table = sql.name_of(table)
+    );
+    if session.number(&query, &[]).await? <= 1 {
+        return Ok(());
+    }
+
+    let name = format!("{}.{}", table.name, column.name);
+    Err(Error::Schema(format!(
+        "{name} has the type column {types}, so it may hold ids of other tables; write \
+         {name}:{types}=VALUE, with the value that stands for {root}",
+        types = types.name,
+        root = plan.root().name
+    )))
+}
+
+fn holds_one_string(column: &Column) -> bool {
+    is_text(column) && !is_list(column)
+}
+
+fn is_dismissed(plan: &Plan, table: &Table, column: &Column) -> bool {
+    DISMISSED.names_in(plan).any(|subject| is_about(subject, table, column))
+}
+
+fn is_accepted(plan: &Plan, table: &Table, column: &Column) -> bool {
+    SUBJECT.subjects_in(plan, UNLINKED).any(|subject| is_about(subject, table, column))
+}
+
+/// With a type, a subject is `table.column:type_column=value`, and may be quoted for the shell.
+fn is_about(subject: &str, table: &Table, column: &Column) -> bool {
+    let (name, _) = subject.split_once(':').unwrap_or((subject, ""));
+    has_name(table, column, name.trim_start_matches(['\'', '"']))
+}

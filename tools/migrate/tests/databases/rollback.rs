@@ -53,8 +53,8 @@ async fn begun(database: &Database, path: Path, options: Options) -> Migration {
     let plan = survey(&mut database.session().await, &path.wish(), &SystemClock).await.unwrap();
     // An earlier round of the test may have inserted rows with only new ids. Triggers gave them
     // placeholders as old ids, and the rollback kept the rows. The plan reports these placeholders
-    // as outlying ids, and must report nothing else.
-    let mut findings = plan.findings.iter();
+    // as outlying ids, and must report nothing else but that round itself.
+    let mut findings = plan.findings.iter().filter(|finding| finding.name != "reuse");
     assert!(findings.all(|finding| finding.what.contains("outlying id")), "{:?}", plan.findings);
     Migration::begin(&database.address, &plan, options).await.unwrap()
 }

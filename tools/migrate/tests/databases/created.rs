@@ -127,3 +127,13 @@ async fn sqlite_times_with_different_offsets_are_a_finding() {
     trial.run("INSERT INTO p VALUES (3, '2024-05-01 11:00:00-05:00')").await;
     trial.assert_finding("times", "does not sort by time").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sqlite_times_need_one_separator_but_may_omit_their_fraction() {
+    let schema = "CREATE TABLE p (id INT PRIMARY KEY, created_at TEXT NOT NULL); \
+        INSERT INTO p VALUES (1, '2024-05-01 12:00:00'), (2, '2024-05-01 13:00:00.250000')";
+    let mut trial = Trial::new(Engine::Sqlite, schema).await;
+    assert_eq!(trial.plan().await.findings, []);
+    trial.run("INSERT INTO p VALUES (3, '2024-05-01T11:00:00')").await;
+    trial.assert_finding("times", "has 2 formats").await;
+}

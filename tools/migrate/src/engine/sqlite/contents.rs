@@ -274,10 +274,11 @@ async fn check_times(session: &mut Session, plan: &mut Plan) -> Result<(), Error
     let column = Sqlite.quote(&column.name);
     let root = Sqlite.table(plan, ROOT);
 
-    // Tell formats apart by their length, and by the character between the date and the time.
+    // Tell formats apart by their type, and by the character between the date and the time. Their
+    // lengths may differ: Django omits a fraction of zero, and such times still sort correctly.
     let formats = format!(
-        "SELECT count(*) FROM (SELECT DISTINCT typeof({column}), CASE typeof({column}) WHEN 'text' \
-         THEN length({column}) || substr({column}, 11, 1) END FROM {root})"
+        "SELECT max(count(DISTINCT typeof({column})), count(DISTINCT CASE typeof({column}) WHEN 'text' \
+         THEN nullif(substr({column}, 11, 1), '') END)) FROM {root}"
     );
     let formats = session.number(&formats, &[]).await?;
     if formats > 1 {

@@ -174,7 +174,8 @@ static SCHEMES: &[Format] = &[
 /// Formats for ids of no particular system.
 static GENERAL: &[Format] = &[
     // In base 32, bits without a UUID's version are a ULID, even one made from Unix seconds.
-    scheme::<AnyUuid>(1.0).spelled(&[(Spelling::Form(Form::Base32), 24.0)]).described(
+    // The cost must outweigh what a whole set gains from its equal upper bits.
+    scheme::<AnyUuid>(1.0).spelled(&[(Spelling::Form(Form::Base32), 200.0)]).described(
         "a UUID of any version or variant, also nil, max and Microsoft's",
         "RFC 9562, sections 4, 5.9 and 5.10",
     ),

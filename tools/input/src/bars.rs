@@ -67,7 +67,9 @@ impl Borders {
 
 /// Whether the row may have psql's mark for a cell that continues in the next line.
 pub(crate) fn is_continued(row: &str) -> bool {
-    ["+|", "↵│", "+│"].iter().any(|mark| row.contains(mark)) || row.ends_with(['+', '↵'])
+    let has_sign = row.contains('+') || row.contains('↵');
+    has_sign
+        && (["+|", "↵│", "+│"].iter().any(|mark| row.contains(mark)) || row.ends_with(['+', '↵']))
 }
 
 /// Whether a border begins a box, and so does not underline the title or the prompt above it.

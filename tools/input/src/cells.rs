@@ -10,6 +10,7 @@ use std::ops::Range;
 use memchr::{memchr, memchr2_iter};
 
 use crate::bars::INNER_BAR;
+use crate::encoding::lossy;
 
 /// What separates the cells of a table.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,11 +51,11 @@ impl Separator {
     }
 
     /// Calls `cell` with each cell of the row.
-    pub(crate) fn split(&self, row: &[u8], cell: &mut dyn FnMut(&[u8])) -> Quotes {
+    pub(crate) fn split(&self, row: &[u8], cell: &mut impl FnMut(&[u8])) -> Quotes {
         match self {
             Self::Byte(separator) => return delimited(row, *separator, cell),
             Self::Bars { is_framed } => barred(row, *is_framed, cell),
-            Self::Aligned(columns) => aligned(&String::from_utf8_lossy(row), columns, cell),
+            Self::Aligned(columns) => aligned(&lossy(row), columns, cell),
             Self::Blanks => {
                 row.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).for_each(cell);
             }
@@ -83,7 +84,7 @@ impl Separator {
     /// quotes are removed.
     pub(crate) fn cells(&self, line: &str) -> Vec<String> {
         let mut cells = Vec::new();
-        let push = &mut |cell: &[u8]| cells.push(String::from_utf8_lossy(cell).trim().to_owned());
+        let push = &mut |cell: &[u8]| cells.push(lossy(cell).trim().to_owned());
         match self.split(line.as_bytes(), push) {
             Quotes::Open => self.cells(&line.replace('"', "")),
             _ => cells,
@@ -145,7 +146,7 @@ fn push_cell(cell: &[u8], csv: &mut Vec<u8>) {
 }
 
 /// Splits a row of CSV or TSV, and calls `cell` with each unquoted cell.
-fn delimited(mut rest: &[u8], separator: u8, cell: &mut dyn FnMut(&[u8])) -> Quotes {
+fn delimited(mut rest: &[u8], separator: u8, cell: &mut impl FnMut(&[u8])) -> Quotes {
     let mut quotes = Quotes::Closed;
     loop {
         let mut quoted = None;

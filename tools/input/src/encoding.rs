@@ -1,5 +1,6 @@
 //! Turns bytes into UTF-8, and refuses files that are not text.
 
+use std::borrow::Cow;
 use std::io::Read;
 
 use encoding_rs_io::DecodeReaderBytesBuilder;
@@ -43,6 +44,11 @@ pub(crate) fn decoded<'a>(
             .utf8_passthru(declared.is_none())
             .build(source),
     )
+}
+
+/// Like [`String::from_utf8_lossy`], but several times faster for valid text.
+pub(crate) fn lossy(bytes: &[u8]) -> Cow<'_, str> {
+    str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Cow::from)
 }
 
 /// Checks the first line, and refuses binary files that people often mistake for text.

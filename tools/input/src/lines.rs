@@ -6,12 +6,13 @@ use idgen_core::text::Form;
 
 use crate::cells::Separator;
 use crate::doubt::{Doubt, Origin};
+use crate::encoding::lossy;
 use crate::error::{Error, Fault, MAX_LINE_BYTES};
 use crate::json::{Json, begins_object};
 use crate::log;
 use crate::options::{Content, Options};
 use crate::path::Choice;
-use crate::record::{Record, Sink, Value};
+use crate::record::{Record, Sink, Value, fault_of_name};
 use crate::skip::Skip;
 use crate::stamp;
 use crate::unit::{Outcome, Unit};
@@ -124,8 +125,7 @@ impl Lines {
     }
 
     pub(crate) fn line(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) {
-        // This is faster than a lossy conversion, if the line is valid.
-        let text = str::from_utf8(line).map_or_else(|_| String::from_utf8_lossy(line), Into::into);
+        let text = lossy(line);
         let outcome = self.outcome(line, &text);
         if self.has_rows && outcome == Some(Outcome::Skipped(Skip::Decoration)) {
             sink.row_start(line);
@@ -173,11 +173,8 @@ impl Lines {
             Kind::Names if text == "\x1a" => Skip::Decoration,
             Kind::Names if text.trim().is_empty() => Skip::Empty,
             Kind::Names => {
-                // The fault of an unreadable name says more than any doubt.
-                let doubt = self.doubt(text).filter(|_| !text.contains(['\0', '\u{fffd}']));
-                return Some(
-                    doubt.map(Fault::Doubtful).map_or(Outcome::Value(line), Outcome::Invalid),
-                );
+                let fault = self.doubt(text).map(|doubt| fault_of_name(line, doubt));
+                return Some(fault.map_or(Outcome::Value(line), Outcome::Invalid));
             }
             _ if is_decoration(text) => kind_of_decoration(text),
             _ if is_comment(text) || padded_row_count(text).is_some() => Skip::Decoration,

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use idgen_core::text::Form;
 
+use crate::doubt::Doubt;
 use crate::error::{Fault, MAX_ID_BYTES, MAX_LINE_BYTES};
 use crate::escape::{EXCERPT_CHARS, excerpt, is_hidden};
 use crate::number::is_scientific;
@@ -169,6 +170,12 @@ impl Record {
     pub(crate) fn invalid(number: u64, bytes: &[u8], fault: Fault) -> Self {
         Self { number, value: Err(Invalid::new(bytes, fault)) }
     }
+}
+
+/// Returns the fault of a doubtful name. If the name cannot be decoded, that says more than the doubt.
+pub(crate) fn fault_of_name(name: &[u8], doubt: Doubt) -> Fault {
+    Value::read(name, Content::Names)
+        .map_or_else(|invalid| invalid.fault, |_| Fault::Doubtful(doubt))
 }
 
 /// Passes the value in these bytes to the sink.

@@ -252,6 +252,18 @@ fn an_undecodable_name_is_never_hashed() {
 }
 
 #[test]
+fn a_raw_line_break_in_a_dump_is_ambiguous() {
+    let name = format!("{NAME} --column a");
+    expect(&name, "INSERT INTO t (a) VALUES ('a\r\nb');\n", 1, "has a line break");
+    expect(
+        &name,
+        "INSERT INTO t (a) VALUES (E'a\\r\\nb');\n",
+        0,
+        &run(&format!("{NAME} a\r\nb"), "").ok(),
+    );
+}
+
+#[test]
 fn utf_16_without_a_mark_needs_its_flag() {
     let table: Vec<_> =
         format!("id,n\n{A},a\n").encode_utf16().flat_map(u16::to_le_bytes).collect();
@@ -291,7 +303,9 @@ fn swapped_bytes_are_not_converted_as_they_are() {
 
 #[test]
 fn a_ulid_from_seconds_is_no_uuid() {
-    assert!(run("inspect 0001MT8AJ043D3SFJTXR5YY84Y", "").ok().starts_with("ulid "));
+    let ids =
+        "0001MT8AJ043D3SFJTXR5YY84Y\n0001MT8AJ0XC13WF8TP8X8Q2F0\n0001MT8AJ07GN49MXNGXGFXKRP\n";
+    assert!(run("inspect", ids).ok().starts_with("ulid "));
 }
 
 #[test]

@@ -127,8 +127,8 @@ impl Row {
     }
 
     /// Ends the row, and passes the selected cell to the sink. Reports an invalid record instead if
-    /// the cell is null or the row has the wrong number of cells.
-    pub(super) fn end(&mut self, options: &Options, sink: &mut dyn Sink) {
+    /// the cell is null or the row has the wrong number of cells. `line` is the row's last line.
+    pub(super) fn end(&mut self, line: u64, options: &Options, sink: &mut dyn Sink) {
         let content = options.content;
         let Some(place) = &mut self.place else { return };
         let found = self.index + 1;
@@ -157,12 +157,24 @@ impl Row {
         {
             self.cell = hexadecimal(&self.cell);
         }
-        let is_expression =
-            content == Content::Names && !self.is_string && self.cell.contains(&b'(');
-        if is_expression && !options.is_exact {
-            return self.refuse(Fault::Doubtful(Doubt::Expression), sink);
+        if content == Content::Names
+            && !options.is_exact
+            && let Some(doubt) = self.doubt_about_name(line)
+        {
+            return self.refuse(Fault::Doubtful(doubt), sink);
         }
         deliver(self.number, &self.cell, content, sink);
+    }
+
+    /// Returns why the selected cell may not be the name that the database has.
+    fn doubt_about_name(&self, last_line: u64) -> Option<Doubt> {
+        match self.is_string {
+            false => self.cell.contains(&b'(').then_some(Doubt::Expression),
+            // An escaped line break is exact, and leaves the row in one line.
+            true => {
+                (last_line > self.number && self.cell.contains(&b'\n')).then_some(Doubt::LineBreak)
+            }
+        }
     }
 
     /// Reports this row as an invalid record.

@@ -167,7 +167,7 @@ impl Dump {
                 (State::CopyRows, b'\n') if self.row.ends_copy() => self.state = State::Start,
                 (State::CopyStart | State::CopyRows, b'\n') => {
                     if mem::replace(&mut self.state, State::CopyRows) == State::CopyRows {
-                        self.row.end(&self.options, sink);
+                        self.row.end(self.line, &self.options, sink);
                     }
                     self.row.begin(self.line + 1);
                 }
@@ -539,7 +539,7 @@ impl Dump {
                 return State::Start;
             }
             Token::Symbol(b')') if self.depth == 1 => {
-                self.row.end(&self.options, sink);
+                self.row.end(self.line, &self.options, sink);
                 return State::Rows;
             }
             Token::Symbol(b',') if self.depth == 1 => {

@@ -7,6 +7,7 @@ use super::row::{Emit, Row};
 use crate::bars::{Borders, INNER_BAR, is_bar, is_continued, width};
 use crate::column::{Column, Header};
 use crate::duckdb;
+use crate::encoding::lossy;
 use crate::error::{Fault, MAX_LINE_BYTES};
 use crate::head::Line;
 use crate::multiline::Multiline;
@@ -54,7 +55,7 @@ impl Bordered {
     }
 
     pub(super) fn line(&mut self, column: &Column, number: u64, line: &[u8], emit: Emit<'_>) {
-        let text = String::from_utf8_lossy(line);
+        let text = lossy(line);
         if self.continues_open_row(column, line, &text, emit)
             || self.continues_held_row(column, &text)
         {
@@ -67,8 +68,8 @@ impl Bordered {
             self.rule_width = width(&text);
         }
 
-        let is_plain = number <= column.start || is_border || duckdb::is_footer(&text);
-        if !is_plain && self.borders.is_open(&text) {
+        let is_plain = number <= column.start || is_border;
+        if !is_plain && self.borders.is_open(&text) && !duckdb::is_footer(&text) {
             let bars = text.matches(is_bar).count();
             self.open = Some(OpenRow { first: number, last: number, text: line.into(), bars });
         } else if !is_plain && (self.has_row_rules || is_continued(&text)) {
@@ -93,8 +94,7 @@ impl Bordered {
         }
 
         // The clients trim and wrap the lines of a cell, so its value is lost.
-        let first_cell =
-            column.any_cell(&self.borders.masked(&String::from_utf8_lossy(&held.first)));
+        let first_cell = column.any_cell(&self.borders.masked(&lossy(&held.first)));
         let is_long = held.bytes() > MAX_LINE_BYTES;
         let joined = held.into_row();
         let fault = match column.any_cell(&joined) {
@@ -150,7 +150,7 @@ impl Bordered {
 
     /// Splits a unit at its borders, but not at the bars inside its cells.
     fn emit(&mut self, column: &Column, unit: Unit<'_>, fault: Option<Fault>, emit: Emit<'_>) {
-        let text = String::from_utf8_lossy(unit.raw);
+        let text = lossy(unit.raw);
         let masked = self.borders.masked(&text);
         let raw = match &masked {
             Cow::Owned(masked) => masked.as_bytes(),

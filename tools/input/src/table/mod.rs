@@ -14,6 +14,8 @@ use self::quoted::Quoted;
 use self::row::Row;
 use crate::cells::{Separator, unquoted_cell};
 use crate::column::Column;
+use crate::doubt::{Doubt, Origin};
+use crate::encoding::lossy;
 use crate::error::{Fault, MAX_LINE_BYTES};
 use crate::head::Line;
 use crate::options::{Content, Options};
@@ -32,8 +34,8 @@ pub(crate) struct Table {
 /// Cuts lines into rows.
 #[derive(Debug)]
 enum Cutter {
-    Quoted(Quoted),
-    Bordered(Bordered),
+    Quoted(Box<Quoted>),
+    Bordered(Box<Bordered>),
 }
 
 /// Passes the outcome of each row to a sink.
@@ -49,18 +51,17 @@ impl Table {
     pub(crate) fn new(column: Column, options: &Options, head: &[Line]) -> Self {
         let cutter = match (&column.separator, &column.header) {
             (Separator::Bars { .. }, Some(header)) => {
-                Cutter::Bordered(Bordered::new(&column, header, options.content, head))
+                Cutter::Bordered(Bordered::new(&column, header, options.content, head).into())
             }
-            _ => Cutter::Quoted(Quoted::new(options)),
+            _ => Cutter::Quoted(Quoted::new(options).into()),
         };
         let reporter = Reporter { judge: Judge::new(&column, options), row_start: Vec::new() };
         Self { column, cutter, reporter }
     }
 
-    /// Whether any line may take [`plain_line`](Self::plain_line). A name may be doubtful.
+    /// Whether any line may take [`plain_line`](Self::plain_line).
     pub(crate) fn has_fast_path(&self) -> bool {
-        let content = self.reporter.judge.options.content;
-        self.column.separator.delimiter().is_some() && content != Content::Names
+        self.column.separator.delimiter().is_some()
     }
 
     /// The fast path of [`line`](Self::line), for a complete row of CSV or TSV that has no quotes.
@@ -84,7 +85,6 @@ impl Table {
     fn plain_cell<'l>(&self, number: u64, line: &'l str) -> Option<&'l str> {
         let Column { separator, index, count, start, .. } = &self.column;
         let is_plain = matches!(&self.cutter, Cutter::Quoted(quoted) if quoted.is_between_rows())
-            && self.has_fast_path()
             && number > *start
             && line.len() <= MAX_LINE_BYTES;
         if !is_plain {
@@ -92,8 +92,11 @@ impl Table {
         }
 
         let cell = unquoted_cell(line, separator.delimiter()?, *index, *count)?;
-        let is_row = self.reporter.judge.is_surely_row(line.as_bytes(), cell.as_bytes());
-        (is_row && !cell.is_empty()).then_some(cell)
+        let judge = &self.reporter.judge;
+        let is_row = judge.is_surely_row(line.as_bytes(), cell.as_bytes());
+        let is_doubtful =
+            judge.options.content == Content::Names && Doubt::about(cell, Origin::Table).is_some();
+        (is_row && !is_doubtful && !cell.is_empty()).then_some(cell)
     }
 
     /// Reads the next line.
@@ -126,11 +129,7 @@ impl Reporter {
         // Turning a client's table into CSV takes the text of all cells.
         let is_delimited = matches!(column.separator, Separator::Byte(_));
         let is_written = matches!(outcome, Outcome::Value(_) | Outcome::Skipped(Skip::Header));
-        if has_rows
-            && !is_delimited
-            && is_written
-            && String::from_utf8_lossy(raw).contains('\u{fffd}')
-        {
+        if has_rows && !is_delimited && is_written && lossy(raw).contains('\u{fffd}') {
             outcome = Outcome::Invalid(Fault::Encoding);
         }
 
@@ -199,7 +198,7 @@ mod tests {
         }
 
         fn row(&mut self, row: &[u8]) {
-            self.0.push(format!("row {}", String::from_utf8_lossy(row)));
+            self.0.push(format!("row {}", lossy(row)));
         }
 
         fn skipped(&mut self, number: u64, skip: Skip) {
@@ -207,7 +206,7 @@ mod tests {
         }
 
         fn row_start(&mut self, text: &[u8]) {
-            self.0.push(format!("start {}", String::from_utf8_lossy(text)));
+            self.0.push(format!("start {}", lossy(text)));
         }
     }
 

@@ -7,8 +7,10 @@ use crate::cells::Separator;
 use crate::column::Column;
 use crate::doubt::{Doubt, Origin};
 use crate::duckdb;
+use crate::encoding::lossy;
 use crate::error::Fault;
 use crate::options::{Content, Options};
+use crate::record::fault_of_name;
 use crate::skip::Skip;
 use crate::unit::Outcome;
 use crate::words::{
@@ -59,20 +61,39 @@ impl Judge {
     }
 
     /// A quick test that a line below the table's start is neither a header nor decoration, and
-    /// repeats no title. The only decoration that begins with a letter or digit is a count of rows.
+    /// repeats no title. The only decoration that begins with a letter, a digit or a quote is a count
+    /// of rows.
     #[inline]
     pub(super) fn is_surely_row(&self, line: &[u8], cell: &[u8]) -> bool {
-        let cell = cell.trim_ascii();
-        line.first().is_some_and(u8::is_ascii_alphanumeric)
+        line.first().is_some_and(|&first| first.is_ascii_alphanumeric() || first == b'"')
             && line.iter().find(|byte| !byte.is_ascii_digit()) != Some(&b' ')
-            && self.name.as_ref().is_none_or(|name| name.as_bytes() != cell)
+            && self.is_new(cell)
+    }
+
+    /// The same test for a table with bars, whose lines begin with padding. A border has no letters,
+    /// and a count of rows has spaces.
+    fn is_surely_padded_row(&self, column: &Column, row: &Row<'_>) -> bool {
+        matches!(column.separator, Separator::Bars { .. })
+            && row.unit.number() > self.last_header + 1
+            && row.cell.first().is_some_and(u8::is_ascii_alphanumeric)
+            && !row.cell.contains(&b' ')
+            && self.is_new(row.cell)
+    }
+
+    /// Whether the cell is in neither the header nor a title.
+    #[inline]
+    fn is_new(&self, cell: &[u8]) -> bool {
+        let cell = cell.trim_ascii();
+        self.name.as_ref().is_none_or(|name| name.as_bytes() != cell)
             && self.guessed(cell).is_none()
     }
 
     pub(super) fn outcome<'r>(&mut self, column: &Column, row: &Row<'r>) -> Outcome<'r> {
         let number = row.unit.number();
-        if number <= column.start || !self.is_surely_row(row.unit.raw, row.cell) {
-            let text = String::from_utf8_lossy(row.unit.raw);
+        let is_row =
+            self.is_surely_row(row.unit.raw, row.cell) || self.is_surely_padded_row(column, row);
+        if number <= column.start || !is_row {
+            let text = lossy(row.unit.raw);
             if let Some(skip) = self.skip(column, row, &text) {
                 self.count(skip, row, &text);
                 return Outcome::Skipped(skip);
@@ -249,7 +270,7 @@ impl Judge {
             return Some(Fault::LikeSkipped(guessed.number));
         }
         if self.options.content == Content::Names && !self.options.is_exact {
-            return doubt_about_name(column, row).map(Fault::Doubtful);
+            return doubt_about_name(column, row).map(|doubt| fault_of_name(cell, doubt));
         }
         None
     }
@@ -261,7 +282,7 @@ impl Judge {
             return false;
         }
 
-        let own = column.cell(&String::from_utf8_lossy(row.unit.raw));
+        let own = column.cell(&lossy(row.unit.raw));
         own.is_some_and(|own| {
             own.as_bytes() != row.cell.trim_ascii() && self.options.may_be_value(&own)
         })
@@ -276,7 +297,7 @@ impl Judge {
 /// Returns why the selected name may differ from the value that was exported.
 fn doubt_about_name(column: &Column, row: &Row<'_>) -> Option<Doubt> {
     let Column { separator, count, .. } = column;
-    let name = str::from_utf8(row.cell).ok().filter(|name| !name.contains(['\0', '\u{fffd}']))?;
+    let name = str::from_utf8(row.cell).ok()?;
     let raw = row.unit.raw;
     let is_padded = matches!(separator, Separator::Bars { .. });
 

@@ -6,6 +6,7 @@
 use super::row::{Emit, Row};
 use crate::cells::Quotes;
 use crate::column::Column;
+use crate::encoding::lossy;
 use crate::error::{Fault, MAX_LINE_BYTES};
 use crate::options::{Content, Options};
 use crate::unit::Unit;
@@ -100,7 +101,7 @@ impl Quoted {
 
 /// Whether a later line of the row is, alone, a full row with a value that the row would hide.
 fn may_be_several(row: &Row<'_>, column: &Column, options: &Options) -> bool {
-    let text = String::from_utf8_lossy(row.unit.raw);
+    let text = lossy(row.unit.raw);
     let separator = &column.separator;
     let is_full = row.found == column.count;
 

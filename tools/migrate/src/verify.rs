@@ -343,7 +343,7 @@ async fn add_digests_and_makers(
         })?;
 
         let word = lanes.without_random_bits(word)?;
-        let shown_digest = digest(&old, &lanes.scheme().format(word).to_string());
+        let shown_digest = digest(&old, &lanes.scheme().format(word));
         whole = whole.wrapping_add(shown_digest);
 
         // An insert through a view uses the backfill's node id, but a tick after the fence.

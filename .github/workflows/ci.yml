@@ -25,6 +25,7 @@ jobs:
       options: --privileged --init
     steps:
       - uses: actions/checkout@v7
+        with: { fetch-depth: 0 } # the step shown reads the last release
       - uses: mamba-org/setup-micromamba@v3
         with: { micromamba-binary-path: /usr/local/bin/micromamba }
       - shell: bash

@@ -31,7 +31,7 @@ jobs:
         || 'second advisories' }}
     steps:
       - uses: actions/checkout@v7
-        with: { fetch-depth: 0 } # the steps api and released build earlier commits
+        with: { fetch-depth: 0 } # the steps shown and released read the last release
       - uses: mamba-org/setup-micromamba@v3
         with: { micromamba-binary-path: /usr/local/bin/micromamba }
       - shell: bash

@@ -20,8 +20,8 @@ import sonyflake_turbo
 import ulid_transform
 import uuid_utils
 import uuid_utils.compat
-from idgen.pydantic import AS_TEXT, Id64
-from pydantic import TypeAdapter
+from idgen.pydantic import Id64, serialize
+from pydantic import PlainSerializer, TypeAdapter
 
 CALLS = 100_000
 PACED_CALLS = 50
@@ -93,7 +93,7 @@ def json_ratio(rounds: int) -> float:
     """The time in which `Id64` writes JSON, divided by that of a serializer that ignores unions. The goal is 2."""
     values = list(range(2**62, 2**62 + 1000))
     ours = partial(TypeAdapter(list[Id64]).dump_json, values)
-    plain = partial(TypeAdapter(list[Annotated[int, AS_TEXT]]).dump_json, values)
+    plain = partial(TypeAdapter(list[Annotated[int, PlainSerializer(serialize)]]).dump_json, values)
     assert ours() == plain()
     seconds = partial(timeit.timeit, timer=time.process_time, number=20)
     return median(seconds(ours) / seconds(plain) for _ in range(rounds))

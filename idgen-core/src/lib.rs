@@ -155,16 +155,3 @@ pub use timebase::{TickError, Timebase, TimebaseError};
 pub use window::{Window, WindowError};
 pub use windowed::Windowed;
 pub use word::Word;
-
-/// Modules that `idgen` must export whenever any crate in the build enables their features here. A
-/// `cfg` in `idgen` cannot see this crate's features, so it glob-imports this module. Do not add to
-/// it.
-#[doc(hidden)]
-pub mod released_by_feature {
-    #[cfg(feature = "__db")]
-    pub use crate::db;
-    #[cfg(all(feature = "alloc", feature = "jiff"))]
-    pub use crate::duration;
-    #[cfg(feature = "serde")]
-    pub use crate::serde;
-}

@@ -28,7 +28,7 @@ use crate::{Instagram, Shard};
 /// use idgen_instagram::{Host, Router};
 ///
 /// let router = Router::new(["db1", "db2"])?;
-/// let (mut db1, mut db2) = (Host::new()?, Host::new()?);
+/// let (mut db1, mut db2) = (Host::new(), Host::new());
 /// let shard = router.shards_on("db1").next().unwrap();
 ///
 /// db1.start(shard)?;
@@ -47,13 +47,16 @@ pub struct Host<T = CachedTicks> {
 
 impl Host {
     /// Creates a host that uses the system clock and has no shards yet.
-    ///
-    /// # Errors
-    /// This function currently never returns an error.
-    pub fn new() -> Result<Self, BuildError> {
-        let ticker = BuildError::Ticker { scheme: idgen_core::Name::new(Instagram::NAME) };
-        let base = Instagram::TIMEBASE.ok_or(ticker)?;
-        Ok(Self::over(Ticker::global().ticks(base).map_err(|_| ticker)?))
+    #[must_use]
+    pub fn new() -> Self {
+        let base = const { Instagram::TIMEBASE.expect("the ids have a time") };
+        Self::over(Ticker::global().ticks(base))
+    }
+}
+
+impl Default for Host {
+    fn default() -> Self {
+        Self::new()
     }
 }
 
@@ -98,7 +101,7 @@ impl<T: Ticks + Clone> Host<T> {
     /// use idgen_core::Window;
     /// use idgen_instagram::{Host, Shard};
     ///
-    /// let (mut host, shard) = (Host::new()?, Shard::new(5)?);
+    /// let (mut host, shard) = (Host::new(), Shard::new(5)?);
     /// // Milliseconds since the epoch.
     /// host.start_in(shard, Window::new(471_000_000_000, 471_000_002_000)?)?;
     /// let ids = host.generator(shard).unwrap();

@@ -269,7 +269,6 @@
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 
-mod compat;
 #[cfg(feature = "config")]
 pub mod config;
 mod factory;
@@ -321,8 +320,13 @@ pub use idgen_core::{
 pub use recipe::Recipe;
 pub use schemes::{catalog, find, presets};
 
+// For the CLI, the server and the language packages.
 #[doc(hidden)]
-pub use compat::*;
+pub use idgen_core::{blueprint, environment};
+#[cfg(feature = "lease")]
+#[doc(hidden)]
+pub use place::check_state_folder;
+
 #[cfg(feature = "config")]
 #[doc(inline)]
 pub use config::validate_config;

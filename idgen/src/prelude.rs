@@ -57,15 +57,3 @@ pub use idgen_sonyflake::Sonyflake;
 #[cfg(feature = "uuid")]
 #[doc(no_inline)]
 pub use idgen_uuid::{UuidV1, UuidV4, UuidV6, UuidV7};
-
-// Released programs import these names from here. They are listed one by one, because rustdoc ignores
-// `doc(hidden)` on a glob.
-#[cfg(feature = "lease")]
-#[doc(hidden)]
-#[allow(deprecated, reason = "released programs call it")]
-pub use crate::compat::leased_in;
-#[doc(hidden)]
-pub use idgen_core::generator::{Lazy, Shared};
-#[cfg(feature = "lease")]
-#[doc(hidden)]
-pub use idgen_lease::Leased;

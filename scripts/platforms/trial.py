@@ -13,7 +13,6 @@ The processes share a folder, and then the Redis in IDGEN_TEST_REDIS, if that is
 """
 
 import os
-import re
 import shlex
 import shutil
 import subprocess
@@ -53,8 +52,8 @@ def run(program: str, *arguments: str | Path) -> str:
 
 
 def package(pattern: str) -> Path:
-    """Some packages also have the name of an earlier version. This returns the newest."""
-    return max(PACKAGES.glob(pattern), key=lambda path: [int(part) for part in re.findall(r"\d+", path.name)])
+    (path,) = PACKAGES.glob(pattern)
+    return path
 
 
 def install_for_node() -> None:

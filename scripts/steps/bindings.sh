@@ -7,9 +7,6 @@ step_bindings() {
         [[ -z $changed ]] || fail "idgen-$name adds features to these crates, so they and all that depends on" \
             "them are compiled again; enable the features in bindings/shared/Cargo.toml too:" "$changed"
     done
-    need_debian python3 python3
-    need_debian default-jdk-headless javac
-    run python3 scripts/fixtures/surface.py
     run scripts/release version --check
     run cargo build --locked --profile "$IDGEN_PROFILE" -p idgen-c -p idgen-java -p idgen-node
 }
@@ -68,26 +65,6 @@ step_python() {
         new_venv "$scratch/git" python3 "git+file://$PWD@$(git rev-parse HEAD)#subdirectory=bindings/python"
     )
     python_page "$scratch/git/bin/python"
-}
-
-# Runs the tests of each release that had the package, against today's package.
-released_python() {
-    local release skipped
-    need_debian redis-tools redis-check-rdb
-    start_postgres
-    enter_python
-    build_with_tests
-    export IDGEN_TEST_COMMAND=$target_dir/debug/idgen
-    for release in "${releases[@]:1}"; do
-        unpack_release "$release" "$scratch/python-$release"
-        skipped=()
-        # It asserts that Id64 takes 2^63 + 1, which no bigint holds. 5182362f asserts the opposite.
-        [[ $release != ec6ade7 ]] || skipped=(--deselect tests/test_frameworks.py::test_pydantic_writes_ids_as_strings)
-        (
-            cd "$scratch/python-$release/bindings/python"
-            run timeout --foreground 1800 pytest --quiet --numprocesses 3 "${skipped[@]}"
-        )
-    done
 }
 
 python_benchmark() {

@@ -92,6 +92,7 @@ step_kubernetes() {
     ((!thorough)) || IDGEN_TEST_ACQUISITIONS=1000 tests fleet/store --ignored kubernetes::many_clients
     tests programs/cli --ignored "$(form a_setup_prepares_kubernetes kubernetes)"
     build_with_tests
+    open_fixtures kubernetes
     in_a_pod "$data" "$port" "$proxy"
     PATH=$target_dir/debug:$PATH lending_test checks.py kubernetes "${kubectl[@]}"
     check_manifests "$data" "$port"

@@ -72,7 +72,7 @@ step_migrate() {
     need_debian pgbouncer /usr/sbin/pgbouncer
     # `cargo test` continues the migrations of further releases, on SQLite.
     # shellcheck disable=SC2046 # words
-    IDGEN_TEST_MIGRATE_RELEASES=${IDGEN_TEST_MIGRATE_RELEASES:-$(size "d2ba41d ${releases[-1]}" '' '')} \
+    IDGEN_TEST_MIGRATE_RELEASES=${IDGEN_TEST_MIGRATE_RELEASES:-$(size "d2ba41d $last_release" '' '')} \
         migration_tests "${migration_promises[@]}" $(skipped $(size "${beyond_the_sample[*]}" '' ''))
     tests programs/cli --ignored --test-threads 8 migrate:: migrate_killed:: --skip last_release:: \
         --skip rowid::released --skip migrate_killed::killed_on_sqlite

@@ -80,7 +80,7 @@ migrations_on_debian13() {
         start_logging_mariadb
         migration_tests mariadb "${others[@]}"
     else
-        IDGEN_TEST_MIGRATE_RELEASES=${releases[-1]} \
+        IDGEN_TEST_MIGRATE_RELEASES=$last_release \
             migration_tests "${migration_promises[@]}" widening:: "${others[@]}" --skip thorough
     fi
 }

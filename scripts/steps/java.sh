@@ -1,5 +1,5 @@
-# The steps `java`, `spring` and `javas`, which test the jars outside the checkout, and Java's part of the steps
-# `released` and `engines`. Sourced by scripts/test.
+# The steps `java`, `spring` and `javas`, which test the jars outside the checkout, and Java's part of the step
+# `engines`. Sourced by scripts/test.
 
 step_java() {
     local jar
@@ -12,22 +12,11 @@ step_java() {
     run checkstyle -c bindings/java/checkstyle.xml bindings/java/{src/idgen,test,bench,{hibernate,starter}/src} \
         bindings/java/{shop,spark}/{src,test} testing/fleet/*.java testing/fleet/services/{*.java,spring/{src,test}}
     build_with_tests
-    IDGEN_TEST_COMMAND=$target_dir/debug/idgen java_tests .
+    IDGEN_TEST_COMMAND=$target_dir/debug/idgen java_tests
     ((!thorough)) || java_benchmark
 }
 
-# Runs the tests of the releases against today's jar.
-released_java() {
-    local jar release
-    start_redis
-    build_jar
-    for release in "${releases[@]:1}"; do
-        unpack_release "$release" "$scratch/java-release"
-        java_tests "$scratch/java-release"
-    done
-}
-
-# java_tests CHECKOUT: runs the tests of that checkout against $jar.
+# Runs the tests against $jar.
 java_tests() {
     local libraries
     need_debian junit5 /usr/share/java/junit-jupiter-api.jar
@@ -36,9 +25,9 @@ java_tests() {
     libraries=$(printf '/usr/share/java/%s.jar:' jackson-{annotations,core,databind} picocli \
         junit-jupiter-{api,engine} junit-platform-{commons,console,engine,launcher,reporting} \
         opentest4j apiguardian-api)$jar
-    compile_java "$libraries" "$1"/bindings/java/test/idgen/*.java
+    compile_java "$libraries" bindings/java/test/idgen/*.java
     # -Xcheck:jni checks that the native library keeps the rules of JNI.
-    IDGEN_TEST_VECTORS=$(realpath "$1/bindings/vectors.json") run timeout --foreground 600 java -Xcheck:jni \
+    IDGEN_TEST_VECTORS=$(realpath bindings/vectors.json) run timeout --foreground 600 java -Xcheck:jni \
         -cp "$libraries:$scratch/classes" org.junit.platform.console.ConsoleLauncher \
         --disable-banner --disable-ansi-colors --fail-if-no-tests --scan-classpath "$scratch/classes" \
         --config junit.jupiter.execution.parallel.enabled=true \
@@ -47,10 +36,10 @@ java_tests() {
         --config junit.jupiter.execution.parallel.config.fixed.parallelism=6
 }
 
-# build_jar [EARLIER_VERSION...]: builds the jar in $scratch, and sets `jar` to its path.
+# Builds the jar in $scratch, and sets `jar` to its path.
 build_jar() {
     need_debian default-jdk-headless javac
-    jar=$(run bindings/java/package "$scratch" "$@")
+    jar=$(run bindings/java/package "$scratch")
 }
 
 # compile_java CLASS_PATH FILE...: compiles into $scratch/classes, with warnings denied. The manifests
@@ -97,12 +86,11 @@ step_spring() {
     java_install_lines
 }
 
-# Changes the copy in $shop to the version $boot. It also names the starter as the release 0.1.1 did.
+# Changes the copy in $shop to the version $boot.
 shop_on_boot3() {
     sed -i -E -e "s/>4\.2\.1</>$boot</; s/boot4(-starter.*<version>)[0-9.]+/boot3\13.5.18/" \
         -e 's/starter-data-jpa-test/starter-test/; s/boot-starter-data-jdbc-test/boot-test-autoconfigure/' \
-        -e 's/tools.jackson/com.fasterxml.jackson/; s/hibernate7(<.artifactId>).*/hibernate6\1/' \
-        -e 's/(idgen-spring-boot-starter.*<version>)[0-9.]+/\10.1.1/' "$shop/pom.xml"
+        -e 's/tools.jackson/com.fasterxml.jackson/; s/hibernate7(<.artifactId>).*/hibernate6\1/' "$shop/pom.xml"
     sed -i -e 's/boot.data.jpa.test.autoconfigure/boot.test.autoconfigure.orm.jpa/' \
         -e 's/tools.jackson/com.fasterxml.jackson/; s/Jackson3/Jackson2/; s/ser.std.Simple/ser.impl.Simple/' \
         -e 's/ValueSerializerModifier/BeanSerializerModifier/; s/SerializationContext/SerializerProvider/' \
@@ -111,20 +99,15 @@ shop_on_boot3() {
         -e 's/boot.data.jdbc.test.autoconfigure/boot.test.autoconfigure.data.jdbc/' "$shop"/test/slices/*/*.java
 }
 
-# The guide's lines for a built jar, and those of the releases.
+# The guide's lines for a built jar.
 java_install_lines() {
-    local jar file version install installed=$target_dir/maven/idgen
-    for file in core/target/idgen-rs-0.1.{1,2,3,4}.jar "$installed"/idgen-{rs,hibernate,spring-boot-starter}/0.1.{1,2,3,4}/*.jar; do
-        (cd bindings/java && [[ -s $file ]]) || fail "Maven has not made $file"
-    done
+    local jar version install installed=$target_dir/maven/idgen
     install=$(grep -oP 'mvn \K\S+install-file' docs/start/install.md)
-    build_jar 0.1.0 0.1.1 0.1.2 0.1.3 0.1.4 0.1.5 0.1.6 0.1.7
-    for file in "$jar" "$scratch"/idgen-rs-0.1.{0,1,2,3,4,5,6,7}.jar; do
-        version=$(basename "${file##*-}" .jar)
-        rm -rf "$installed"
-        (cd "$scratch" && maven "$install" -Dfile="$file")
-        run cmp "$file" "$installed/idgen-rs/$version/idgen-rs-$version.jar"
-    done
+    build_jar
+    version=$(basename "${jar##*-}" .jar)
+    rm -rf "$installed"
+    (cd "$scratch" && maven "$install" -Dfile="$jar")
+    run cmp "$jar" "$installed/idgen-rs/$version/idgen-rs-$version.jar"
     maven -f bindings/java install -pl '!core' -Dmaven.javadoc.skip
 }
 

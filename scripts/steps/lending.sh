@@ -79,19 +79,15 @@ lending_under_load() {
     lending_test load.py cost "$many"
 }
 
-# released_lending FOLDER: runs the releases' lenders and borrowers beside today's. FOLDER has each COMMIT/idgen.
+# Runs the last release's lender and borrowers beside today's. Its command is IDGEN_TEST_RELEASED.
 released_lending() {
-    local release
     need_debian python3 python3
     need_debian haproxy /usr/sbin/haproxy
     enter_lending
-    # The earlier releases have no lender.
-    for release in "${releases[@]:3}"; do
-        unpack_release "$release" "$scratch/lending-release"
-        run go build -C "$scratch/lending-release/bindings/go" -o "$scratch/programs/released-go-borrower" ./internal/borrower
-        ln -sf "$(realpath "$1/$release/idgen")" "$scratch/programs/released-idgen"
-        lending_test lending.py released redis
-    done
+    unpack_release "$last_release" "$scratch/lending-release"
+    run go build -C "$scratch/lending-release/bindings/go" -o "$scratch/programs/released-go-borrower" ./internal/borrower
+    ln -s "$IDGEN_TEST_RELEASED" "$scratch/programs/released-idgen"
+    lending_test lending.py released redis
 }
 
 # Puts Redis, the command and the borrowers in Go and Rust into PATH.

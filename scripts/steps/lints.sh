@@ -143,7 +143,7 @@ step_docs() {
     run python3 scripts/steps/pages.py
     run python3 scripts/steps/advice.py
     check_book
-    lint_python scripts/steps/{advice,names,settings,structure}.py scripts/fixtures/surface.py scripts/platforms/trial.py \
+    lint_python scripts/steps/{advice,settings,shown,structure}.py scripts/platforms/trial.py \
         testing/apps/{monitor/{outages,panels,rates},clients/django_cache,orm/neighbours}.py scripts/picture.py \
         scripts/book/*.py
     run ruff format --no-cache --line-length 120 --diff testing/apps/orm

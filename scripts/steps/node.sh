@@ -12,10 +12,10 @@ step_node() {
         ../../testing/fleet/{,services/}*.mjs ../../testing/apps/orm/drizzle)
     run "$tools/tsc" --noEmit --strict --checkJs --module node16 --types node bindings/node/build.mjs
     node_page "$scratch/test"
-    node_block . web.mjs >"$scratch/test/web.mjs"
+    node_block web.mjs >"$scratch/test/web.mjs"
     run node --experimental-global-webcrypto "$scratch/test/web.mjs" | grep 2026-01-01 ||
         fail "the manual's program for browsers printed no time"
-    node_tests "$PWD" "$scratch/test"
+    node_tests "$scratch/test"
     ((thorough)) || return 0
     node_from_git
     node_benchmark
@@ -30,28 +30,12 @@ step_browser() {
     (cd "$scratch/page" && run timeout --foreground 600 node chromium.js "$(command -v chromium)")
 }
 
-# released_node: runs the releases' tests against today's package.
-released_node() {
-    local release checkout
-    start_redis
-    start_postgres
-    build_with_tests
-    for release in "${releases[@]:1}"; do
-        checkout=$scratch/node-$release
-        unpack_release "$release" "$checkout"
-        install_for_node "$checkout/bindings/node/test"
-        # One such project serves all releases.
-        [[ -n ${IDGEN_TEST_PLATFORM_PROJECT:-} ]] || node_platform_project "$checkout/bindings/node/test"
-        node_tests "$checkout" "$checkout/bindings/node/test"
-    done
-}
-
-# node_tests CHECKOUT PROJECT: compiles and runs the project's tests, with the checkout's vectors and guide.
+# node_tests PROJECT: compiles and runs the project's tests.
 node_tests() (
-    export IDGEN_TEST_VECTORS=$1/bindings/vectors.json IDGEN_TEST_COMMAND=$target_dir/debug/idgen
-    # If the test of Drizzle imports a schema, that comes from the guide.
-    ! grep -qs schema.js "$2/drizzle.test.ts" || node_block "$1" schema.ts >"$2/schema.ts"
-    cd "$2"
+    export IDGEN_TEST_VECTORS=$PWD/bindings/vectors.json IDGEN_TEST_COMMAND=$target_dir/debug/idgen
+    # The test of Drizzle imports the guide's schema.
+    node_block schema.ts >"$1/schema.ts"
+    cd "$1"
     run node_modules/.bin/tsc
     # The tests mostly wait, so all files run at once.
     printf '%s\n' ./*.test.js ./*.test.cjs | run timeout --foreground 600 xargs -P 0 -n 1 node --test
@@ -74,9 +58,9 @@ node_platform_project() {
     )
 }
 
-# node_block CHECKOUT FILE: prints the block of the manual that begins with this name in a comment.
+# node_block FILE: prints the block of the manual that begins with this name in a comment.
 node_block() {
-    sed -n "\#^// $2\$#,/^\`\`\`\$/{/^\`\`\`/!p}" "$1/docs/guides/node.md"
+    sed -n "\#^// $1\$#,/^\`\`\`\$/{/^\`\`\`/!p}" docs/guides/node.md
 }
 
 # install_for_node FOLDER: builds the package, and installs it into the folder's project.

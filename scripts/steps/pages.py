@@ -126,10 +126,12 @@ MESSAGES = MESSAGES.replace("{STORE_VARIABLE}", "IDGEN_STORE")
 # ---- commands --------------------------------------------------------------------------
 
 
-def subcommands():
+Command = dict[str, "Command | None"]
+
+
+def subcommands(reference: str) -> Command:
     """The flags and subcommands in the command's generated reference: {flag: None, subcommand: {...}}."""
     found = {}
-    reference = "".join(texts(f"^{structure.COMMANDS}").values())
     # After each help, a few lines name the flags that are described elsewhere.
     sections = r"^#+ `idgen(.*?)`\n\n```text\n(.*?)^```\n((?:\n(?:As in |\[Shared flags)[^\n]*\n)*)"
     for words, help_text, others in re.findall(sections, reference, re.S | re.M):
@@ -142,7 +144,7 @@ def subcommands():
     return found
 
 
-IDGEN = subcommands()
+IDGEN = subcommands("".join(texts(f"^{structure.COMMANDS}").values()))
 # The last flag is Java's.
 EVERY_FLAG = set(re.findall(r"--?[a-z][a-z-]*", str(IDGEN))) | {"--enable-native-access"}
 STEPS = set(re.findall(r"^step_(\w+)", SCRIPTS, re.MULTILINE)) | {"--thorough", "--list", "--help"}
@@ -238,4 +240,5 @@ def main():
     print(f"everything that {len(pages)} pages name exists")
 
 
-main()
+if __name__ == "__main__":
+    main()

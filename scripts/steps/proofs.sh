@@ -62,6 +62,7 @@ step_whole() {
     # `cargo test` runs only a sample of these.
     tests tools/migrate released::sqlite::
     tests programs/cli --ignored migrate_killed::killed_on_sqlite released::new_ids_are_greater
+    step_shown
     step_simulate
     step_alone
 }

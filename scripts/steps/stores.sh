@@ -1,5 +1,5 @@
 # The step `stores`: tests leases of node ids on shared stores such as Redis and etcd. Also the
-# steps `proxies`, `checks`, `restores`, `settings` and `released`. Sourced by scripts/test.
+# steps `proxies`, `checks`, `restores` and `settings`. Sourced by scripts/test.
 
 step_stores() {
     start_redis
@@ -32,6 +32,7 @@ step_stores() {
     # The step `released` runs the same events, in a mixed fleet.
     tests programs/cli --ignored --test-threads 6 fleet_changes:: --skip released:: --skip scripts:: \
         $(skipped durable_sequences_outlast) "${debian[@]}"
+    open_fixtures postgres mariadb sqlite redis etcd zookeeper folder
     three_replicas
     run "$target_dir/debug/examples/dual_redis" "$IDGEN_TEST_REDIS"
     torture_over_servers
@@ -131,47 +132,6 @@ step_settings() {
     wait "$mariadb"
 }
 
-# step_released: runs the command of each release beside the present one, on every kind of store and
-# in migrations. IDGEN_TEST_RELEASES can name a folder with these commands, as COMMIT/idgen.
-step_released() {
-    local release programs=${IDGEN_TEST_RELEASES:-$scratch}
-    start_redis
-    start_etcd
-    start_zookeeper
-    need_debian pgbouncer /usr/sbin/pgbouncer
-    need_debian postgresql-client psql
-    for release in "${releases[@]}"; do
-        [[ -n ${IDGEN_TEST_RELEASES:-} ]] || build_release "$release"
-        export IDGEN_TEST_RELEASED=$programs/$release/idgen
-        tests programs/cli --ignored fleet_changes::scripts:: released::an_upgrade sql::released::
-    done
-    # The earlier releases have no `store setup`.
-    need_debian openssl openssl
-    for release in "${releases[@]:2}"; do
-        IDGEN_TEST_RELEASED=$programs/$release/idgen tests programs/cli --ignored fleet_changes::addresses::released::
-    done
-    IDGEN_TEST_RELEASED=$programs/5182362f/idgen
-    tests programs/cli --ignored fleet_changes::schemas::released:: loss_evidence::restarts::released::
-    # The other tests are about formats that the oldest of them cannot read.
-    IDGEN_TEST_RELEASED=$programs/${releases[0]}/idgen
-    tests programs/cli --ignored last_release::
-    IDGEN_TEST_RELEASED=$programs/dbfbc0b4/idgen tests programs/cli --ignored migrate::rowid::released
-    tests programs/cli --ignored --test-threads 1 fleet_changes::released:: --skip an_upgrade
-    released_lending "$programs"
-    released_python
-    released_node
-    released_java
-}
-
-# build_release COMMIT: builds $scratch/COMMIT/idgen.
-build_release() {
-    local built=$target_dir/released
-    unpack_release "$1" "$built/source"
-    clean_our_crates "$built/source" "$built"
-    run cargo build --locked --manifest-path "$built/source/Cargo.toml" --target-dir "$built" --bin idgen
-    install -D "$built/debug/idgen" "$scratch/$1/idgen"
-}
-
 # start_redis [SETTING...]: starts a Redis with these settings on the loopback interface, and
 # exports its address as IDGEN_TEST_REDIS. Does nothing if the variable is already set.
 start_redis() {
@@ -228,6 +188,16 @@ start_zookeeper() {
 # zookeeper_serves PORT: ZooKeeper listens before it accepts sessions.
 zookeeper_serves() (
     exec 2>/dev/null 3<>"/dev/tcp/127.0.0.1/$1" && printf srvr >&3 && timeout 5 grep -q '^Mode:' <&3
+)
+
+# open_fixtures KIND...: continues the stores that each release has left on these kinds of server.
+open_fixtures() (
+    need_debian postgresql-client psql
+    need_debian mariadb-client mariadb
+    need_debian sqlite3 sqlite3
+    need_python
+    build_with_tests
+    PATH=$target_dir/debug:$PATH lending_test stored.py open "$@"
 )
 
 # three_replicas: runs three replicas of the example service from fleet/store/README.md, and

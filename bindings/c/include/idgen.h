@@ -39,8 +39,7 @@ typedef struct idgen_error {
     char message[IDGEN_MESSAGE_SIZE]; /* the problem and how to fix it; truncated if too long */
 } idgen_error;
 
-/* Returns how to react to a failed call. This equals its status, except that it is IDGEN_REFUSED if an
- * IDGEN_UNAVAILABLE error will last until an operator acts. Returns IDGEN_OK for NULL. */
+/* Returns the error's status, or IDGEN_OK for NULL. */
 idgen_status idgen_error_kind(const idgen_error *error);
 
 /* Returns a short description of a status, as a static string. */

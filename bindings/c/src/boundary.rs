@@ -39,17 +39,12 @@ pub(crate) type IdText = Chars<40>;
 #[repr(C)]
 pub(crate) struct Failure {
     status: Status,
-    /// C programs allocate this struct, so it cannot grow. If the error's kind differs from its
-    /// status, the kind is stored in the message's last byte, after the NUL.
     message: Message,
 }
 
 impl Failure {
-    pub(crate) fn kind(&self) -> Status {
-        match self.message.0[MESSAGE_SIZE - 1] {
-            0 => self.status,
-            kind => kind.into(),
-        }
+    pub(crate) const fn status(&self) -> Status {
+        self.status
     }
 }
 
@@ -203,15 +198,9 @@ pub(crate) fn free<T>(handle: Option<Box<T>>) {
 #[cold]
 #[inline(never)]
 fn report(failure: Error, error: Out<'_, Failure>) -> Status {
-    let status = number(failure.code);
+    let status = number(failure.kind);
     if let Some(mut error) = error {
-        let text = failure.message_in(Language::C);
-        let mut message = Message::new(&text);
-        if failure.kind != failure.code {
-            let shorter = Chars::<{ MESSAGE_SIZE - 1 }>::new(&text);
-            message = Message::of_bytes(&shorter.0);
-            message.0[MESSAGE_SIZE - 1] = number(failure.kind);
-        }
+        let message = Message::new(&failure.message_in(Language::C));
         error.write(Failure { status: status.into(), message });
     }
     status.into()

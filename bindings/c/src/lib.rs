@@ -36,7 +36,7 @@ extern "C" fn idgen_status_text(status: c_int) -> *const c_char {
 
 #[unsafe(no_mangle)]
 extern "C" fn idgen_error_kind(error: Option<&boundary::Failure>) -> c_int {
-    error.map_or(0, boundary::Failure::kind)
+    error.map_or(0, boundary::Failure::status)
 }
 
 #[unsafe(no_mangle)]

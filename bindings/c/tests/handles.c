@@ -200,7 +200,7 @@ static void exit_gives_back_node_and_numbers(void) {
     FAILS(IDGEN_UNAVAILABLE, "held by another process", idgen_open("snowflake", &fixed, &second, &error));
     CHECK(idgen_error_kind(&error) == IDGEN_UNAVAILABLE && idgen_error_kind(NULL) == IDGEN_OK);
     const idgen_options no_folder = {.store = "/dev/null/state"};
-    FAILS(IDGEN_UNAVAILABLE, "/dev/null", idgen_open("snowflake", &no_folder, &second, &error));
+    FAILS(IDGEN_REFUSED, "/dev/null", idgen_open("snowflake", &no_folder, &second, &error));
     CHECK(idgen_error_kind(&error) == IDGEN_REFUSED);
     idgen_close_all();
     FAILS(IDGEN_CLOSED, "closed", idgen_generate_text(ids, text, &error));

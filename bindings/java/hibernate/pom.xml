@@ -6,9 +6,8 @@
   <artifactId>idgen-hibernate</artifactId>
   <description>The annotation GeneratedId, for Hibernate 6.6 and 7</description>
   <dependencies>
-    <!-- With -pl '!core', the local repository may have the jar only under its earlier version. -->
     <dependency>
-      <groupId>idgen</groupId><artifactId>idgen-rs</artifactId><version>[0.1.1,${project.version}]</version>
+      <groupId>idgen</groupId><artifactId>idgen-rs</artifactId><version>${project.version}</version>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-annotations</artifactId><version>2.21</version>

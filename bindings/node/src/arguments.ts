@@ -28,9 +28,8 @@ export function isIdgenError(error: unknown): error is IdgenError {
 }
 
 /**
- * Returns how to react to an error. The result matches the error's `code`, except that it is `refused` if an
- * `ERR_IDGEN_UNAVAILABLE` will last until an operator acts. For an error from another library, it is that
- * error's `code` in lower case, or `undefined` if there is none.
+ * Returns how to react to an error: its `code` in lower case, without `ERR_IDGEN_`. For an error from
+ * another library that has no `code`, it returns `undefined`.
  *
  * A `catch` callback can receive any error, so the result's type is then not `ErrorKind`. Check the error
  * with {@link isIdgenError} first, or write `errorKind(error as IdgenError)`.
@@ -40,11 +39,11 @@ export function errorKind(error: unknown): string | undefined;
 // For a callback, as in `errors.map(errorKind)`, TypeScript looks only at the last signature.
 export function errorKind(error: IdgenError): ErrorKind;
 export function errorKind(error: unknown): string | undefined {
-  const { code, kind } = (error ?? {}) as { code?: unknown; kind?: string };
+  const { code } = (error ?? {}) as { code?: unknown };
   if (typeof code !== "string") {
     return undefined;
   }
-  return kind ?? code.replace("ERR_IDGEN_", "").toLowerCase();
+  return code.replace("ERR_IDGEN_", "").toLowerCase();
 }
 
 /** An integer. A `number` must be a safe integer, and a string must contain only digits. */

@@ -63,10 +63,10 @@ test("UUIDs and ULIDs need no handle", () => {
   assertIncreasing(Array.from({ length: 10_000 }, ulid));
 });
 
-test("an error's kind says whether a retry helps, beside its released code", async () => {
+test("an error's kind and code say whether a retry helps", async () => {
   const told = (opening) => opening.then(assert.fail, (error) => [error.code, errorKind(error)]);
   const noFolder = Ids.open("snowflake", { store: "/dev/null/state" });
-  assert.deepEqual(await told(noFolder), ["ERR_IDGEN_UNAVAILABLE", "refused"]);
+  assert.deepEqual(await told(noFolder), ["ERR_IDGEN_REFUSED", "refused"]);
   assert.deepEqual(await told(Ids.open("snowflak")), ["ERR_IDGEN_INVALID", "invalid"]);
 });
 

@@ -30,7 +30,7 @@ test("a handle borrows, and says when its token is revoked", async () => {
     lender.kill("SIGHUP");
     await until(() => !ids.canGenerate() && ids.health().message.includes("an operator must act"));
     const refusal = (error) => {
-      assert.deepEqual([error.code, errorKind(error)], ["ERR_IDGEN_UNAVAILABLE", "refused"]);
+      assert.deepEqual([error.code, errorKind(error)], ["ERR_IDGEN_REFUSED", "refused"]);
       return /does not know the token/.test(error.message);
     };
     await assert.rejects(ids.generateAsync(), refusal);

@@ -3,14 +3,11 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
-use idgen_binding::{Kind, Language, Pending, SLICE};
+use idgen_binding::{Language, Pending, SLICE};
 use pyo3::prelude::*;
-use pyo3::types::{PyDict, PyTuple, PyType};
+use pyo3::types::{PyTuple, PyType};
 
 pub(crate) type Result<T> = std::result::Result<T, Error>;
-
-/// What earlier releases pickled of a handle: its scheme or name, its store, and its keywords.
-pub(crate) type Arguments<'a, 'py> = ((&'a str, Option<&'a str>), Bound<'py, PyDict>);
 
 /// The result of `__reduce__`: the function that loads a pickle, and its arguments.
 pub(crate) type Reduced<'py> = (Bound<'py, PyAny>, Bound<'py, PyTuple>);
@@ -28,9 +25,9 @@ impl Error {
 impl From<idgen_binding::Error> for Error {
     #[cold]
     fn from(error: idgen_binding::Error) -> Self {
-        let kinds = (error.kind.name(), error.former.map(Kind::name));
         let exception = Python::attach(|py| {
-            let class = helper(py, "error_class")?.call1(kinds)?.cast_into::<PyType>()?;
+            let class =
+                helper(py, "error_class")?.call1((error.kind.name(),))?.cast_into::<PyType>()?;
             Ok(PyErr::from_type(class, error.message_in(Language::Python)))
         });
         exception.unwrap_or_else(|failed: PyErr| failed).into()

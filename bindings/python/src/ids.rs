@@ -6,9 +6,9 @@ use std::time::Duration;
 use idgen_binding::{self as shared, Options, Pending, batch_size};
 use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
-use pyo3::types::{PyDict, PyList, PyTuple};
+use pyo3::types::{PyList, PyTuple};
 
-use crate::call::{Arguments, Reduced, Result, coroutine, helper, invalid, wait};
+use crate::call::{Reduced, Result, coroutine, helper, invalid, wait};
 use crate::derived::Derived;
 use crate::scheme::{Scheme, path_text, store_text};
 use crate::value::{self, IdType};
@@ -399,21 +399,6 @@ impl Ids {
         let settings = (node, max_wait, spread, !declines_reserve, block_bits);
         let arguments = (self.id_type.class(py)?, &options.scheme, origin, settings);
         Ok((py.import("idgen._shared")?.getattr("load_ids")?, arguments.into_pyobject(py)?))
-    }
-
-    /// Deprecated: these arguments may lead to another fleet. `pickle` uses `__reduce__`.
-    fn __getnewargs_ex__<'py>(&self, py: Python<'py>) -> Result<Arguments<'_, 'py>> {
-        self.check_can_travel()?;
-
-        let options = &self.options;
-        let keywords = PyDict::new(py);
-        keywords.set_item("id_type", self.id_type.class(py)?)?;
-        keywords.set_item("node", options.node)?;
-        keywords.set_item("max_wait", options.max_wait.map(|wait| wait.as_secs_f64()))?;
-        if options.spread {
-            keywords.set_item("spread", true)?;
-        }
-        Ok(((&options.scheme, options.store.as_deref()), keywords))
     }
 
     /// Opens the lease for a pickle.

@@ -3,9 +3,9 @@
 use idgen_binding::{self as shared, Pending, Run, batch_size};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
-use pyo3::types::{PyDict, PyRange, PyTuple};
+use pyo3::types::{PyRange, PyTuple};
 
-use crate::call::{Arguments, Reduced, Result, coroutine, helper, invalid, wait};
+use crate::call::{Reduced, Result, coroutine, helper, invalid, wait};
 use crate::process;
 use crate::scheme::store_text;
 
@@ -19,7 +19,6 @@ type Any<'py> = Bound<'py, PyAny>;
 #[pyclass(frozen, weakref, module = "idgen")]
 pub(crate) struct Sequence {
     sequence: shared::Sequence,
-    store: Option<String>,
     /// Whether a pickle may include the password: the program passed the address itself, or asked
     /// for it.
     pickle_password: bool,
@@ -40,10 +39,9 @@ fn opening(
 ) -> Result<Pending<Sequence>> {
     let create_at = create_at.map(|first| natural("create_at", first)).transpose()?;
     let pickle_password = pickle_password || store.is_some();
-    let opening =
-        shared::Sequence::open(name, store.clone(), create_at).within(process::prepare(py)?);
+    let opening = shared::Sequence::open(name, store, create_at).within(process::prepare(py)?);
     Ok(Pending::new(async move {
-        Ok(Sequence { sequence: opening.await?, store, pickle_password, origin: None })
+        Ok(Sequence { sequence: opening.await?, pickle_password, origin: None })
     }))
 }
 
@@ -186,31 +184,18 @@ impl Sequence {
         Ok((load, (self.name(), origin).into_pyobject(py)?))
     }
 
-    /// Deprecated: these arguments may lead to another fleet. `pickle` uses `__reduce__`.
-    fn __getnewargs_ex__<'py>(&self, py: Python<'py>) -> Result<Arguments<'_, 'py>> {
-        if self.closed() {
-            return Err(shared::Error::closed().into());
-        }
-        Ok(((self.name(), self.store.as_deref()), PyDict::new(py)))
-    }
-
     /// Opens the sequence for a pickle.
     #[staticmethod]
     fn _open_copy(py: Python<'_>, name: String, origin: String) -> Result<Self> {
         let opening = shared::Sequence::open_copy(name, origin.clone());
         let sequence = wait(py, opening.within(process::prepare(py)?))?;
-        Ok(Self { sequence, store: None, pickle_password: false, origin: Some(origin) })
+        Ok(Self { sequence, pickle_password: false, origin: Some(origin) })
     }
 
     /// Returns another handle on these numbers, or None if all of them were closed.
     fn _share(&self) -> Option<Self> {
         let sequence = self.sequence.share()?;
-        Some(Self {
-            sequence,
-            store: self.store.clone(),
-            pickle_password: self.pickle_password,
-            origin: self.origin.clone(),
-        })
+        Some(Self { sequence, pickle_password: self.pickle_password, origin: self.origin.clone() })
     }
 
     fn __copy__(this: Bound<'_, Self>) -> Bound<'_, Self> {

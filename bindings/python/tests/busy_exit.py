@@ -70,7 +70,7 @@ def scheme_for(method: str) -> str:
 
 def instance(owner: str, method: str) -> Any:
     """Returns a new object on which this method succeeds."""
-    if owner == "Ids" and method in ("__reduce__", "__getnewargs_ex__"):
+    if owner == "Ids" and method == "__reduce__":
         return idgen.Ids("uuid-v7")
     if owner == "Ids":
         return idgen.Ids.for_test(scheme_for(method))

@@ -131,18 +131,15 @@ def test_a_forked_child_learns_of_the_cap(start: Start, python: Callable[..., st
     assert {line.split(":")[0] for line in lines if "raise its `lease`" in line} == {"log", "call"}, lines
 
 
-def test_a_revoked_token_is_a_refusal_in_every_call(start: Start) -> None:
+def test_a_revoked_token_is_a_lasting_error_in_every_call(start: Start) -> None:
     lender = start(window="2s")
     with idgen.Ids("snowflake") as ids:
         lender.replace_token("another-token")
         until(lambda: not ids.can_generate() and "an operator must act" in ids.health().message)
-        for call in (ids.generate, lambda: idgen.Ids("snowflake"), lambda: idgen.Sequence("orders")):
+        for call in (ids.generate, lambda: idgen.Sequence("orders")):
             with pytest.raises(idgen.RefusedError, match="does not know the token"):
                 call()
-        # Programs have handlers for the classes of earlier releases.
-        with pytest.raises(idgen.UnavailableError):
-            ids.generate()
-        with pytest.raises(idgen.InvalidError):
+        with pytest.raises(idgen.InvalidError, match="does not know the token"):
             idgen.Ids("snowflake")
 
 

@@ -165,8 +165,8 @@ def test_a_block_of_node_ids_raises_the_rate_of_a_copy(tmp_path):
     assert len(times) == 400 and max(map(times.count, times)) == 16
 
 
-def test_handlers_for_either_class_catch_a_lost_fleet(redis):
+def test_a_lost_fleet_is_a_refusal_and_invites_no_retry(redis):
     address = f"{redis.address}&idgen=emptied&fleet=5f0c9a1b7e3d2c48"
     with pytest.raises(idgen.RefusedError) as caught:
         idgen.Sequence("invoices", address)
-    assert isinstance(pickle.loads(pickle.dumps(caught.value)), idgen.UnavailableError)
+    assert type(pickle.loads(pickle.dumps(caught.value))) is idgen.RefusedError

@@ -89,9 +89,11 @@ def test_a_forked_child_repeats_no_id_of_a_shard(python):
 
 
 @pytest.mark.parametrize(("scheme", "far"), [("lamport", FAR_AHEAD), ("hlc", 1 << 126)])
-def test_a_wrong_id_is_a_value_error_and_changes_nothing(scheme, far):
+def test_a_wrong_id_is_an_error_and_changes_nothing(scheme, far):
     with idgen.Ids(scheme, id_type=int, max_wait=20) as clock:
-        for id, words in [(far, "ahead"), ("no id", "."), (-1, "negative")]:
+        with pytest.raises(idgen.RefusedError, match="ahead"):
+            clock.observe(far)
+        for id, words in [("no id", "."), (-1, "negative")]:
             with pytest.raises(ValueError, match=words):
                 clock.observe(id)
         assert clock.generate() < far

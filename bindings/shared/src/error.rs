@@ -50,18 +50,12 @@ pub struct Error {
     pub message: Box<str>,
     /// The remedy, if its wording depends on the language.
     advice: Option<Box<Advice>>,
-    /// A second kind that this error had in an earlier release, or has in other calls. Programs may
-    /// handle either one.
-    pub former: Option<Kind>,
-    /// The error code in Node and C. Those have only one code per error, so it stays as released,
-    /// even if `kind` is more precise.
-    pub code: Kind,
 }
 
 impl Error {
     /// Creates an error of this kind.
     pub fn new(kind: Kind, message: impl fmt::Display) -> Self {
-        Self { kind, message: message.to_string().into(), advice: None, former: None, code: kind }
+        Self { kind, message: message.to_string().into(), advice: None }
     }
 
     /// Creates the error for an invalid argument.
@@ -105,30 +99,11 @@ impl Error {
                 None => missing_value(scheme, "data"),
             },
             _ => match error.kind() {
-                ErrorKind::Refused if error.is_layout_ended() => Self::new(Kind::Refused, error),
-                ErrorKind::Refused => Self::new(Kind::Refused, error).released_as_unavailable(),
+                ErrorKind::Refused => Self::new(Kind::Refused, error),
                 // `Invalid` cannot mean a closed handle here, because handles check that first.
                 ErrorKind::Unavailable | ErrorKind::Invalid => Self::new(Kind::Unavailable, error),
             },
         }
-    }
-
-    fn formerly(self, kind: Kind) -> Self {
-        Self { former: (kind != self.kind).then_some(kind), ..self }
-    }
-
-    /// Converts the error from opening a handle. If a lender rejects a setting such as the token,
-    /// running handles and sequences report `Refused`, so this error gets that kind too.
-    pub(crate) fn of_opening(error: OpenError, is_lender: bool) -> Self {
-        let is_rejected = is_lender
-            && matches!(&error, OpenError::Lease(LeaseError::Store(cause))
-                if matches!(**cause, StoreError::Unsupported { .. }));
-        if is_rejected { Self::from(error).formerly(Kind::Refused) } else { error.into() }
-    }
-
-    /// Marks an error that earlier releases reported as `Unavailable`, whatever its kind is now.
-    fn released_as_unavailable(self) -> Self {
-        Self { code: Kind::Unavailable, ..self.formerly(Kind::Unavailable) }
     }
 
     /// Adds the remedies for a folder that cannot be used.
@@ -180,9 +155,8 @@ impl From<OpenError> for Error {
             OpenError::Lease(LeaseError::Store(cause)) if is_io(cause) => {
                 // The message for too many open files has its own advice.
                 let remedy = if cause.is_limit_on_files() { None } else { cause.remedy() };
-                failed.of_folder(remedy).released_as_unavailable()
+                failed.of_folder(remedy)
             }
-            OpenError::Lease(LeaseError::Store(cause)) => failed.formerly(former_kind(cause)),
             OpenError::Lease(LeaseError::Drift { drift, longest }) => Self::new(
                 failed.kind,
                 format_args!(
@@ -206,20 +180,6 @@ pub(crate) fn is_failure_of_store(error: &OpenError) -> bool {
 
 const fn is_io(error: &StoreError) -> bool {
     matches!(error, StoreError::Io { .. })
-}
-
-const fn former_kind(error: &StoreError) -> Kind {
-    match error {
-        StoreError::Held { .. }
-        | StoreError::NoneFree { .. }
-        | StoreError::NotStarted { .. }
-        | StoreError::Lost { .. }
-        | StoreError::Reassigned { .. }
-        | StoreError::Declined { .. }
-        | StoreError::Server { .. } => Kind::Unavailable,
-        StoreError::Unsupported { .. } => Kind::Invalid,
-        _ => Kind::Refused,
-    }
 }
 
 impl From<ErrorKind> for Kind {
@@ -265,23 +225,12 @@ impl From<ObserveError> for Error {
             ),
             _ => error.to_string(),
         };
-        match error.kind() {
-            // An id that is too far ahead comes from a wrong clock, or is a corrupt argument.
-            ErrorKind::Refused => Self::new(Kind::Refused, message).formerly(Kind::Invalid),
-            kind => Self::new(kind.into(), message),
-        }
+        Self::new(error.kind().into(), message)
     }
 }
 
 impl From<sequence::Error> for Error {
     fn from(error: sequence::Error) -> Self {
-        let failed = Self::new(error.kind().into(), &error);
-        match error {
-            sequence::Error::Unavailable(cause) if cause.downcast_ref().is_some_and(is_io) => {
-                failed.released_as_unavailable()
-            }
-            sequence::Error::Unavailable(_) => failed.formerly(Kind::Unavailable),
-            _ => failed,
-        }
+        Self::new(error.kind().into(), error)
     }
 }

@@ -87,12 +87,11 @@ impl Ids {
             let adjusted = |lease: lease::Lease| {
                 if options.declines_reserve { lease.without_reserve() } else { lease }
             };
-            let is_lender = matches!(&home, Some(Ok(home)) if home.is_lender());
             let opened = AnyIds::open_adjusted(recipe, place, adjusted).await;
             if opened.as_ref().is_err_and(is_failure_of_store) {
                 metrics::of_process().open_failed(recipe.scheme.name.as_str());
             }
-            let ids = opened.map_err(|error| Error::of_opening(error, is_lender))?;
+            let ids = opened?;
 
             let counts_calls = is_measured.unwrap_or_else(metrics::are_calls_measured);
             let meter = metrics::of_process().open_meter(&OpenedGenerator {

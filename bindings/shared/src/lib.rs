@@ -23,8 +23,7 @@
 //! - Call a `try_` method first. It never blocks, and may fail without giving a reason. Its
 //!   counterpart without `try_` returns a [`Pending`], which waits and reports any [`Error`].
 //! - Open handles [within](Pending::within) its language's view of the environment.
-//! - Map each [`Kind`] of error to one exception. A handler for [`Error::former`] must catch the
-//!   error too. In languages without exceptions, return [`Error::code`] and the kind.
+//! - Map each [`Kind`] of error to one exception, or to one status.
 //! - Format errors with [`Error::message_in`], which uses the language's own method names.
 //! - Serialise a handle as its options and [origin](Ids::origin). In the receiving process, open it
 //!   once and [share](Ids::share) it among identical copies.

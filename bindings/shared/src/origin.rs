@@ -67,10 +67,6 @@ impl Home {
         self.assigned.is_none() && !self.place.is_lender()
     }
 
-    pub(crate) const fn is_lender(&self) -> bool {
-        self.place.is_lender()
-    }
-
     /// The folder, or the address without its password.
     pub(crate) fn place(&self) -> String {
         self.place.to_string()

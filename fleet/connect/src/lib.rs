@@ -57,6 +57,7 @@ pub use logins::mariadb_advice;
 pub use options::Options;
 pub use parts::{Parts, with_port};
 pub use spelling::kind_of;
+pub use warning::Warning;
 
 /// An error of a client library.
 pub type Fault = Box<dyn std::error::Error + Send + Sync>;

@@ -306,7 +306,7 @@ mod tests {
             assert!(read(form).is_err_and(|error| !error.contains("secret")), "{form}");
         }
         let srv = crate::Address::of_app("jdbc:mysql+srv:replication://db/shop").unwrap();
-        assert!(srv.warnings()[0].contains("not look up SRV records"));
+        assert!(srv.warnings()[0].fact.contains("not look up SRV records"));
     }
 
     #[test]

@@ -4,9 +4,11 @@ use core::fmt;
 
 /// What is wrong, and what to do if the general advice does not fit. Neither shows a value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Warning {
-    pub(crate) fact: String,
-    pub(crate) advice: Option<String>,
+pub struct Warning {
+    /// What is wrong.
+    pub fact: String,
+    /// What to do.
+    pub advice: Option<String>,
 }
 
 impl Warning {

@@ -267,9 +267,8 @@ impl Store for Witnessed {
         wanted: Wanted,
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, StoreError> {
-        let running = self.membership.here().map_err(|error| StoreError::Fleet {
-            place: "this forked process".into(),
-            why: format!("cannot join the gossip: {error}"),
+        let running = self.membership.here().map_err(|error| {
+            StoreError::fleet("this forked process", format!("cannot join the gossip: {error}"))
         })?;
         while !running.with(|protocol, _| protocol.has_joined || protocol.has_left) {
             SystemClock.wait(POLL);

@@ -96,7 +96,7 @@ impl RemoteStore {
     fn check_address(&self) -> Vec<Finding> {
         let address = &self.connection.address;
         let mut findings = Vec::new();
-        for (fact, advice) in address.warnings_with_advice() {
+        for idgen_connect::Warning { fact, advice } in address.warnings() {
             let remedy = advice.as_deref().unwrap_or("correct its spelling, or remove it");
             findings.push(Finding::warning("address", fact, remedy));
         }
@@ -132,7 +132,7 @@ impl RemoteStore {
         // Build the error directly. `self.failed` masks the password, and would garble the advised
         // command if the password is a word such as `idgen`.
         let why = format!("has unusable tables: {fact}; {}", remedy.unwrap_or_default());
-        Err(StoreError::Fleet { place: self.records().place(), why })
+        Err(StoreError::fleet(&self.records().place(), why))
     }
 
     /// The flag that selects this store in an advised command.

@@ -63,7 +63,8 @@ pub struct Moved {
 
 impl RemoteStore {
     /// Moves all node ids and sequences of `from` to this server, and seals `from`. Processes may
-    /// keep running. After a failure or a crash, call it again.
+    /// keep running. After a failure or a crash, call it again. `warn` gets each warning about this
+    /// server before `from` is sealed.
     ///
     /// Afterwards, cut `from` off from its clients: a store can forget its seal as it can forget
     /// any write. [`idgen_lease::moving`] describes the steps.
@@ -73,16 +74,7 @@ impl RemoteStore {
     /// stores have one name for different schemes, strides or kinds, or if this server is unfit: it
     /// replicates `from`, accepts no writes, has separate primaries, or can lose writes despite
     /// `durable=true`.
-    pub fn move_from(&self, from: &Source) -> Result<Moved, StoreError> {
-        self.move_from_with_warnings(from, |_| {})
-    }
-
-    /// Like [`move_from`](Self::move_from), and passes each warning about this server to `warn`
-    /// before `from` is sealed.
-    ///
-    /// # Errors
-    /// As for [`move_from`](Self::move_from).
-    pub fn move_from_with_warnings(
+    pub fn move_from(
         &self,
         from: &Source,
         mut warn: impl FnMut(&str),
@@ -102,8 +94,8 @@ impl RemoteStore {
             && records.fleet()? == Fleet::default()
             && sequences::survey(source).map_err(failed)?.is_blank;
         if is_source_empty {
-            let why = "has no node ids and no sequences, so there is nothing to move".into();
-            return Err(StoreError::Fleet { place: records.place(), why });
+            let why = "has no node ids and no sequences, so there is nothing to move";
+            return Err(StoreError::fleet(&records.place(), why));
         }
         sequences::check(source, target).map_err(failed)?;
 

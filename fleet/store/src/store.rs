@@ -341,7 +341,8 @@ impl RemoteStore {
     /// warnings about the address are returned.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        let mut warnings = self.connection.address.warnings();
+        let of_address = self.connection.address.warnings();
+        let mut warnings: Vec<_> = of_address.iter().map(ToString::to_string).collect();
 
         // These are only warnings, so a failed request must not keep the process from starting. Its
         // warnings are simply left out.

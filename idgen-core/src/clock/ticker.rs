@@ -20,7 +20,6 @@ mod word;
 
 use core::time::Duration;
 use std::fmt;
-use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
@@ -89,9 +88,8 @@ const fn shortest_pause(tick: Duration) -> Duration {
 /// use idgen_core::{Timebase, UnixTime};
 ///
 /// let seconds = Timebase::new(UnixTime::EPOCH, core::time::Duration::from_secs(1));
-/// let ticks = Ticker::global().ticks(seconds)?;
+/// let ticks = Ticker::global().ticks(seconds);
 /// assert!(ticks.now() > 1_700_000_000);
-/// # Ok::<(), std::io::Error>(())
 /// ```
 pub struct Ticker {
     clock: Arc<dyn Clock>,
@@ -158,14 +156,13 @@ impl Ticker {
 
     /// Returns the cached ticks of this timebase. Calls with equal timebases share one cached tick
     /// and one thread. If two calls happen at the same moment, each may get its own.
-    ///
-    /// # Errors
-    /// Never returns an error. The thread starts later, and the ticks work without it.
-    pub fn ticks(&self, timebase: Timebase) -> io::Result<CachedTicks> {
+    /// The thread starts later, and the ticks work without it.
+    #[must_use]
+    pub fn ticks(&self, timebase: Timebase) -> CachedTicks {
         let cell = self.cell(timebase);
         // Read the clock now, so that the next reading can detect a snapshot restored in between.
         cell.refresh();
-        Ok(CachedTicks { tick: cell.tick.word(), cell })
+        CachedTicks { tick: cell.tick.word(), cell }
     }
 
     /// Returns the existing cell for this timebase, or creates one.
@@ -399,9 +396,8 @@ impl Ticks for CachedTicks {
 
     fn set_on_jump(&mut self, kind: OnJump) {
         // Only a global ticker has a shortcut. A ticker with its own clock ignores the policy.
-        if self.cell.shortcut.is_some()
-            && let Ok(ticks) = Ticker::of(kind).ticks(self.cell.timebase)
-        {
+        if self.cell.shortcut.is_some() {
+            let ticks = Ticker::of(kind).ticks(self.cell.timebase);
             ProcessClockView(kind).register();
             *self = ticks;
         }

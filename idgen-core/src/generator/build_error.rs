@@ -63,12 +63,6 @@ pub enum BuildError {
         /// The name of the scheme.
         scheme: Name,
     },
-    /// The ticker thread could not be started. This error is never returned, because generators
-    /// work without the thread.
-    Ticker {
-        /// The name of the scheme.
-        scheme: Name,
-    },
     /// The clock is before the earliest allowed time: see
     /// [`Builder::not_before`](super::Builder::not_before).
     NotBegun {
@@ -163,11 +157,6 @@ impl fmt::Display for BuildError {
                 f,
                 "the {scheme} layout has random or data fields, which this generator cannot fill; \
                  open the scheme with Ids or AnyIds"
-            ),
-            Self::Ticker { scheme } => write!(
-                f,
-                "could not start the ticker thread for {scheme}; raise the thread limit (ulimit \
-                 -u, or a container's pids.max), or pass a clock to the builder"
             ),
         }
     }

@@ -23,6 +23,5 @@ pub(super) fn clock_ticks<C: Clock>(
 #[cfg(feature = "std")]
 pub(super) fn system_ticks(scheme: &Scheme) -> Result<crate::clock::CachedTicks, BuildError> {
     let base = *clock_ticks(scheme, crate::clock::SystemClock)?.timebase();
-    let ticker = crate::clock::Ticker::global();
-    ticker.ticks(base).map_err(|_| BuildError::Ticker { scheme: scheme.name })
+    Ok(crate::clock::Ticker::global().ticks(base))
 }

@@ -26,7 +26,7 @@ fn the_steps_of_the_manual_lose_no_row() {
     let mut router = Router::new(["old"]).unwrap();
     let plan = router.plan(&Change::Add("new".into())).unwrap();
     let shard: Shard = plan.moves()[0].shard();
-    let mut hosts = BTreeMap::from(["old", "new"].map(|name| (name, Host::new().unwrap())));
+    let mut hosts = BTreeMap::from(["old", "new"].map(|name| (name, Host::new())));
     let mut tables = BTreeMap::from(["old", "new"].map(|name| (name.to_owned(), Rows::new())));
     hosts.get_mut("old").unwrap().start(shard).unwrap();
 

@@ -203,8 +203,8 @@ fn a_moved_shard_continues_where_its_old_server_stopped() {
 
 #[test]
 fn a_refused_handover_is_returned() {
-    let mut host = Host::new().unwrap();
-    let mut other = Host::new().unwrap();
+    let mut host = Host::new();
+    let mut other = Host::new();
     let shard = Shard::new(3).unwrap();
     host.start(shard).unwrap();
     other.start(shard).unwrap(); // a mistake of the operator

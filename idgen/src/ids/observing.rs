@@ -160,5 +160,5 @@ fn observe_newer<G: ErasedGenerator>(
         }
     }
 
-    Ok(leased.observe_position_in(position, read_in)?)
+    Ok(leased.observe_position(position, read_in)?)
 }

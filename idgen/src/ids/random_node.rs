@@ -64,8 +64,7 @@ impl RandomNode {
             return Ok(None);
         }
 
-        let ticks =
-            Ticker::global().ticks(base).map_err(|_| BuildError::Ticker { scheme: scheme.name })?;
+        let ticks = Ticker::global().ticks(base);
         let builder = Hlc::builder().ticks(HybridTicks::new(ticks)).settings(settings).node(0);
         let node = ForkCell::new(0);
         node.reset_on(Restore::Reported);

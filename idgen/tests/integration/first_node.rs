@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::thread;
 
-use idgen::generator::Generator;
+use idgen::Ids;
 use idgen::snowflake::Snowflake;
 
 /// Five new folders must not all begin at the same node id. Each picks one of 1,024 at random, so
@@ -12,8 +12,8 @@ use idgen::snowflake::Snowflake;
 fn new_folders_begin_at_different_node_ids() {
     let first_node = || {
         let folder = tempfile::tempdir().unwrap();
-        #[expect(deprecated, reason = "released programs call it")]
-        idgen::leased_in::<Snowflake>(folder.path()).unwrap().generate().unwrap().node()
+        let ids = Ids::<Snowflake>::open(folder.path().to_str().unwrap()).unwrap();
+        ids.generate().unwrap().node()
     };
     let threads: Vec<_> = (0..5).map(|_| thread::spawn(first_node)).collect();
     let nodes: HashSet<_> = threads.into_iter().map(|thread| thread.join().unwrap()).collect();

@@ -93,7 +93,7 @@ fn many<I: Into<u128>>(next: impl FnMut() -> I) -> Vec<u128> {
 
 /// Waits until the ticker thread sleeps, as it does in an idle process.
 fn become_idle<S: IdScheme>() {
-    let ticks = Ticker::global().ticks(S::TIMEBASE.unwrap()).unwrap();
+    let ticks = Ticker::global().ticks(S::TIMEBASE.unwrap());
     eventually(|| ticks.peek() == u64::MAX);
     // Let the thread finish its last round, so that it holds no lock in the snapshot.
     SystemClock.wait(Duration::from_millis(50));

@@ -75,7 +75,10 @@ impl Served {
             // fail.
             let is_built_in = |name: &str| idgen::find(name).is_some();
             let warnings = overlaps(place.records(), Some(recipe.scheme.name), &is_built_in);
-            warnings.unwrap_or_default().iter().for_each(|warning| warn!("{warning}"));
+            warnings
+                .unwrap_or_default()
+                .iter()
+                .for_each(|[fact, advice]| warn!("{fact}; {advice}"));
         }
 
         Ok(Self { recipe: renamed(recipe, name), ids, meter })

@@ -36,12 +36,11 @@ pub(crate) fn run<'local, T: Default>(
         Err(Failure::Jvm(error)) => Err(error),
         Err(Failure::Idgen(error)) => {
             let kind = env.new_string(error.kind.name())?;
-            let former = env.new_string(error.former.unwrap_or(error.kind).name())?;
             let message = env.new_string(error.message_in(Language::Java))?;
-            let arguments = [(&kind).into(), (&former).into(), (&message).into()];
+            let arguments = [(&kind).into(), (&message).into()];
 
             let class = own_class(env)?;
-            let signature = jni_sig!((JString, JString, JString) -> void);
+            let signature = jni_sig!((JString, JString) -> void);
             env.call_static_method(class, jni_str!("fail"), signature, &arguments)?;
             Ok(T::default())
         }

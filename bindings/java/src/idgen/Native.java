@@ -122,14 +122,12 @@ final class Native {
 
     private static native void disconnectLog();
 
-    private static void fail(String kind, String formerKind, String message) {
+    private static void fail(String kind, String message) {
         throw switch (kind) {
             case "invalid" -> new IllegalArgumentException(message);
             case "closed" -> new IllegalStateException(message);
-            case "unavailable" -> new UnavailableException(message, false);
-            // Programs have handlers for either class, and both catch the subclass.
-            default -> formerKind.equals("unavailable")
-                ? new UnavailableException(message, true) : new IdgenException(message);
+            case "unavailable" -> new UnavailableException(message);
+            default -> new IdgenException(message);
         };
     }
 

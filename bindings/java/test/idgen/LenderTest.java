@@ -38,7 +38,7 @@ class LenderTest {
                 while (ids.canGenerate() || !ids.health().message().contains("an operator must act")) {
                     Thread.sleep(10);
                 }
-                UnavailableException refusal = assertThrows(UnavailableException.class, ids::nextLong);
+                IdgenException refusal = assertThrows(IdgenException.class, ids::nextLong);
                 assertTrue(refusal.needsOperator() && refusal.getMessage().contains("does not know the token"));
             }
         } finally {

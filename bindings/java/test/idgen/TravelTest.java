@@ -142,7 +142,7 @@ class TravelTest {
     @Test
     void handlersOfBothReleasesCatchAnEmptiedStore() {
         var builder = Sequence.builder("invoices").store(STORE + "_emptied&fleet=0123456789abcdef");
-        assertTrue(assertThrows(UnavailableException.class, builder::open).needsOperator());
+        assertTrue(assertThrows(IdgenException.class, builder::open).needsOperator());
     }
 
     private static boolean hasPassword(String sent) {

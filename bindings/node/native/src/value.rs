@@ -4,7 +4,7 @@ use std::ptr;
 
 use idgen_binding::{Environment, Error, Language, TextBuf, guard};
 use napi::bindgen_prelude::{BigInt, ToNapiValue};
-use napi::{Env, JsError, JsValue as _, sys};
+use napi::{Env, JsError, sys};
 use napi_derive::napi;
 
 /// The status of an error, which becomes its `code` in JavaScript.
@@ -29,19 +29,13 @@ pub(crate) fn throwing<T>(call: impl FnOnce() -> Result<T, Error>) -> napi::Resu
 }
 
 fn exception(error: Error) -> napi::Error<Code> {
-    let code = format!("ERR_IDGEN_{}", error.code.name().to_uppercase());
+    let code = format!("ERR_IDGEN_{}", error.kind.name().to_uppercase());
     napi::Error::new(code, error.message_in(Language::Node))
 }
 
-/// The exception for an error whose kind may differ from its code. `errorKind` reads the property.
+/// Creates the exception as a JavaScript value, which keeps its `code` when it rejects a promise.
 pub(crate) fn rejection(env: Env, error: Error) -> napi::Error {
-    let kind = (error.kind != error.code).then(|| error.kind.name());
-    let thrown = JsError::from(exception(error)).into_unknown(env);
-    if let Some(kind) = kind {
-        // Node refuses only while it terminates the thread.
-        _ = thrown.coerce_to_object().and_then(|mut object| object.set("kind", kind));
-    }
-    thrown.into()
+    JsError::from(exception(error)).into_unknown(env).into()
 }
 
 /// Reads a `bigint` argument. A number that `T` cannot hold is an error.

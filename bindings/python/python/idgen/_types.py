@@ -52,32 +52,16 @@ class ClosedError(Error):
     __module__ = "idgen"
 
 
-# Some errors have changed their class between releases, and programs have handlers for either.
-class RefusedUnavailableError(RefusedError, UnavailableError):
-    pass
-
-
-class InvalidRefusedError(InvalidError, RefusedError):
-    pass
-
-
-class InvalidUnavailableError(InvalidError, UnavailableError):
-    pass
-
-
 ERRORS: dict[str, type[Error]] = {
     "closed": ClosedError,
     "invalid": InvalidError,
-    "invalid refused": InvalidRefusedError,
-    "invalid unavailable": InvalidUnavailableError,
     "refused": RefusedError,
-    "refused unavailable": RefusedUnavailableError,
     "unavailable": UnavailableError,
 }
 
 
-def error_class(kind: str, former: str | None) -> type[Error]:
-    return ERRORS.get(" ".join(sorted({kind, former or kind})), Error)
+def error_class(kind: str) -> type[Error]:
+    return ERRORS.get(kind, Error)
 
 
 def allows_json_numbers() -> bool:

@@ -8,7 +8,7 @@ from functools import cache
 from itertools import islice
 from typing import Annotated, Any, get_args
 
-from pydantic import PlainSerializer, WithJsonSchema
+from pydantic import WithJsonSchema
 from pydantic_core import core_schema
 
 from idgen._types import ROUNDED, SAFE_INTEGER, allows_json_numbers
@@ -104,9 +104,6 @@ def serialize_if_int(
     plain = as_int(value)
     return serialize(plain, info) if type(plain) is int else plain
 
-
-AS_TEXT = PlainSerializer(serialize)
-"""Deprecated: use `Id64`. In a union, this also turns the other members into text."""
 
 SCHEMA = WithJsonSchema({"type": "string", "pattern": DECIMAL})
 

@@ -208,22 +208,11 @@ impl Address {
     /// Returns warnings about parts of the address that have no effect, or that other clients
     /// interpret differently. No warning includes an option's value.
     #[must_use]
-    pub fn warnings(&self) -> Vec<String> {
-        self.all_warnings().map(|warning| warning.to_string()).collect()
-    }
-
-    /// Like [`warnings`](Self::warnings), but returns each problem and its advice separately.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn warnings_with_advice(&self) -> Vec<(String, Option<String>)> {
-        self.all_warnings().map(|warning| (warning.fact, warning.advice)).collect()
-    }
-
-    fn all_warnings(&self) -> impl Iterator<Item = Warning> {
+    pub fn warnings(&self) -> Vec<Warning> {
         let ignored = self.options.ignored.iter().map(|name| {
             Warning::without_advice(format!("the option '{name}' in the address has no effect"))
         });
-        ignored.chain(self.warnings.iter().cloned())
+        ignored.chain(self.warnings.iter().cloned()).collect()
     }
 
     /// Creates a placeholder address with the name `shown`, for use in error messages. A store that

@@ -7,7 +7,7 @@
 //! Invariant: if an earlier release could connect with a store's address, the target is unchanged.
 
 mod libpq;
-mod released;
+mod sqlx_rules;
 
 use std::net::IpAddr;
 
@@ -66,7 +66,7 @@ impl Reader<'_> {
     pub(crate) fn target(&self, is_store: bool) -> Result<(Target, Option<Warning>), String> {
         // Use the target of earlier releases if they could connect, and otherwise libpq's. An app's
         // PostgreSQL address prefers libpq's. MySQL has no fallback.
-        let released = released::target(self);
+        let released = sqlx_rules::target(self);
         let mut target = match (&released, libpq::target(self, Escapes::Url)) {
             (None, _) if self.kind == Kind::MySql => {
                 return Err(

@@ -23,7 +23,7 @@ mod overlap;
 mod range;
 mod shares;
 
-pub use overlap::{overlap_summary, overlaps, overlaps_with_advice};
+pub use overlap::{overlap_summary, overlaps};
 pub use range::{Effect, effects, effects_of_reserve, set_range};
 pub use shares::{Shortfall, shortfalls};
 

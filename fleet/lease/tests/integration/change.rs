@@ -352,13 +352,13 @@ fn an_observed_position_does_not_outlive_its_layout() {
     let fleet = Fleet::new();
     let ids = fleet.follower(fleet.lease()).unwrap();
     let observed = ids.line().floor() + 100;
-    ids.observe_position(observed).unwrap();
+    ids.observe_position(observed, None).unwrap();
     let mut proposal = wider();
     proposal.layout = "43:14:6".parse().ok();
     let change = fleet.commit(&proposal, &[&ids]);
     fleet.pass(&change, &[&ids]);
     // This thread took the id apart just before the change.
-    ids.observe_position_in(observed, Some(realm().scheme())).unwrap();
+    ids.observe_position(observed, Some(realm().scheme())).unwrap();
     let both = change.succession(realm().scheme()).unwrap().unwrap();
     assert_eq!(both.time(ids.try_generate_word().unwrap()), Some(fleet.clock.wall()));
 }

@@ -47,18 +47,6 @@ pub trait Handle: Issuer + Send + Sync + Sized + 'static {
     /// Returns an error if no id is available right now.
     fn try_issue_words(&self, out: &mut [u128]) -> Result<usize, Stall>;
 
-    /// Appends 1 to `most` ids, without waiting.
-    ///
-    /// # Errors
-    /// Returns an error if no id is available right now.
-    #[deprecated(since = "0.1.7", note = "use `try_issue_words` and `ids_of`")]
-    fn try_issue_into(&self, ids: &mut Vec<Self::Id>, most: usize) -> Result<(), Stall> {
-        let mut words = vec![0; most];
-        let count = self.try_issue_words(&mut words)?;
-        ids.extend(self.ids_of(&words[..count]));
-        Ok(())
-    }
-
     /// Fills `out` with ids as integers, and waits if necessary.
     fn issue_words_async(
         &self,

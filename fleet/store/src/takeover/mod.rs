@@ -82,7 +82,7 @@ impl Source {
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
         match self.parse_address() {
-            Ok(address) => address.warnings(),
+            Ok(address) => address.warnings().iter().map(ToString::to_string).collect(),
             // `inspect` and `stop` report an invalid address.
             Err(_) => Vec::new(),
         }

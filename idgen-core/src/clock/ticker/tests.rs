@@ -43,7 +43,7 @@ impl Rig {
         let wall = ScriptedClock::at(UnixTime::from_seconds(100));
         let clock = Arc::new(Stepped { wall, waiting: waits, steps: Mutex::new(steps) });
         let seconds = Timebase::new(UnixTime::EPOCH, Duration::from_secs(1));
-        let ticks = Ticker::on(Arc::clone(&clock)).ticks(seconds).unwrap();
+        let ticks = Ticker::on(Arc::clone(&clock)).ticks(seconds);
         Self { ticks, clock, waiting, step }
     }
 

@@ -9,6 +9,8 @@ use std::{fs, io};
 use idgen::clock::{ScriptedClock, Ticks};
 use idgen::dual::{Dual, Fallible, New, Phase};
 use idgen::generator::Builder;
+use idgen::generator::Shared;
+use idgen::lease::Leased;
 use idgen::lease::{FileStore, StoreError, SystemDisk};
 use idgen::prelude::*;
 use idgen::{ErrorKind, GenerateError, Name, Place, Recipe, Stall, UnixTime};
@@ -38,7 +40,8 @@ fn scripted(
 #[test]
 fn a_call_on_a_closed_handle_is_invalid() {
     let folder = tempdir().unwrap();
-    let store = FileStore::new(folder.path()).longest_window(Duration::from_millis(100));
+    let store =
+        FileStore::new(folder.path()).first_node(0).longest_window(Duration::from_millis(100));
     let ids = Ids::<Snowflake>::start(Place::from(store).lease(snowflakes(None))).unwrap();
     ids.close();
     let dual = Dual::for_test(|| 1, ids.clone(), Phase::DualWrite);

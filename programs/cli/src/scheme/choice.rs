@@ -82,7 +82,7 @@ pub(crate) fn failure(scheme: &Scheme, error: BuildError) -> Failure {
         BuildError::Time(_) if epoch > Some(SystemClock.wall()) => {
             Failure::Data(format!("{}: the epoch is in the future: {error}", scheme.name))
         }
-        BuildError::Time(_) | BuildError::Window(_) | BuildError::Ticker { .. } => {
+        BuildError::Time(_) | BuildError::Window(_) => {
             Failure::Data(format!("{}: {error}", scheme.name))
         }
         BuildError::Ended { .. } | BuildError::NotBegun { .. } => Failure::Data(error.to_string()),

@@ -1,11 +1,8 @@
-//! Tests compatibility with earlier releases: their Cargo features still exist, their command lines
-//! still work, and their state folders can still be used. `tests/fixtures/README.md` describes the
-//! fixtures.
+//! Tests that the state folders and stored strings of earlier releases can still be used.
+//! `tests/fixtures/README.md` describes the fixtures.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::Arc;
 
 use idgen::clock::{Clock as _, ScriptedClock};
@@ -15,7 +12,7 @@ use idgen::text::Form;
 use idgen::{Name, Scheme, Timebase, UnixTime};
 use serde_json::Value;
 
-use crate::program::{self, Ended, Run};
+use crate::program::{self, Run};
 
 /// The fixture folder of each release.
 fn releases() -> Vec<PathBuf> {
@@ -26,93 +23,13 @@ fn releases() -> Vec<PathBuf> {
     releases
 }
 
-fn idgen(arguments: &[&str]) -> Ended {
-    let mut command = program::process();
-    // A very wide terminal keeps the usage text on one line.
-    command.env("COLUMNS", "9999").args(arguments).run()
-}
-
 #[track_caller]
 fn stdout(arguments: &[&str]) -> String {
-    idgen(arguments).ok()
+    program::process().args(arguments).run().ok()
 }
 
 fn words(text: &str) -> Vec<&str> {
     text.split_whitespace().collect()
-}
-
-/// The packages of this workspace, from `cargo metadata`.
-fn packages() -> Vec<Value> {
-    let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".into());
-    let metadata = ["metadata", "--no-deps", "--offline", "--format-version", "1"];
-    let found = Command::new(cargo).args(metadata).run().ok();
-    let found: Value = serde_json::from_str(&found).unwrap();
-    found["packages"].as_array().unwrap().clone()
-}
-
-/// The feature, and the features of the same package that it enables.
-fn enabled_by<'a>(features: &'a Value, name: &'a str) -> Vec<&'a str> {
-    let below = features[name].as_array().into_iter().flatten().filter_map(Value::as_str);
-    std::iter::once(name).chain(below.flat_map(|name| enabled_by(features, name))).collect()
-}
-
-#[test]
-fn every_released_feature_exists() {
-    let packages = packages();
-    for release in releases() {
-        let lines = fs::read_to_string(release.join("features")).unwrap();
-        for line in lines.lines() {
-            let (all, by_default) = line.split_once('|').unwrap();
-            let all = words(all);
-            let package = packages.iter().find(|package| package["name"] == all[0]).expect(all[0]);
-            let features = &package["features"];
-            for name in &all[1..] {
-                assert!(features[name].is_array(), "{} has no feature {name}", all[0]);
-            }
-            let now = enabled_by(features, "default");
-            for name in words(by_default) {
-                assert!(now.contains(&name), "{name} is not a default feature of {}", all[0]);
-            }
-        }
-    }
-}
-
-/// Counts the required arguments in a help text: those outside square brackets in the usage line.
-fn required(help: &str) -> usize {
-    let usage = help.lines().find_map(|line| line.strip_prefix("Usage: idgen")).unwrap();
-    let mut depth = 0;
-    let outside = usage.chars().filter(|c| {
-        depth += i32::from(*c == '[') - i32::from(*c == ']');
-        depth == 0
-    });
-    let outside: String = outside.collect();
-    words(&outside).iter().filter(|word| word.starts_with(['<', '-'])).count()
-}
-
-/// `src/command_line/grammar/released.rs` tries each single argument.
-#[test]
-fn no_released_subcommand_requires_more_arguments() {
-    // Most subcommands are the same in all releases, and need only one try.
-    let mut tried = BTreeSet::new();
-    for release in releases() {
-        let lines = fs::read_to_string(release.join("arguments")).unwrap();
-        for line in lines.lines() {
-            let mut fields = line.split('|').map(words);
-            let (subcommand, needed) = (fields.next().unwrap(), fields.next().unwrap());
-            let is_built = match subcommand.first() {
-                Some(&"migrate") => cfg!(feature = "migrate"),
-                Some(&"fleet" | &"sequence" | &"store") => cfg!(feature = "stores"),
-                Some(&"serve") => cfg!(feature = "serve"),
-                Some(&"torture") => cfg!(unix),
-                _ => true,
-            };
-            let needed = needed.iter().filter(|word| word.starts_with(['<', '-'])).count();
-            if is_built && tried.insert((subcommand.join(" "), needed)) {
-                let help = stdout(&[&subcommand[..], &["--help"]].concat());
-                assert!(required(&help) <= needed, "{subcommand:?} requires more: {help}");
-            }
-        }
-    }
 }
 
 /// A copy of a state folder.

@@ -286,8 +286,8 @@ impl Drill {
         let network = self.network();
         network.faults().crash_in = Some(self.random.below(300));
         let source = Source::Server(self.connect_over(&network, &self.address)?);
-        let _ = self.connect_over(&network, target)?.move_from(&source);
-        match self.connect(target)?.move_from(&Source::Server(self.store()?)) {
+        let _ = self.connect_over(&network, target)?.move_from(&source, |_| {});
+        match self.connect(target)?.move_from(&Source::Server(self.store()?), |_| {}) {
             Ok(moved) => {
                 self.change_address(moved.address);
                 self.excuse_a_wait();

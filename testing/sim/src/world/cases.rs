@@ -167,7 +167,7 @@ fn a_folder_with_a_next_store_keeps_its_answers_to_a_lease() {
 
 /// Interrupts a move from site 0 after it has closed this target.
 fn begin_move(source: &Client, target: &Client) {
-    let interrupt = || Err(StoreError::Fleet { place: "test".into(), why: "is killed".into() });
+    let interrupt = || Err(StoreError::fleet("test", "is killed"));
     moving::run(source, target, interrupt).unwrap_err();
 }
 

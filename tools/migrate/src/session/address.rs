@@ -34,7 +34,7 @@ pub fn warnings_about(address: &str) -> Vec<String> {
         return Vec::new();
     }
     match idgen_connect::Address::of_app(address) {
-        Ok(address) => address.warnings(),
+        Ok(address) => address.warnings().iter().map(ToString::to_string).collect(),
         // `Session::connect` reports this error.
         Err(_) => Vec::new(),
     }

@@ -38,7 +38,7 @@ async fn left(engine: Engine, phase: Phase) -> Vec<Left> {
     let mut releases: Vec<_> = named.split_whitespace().map(|it| fixtures().join(it)).collect();
     if releases.is_empty() {
         let entries = fs::read_dir(fixtures()).unwrap().map(|entry| entry.unwrap().path());
-        releases.extend(entries.filter(|path| path.is_dir()));
+        releases.extend(entries.filter(|path| path.is_dir() && !path.ends_with("phases")));
     }
     let mut left = Vec::new();
     for release in releases {

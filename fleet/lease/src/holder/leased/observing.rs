@@ -54,15 +54,11 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
 
     /// Makes all later ids follow this position, also in a forked child and with another node id. If the
     /// position is beyond the window, the keeper thread asks for a later one.
+    ///
+    /// If a vote has just replaced `scheme`, in which the position was read, the call does nothing,
+    /// because the ids of the new scheme are greater already.
     #[doc(hidden)]
-    pub fn observe_position(&self, position: u64) -> Result<(), WindowError> {
-        self.observe_position_in(position, None)
-    }
-
-    /// The same for a position in `scheme`. The call does nothing if a vote has just replaced that
-    /// scheme, because the ids of the new one are greater already.
-    #[doc(hidden)]
-    pub fn observe_position_in(
+    pub fn observe_position(
         &self,
         position: u64,
         scheme: Option<&Scheme>,

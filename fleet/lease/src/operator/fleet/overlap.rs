@@ -18,7 +18,7 @@ use crate::rules::stored_scheme::{is_same_space, namespace_by_layout, scheme_in,
 const OUT_OF_USE: Duration = Duration::from_secs(7 * 86_400);
 
 /// Returns a warning for each pair of namespaces whose ids can be equal, or only for the pairs that
-/// include the namespace `subject`. Writes nothing.
+/// include the namespace `subject`. Each warning is a fact and its advice. Writes nothing.
 ///
 /// `is_built_in` says whether a name is that of a built-in scheme. These pairs get no warning:
 ///
@@ -30,17 +30,6 @@ const OUT_OF_USE: Duration = Duration::from_secs(7 * 86_400);
 /// # Errors
 /// If the store cannot be reached.
 pub fn overlaps(
-    store: &dyn Records,
-    subject: Option<Name>,
-    is_built_in: &dyn Fn(&str) -> bool,
-) -> Result<Vec<String>, StoreError> {
-    let warnings = overlaps_with_advice(store, subject, is_built_in)?;
-    Ok(warnings.iter().map(|parts| parts.join("; ")).collect())
-}
-
-/// Like [`overlaps`], with the fact and the advice of each warning apart.
-#[doc(hidden)]
-pub fn overlaps_with_advice(
     store: &dyn Records,
     subject: Option<Name>,
     is_built_in: &dyn Fn(&str) -> bool,

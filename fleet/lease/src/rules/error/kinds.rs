@@ -1,29 +1,9 @@
 //! The kind and the remedy of each error.
 
-use std::collections::BTreeMap;
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io;
-use std::sync::Mutex;
 
 use super::{LeaseError, StoreError};
-use crate::process::lock;
-use crate::{ErrorKind, PerProcess, Remedy};
-
-/// The remedy of each recent [`StoreError::Fleet`], by a hash of the error. Programs match on that
-/// variant's two fields, so the remedy cannot be a third.
-///
-/// New entries go into the first map. When that is full, it replaces the second, which bounds the
-/// memory.
-static REMEDIES: PerProcess<Mutex<[BTreeMap<u64, Remedy>; 2]>> = PerProcess::new();
-
-/// The capacity of each map. An error's remedy is kept until at least this many other errors have
-/// been created.
-const KEPT: usize = 4_096;
-
-// Parsed text: an error whose message is changed after its creation loses its remedy.
-fn key(place: &str, why: &str) -> u64 {
-    BuildHasherDefault::<DefaultHasher>::new().hash_one((place, why))
-}
+use crate::{ErrorKind, Remedy};
 
 /// Whether a folder is unusable until a person changes it, or the path.
 fn is_lasting(error: &io::Error) -> bool {
@@ -40,15 +20,7 @@ impl Remedy {
     /// A [`StoreError::Fleet`] with this remedy.
     #[doc(hidden)]
     pub fn error(self, place: &str, why: impl Into<String>) -> StoreError {
-        let why = why.into();
-
-        let [latest, older] = &mut *lock(REMEDIES.here());
-        if latest.len() == KEPT {
-            *older = core::mem::take(latest);
-        }
-        latest.insert(key(place, &why), self);
-
-        StoreError::fleet(place, why)
+        StoreError::Fleet { place: place.into(), why: why.into(), remedy: Some(self) }
     }
 }
 
@@ -62,9 +34,7 @@ impl StoreError {
             Self::Held { .. } | Self::NoneFree { .. } | Self::Lost { .. } => Some(Remedy::Wait),
             Self::Reassigned { .. } | Self::Forked => Some(Remedy::Wait),
             Self::Moved { .. } | Self::Replaced { .. } => Some(Remedy::Redeploy),
-            Self::Fleet { place, why } => {
-                lock(REMEDIES.here()).iter().find_map(|map| map.get(&key(place, why)).cloned())
-            }
+            Self::Fleet { remedy, .. } => remedy.clone(),
             _ => None,
         }
     }

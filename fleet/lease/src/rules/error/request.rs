@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use idgen_core::{Name, UnixTime};
 
 use super::Refusal;
-use crate::DatedTick;
 use crate::text::folder_name::shown;
+use crate::{DatedTick, Remedy};
 
 /// Why an operation on a store failed.
 #[derive(Debug, thiserror::Error)]
@@ -195,6 +195,8 @@ pub enum StoreError {
         place: String,
         /// What the record says, and what to do.
         why: String,
+        /// The step that `why` advises, if a [`Remedy`] can name it.
+        remedy: Option<Remedy>,
     },
     /// A [change of configuration](crate::change) ends the namespace.
     #[error(
@@ -241,8 +243,10 @@ impl StoreError {
     /// The `doing` of an [`Io`](Self::Io) error for a folder that could not be created.
     pub const MAKING_FOLDER: &str = "create the folder";
 
-    pub(crate) fn fleet(place: &str, why: impl Into<String>) -> Self {
-        Self::Fleet { place: place.into(), why: why.into() }
+    /// Creates a [`Fleet`](Self::Fleet) error without a remedy.
+    #[doc(hidden)]
+    pub fn fleet(place: &str, why: impl Into<String>) -> Self {
+        Self::Fleet { place: place.into(), why: why.into(), remedy: None }
     }
 
     /// The error for a request that needs the records behind the lender at `place`.

@@ -149,7 +149,9 @@ impl RemoteHold {
             StoreError::Moved { place, to } => {
                 StoreError::Moved { place: place.clone(), to: to.clone() }
             }
-            StoreError::Fleet { place, why } => StoreError::fleet(place, why),
+            StoreError::Fleet { place, why, remedy } => {
+                StoreError::Fleet { place: place.clone(), why: why.clone(), remedy: remedy.clone() }
+            }
             StoreError::Server { source, .. } => self.renewal_error(source.to_string()),
             error => self.renewal_error(error.to_string()),
         }

@@ -288,6 +288,4 @@ fn is_scheme(text: &str) -> bool {
 #[cfg(all(test, unix, feature = "migrate", feature = "serve"))]
 mod advice;
 #[cfg(test)]
-mod released;
-#[cfg(test)]
 mod tests;

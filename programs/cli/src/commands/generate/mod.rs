@@ -10,7 +10,6 @@ use clap::Args;
 use idgen::catalog::Entry;
 use idgen::catalog::Overrides;
 use idgen::generator::ErasedGenerator;
-use idgen::lamport::Hlc;
 use idgen::lease::Realm;
 use idgen::typed::Prefix;
 use idgen::{AnyIds, Recipe, Scheme};
@@ -143,12 +142,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     stdout::check()?;
 
     let ids = if arguments.stateless || !recipe.needs_node() {
-        // This generator records nothing, so reject flags such as `--store`. For compatibility,
-        // ignore them for a file with `like = "hlc"`: earlier releases leased a node id for such a
-        // file, and accepted these flags.
-        if arguments.custom.config.is_none() || scheme != Scheme::of::<Hlc>() {
-            arguments.state.refuse(&scheme)?;
-        }
+        // This generator records nothing, so reject flags such as `--store`.
+        arguments.state.refuse(&scheme)?;
         AnyIds::without_lease(recipe).map_err(|error| state::failed_start(&scheme, error))?
     } else {
         crate::leases::namespace::lease(recipe, original, &arguments.state, arguments.window)?

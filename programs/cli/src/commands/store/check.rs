@@ -3,7 +3,7 @@
 use anstyle::{AnsiColor, Style};
 use clap::Args;
 use idgen::input::escaped;
-use idgen::lease::fleet::overlaps_with_advice;
+use idgen::lease::fleet::overlaps;
 use idgen::store::Source;
 use idgen::store::check::{self, Finding, Level};
 use serde_json::json;
@@ -38,7 +38,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
     // If the namespaces could not be listed, the findings say so already.
     if let Some(at) = findings.iter().rposition(|finding| finding.topic == "namespaces") {
-        let found = overlaps_with_advice(store.records(), None, &is_built_in).unwrap_or_default();
+        let found = overlaps(store.records(), None, &is_built_in).unwrap_or_default();
         let warnings =
             found.iter().map(|[fact, advice]| Finding::warning("namespaces", fact, advice));
         findings.splice(at + 1..at + 1, warnings);

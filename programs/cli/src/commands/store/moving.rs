@@ -37,7 +37,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     super::note_before_setup(&to);
 
     let mut given = Vec::new();
-    let moved = to.move_from_with_warnings(&from, |warning| {
+    let moved = to.move_from(&from, |warning| {
         note(warning);
         given.push(warning.to_owned());
     });

@@ -6,7 +6,6 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use idgen::environment::Environment;
-use idgen::generator::Generator;
 use idgen::lease::{ErrorKind, Event, Realm};
 use idgen::snowflake::Snowflake;
 use idgen::sonyflake::Sonyflake;
@@ -135,9 +134,7 @@ fn every_way_to_open_borrows_a_node_id_of_its_own_and_releases_it() {
     let from_env = [("IDGEN_STORE", &*address), ("IDGEN_TOKEN_FILE", file.to_str().unwrap())];
     let typed = with_variables(&from_env, Ids::<Snowflake>::from_env).unwrap();
     let any = AnyIds::open("snowflake", &format!("{address}?password-file={}", file.display()));
-    #[expect(deprecated, reason = "released programs call it")]
-    let leased =
-        with_variables(&[("IDGEN_TOKEN", TOKEN)], || idgen::connect::<Snowflake>(&address));
+    let leased = with_variables(&[("IDGEN_TOKEN", TOKEN)], || Ids::<Snowflake>::open(&address));
     let (any, leased) = (any.unwrap(), leased.unwrap());
     let output = lenders.run("generate -n 10000");
     let mut ids = parsed(&output.stdout);

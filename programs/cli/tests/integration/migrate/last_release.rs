@@ -1,6 +1,7 @@
-//! Migrations that pass between the last release's command and this one.
+//! Migrations that pass between the last release's command and this one, and those that an early
+//! release has left in `tools/migrate/tests/fixtures/phases`.
 
-use std::{env, thread};
+use std::{env, fs, thread};
 
 use idgen_migrate::Phase;
 use idgen_migrate::session::Session;
@@ -30,13 +31,23 @@ fn on_every_engine(check: impl Fn(&Database) + Sync) {
 }
 
 /// Like `Database::output`, with the released command.
-pub(super) fn released(database: &Database, command: &str, code: i32) -> String {
+fn released(database: &Database, command: &str, code: i32) -> String {
     let program = env::var_os("IDGEN_TEST_RELEASED");
     let mut idgen = idgen_rig::isolated(
         program.unwrap_or_else(|| panic!("IDGEN_TEST_RELEASED: scripts/test released")),
     );
     idgen.arg("migrate").args(command.split(' ')).env("IDGEN_DATABASE", &database.address);
     words(&idgen.run().exits(code).text())
+}
+
+/// Loads the dump of a migration that an early release has left in this phase.
+pub(super) fn restore(database: &Database, schema: &str, phase: Phase) {
+    let engine = match database.address.split(':').next() {
+        Some("mysql") => "mariadb",
+        engine => engine.unwrap(),
+    };
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tools/migrate/tests/fixtures/phases");
+    database.run(&fs::read_to_string(format!("{folder}/{engine}-{schema}-{phase}.sql")).unwrap());
 }
 
 pub(super) fn advance(to: Phase) -> String {
@@ -56,6 +67,18 @@ pub(super) fn linked(database: &Database) -> i64 {
     runtime.unwrap().block_on(count).unwrap()
 }
 
+/// Writes, and finishes a migration that is in this phase.
+fn assert_goes_on(database: &Database, phase: Phase) {
+    write(database, 2);
+    if phase < Phase::OldWritesStopped {
+        database.output(&advance(Phase::OldWritesStopped), 0);
+    }
+    write(database, 3);
+    database.output(&format!("{} --accept key-default", advance(Phase::Contracted)), 0);
+    assert_eq!(linked(database), 3, "{phase} on {}", database.address);
+    database.output("rename p --yes", 0);
+}
+
 #[test]
 #[ignore = "needs the release and servers: scripts/test released"]
 fn a_migration_of_the_release_goes_on_from_every_phase() {
@@ -66,25 +89,27 @@ fn a_migration_of_the_release_goes_on_from_every_phase() {
             if phase > Phase::Planned {
                 released(database, &advance(phase), 0);
             }
-            write(database, 2);
-            if phase < Phase::OldWritesStopped {
-                database.output(&advance(Phase::OldWritesStopped), 0);
-            }
-            write(database, 3);
-            database.output(&format!("{} --accept key-default", advance(Phase::Contracted)), 0);
-            assert_eq!(linked(database), 3, "{phase} on {}", database.address);
-            database.output("rename p --yes", 0);
+            assert_goes_on(database, phase);
         });
     }
 }
 
 #[test]
-#[ignore = "needs the release and servers: scripts/test released"]
-fn a_migration_that_the_release_has_ended_gets_its_names_back() {
+#[ignore = "needs servers: scripts/test released"]
+fn a_migration_of_an_early_release_goes_on_from_every_phase() {
+    for phase in Phase::ALL.into_iter().filter(|phase| *phase < Phase::Contracted) {
+        on_every_engine(|database| {
+            restore(database, "plain", phase);
+            assert_goes_on(database, phase);
+        });
+    }
+}
+
+#[test]
+#[ignore = "needs servers: scripts/test released"]
+fn a_migration_that_an_early_release_has_ended_gets_its_names_back() {
     on_every_engine(|database| {
-        database.run(SHOP);
-        released(database, START, 0);
-        released(database, &advance(Phase::Contracted), 0);
+        restore(database, "plain", Phase::Contracted);
         database.output("rename p --yes", 0);
         write(database, 2);
         database.output("forget p", 0);
@@ -92,17 +117,11 @@ fn a_migration_that_the_release_has_ended_gets_its_names_back() {
 }
 
 #[test]
-#[ignore = "needs the release and servers: scripts/test released"]
-fn a_partitioned_table_that_the_release_left_outside_stays_there() {
+#[ignore = "needs servers: scripts/test released"]
+fn a_partitioned_table_that_an_early_release_left_outside_stays_there() {
     for phase in [Phase::Planned, Phase::Constrained] {
         let database = postgres();
-        database.run(SHOP);
-        database.run("CREATE TABLE e (p_id INT REFERENCES p, n INT) PARTITION BY LIST (n)");
-        database.run("CREATE TABLE e_1 PARTITION OF e DEFAULT");
-        released(&database, &format!("{START} --accept outside"), 0);
-        if phase > Phase::Planned {
-            released(&database, &advance(phase), 0);
-        }
+        restore(&database, "outside", phase);
         database.output(&advance(Phase::ReadingNew), 0);
         database.assert_output(
             &advance(Phase::Swapped),
@@ -134,30 +153,4 @@ fn the_release_works_with_our_triggers_on_postgres() {
         released(&database, &advance(Phase::Contracted), 0);
         assert_eq!(linked(&database), 3);
     }
-}
-
-/// Starts a migration, and checks that the release can neither advance it, nor undo or forget it.
-fn assert_refused(database: &Database, schema: &str, start: &str) {
-    database.run(&format!("{SHOP}; {schema}"));
-    database.output(start, 0);
-    for phase in [Phase::Planned, Phase::Expanded] {
-        for command in ["advance p", "rollback p --yes", "forget p", "status p"] {
-            let refused = released(database, command, 1);
-            assert!(refused.contains("format 2 needs a later idgen"), "{command}: {refused}");
-        }
-        database.assert_output("status --json", 0, &[&format!("\"{phase}\"")]);
-        database.output("advance p", 0);
-    }
-}
-
-#[test]
-#[ignore = "needs the release and servers: scripts/test released"]
-fn the_release_refuses_what_it_would_get_wrong() {
-    let declared = format!("{START} --reference e.p_id");
-    on_every_engine(|database| assert_refused(database, "CREATE TABLE e (p_id INT)", &declared));
-    for database in [postgres(), on_server("IDGEN_TEST_MYSQL")] {
-        assert_refused(&database, "SELECT 1", "start p --to bigint");
-    }
-    let partitioned = "CREATE TABLE e (p_id INT REFERENCES p, n INT) PARTITION BY LIST (n)";
-    assert_refused(&postgres(), partitioned, START);
 }

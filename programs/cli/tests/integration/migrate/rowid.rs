@@ -3,7 +3,7 @@
 use idgen_migrate::Phase;
 
 use super::database::Database;
-use super::last_release::{START, advance, linked, released, write};
+use super::last_release::{START, advance, linked, restore, write};
 
 const SHOP: &str = "CREATE TABLE p (id INTEGER PRIMARY KEY, n INT); \
     CREATE TABLE o (id INT PRIMARY KEY, p_id INT NOT NULL REFERENCES p (id), n INT); \
@@ -36,40 +36,12 @@ fn only_an_early_primary_key_causes_warnings() {
 }
 
 #[test]
-#[ignore = "needs the release: scripts/test released"]
+#[ignore = "long: scripts/test released"]
 fn released_migrations_keep_their_form() {
     for phase in &Phase::ALL[1..Phase::ALL.len() - 1] {
-        let database = Database::with(SHOP);
-        released(&database, START, 0);
-        released(&database, &advance(*phase), 0);
+        let database = Database::with("SELECT 1");
+        restore(&database, "rowid", *phase);
         assert!(warns(&database, "status p"), "{phase}");
         assert_goes_back_and_on(&database);
     }
-}
-
-#[test]
-#[ignore = "needs the release: scripts/test released"]
-fn released_swaps_of_a_new_plan_can_be_repeated() {
-    let database = Database::with(SHOP);
-    database.output(START, 0);
-    released(&database, &advance(Phase::Swapped), 0);
-    assert!(warns(&database, "status p"));
-
-    database.output("rollback p", 0);
-    database.output(&advance(Phase::Swapped), 0);
-    assert!(!warns(&database, "status p"));
-    assert_goes_back_and_on(&database);
-}
-
-#[test]
-#[ignore = "needs the release: scripts/test released"]
-fn released_commands_leave_a_kept_rowid_intact() {
-    let database = Database::with(SHOP);
-    database.output(START, 0);
-    database.output(&advance(Phase::Swapped), 0);
-
-    released(&database, "status p", 0);
-    released(&database, "rollback p", 1);
-    released(&database, "rollback p --accept schema", 1);
-    assert_goes_back_and_on(&database);
 }

@@ -4,10 +4,10 @@ use super::super::machine::Machine;
 use super::pooler;
 use super::{assert_schemas, findings, shop};
 
-pub(super) const DROPS_OPTIONS: &str = "ignore_startup_parameters = options";
+const DROPS_OPTIONS: &str = "ignore_startup_parameters = options";
 
 /// With these on its database line, the pooler logs in with the same settings as idgen does.
-pub(super) const IMITATION: &str = "timezone=UTC datestyle='ISO, MDY' client_encoding=UTF8";
+const IMITATION: &str = "timezone=UTC datestyle='ISO, MDY' client_encoding=UTF8";
 
 #[test]
 #[ignore = "needs PostgreSQL and PgBouncer: scripts/test stores"]

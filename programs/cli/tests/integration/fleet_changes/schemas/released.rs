@@ -1,9 +1,8 @@
-//! The release 5182362f shares a fleet on PostgreSQL with this command, whichever has set it up.
+//! The last release shares a fleet on PostgreSQL with this command, whichever has set it up.
 
 use super::super::machine::{Machine, assert_unique, node_of};
 use super::super::released::released;
 use super::pooler;
-use super::poolers::{DROPS_OPTIONS, IMITATION};
 use super::{assert_schemas, shop};
 
 /// Each machine has the deployed address, by its own way to the database.
@@ -50,20 +49,6 @@ fn without_a_schema_also_through_a_pooler() {
         let pooled = founder.setup(&pooler.address);
         let direct = pooled.replace(&pooler.address, &database.address);
         share_a_fleet(&[(&old, &pooled), (&new, &pooled), (&old, &direct), (&new, &direct)]);
-        assert_schemas(&database, "public");
-    }
-}
-
-#[test]
-#[ignore = "needs the release, PostgreSQL and PgBouncer: scripts/test released"]
-fn through_a_pooler_that_drops_the_schema() {
-    let (old, new) = (released(), Machine::new());
-    for line in ["", IMITATION] {
-        let database = shop();
-        database.run("CREATE SCHEMA ids");
-        let pooler = pooler(&database.address, line, DROPS_OPTIONS);
-        let store = old.setup(&format!("{}?options[search_path]=ids", pooler.address));
-        share_a_fleet(&[(&old, &store), (&new, &store)]);
         assert_schemas(&database, "public");
     }
 }

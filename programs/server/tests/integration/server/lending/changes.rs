@@ -53,7 +53,7 @@ fn a_borrower_gets_its_next_windows_from_the_store_that_its_fleet_has_moved_to()
     let fleet = Fleet::start_with("window=2s", &[("IDGEN_NEXT_STORE", &address)]);
     let (next, mut answer) = (RemoteStore::connect(&address).unwrap(), Value::Null);
     eventually(|| ask(&fleet, &mut answer).status == 200);
-    next.move_from(&Source::Server(fleet.store.clone())).unwrap();
+    next.move_from(&Source::Server(fleet.store.clone()), |_| {}).unwrap();
     let left = fleet.records();
     let ends_later = |&(.., until): &Window| left.iter().all(|(_, record)| until > record.mark);
     eventually(|| {

@@ -1,5 +1,0 @@
-<!-- The coordinates of an earlier release, under which today's jar is installed too. -->
-<project xmlns="http://maven.apache.org/POM/4.0.0">
-  <modelVersion>4.0.0</modelVersion>
-  <groupId>idgen</groupId><artifactId>idgen-rs</artifactId><version>0.1.3</version>
-</project>

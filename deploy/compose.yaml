@@ -1,6 +1,6 @@
-# One server with its records in a volume. See docs/guides/deploy.md.
+# One server. With IDGEN_STORE=this-machine, its records are in a volume. See docs/guides/deploy.md.
 #
-# The volume is the only record of the numbers that were issued. After `docker compose down --volumes`,
+# That volume is the only record of the numbers that were issued. After `docker compose down --volumes`,
 # every sequence begins at 1 again.
 
 name: idgen
@@ -12,6 +12,7 @@ services:
       dockerfile: deploy/Containerfile
     image: idgen:0.2.0
     environment:
+      IDGEN_STORE: ${IDGEN_STORE:?name a store; see docs/guides/deploy.md}
       IDGEN_TOKEN_FILE: /run/secrets/token
     secrets: [token]
     volumes: ["state:/var/lib/idgen"]

@@ -1,7 +1,7 @@
 //! Chooses the scheme by a Cargo feature: `snowflake`, `sonyflake`, `instagram`, `uuid`, `wide` or
 //! `lamport`. No other scheme is compiled.
 //!
-//! `cargo run -p idgen-examples --example by_feature --no-default-features --features uuid`
+//! `IDGEN_STORE=this-machine cargo run -p idgen-examples --example by_feature --no-default-features --features uuid`
 
 use idgen::prelude::*;
 

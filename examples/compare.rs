@@ -1,7 +1,7 @@
 //! Compares the speed of three built-in schemes and one of your own. They take turns, so other load
 //! slows all of them alike.
 //!
-//! `cargo run -p idgen-examples --example compare --release`
+//! `IDGEN_STORE=this-machine cargo run -p idgen-examples --example compare --release`
 
 use idgen::layout::{Field, Kind, Layout};
 use idgen::prelude::*;

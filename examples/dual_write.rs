@@ -2,7 +2,7 @@
 //! the store, which could be MongoDB, DynamoDB or any other. `dual_redis` is a whole migration, with
 //! references and several instances.
 //!
-//! `cargo run -p idgen-examples --example dual_write`
+//! `IDGEN_STORE=this-machine cargo run -p idgen-examples --example dual_write`
 
 use std::ops::ControlFlow;
 

@@ -72,6 +72,10 @@ func OpenAs[T Integer](ctx context.Context, namespace string, options ...Option)
 		return nil, fmt.Errorf("%w: IDGEN_STORE is not set; to borrow a node id, set it to the replicas of idgen serve, "+
 			"as in https://ids-1:7474,ids-2:7474; to generate ids without a server, call OpenFixed with a unique node id", ErrInvalid)
 	}
+	if strings.TrimSpace(s.store) == "this-machine" {
+		return nil, fmt.Errorf("%w: the store is this-machine, but the Go package has no state folder; "+
+			"set IDGEN_STORE to the replicas of idgen serve, as in https://ids-1:7474,ids-2:7474", ErrInvalid)
+	}
 	lenders, err := newReplicas(s)
 	if err != nil {
 		return nil, err

@@ -2,7 +2,7 @@
 //! write. One of them is frozen through two phases, and the migration goes back before it ends. A
 //! ledger checks every read.
 //!
-//! `cargo run -p idgen-examples --example dual_redis --features redis -- redis://127.0.0.1:6379`
+//! `IDGEN_STORE=this-machine cargo run -p idgen-examples --example dual_redis --features redis -- redis://127.0.0.1:6379`
 
 mod check;
 mod instance;

@@ -20,9 +20,10 @@
 //! ```
 //!
 //! 64-bit ids are unique only if each process has its own *node id* (worker ID). `Ids` leases one
-//! from a *store*, which by default is a local folder. **To run on several machines or in
-//! containers, set `IDGEN_STORE`** to a server that they share, such as `postgres://app@db/shop`,
-//! and enable the matching `store-*` [feature](#features). See [`Ids::from_env`].
+//! from a *store*, and fails unless **`IDGEN_STORE`** names one. On several machines or in containers,
+//! set it to a server that they share, such as `postgres://app@db/shop`, and enable the matching
+//! `store-*` [feature](#features). If all your processes run on one machine, set it to
+//! `this-machine`, which uses a local folder. See [`Ids::from_env`].
 //!
 //! Most programs need only these five items:
 //!
@@ -325,7 +326,7 @@ pub use schemes::{catalog, find, presets};
 pub use idgen_core::{blueprint, environment};
 #[cfg(feature = "lease")]
 #[doc(hidden)]
-pub use place::check_state_folder;
+pub use place::{check_absolute, check_state_folder};
 
 #[cfg(feature = "config")]
 #[doc(inline)]
@@ -339,7 +340,7 @@ pub use node_variable::NODE_VARIABLE;
 #[cfg(feature = "lease")]
 pub use open_error::OpenError;
 #[cfg(feature = "lease")]
-pub use place::{Place, STORE_VARIABLE};
+pub use place::{Place, STORE_VARIABLE, THIS_MACHINE};
 #[cfg(feature = "lease")]
 pub use state::{STATE_VARIABLE, state_folder};
 

@@ -2,7 +2,7 @@
 
 use idgen_core::Scheme;
 use idgen_core::environment::variable;
-use idgen_lease::Realm;
+use idgen_lease::{Lease, Realm};
 
 use crate::OpenError;
 
@@ -21,5 +21,18 @@ pub(crate) fn assigned_node(scheme: Scheme) -> Result<Option<u64>, OpenError> {
              variable, or ids can repeat",
             scheme.name
         ))),
+    }
+}
+
+/// Gives the node id in `IDGEN_NODE` to a lease that has no fixed one. If the variable is invalid, the
+/// lease refuses to start.
+pub(crate) fn with_assigned_node(lease: Lease) -> Lease {
+    if lease.fixed_node().is_some() {
+        return lease;
+    }
+    match assigned_node(*lease.realm().scheme()) {
+        Ok(Some(node)) => lease.node(node),
+        Ok(None) => lease,
+        Err(error) => lease.refusing(&error.to_string()),
     }
 }

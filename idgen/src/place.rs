@@ -16,7 +16,7 @@ use idgen_store::{Following, RemoteStore};
 
 use crate::OpenError;
 
-pub use address::{STORE_VARIABLE, check_state_folder};
+pub use address::{STORE_VARIABLE, THIS_MACHINE, check_absolute, check_state_folder};
 
 /// The location of a store: the folder or server in which node ids and sequences are recorded.
 ///

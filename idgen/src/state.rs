@@ -3,17 +3,14 @@
 use std::ffi::OsString;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen_core::environment::variable;
-use idgen_lease::folder_name::is_address;
-
-use crate::warning::warn;
 
 /// The environment variable that overrides the [state folder](state_folder).
 pub const STATE_VARIABLE: &str = "IDGEN_STATE";
 
-/// Returns the *state folder*: the directory in which node ids and windows are recorded by default.
+/// Returns the *state folder*: the directory in which the store [`this-machine`](crate::THIS_MACHINE)
+/// records node ids and windows.
 ///
 /// It is the first of `$IDGEN_STATE`, `$XDG_STATE_HOME/idgen` and `$HOME/.local/state/idgen` whose
 /// variable is set, or `None` if none is. Empty variables are ignored, and so is a relative path in
@@ -22,25 +19,11 @@ pub const STATE_VARIABLE: &str = "IDGEN_STATE";
 /// On Windows, `%LOCALAPPDATA%\idgen` replaces the third option, unless `.local\state\idgen`
 /// already exists in `%HOME%` or `%USERPROFILE%`.
 ///
-/// The folder must survive process restarts and reboots, so do not use a temporary directory. If
-/// `$IDGEN_STATE` is a relative path, this function warns once per process.
+/// The folder must survive process restarts and reboots, so do not use a temporary directory. Its path
+/// must be absolute, or opening a handle fails.
 #[must_use]
 pub fn state_folder() -> Option<PathBuf> {
-    // It guards no other memory.
-    static HAS_WARNED: AtomicBool = AtomicBool::new(false);
-
-    let folder = choose_folder(cfg!(windows), variable)?;
-    if folder.is_relative()
-        && !is_address(&folder)
-        && variable(STATE_VARIABLE).is_some_and(|path| !path.is_empty())
-        && !HAS_WARNED.swap(true, Ordering::Relaxed)
-    {
-        warn(&format!(
-            "{STATE_VARIABLE} is the relative path {folder:?}, so processes in different working \
-             directories can take the same node id; use an absolute path, without ~"
-        ));
-    }
-    Some(folder)
+    choose_folder(cfg!(windows), variable)
 }
 
 /// Whether the path is inside the default folder.

@@ -134,7 +134,7 @@ grep '^ExecStart=/usr/bin/idgen serve$' /usr/lib/systemd/system/idgen.service
 dpkg --purge idgen
 [[ -z $(find /usr -name '*idgen*') ]]
 SHELL
-    env -i HOME=/root LANG=C.UTF-8 PATH=/usr/sbin:/usr/bin:/sbin:/bin \
+    env -i HOME=/root IDGEN_STORE=this-machine LANG=C.UTF-8 PATH=/usr/sbin:/usr/bin:/sbin:/bin \
         chroot "$system" bash -euo pipefail /try || fail "the package does not work"
     echo "the package works on a Debian without Rust"
 }

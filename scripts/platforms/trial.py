@@ -131,7 +131,7 @@ def try_member(command: list[str]) -> int:
 def try_all() -> None:
     members = install()
     idgen = members["command"][:-2]
-    os.environ["IDGEN_STATE"] = "./state"
+    os.environ.update(IDGEN_STORE="this-machine", IDGEN_STATE=str(Path("state").absolute()))
     # This needs a database of time zones.
     run(*idgen, "sequence", "create", "days", "--format", "{date}-{n}", "--zone", "Europe/Berlin")
     for name, command in members.items():

@@ -13,9 +13,9 @@ from pathlib import Path
 # Steps that leave records behind, or loosen a guard.
 RISKY = re.compile(
     r"\b(unset|lower (its|the|it)\b|create (it with|one with|it empty|a sequence)\b|` creates (a|the)|--forget|reserve off \{"
-    r"|(use|choose|pass|or) (another|a different|a new) (namespace|folder|store|file|range|layout|location|epoch"
+    r"|(use|choose|pass|or) (another|a different|a new|a separate) (namespace|folder|store|file|range|layout|location|epoch"
     r"|--state|node id(?! that no other))|change the (store's )?range|IDGEN_STATE\)? to|(set|pass) .*writable folder"
-    r"|to use a (state )?folder|a later epoch|with `idgen plan`|higher --limit)",
+    r"|\{THIS_MACHINE\}|--never-leased|to use a (state )?folder|a later epoch|with `idgen plan`|higher --limit)",
     re.IGNORECASE,
 )
 CONDITION = re.compile(r"\bonly (if|for|after)\b", re.IGNORECASE)
@@ -33,7 +33,7 @@ HARMLESS: dict[str, str] = {
     "change the range with": "`store range` itself warns if the range gains node ids",
     "set {STATE_VARIABLE} to a writable folder": "the condition precedes it, unless the folder is unused",
     "pass --state DIR with a writable folder": "it is advised only for an unused folder",
-    "unset {STORE_VARIABLE}": "the tip that contains it has the condition",
+    "use a separate store such as redis://cache": "the database has never held a store",
     "pass a higher --limit": "the old counter has issued that number already",
     "add a higher --limit after": "the sequence has issued that number already",
     "choose another file": "it is about a file that the command would overwrite",

@@ -45,7 +45,9 @@ check_unit() {
     mapfile -t variables < <(sed -n 's/^Environment=//p' "$unit")
     ! grep '^RestartPreventExitStatus=' "$unit" || fail "a late password-file would stop the unit for good"
     port=$(free_port)
-    start unit "${as_server[@]}" env -i "${variables[@]}" IDGEN_LISTEN="$port" \
+    [[ $(timeout 20 "${as_server[@]}" env -i "${variables[@]}" "${command[@]}" 2>&1) == *"has no store"* ]] ||
+        fail "the unit runs without a store"
+    start unit "${as_server[@]}" env -i "${variables[@]}" IDGEN_LISTEN="$port" IDGEN_STORE=this-machine \
         strace -D -f -qq -o "$scratch/unit/calls" "${command[@]}"
     wait_for unit answers 200 "127.0.0.1:$port/health/ready"
     kill -HUP "${started[-1]}"
@@ -93,7 +95,9 @@ check_containerfile() {
     command=("${as_server[@]}" env -i PATH="$scratch/bin" "${variables[@]}" "${command[@]}")
     [[ $(timeout 20 "${command[@]}" 2>&1) == *"without a token"* ]] || fail "the image runs without a token"
     install -m644 <(echo in-a-container) "$scratch/token"
-    start container "${command[@]}" --token-file "$scratch/token"
+    [[ $(timeout 20 "${command[@]}" --token-file "$scratch/token" 2>&1) == *"has no store"* ]] ||
+        fail "the image runs without a store"
+    start container "${command[@]}" --token-file "$scratch/token" --store this-machine
     wait_for container answers 200 --oauth2-bearer in-a-container "127.0.0.1:$port/v1/ids"
     stop "${started[-1]}"
 }

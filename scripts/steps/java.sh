@@ -9,6 +9,8 @@ step_java() {
     first_block java docs/guides/java.md >"$scratch/First.java"
     (cd "$scratch" && run java -cp "$jar" First.java) | grep -E '[0-9]{18}' ||
         fail "the program of the manual printed no id"
+    [[ $(cd "$scratch" && env -u IDGEN_STORE java -cp "$jar" First.java 2>&1) == *"IllegalArgumentException: IDGEN_STORE is not set"* ]] ||
+        fail "the program of the manual runs without a store"
     run checkstyle -c bindings/java/checkstyle.xml bindings/java/{src/idgen,test,bench,{hibernate,starter}/src} \
         bindings/java/{shop,spark}/{src,test} testing/fleet/*.java testing/fleet/services/{*.java,spring/{src,test}}
     build_with_tests

@@ -132,5 +132,6 @@ c_borrows() {
     start_lender lender
     run timeout --foreground 300 "$scratch/lender" "${started[-1]}"
     stop "${started[-1]}"
-    unset IDGEN_STORE IDGEN_TOKEN
+    unset IDGEN_TOKEN
+    IDGEN_STORE=this-machine
 }

@@ -132,7 +132,7 @@ lint_python() {
     need_python
     run ruff format --no-cache --line-length 120 --diff "$@"
     run ruff check --no-cache --line-length 120 "$@"
-    run mypy --strict --cache-dir /dev/null "$@"
+    run mypy --strict --follow-imports silent --cache-dir /dev/null "$@"
 }
 
 step_docs() {

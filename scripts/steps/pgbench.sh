@@ -23,7 +23,7 @@ step_pgbench() {
     {
         echo 'CREATE SCHEMA released; CREATE SCHEMA published;'
         cat idgen/tests/fixtures/{released/c8a9c35,instagram}.sql
-        "$idgen" sql snowflake --node 7 --state "$scratch/state"
+        "$idgen" sql snowflake --node 7 --never-leased
         "$idgen" sql uuid-v7
         # The index is not unique, because a repeat of Instagram's function would end the run.
         for key in "${pgbench_keys[@]}"; do

@@ -26,8 +26,8 @@ prepare() {
     export TMPDIR=$scratch/tmp
     mkdir -m 1777 "$TMPDIR"
     # Tests must not use the user's state folder, store or database.
-    export IDGEN_STATE=$scratch/state
-    unset IDGEN_STORE IDGEN_NEXT_STORE IDGEN_NODE IDGEN_DATABASE IDGEN_METRICS
+    export IDGEN_STORE=this-machine IDGEN_STATE=$scratch/state
+    unset IDGEN_NEXT_STORE IDGEN_NODE IDGEN_DATABASE IDGEN_METRICS
     at_exit finish
 }
 

@@ -13,9 +13,11 @@ import sys
 import tomllib
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from itertools import pairwise
 from pathlib import Path
 
 import pages
+import structure
 
 RELEASE = Path(sys.argv[1])
 ARGUMENTS = {file.name: file.read_text().split("\0")[:-1] for file in Path(sys.argv[2]).iterdir()}
@@ -26,7 +28,9 @@ Results = dict[str, str]
 
 def run(*command: str | Path) -> str:
     """Returns the command's output if it fails, and otherwise an empty string."""
-    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=900)
+    done = subprocess.run(
+        command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=900, check=False
+    )
     return (done.stdout or "it failed without a message") if done.returncode else ""
 
 
@@ -38,7 +42,7 @@ DOCTEST = re.compile(r"^test (\S+\.md) - .*\(line \d+\).* \.\.\. (ok|FAILED)$", 
 
 
 def values(arguments: list[str], flag: str) -> list[str]:
-    return [value for before, value in zip(arguments, arguments[1:]) if before == flag]
+    return [value for before, value in pairwise(arguments) if before == flag]
 
 
 def try_pages(arguments: list[str]) -> Results:
@@ -55,7 +59,7 @@ def try_pages(arguments: list[str]) -> Results:
     stub = released.with_name("shown.rs")
     stub.write_text(attributes)
     command = ["rustdoc", *(str(stub) if argument == source else argument for argument in arguments)]
-    done = subprocess.run([*command, "--color=never"], capture_output=True, text=True, timeout=900)
+    done = subprocess.run([*command, "--color=never"], capture_output=True, text=True, timeout=900, check=False)
 
     results: Results = {}
     for path, verdict in DOCTEST.findall(done.stdout):
@@ -147,7 +151,7 @@ def try_names() -> Results:
             sys.exit(f"error: the pages show no {kind}")
         results |= {name: "" if re.search(spelling(kind, name), now) else f"no such {kind}" for name in names}
 
-    reference = "".join(path.read_text() for path in (RELEASE / pages.structure.COMMANDS).glob("*.md"))
+    reference = "".join(path.read_text() for path in (RELEASE / structure.COMMANDS).glob("*.md"))
     return results | dict(compare_commands("idgen", pages.subcommands(reference), pages.IDGEN))
 
 

@@ -29,7 +29,7 @@ class Stores(ABC):
     def address(self, name: str) -> str:
         return f"{self.server}?idgen={self.prefix}_{name}"
 
-    def create(self) -> None:  # noqa: B027
+    def create(self) -> None:
         """Creates what must exist before the first store."""
 
     @abstractmethod
@@ -97,7 +97,14 @@ class Postgres(Database):
 class MariaDb(Database):
     def client(self, database: str) -> list[str]:
         server = urlsplit(self.server)
-        return ["mariadb", "--no-defaults", f"-h{server.hostname}", f"-P{server.port}", f"-u{server.username}", database]
+        return [
+            "mariadb",
+            "--no-defaults",
+            f"-h{server.hostname}",
+            f"-P{server.port}",
+            f"-u{server.username}",
+            database,
+        ]
 
     def save(self) -> str:
         access = self.client(f"idgen_{self.prefix}")[1:]

@@ -2,7 +2,8 @@
 
 usage: guides.py SCRATCH_FOLDER [PAGE...]
 
-A page is a path in docs/. PATH must have idgen, redis-server and the programs of PostgreSQL.
+A page is a path in docs/. PATH must have idgen, redis-server and the programs of PostgreSQL. IDGEN_TEST_DISK
+names a folder on a disk.
 """
 
 import os
@@ -11,9 +12,10 @@ import subprocess
 import sys
 from collections.abc import Callable
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from lenders import exchange
-from processes import Process, Redis, free_port, report, running_in, wait_until
+from processes import Process, Redis, cleanup, free_port, report, running_in, wait_until
 from servers import PASSWORD, Postgres
 from sessions import DOCS, Command, sessions_of
 
@@ -36,6 +38,8 @@ class Terminal:
         self.name = re.sub(r"\W", "_", page.removesuffix(".md").lower())
         self.home = Path(self.name).absolute()
         self.home.mkdir()
+        # As on an ordinary machine, the state folder is on a disk. The scratch folder can be in memory.
+        (self.home / ".local").symlink_to(cleanup.enter_context(TemporaryDirectory(dir=os.environ["IDGEN_TEST_DISK"])))
         self.port = free_port()
         self.background: list[Process] = []
         self.variables = {
@@ -162,7 +166,6 @@ PREPARATIONS: dict[str, Callable[[Terminal], None]] = {
     "guides/given-time.md": with_times,
     "guides/migration.md": with_shop,
     "guides/migration/bigint.md": with_full_key,
-    "guides/migration/node-ids.md": lambda terminal: with_store(terminal, "--no-reserve"),
     "guides/migration/rehearsal.md": with_copy,
     "guides/outages.md": lambda terminal: with_store(terminal, "--no-reserve"),
     "guides/own-scheme.md": with_scheme_file,

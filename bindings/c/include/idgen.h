@@ -65,7 +65,7 @@ typedef struct idgen_ids idgen_ids;
 /* Options for idgen_open. Fields that are zero select the defaults. */
 typedef struct idgen_options {
     /* The address of a server, or a folder whose path begins with / or a dot. The default is
-     * IDGEN_STORE, or else the state folder. */
+     * IDGEN_STORE. "this-machine" means the state folder. */
     const char *store;
     bool has_node; /* whether to lease `node`, instead of any free node id */
     uint64_t node;

@@ -297,10 +297,23 @@ static void shards_and_observed_ids_are_checked(void) {
     idgen_free(ids);
 }
 
+static void without_a_store_only_ids_without_a_node_id_work(void) {
+    idgen_ids *ids;
+    CHECK(unsetenv("IDGEN_STORE") == 0);
+    FAILS(IDGEN_INVALID, "IDGEN_STORE is not set", idgen_open("snowflake", NULL, &ids, &error));
+    OK(idgen_open("uuid-v7", NULL, &ids, &error));
+    idgen_free(ids);
+
+    CHECK(setenv("IDGEN_STORE", "this-machine", 1) == 0);
+    OK(idgen_open("snowflake", NULL, &ids, &error));
+    idgen_free(ids);
+}
+
 int main(int count, char **arguments) {
     CHECK(count == 2 && entries("/proc/self/task") == 3); /* ".", ".." and this thread */
     options.store = arguments[1];
     RUN(wrong_arguments_are_errors);
+    RUN(without_a_store_only_ids_without_a_node_id_work);
     RUN(shards_and_observed_ids_are_checked);
     for (int round = 0; round < 2; round++) {
         is_derived = round == 0;

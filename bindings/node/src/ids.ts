@@ -17,7 +17,8 @@ import { type Inspection, type Range, Scheme } from "./scheme.js";
 export interface IdsOptions extends BigIntOption {
   /**
    * The store to lease a node id from: a server address, or a folder whose path is absolute or starts with a
-   * dot. The default is `IDGEN_STORE`, or else the local state folder. Several machines or containers must
+   * dot. `this-machine` is the local state folder. The default is `IDGEN_STORE`.
+   * Several machines or containers must
    * share a store.
    */
   store?: string | undefined;

@@ -24,9 +24,9 @@ export async function shared(
 ): Promise<Ids<string | bigint>> {
   const isBigint = checkIdsOptions(options);
   const { IDGEN_STORE, IDGEN_STATE, IDGEN_NODE } = process.env;
-  const { store = IDGEN_STORE ?? IDGEN_STATE, node = IDGEN_NODE, maxWait, spread } = options;
+  const { store = IDGEN_STORE, node = IDGEN_NODE, maxWait, spread } = options;
   const flags = [Boolean(spread), Boolean(options.reserve ?? true)];
-  const lease = JSON.stringify([scheme, store, String(node), maxWait, ...flags]);
+  const lease = JSON.stringify([scheme, store, IDGEN_STATE, String(node), maxWait, ...flags]);
   const key = `${isBigint} ${lease}`;
   const known = handles.has(key) && (await handles.get(key));
   if (known && !known.closed) {

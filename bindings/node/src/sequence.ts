@@ -13,7 +13,7 @@ import {
 import { type NativeSequence, native, variables } from "./native.js";
 
 export interface SequenceOptions extends BigIntOption {
-  /** The address of a server, or a folder. The default is `IDGEN_STORE`, or else the state folder. */
+  /** The address of a server, a folder, or `this-machine`. The default is `IDGEN_STORE`. */
   store?: string | undefined;
   /**
    * Creates the sequence with this first number if it does not exist. Numbers then repeat if the store loses

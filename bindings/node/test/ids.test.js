@@ -70,6 +70,19 @@ test("an error's kind and code say whether a retry helps", async () => {
   assert.deepEqual(await told(Ids.open("snowflak")), ["ERR_IDGEN_INVALID", "invalid"]);
 });
 
+test("without a store, only ids without a node id work", async () => {
+  const { IDGEN_STORE } = process.env;
+  delete process.env.IDGEN_STORE;
+  try {
+    await assert.rejects(Ids.open("snowflake"), /IDGEN_STORE is not set/);
+    await assert.rejects(Sequence.open("orders", { createAt: 1 }), code("INVALID"));
+    assert.equal((await Ids.open("uuid-v7")).generate().length, 36);
+    (await Ids.open("snowflake", { store: "this-machine" })).close();
+  } finally {
+    process.env.IDGEN_STORE = IDGEN_STORE;
+  }
+});
+
 test("the kind of a foreign error is its code, if it has one", () => {
   assert.equal(errorKind(Object.assign(new Error("no such file"), { code: "ENOENT" })), "enoent");
   for (const error of [new Error("no code"), { code: 5 }, "text", null, undefined]) {

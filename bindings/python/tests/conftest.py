@@ -16,7 +16,8 @@ def state(tmp_path_factory):
     """The state folder of all tests. Its first ids wait 2 s, once."""
     folder = tmp_path_factory.mktemp("state")
     os.environ["IDGEN_STATE"] = str(folder)
-    for name in ("IDGEN_STORE", "IDGEN_NODE", "IDGEN_NEXT_STORE"):
+    os.environ["IDGEN_STORE"] = "this-machine"
+    for name in ("IDGEN_NODE", "IDGEN_NEXT_STORE"):
         os.environ.pop(name, None)
     return folder
 

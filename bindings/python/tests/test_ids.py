@@ -205,3 +205,19 @@ def test_a_sequence_that_is_used_up_is_refused(tmp_path):
         assert list(numbers.take(2)) == [2**63 - 2, 2**63 - 1]
         with pytest.raises(idgen.RefusedError):
             numbers.next()
+
+
+def test_without_a_store_only_ids_without_a_node_id_work(monkeypatch, tmp_path):
+    monkeypatch.delenv("IDGEN_STORE")
+    monkeypatch.setenv("IDGEN_STATE", str(tmp_path))
+    for call in (lambda: idgen.Ids("snowflake"), lambda: idgen.Sequence("orders", create_at=1)):
+        with pytest.raises(idgen.InvalidError, match="IDGEN_STORE is not set"):
+            call()
+    assert idgen.Ids("uuid-v7").generate().version == idgen.uuid7().version == 7
+    assert not list(tmp_path.iterdir())
+
+    with idgen.Ids("snowflake", "this-machine") as declared, idgen.Ids("twitter", node=7) as fixed:
+        assert declared.generate() and fixed.health().node == 7
+    monkeypatch.setenv("IDGEN_NODE", "7")
+    with pytest.raises(idgen.InvalidError, match="IDGEN_STORE is not set"):
+        idgen.Sequence("orders", create_at=1)

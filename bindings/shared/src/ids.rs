@@ -62,10 +62,14 @@ impl Ids {
             let mut recipe = Recipe::load_with_data(&options.scheme)?;
             recipe.settings = recipe.settings.overridden_by(options.overrides());
 
+            let has_node = recipe.settings.node.is_some();
+
             // A deserialised handle must find the store that its original used.
             if let Some(origin) = options.origin.take() {
                 let environment = crate::Environment::current();
-                let finding = Pending::blocking(move || origin::store_of(&origin));
+                let finding = Pending::blocking(move || {
+                    origin::store_of(&origin, Home::of_ids(None, has_node))
+                });
                 let found = finding.within(environment).await;
                 if matches!(&found, Err(error) if error.kind == Kind::Unavailable) {
                     metrics::of_process().open_failed(recipe.scheme.name.as_str());
@@ -73,14 +77,15 @@ impl Ids {
                 options.store = found?;
             }
 
-            let home = recipe.needs_node().then(|| Home::new(options.store.as_deref()));
+            let home =
+                recipe.needs_node().then(|| Home::of_ids(options.store.as_deref(), has_node));
             if matches!(&home, Some(Ok(home)) if home.may_grant_block()) {
                 recipe = widened(recipe, options.block_bits);
             }
             let place = match (&options.store, options.node) {
                 (Some(store), _) => Some(Place::at(store)?),
                 // The argument wins over IDGEN_NODE.
-                (None, Some(_)) => Some(Place::from_env()?),
+                (None, Some(_)) => Some(Place::from_env_or_folder()?),
                 (None, None) => None,
             };
 

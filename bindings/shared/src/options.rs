@@ -11,9 +11,9 @@ pub struct Options {
     /// The name of a scheme, or the path of a configuration file.
     pub scheme: String,
     /// The address of a server, or a folder whose path is absolute or begins with a dot. The default
-    /// is `IDGEN_STORE`, or else the state folder.
+    /// is `IDGEN_STORE`.
     pub store: Option<String>,
-    /// The node id to lease. The default is any free one, or `IDGEN_NODE` if `store` is `None`.
+    /// The node id to lease. The default is `IDGEN_NODE`, or else any free one.
     pub node: Option<u64>,
     /// How long a call may wait for an id. The default is 1 s.
     pub max_wait: Option<Duration>,

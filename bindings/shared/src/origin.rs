@@ -32,10 +32,23 @@ pub(crate) struct Home {
 }
 
 impl Home {
-    /// Resolves the `store` argument in the current environment. It contacts no server.
+    /// Resolves the `store` argument of a sequence in the current environment. It contacts no server.
     pub(crate) fn new(store: Option<&str>) -> Result<Self, Error> {
+        Self::at(store, store.map_or_else(Place::from_env, Place::at)?)
+    }
+
+    /// Like [`new`](Self::new), for ids. With a fixed node id, they need no named store.
+    pub(crate) fn of_ids(store: Option<&str>, has_node: bool) -> Result<Self, Error> {
+        let assigned = Environment::current().text(NODE_VARIABLE);
+        let home = match store {
+            None if has_node || assigned.is_some() => Self::at(None, Place::from_env_or_folder()?),
+            _ => Self::new(store),
+        };
+        Ok(Self { assigned, ..home? })
+    }
+
+    fn at(store: Option<&str>, place: Place) -> Result<Self, Error> {
         let environment = Environment::current();
-        let place = store.map_or_else(Place::from_env, Place::at)?;
         let text = match place.folder() {
             Some(folder) => {
                 let path = std::path::absolute(folder.folder()).map_err(Error::invalid)?;
@@ -47,15 +60,11 @@ impl Home {
                 .unwrap_or_default(),
         };
 
-        // `IDGEN_NODE` applies only if the store comes from the environment too.
-        let is_from_environment = store.is_none();
-        let assigned = if is_from_environment { environment.text(NODE_VARIABLE) } else { None };
-
         Ok(Self {
             store: text,
             place,
-            is_from_environment,
-            assigned,
+            is_from_environment: store.is_none(),
+            assigned: None,
             witness: OnceBox::new(),
             lenders_fleet: OnceBox::new(),
         })
@@ -200,8 +209,8 @@ impl Origin {
 }
 
 /// Returns the `store` argument that connects this process to an origin's store, or `None` if it
-/// should use the environment's store. The call may query a local server.
-pub(crate) fn store_of(origin: &str) -> Result<Option<String>, Error> {
+/// should use `own`, the environment's store. The call may query a local server.
+pub(crate) fn store_of(origin: &str, own: Result<Home, Error>) -> Result<Option<String>, Error> {
     let origin = serde_json::from_str::<Origin>(origin).ok();
     let origin = origin.filter(|origin| origin.format == FORMAT);
     let origin = origin.ok_or_else(|| {
@@ -212,7 +221,7 @@ pub(crate) fn store_of(origin: &str) -> Result<Option<String>, Error> {
 
     // Prefer this process's own address, which has the password that the origin lacks.
     if passwords(&origin.store).is_empty()
-        && let Ok(own) = Home::new(None)
+        && let Ok(own) = own
         && origin.is_served_by(&own)?
     {
         return Ok((!origin.is_from_environment).then_some(own.store));

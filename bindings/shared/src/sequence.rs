@@ -58,7 +58,7 @@ impl Sequence {
     /// Opens a sequence in the fleet of another process's handle, given its [origin](Self::origin).
     pub fn open_copy(name: String, origin: String) -> Pending<Self> {
         Pending::blocking(move || {
-            let found = origin::store_of(&origin);
+            let found = origin::store_of(&origin, Home::new(None));
             if matches!(&found, Err(error) if error.kind == Kind::Unavailable) {
                 metrics::of_process().sequence_open_failed(&name);
             }

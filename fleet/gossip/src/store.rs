@@ -18,7 +18,7 @@ use idgen_core::Window;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_fork::generation;
 use idgen_lease::change::{Changes, Configuration};
-use idgen_lease::choice::{Order, comes_last};
+use idgen_lease::choice::{Order, comes_last, database_nodes};
 use idgen_lease::{Ask, Block, Event, Hold, NodeState, Realm, ReserveStore};
 use idgen_lease::{Store, StoreError, Wanted};
 
@@ -152,8 +152,9 @@ impl Witnessed {
         };
 
         let usual = Order::new(realm, bits, from).filter(|&block| !comes_last(realm, block));
+        let spare = if database_nodes(&realm.scheme().layout).is_some() { 0 } else { 2 };
         let greatest = Order::new(realm, bits, realm.last_node().saturating_sub(1))
-            .take(2)
+            .take(spare)
             .filter(|&block| comes_last(realm, block));
         for block in usual.chain(greatest).filter(is_free).take(MAX_TRIES) {
             match self.store.acquire(realm, Wanted::This(block), events) {

@@ -44,7 +44,9 @@ impl Machine {
     }
 
     fn lease(&self, node: Option<u64>) -> Result<Ids, LeaseError> {
-        let store = FileStore::new(self.folder.path()).longest_window(Duration::from_millis(500));
+        let store = FileStore::new(self.folder.path())
+            .first_node(0)
+            .longest_window(Duration::from_millis(500));
         let lease = Lease::of::<Snowflake>(self.gossip.store(store)).when_idle(Idle::Renew);
         let lease = if let Some(node) = node { lease.node(node) } else { lease };
         lease.start(|settings| Builder::<Snowflake>::new().settings(settings).shared())

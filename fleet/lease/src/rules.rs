@@ -19,4 +19,5 @@ pub(crate) mod reserve;
 pub(crate) mod store;
 pub(crate) mod stored_scheme;
 pub(crate) mod terms;
+pub(crate) mod twins;
 pub mod verdict;

@@ -18,7 +18,8 @@ fn renewals_open_no_files() {
     let folder = tempfile::tempdir().unwrap();
     let mut settings = Settings::default();
     settings.max_wait = Some(Duration::from_secs(10));
-    let store = FileStore::new(folder.path()).longest_window(Duration::from_millis(100));
+    let store =
+        FileStore::new(folder.path()).first_node(0).longest_window(Duration::from_millis(100));
     let ids = Lease::of::<Snowflake>(store)
         .settings(settings)
         .start(|settings| Builder::<Snowflake>::new().settings(settings).shared())
@@ -48,7 +49,7 @@ fn renewals_open_no_files() {
     }
     assert!(ids.held() == held && ids.health().is_good(), "{:?}", ids.health());
 
-    let refused = Lease::of::<Snowflake>(FileStore::new(folder.path()))
+    let refused = Lease::of::<Snowflake>(FileStore::new(folder.path()).first_node(0))
         .start(|settings| Builder::<Snowflake>::new().settings(settings).shared())
         .unwrap_err();
     assert!(refused.to_string().ends_with("(ulimit -n)"), "{refused}");

@@ -60,7 +60,8 @@ fn assert_begin(lines: &[String], beginnings: &[&str]) {
 #[test]
 fn a_start_on_a_new_store_says_why_and_how_long_it_waits_before_it_does() {
     let folder = tempfile::tempdir().unwrap();
-    let store = FileStore::new(folder.path()).longest_window(Duration::from_secs(1_000));
+    let store =
+        FileStore::new(folder.path()).first_node(0).longest_window(Duration::from_secs(1_000));
     let make = |settings: &_| Builder::<Snowflake>::new().settings(settings).shared();
     let mut start = pin!(lease("new", store).node(7).start_async(make));
     assert!(start.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());

@@ -32,8 +32,7 @@ const ADVICE: &[(&[&str], Advice)] = &[
         &["unable to open database file"],
         Text(
             "correct the path, and make it absolute; a second store repeats ids, so only for a \
-             new fleet, `idgen store setup` creates the file if the address has no fleet=, and so \
-             does ?mode=rwc",
+             new fleet, create the folder, and use an address without fleet= and with ?mode=rwc",
         ),
     ),
     (

@@ -310,8 +310,9 @@ impl<R: VersionedRecords> ByVersion<R> {
             Some(bits) if bits != block.bits() => {
                 return Err(format!(
                     "this kind of store allows only one block size in a namespace, and this \
-                     namespace has blocks of 2^{bits} node ids; use a separate namespace for \
-                     blocks of 2^{}",
+                     namespace has blocks of 2^{bits} node ids; use that size in every \
+                     process; only if the ids of blocks of 2^{} never share a column with the \
+                     others, use a separate namespace for them, or ids can repeat",
                     block.bits()
                 )
                 .into());

@@ -50,7 +50,7 @@ pub(super) struct Choices {
 /// Where a handle gets its node id from.
 pub(super) enum Origin<'a> {
     Environment,
-    /// The address of a server, or the path of a folder.
+    /// The address of a store, or the path of a folder.
     Text(&'a str),
     Place(Box<Place>),
 }
@@ -187,16 +187,23 @@ impl Choices {
             };
         }
 
-        let lease = match origin {
-            Origin::Environment => {
-                if self.settings.node.is_none() {
-                    settings.node = assigned_node(recipe.scheme)?.or(settings.node);
-                }
-                setup::lease_from_env(*recipe)?
-            }
-            Origin::Text(store) => setup::lease(*recipe, Place::at(store)?)?,
-            Origin::Place(place) => setup::lease(*recipe, *place)?,
+        // A node id from the program wins over `IDGEN_NODE`, which wins over one from a file. The
+        // recipe that comes with a place is the program's.
+        let has_own_node = match origin {
+            Origin::Place(_) => settings.node.is_some(),
+            _ => self.settings.node.is_some(),
         };
+        if !has_own_node {
+            settings.node = assigned_node(recipe.scheme)?.or(settings.node);
+        }
+
+        let place = match origin {
+            Origin::Environment if settings.node.is_some() => Place::from_env_or_folder()?,
+            Origin::Environment => Place::from_env()?,
+            Origin::Text(store) => Place::at(store)?,
+            Origin::Place(place) => *place,
+        };
+        let lease = setup::lease(*recipe, place)?;
 
         let realm = match namespace {
             Some(name) => lease.realm().named(name),

@@ -4,8 +4,6 @@ use std::any::Any;
 
 use once_cell::race::OnceBox;
 
-use crate::warning::warn;
-
 /// A handle that can be installed.
 pub(super) trait Handle: Any + Send + Sync {
     /// Returns whether the handle comes from `for_test`.
@@ -18,22 +16,31 @@ pub(super) trait Handle: Any + Send + Sync {
 /// A list that only grows. It has no lock, so a forked child can use it at once.
 struct Link {
     handle: Box<dyn Handle>,
+    is_for_test: bool,
     next: OnceBox<Self>,
 }
 
 static FIRST: OnceBox<Link> = OnceBox::new();
 
-fn handles() -> impl Iterator<Item = &'static dyn Handle> {
-    std::iter::successors(FIRST.get(), |link| link.next.get()).map(|link| &*link.handle)
+fn links() -> impl Iterator<Item = &'static Link> {
+    std::iter::successors(FIRST.get(), |link| link.next.get())
 }
 
+impl Link {
+    fn handle<H: Handle>(&self) -> Option<&H> {
+        (&*self.handle as &dyn Any).downcast_ref()
+    }
+}
+
+/// Returns the real handle of this type, or else the test handle.
 #[inline]
 pub(super) fn get<H: Handle>() -> Option<&'static H> {
-    handles().find_map(|handle| (handle as &dyn Any).downcast_ref())
+    let real = links().filter(|link| !link.is_for_test).find_map(Link::handle);
+    real.or_else(|| links().find_map(Link::handle))
 }
 
-/// Installs the handle and returns it. If one of the same type is already installed, returns that
-/// one.
+/// Installs the handle, unless one of the same type is installed already. A real handle replaces a
+/// test handle, whose ids are the same in every run. Returns the handle that is installed then.
 pub(super) fn install<H: Handle + Clone>(handle: &H) -> &'static H {
     let mut slot = &FIRST;
     loop {
@@ -41,17 +48,10 @@ pub(super) fn install<H: Handle + Clone>(handle: &H) -> &'static H {
             Some(link) => link,
             None => append(slot, handle),
         };
-        match (&*link.handle as &dyn Any).downcast_ref::<H>() {
-            Some(installed) => {
-                if installed.is_for_test() && !handle.is_for_test() {
-                    warn(
-                        "install() returns the test handle that was installed earlier, which \
-                         generates the same ids in every run; install for_test() only in tests",
-                    );
-                }
-                return installed;
-            }
-            None => slot = &link.next,
+        let is_replaced = link.is_for_test && !handle.is_for_test();
+        match link.handle::<H>() {
+            Some(found) if !is_replaced => return get().unwrap_or(found),
+            _ => slot = &link.next,
         }
     }
 }
@@ -59,11 +59,14 @@ pub(super) fn install<H: Handle + Clone>(handle: &H) -> &'static H {
 fn append<H: Handle + Clone>(slot: &'static OnceBox<Link>, handle: &H) -> &'static Link {
     // If registering the hook fails, the node id stays reserved until it expires, as after a crash.
     idgen_fork::at_exit(close_all);
-    slot.get_or_init(|| Box::new(Link { handle: Box::new(handle.clone()), next: OnceBox::new() }))
+    slot.get_or_init(|| {
+        let is_for_test = handle.is_for_test();
+        Box::new(Link { handle: Box::new(handle.clone()), is_for_test, next: OnceBox::new() })
+    })
 }
 
 extern "C" fn close_all() {
-    handles().for_each(Handle::close_at_exit);
+    links().for_each(|link| link.handle.close_at_exit());
     #[cfg(feature = "store-mysql")]
     idgen_store::quit_idle_connections();
 }

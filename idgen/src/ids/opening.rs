@@ -12,6 +12,7 @@ use idgen_lease::{Lease, LeaseError, PerProcess, Realm};
 use super::backend::{Backend, Observer};
 use super::setup;
 use crate::factory::GeneratorFactory;
+use crate::node_variable::with_assigned_node;
 use crate::schemes::built_in;
 use crate::warning::warn;
 use crate::{OpenError, Recipe};
@@ -44,6 +45,23 @@ impl Opening {
             .filter(|entry| entry.scheme == recipe.scheme)
             .try_for_each(setup::require_generator)?;
         Ok(Self { factory: GeneratorFactory::of::<S>()?, recipe, lease: None, is_typed: true })
+    }
+
+    /// Like [`with_lease`](Self::with_lease), for a lease that the program has built itself.
+    pub(super) fn with_callers_lease(self, lease: Lease) -> Self {
+        let own = self.recipe.scheme;
+        if lease.realm().has_same_ids(&Realm::of(own)) {
+            return self.with_lease(with_assigned_node(lease));
+        }
+
+        // The lease's windows would not protect this scheme's ids.
+        let why = format!(
+            "the handle is for {}, but its lease is for {}, which has another layout, epoch or \
+             tick; open the handle with its builder, which takes the scheme only once",
+            own.name,
+            lease.realm().scheme().name
+        );
+        self.with_lease(lease.refusing(&why))
     }
 
     pub(super) fn with_lease(self, lease: Lease) -> Self {

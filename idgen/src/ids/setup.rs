@@ -1,17 +1,10 @@
 //! Turns the arguments of `open`, and the environment, into a recipe and a lease.
 
-use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use idgen_core::catalog::Entry;
-use idgen_core::environment::variable;
 use idgen_lease::Lease;
 
 use crate::warning::warn;
-use crate::{OpenError, Place, Recipe, STORE_VARIABLE};
-
-/// Whether the container warning has been issued. It guards no other memory.
-static HAS_WARNED: AtomicBool = AtomicBool::new(false);
+use crate::{OpenError, Place, Recipe};
 
 impl Recipe {
     /// Looks up a scheme by name, or else reads the configuration file at this path, in the same
@@ -44,7 +37,7 @@ pub(super) fn recipe(scheme: &str) -> Result<Recipe, OpenError> {
     }
 
     #[cfg(feature = "config")]
-    if Path::new(scheme).exists() {
+    if std::path::Path::new(scheme).exists() {
         let failed = |why: &dyn std::fmt::Display| OpenError::Setting(format!("{scheme}: {why}"));
         let file = std::fs::File::open(scheme).map_err(|error| failed(&error))?;
         let text = idgen_input::read_text(file, crate::config::MAX_CONFIG_BYTES);
@@ -76,26 +69,10 @@ pub(super) fn require_generator(entry: &Entry) -> Result<(), OpenError> {
     Err(OpenError::Setting(format!("{scheme} ids are made from names, so they have no generator")))
 }
 
-/// Creates a lease on the store that the environment selects.
-pub(super) fn lease_from_env(recipe: Recipe) -> Result<Lease, OpenError> {
-    let place = Place::from_env()?;
-    if place.folder().is_some()
-        && recipe.settings.node.is_none()
-        && is_in_container()
-        && !HAS_WARNED.swap(true, Ordering::Relaxed)
-    {
-        warn(&format!(
-            "this process runs in a container, and its node id is unique within {place} only; set \
-             {STORE_VARIABLE} to a server that all replicas share"
-        ));
-    }
-    lease(recipe, place)
-}
-
 /// Creates a lease on this place, which follows the fleet if it moves to another store.
 pub(super) fn lease(recipe: Recipe, place: Place) -> Result<Lease, OpenError> {
     let place = place.following()?;
-    let lease = place.lease_without_warning(recipe);
+    let lease = place.bare_lease(recipe);
     if place.folder().is_some() {
         return Ok(lease);
     }
@@ -105,10 +82,4 @@ pub(super) fn lease(recipe: Recipe, place: Place) -> Result<Lease, OpenError> {
     let warnings = move || place.warnings().iter().for_each(|warning| warn(warning));
     let _ = idgen_fork::spawn("idgen-check", warnings);
     Ok(lease)
-}
-
-/// Looks for the markers that Docker, Podman, systemd and Kubernetes leave.
-fn is_in_container() -> bool {
-    ["KUBERNETES_SERVICE_HOST", "container"].iter().any(|name| variable(name).is_some())
-        || ["/.dockerenv", "/run/.containerenv"].iter().any(|path| Path::new(path).exists())
 }

@@ -549,8 +549,8 @@ impl<S: IdScheme> Ids<S> {
     ///
     /// The first call wins: if a handle is already installed, this one is dropped and the installed
     /// one is returned. `cargo test` runs many tests in one process, so they all share the first
-    /// handle and cannot each expect the same ids from it. If a real handle is dropped in favour of
-    /// a [test handle](Self::for_test), a warning is logged.
+    /// handle and cannot each expect the same ids from it. The exception is a real handle, which
+    /// replaces a [test handle](Self::for_test).
     ///
     /// An installed handle releases its node id when `main` returns, and on Unix also in
     /// [`std::process::exit`]. Blocking calls on other threads then wait up to 1 s before they

@@ -3,11 +3,11 @@
 #[cfg(feature = "store")]
 use std::fmt;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
 
 #[cfg(feature = "store-idgen")]
 use idgen_client::Lender;
 use idgen_core::environment::variable;
+use idgen_core::shell::quoted;
 use idgen_lease::FileStore;
 use idgen_lease::folder_name::is_address;
 #[cfg(feature = "store")]
@@ -16,43 +16,71 @@ use {idgen_lease::StoreError, idgen_store::RemoteStore};
 use super::Place;
 use crate::OpenError;
 use crate::state::{STATE_VARIABLE, state_folder};
-use crate::warning::warn;
 
 /// The environment variable that holds the address of the store that all machines share.
 pub const STORE_VARIABLE: &str = "IDGEN_STORE";
 
+/// The address of this machine's [state folder](state_folder).
+///
+/// By using it, you declare that every process that generates these ids uses that folder. If
+/// replicas in containers or on several machines do so, their ids can repeat.
+pub const THIS_MACHINE: &str = "this-machine";
+
 impl Place {
-    /// Returns the server in `IDGEN_STORE`, or the [state folder](state_folder) if that variable is
-    /// not set.
+    /// Returns the store in `IDGEN_STORE`: a server, or the [state folder](state_folder) if the
+    /// value is [`this-machine`](THIS_MACHINE).
     ///
     /// # Errors
-    /// Returns an error if `IDGEN_STORE` is empty or not an address, if `IDGEN_STATE` is an
-    /// address, or if there is no default folder.
+    /// Returns an error if `IDGEN_STORE` is unset, empty or not an address, or if the state folder
+    /// has no absolute path.
     pub fn from_env() -> Result<Self, OpenError> {
-        match variable(STORE_VARIABLE).map(|value| value.to_string_lossy().into_owned()) {
-            // A deployment template produces an empty variable when a value is missing. Treating
-            // that as unset would put each replica on its own folder.
-            Some(address) if address.trim().is_empty() => Err(OpenError::Setting(format!(
-                "{STORE_VARIABLE} is empty; set it to the address of the store that all replicas \
-                 share; only if no other machine generates these ids, unset it to use the state \
-                 folder, or they can repeat"
-            ))),
-            Some(address) => Self::server(&address),
-            None => {
-                let folder = state_folder().ok_or_else(|| {
-                    let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
-                    OpenError::Setting(format!(
-                        "{home} is not set, so there is no default folder; set {STATE_VARIABLE} to \
-                         a folder that survives restarts"
-                    ))
-                })?;
-                check_state_folder(&folder)?;
-                Ok(Self::in_folder(folder))
-            }
+        let address = variable(STORE_VARIABLE).map(|value| value.to_string_lossy().into_owned());
+        let state = match address {
+            None => "not set",
+            // A deployment template produces an empty variable when a value is missing.
+            Some(address) if address.trim().is_empty() => "empty",
+            Some(address) => return Self::with_address(&address),
+        };
+
+        // Do not offer a fixed node id here, because people would paste it into every replica.
+        Err(OpenError::Setting(format!(
+            "{STORE_VARIABLE} is {state}, so idgen has no store for node ids and sequences; set it \
+             to a store that all replicas share, such as postgres://app@db/shop; only if every \
+             process that generates these ids uses this machine's state folder, set \
+             {STORE_VARIABLE}={THIS_MACHINE}, or ids can repeat"
+        )))
+    }
+
+    /// Like [`from_env`](Self::from_env), but returns the state folder if `IDGEN_STORE` is unset.
+    /// That is safe for a fixed node id.
+    #[doc(hidden)]
+    pub fn from_env_or_folder() -> Result<Self, OpenError> {
+        match variable(STORE_VARIABLE) {
+            Some(_) => Self::from_env(),
+            None => Self::with_address(THIS_MACHINE),
         }
     }
 
-    /// Parses a folder path or a server address.
+    /// Returns the server at this address, or the state folder for `this-machine`.
+    #[doc(hidden)]
+    pub fn with_address(address: &str) -> Result<Self, OpenError> {
+        if address.trim() != THIS_MACHINE {
+            return Self::server(address);
+        }
+
+        let folder = state_folder().ok_or_else(|| {
+            let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
+            OpenError::Setting(format!(
+                "{home} is not set, so there is no default folder; set {STATE_VARIABLE} to a folder \
+                 that survives restarts"
+            ))
+        })?;
+        check_state_folder(&folder)?;
+        check_absolute(&folder)?;
+        Ok(Self::in_folder(folder))
+    }
+
+    /// Parses a folder path, a server address or [`this-machine`](THIS_MACHINE).
     ///
     /// The string is a folder only if it is an absolute path or starts with a dot, so a mistyped
     /// address never becomes a folder.
@@ -63,8 +91,8 @@ impl Place {
     pub fn at(text: &str) -> Result<Self, OpenError> {
         if Path::new(text).is_absolute() || text.starts_with('.') {
             Ok(Self::in_folder(text))
-        } else if text.contains([':', '=']) {
-            Self::server(text)
+        } else if text.contains([':', '=']) || text == THIS_MACHINE {
+            Self::with_address(text)
         } else {
             Err(OpenError::Setting(
                 "the store must be an address such as redis://cache, or a folder whose path begins \
@@ -78,7 +106,7 @@ impl Place {
     /// point.
     #[must_use]
     pub fn in_folder(path: impl Into<PathBuf>) -> Self {
-        FileStore::new(path.into()).random_first_node().into()
+        FileStore::new(path).into()
     }
 
     /// Creates a place for the server at the given address.
@@ -105,7 +133,7 @@ impl Place {
 
     /// Like [`server`](Self::server), with the store's own error.
     #[cfg(feature = "store")]
-    pub(crate) fn connect(address: &str) -> Result<Self, StoreError> {
+    fn connect(address: &str) -> Result<Self, StoreError> {
         if !RemoteStore::is_lender(address) {
             return RemoteStore::connect(address).map(Self::from);
         }
@@ -120,32 +148,45 @@ impl Place {
     }
 }
 
-/// Checks that the state folder's path is not actually a store address. If a folder with such a
-/// name already exists, its records are still needed, so this only warns, once per process.
+/// Checks that the state folder's path is not actually a store's address.
 ///
 /// # Errors
-/// Returns an error if the path is an address and no such folder exists.
+/// Returns an error if it is one. Each machine would otherwise get a local folder of that name.
 pub fn check_state_folder(folder: &Path) -> Result<(), OpenError> {
-    // It guards no other memory.
-    static HAS_WARNED: AtomicBool = AtomicBool::new(false);
-
     if !is_address(folder) {
         return Ok(());
     }
 
-    // Neither message shows the path, because it may contain a password.
-    if !folder.is_dir() {
-        return Err(OpenError::Setting(format!(
-            "the state folder is set to a store's address; pass the address as --store or \
-             {STORE_VARIABLE} instead, and remove it from --state, --replica or {STATE_VARIABLE}"
-        )));
+    // The message does not show the path, because it may contain a password.
+    let keep_records = match folder.is_dir() {
+        true => {
+            "a local folder of that name has records, so first run `idgen store move ./ADDRESS ADDRESS`; then "
+        }
+        false => "",
+    };
+    Err(OpenError::Setting(format!(
+        "the state folder is set to a store's address; {keep_records}pass the address as --store or \
+         {STORE_VARIABLE} instead, and remove it from --state, --replica or {STATE_VARIABLE}"
+    )))
+}
+
+/// Checks that the default state folder is the same in every working directory.
+///
+/// # Errors
+/// Returns an error if its path is relative.
+pub fn check_absolute(folder: &Path) -> Result<(), OpenError> {
+    if folder.is_absolute() {
+        return Ok(());
     }
-    if !HAS_WARNED.swap(true, Ordering::Relaxed) {
-        warn(&format!(
-            "the state folder is named like a store's address, but it is a local directory, so other \
-             machines can issue the same ids and numbers; run `idgen store move ./ADDRESS ADDRESS`, \
-             and then use --store or {STORE_VARIABLE}"
-        ));
-    }
-    Ok(())
+
+    let way = match std::path::absolute(folder) {
+        Ok(used) if used.is_dir() => {
+            format!("{} to keep its records", quoted(&used.to_string_lossy()))
+        }
+        _ => "the absolute path of the folder that your other processes use".into(),
+    };
+    Err(OpenError::Setting(format!(
+        "the state folder has the relative path {folder:?}, so processes in different working \
+         directories can take the same node id; change {STATE_VARIABLE} into {way}"
+    )))
 }

@@ -17,7 +17,7 @@ impl Place {
     /// Returns an error if the variable's address is invalid.
     pub fn following(self) -> Result<Self, StoreError> {
         #[cfg(feature = "store")]
-        if !self.is_lender() {
+        if !self.is_lender() && self.following.is_none() {
             return Ok(Self { following: Following::from_env(&self.present())?, ..self });
         }
         Ok(self)

@@ -20,10 +20,16 @@ pub(super) struct ColumnDefault<'a> {
 }
 
 impl ColumnDefault<'_> {
-    /// Returns the statement for this column. The table's name may begin with its schema.
-    pub(super) fn statement(&self, table: &str, column: &str) -> Result<String, SqlError> {
+    /// Returns the statement for this column. The table's name may begin with its schema. If
+    /// the function has a `node` id, the statement fails if something else uses it for that table.
+    pub(super) fn statement(
+        &self,
+        table: &str,
+        column: &str,
+        node: Option<u64>,
+    ) -> Result<String, SqlError> {
         let table = table_name(table)?;
-        let values = [
+        let mut values = vec![
             ("mark", delimiter("idgen", &[self.function, self.samples, &table, column])),
             ("scheme", self.scheme.into()),
             ("function", self.function.into()),
@@ -37,6 +43,12 @@ impl ColumnDefault<'_> {
             ("column_literal", literal(column)),
             ("column", identifier(column)?),
         ];
+
+        let node_check = node.map(|node| {
+            let values = [&values[..], &[("node", node.to_string())]].concat();
+            fill(include_str!("node_in_use.sql"), &values)
+        });
+        values.push(("node_check", node_check.unwrap_or_default()));
         Ok(fill(include_str!("column.sql"), &values))
     }
 }

@@ -22,6 +22,7 @@ BEGIN
             USING ERRCODE = '55000', HINT = 'Run that statement and this script in one transaction, so that no insert lacks an id.';
     END IF;
 
+{{node_check}}
     -- The column itself, and the columns whose foreign keys refer to it.
     FOR holder IN
         SELECT DISTINCT a.attrelid = target AND a.attnum = own.attnum AS is_target,

@@ -187,7 +187,9 @@ impl Postgres {
             samples: &fill(SAMPLES_TEMPLATE, &values),
             predecessor: &self.predecessor_arithmetic().unwrap_or_default(),
         };
-        Ok(format!("{script}\n{}", default.statement(table, column)?))
+        let has_node = self.scheme.layout.node_bits() > 0;
+        let statement = default.statement(table, column, has_node.then_some(self.node))?;
+        Ok(format!("{script}\n{statement}"))
     }
 
     /// The values for the templates, by the names of their placeholders.

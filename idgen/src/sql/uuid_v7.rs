@@ -43,5 +43,5 @@ pub fn postgres_uuid_v7(
         samples: &format!("SELECT {EXPRESSION} AS id, false AS is_future"),
         predecessor: "",
     };
-    Ok(format!("{script}\n{}", default.statement(table, &unquoted(column.into()))?))
+    Ok(format!("{script}\n{}", default.statement(table, &unquoted(column.into()), None)?))
 }

@@ -100,7 +100,7 @@ fn become_idle<S: IdScheme>() {
 }
 
 fn store(folder: &Path, window_millis: u64) -> FileStore {
-    FileStore::new(folder).longest_window(Duration::from_millis(window_millis))
+    FileStore::new(folder).first_node(0).longest_window(Duration::from_millis(window_millis))
 }
 
 fn snowflakes(lease: Lease) -> Leased<Shared<Snowflake>> {

@@ -68,6 +68,6 @@ fn main() -> ExitCode {
 
     #[cfg(feature = "stores")]
     idgen::store::quit_idle_connections();
-    folders::note_lockouts();
+    folders::finish();
     exit::code(done)
 }

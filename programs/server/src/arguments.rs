@@ -1,13 +1,10 @@
 //! The flags of the server.
 
-use std::ffi::OsStr;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use clap::builder::{BoolishValueParser, TypedValueParser};
-use clap::parser::ValueSource;
-use clap::{Arg, Command};
+use clap::builder::BoolishValueParser;
 use idgen::config::parse_window;
 
 use crate::names::built_in_named;
@@ -15,11 +12,11 @@ use crate::names::built_in_named;
 /// The text that follows the flags in `--help`.
 pub const EXAMPLES: &str = "\
 Examples:
-  idgen serve
-  idgen serve --redis 6380
-  idgen serve --generator uuid-v7 --generator orders.toml
+  idgen serve --state ./ids
+  idgen serve --state ./ids --redis 6380
+  idgen serve --state ./ids --generator uuid-v7 --generator orders.toml
   idgen serve --listen 0.0.0.0:7474 --store redis://cache --config server.toml
-  idgen serve --listen 7475 --gossip 7474
+  idgen serve --state ./ids --listen 7475 --gossip 7474
 
 Then `curl localhost:7474/v1/ids` prints an id, and http://localhost:7474 shows the dashboard. \
 A flag takes priority over its environment variable. IDGEN_TOKEN sets a token with full permissions. \
@@ -42,12 +39,11 @@ pub struct Arguments {
     /// Also serve the Redis protocol on this address. A port alone means 127.0.0.1
     #[arg(long, value_name = "ADDRESS", value_parser = address, env = "IDGEN_REDIS")]
     pub(crate) redis: Option<SocketAddr>,
-    /// Store that all replicas share, such as redis://cache or postgres://app@db/shop
-    /// [default: $IDGEN_STORE]
+    /// Store that all replicas share, such as redis://cache or postgres://app@db/shop. For a
+    /// single machine, this-machine means its state folder [default: $IDGEN_STORE]
     #[arg(long, value_name = "URL", conflicts_with = "state")]
     pub(crate) store: Option<String>,
-    /// Folder for node ids and sequences [default: $IDGEN_STATE, $XDG_STATE_HOME/idgen or
-    /// ~/.local/state/idgen]
+    /// Folder for node ids and sequences, if every process that generates these ids uses it
     #[arg(long, value_name = "DIR")]
     pub(crate) state: Option<PathBuf>,
     /// Maximum window length in a state folder, from 1s to 1h [default: 2s]
@@ -82,8 +78,8 @@ pub struct Arguments {
     #[arg(env = "IDGEN_ALLOW_HOST")]
     pub(crate) allowed_hosts: Vec<String>,
     /// Node id of all generators, such as a StatefulSet pod ordinal [default: a free one]
-    #[arg(long, value_name = "N", value_parser = NodeParser, env = "IDGEN_NODE")]
-    node: Option<Node>,
+    #[arg(long, value_name = "N", env = "IDGEN_NODE")]
+    pub(crate) node: Option<u64>,
     /// Renew all leases even while the server is idle, so that no request has to wait for the store
     #[arg(long, value_parser = BoolishValueParser::new(), env = "IDGEN_ALWAYS_RENEW")]
     pub(crate) always_renew: bool,
@@ -119,9 +115,6 @@ pub struct Arguments {
     pub(crate) access_log: bool,
 }
 
-/// A node id, or `None` if `IDGEN_NODE` holds something else, such as a host's name.
-type Node = Option<u64>;
-
 #[derive(clap::ValueEnum, Clone, Copy, Debug, Default)]
 pub(crate) enum LogLevel {
     Error,
@@ -154,14 +147,6 @@ impl Arguments {
         values.collect()
     }
 
-    pub(crate) const fn node(&self) -> Option<u64> {
-        self.node.flatten()
-    }
-
-    pub(crate) const fn ignores_node_variable(&self) -> bool {
-        matches!(self.node, Some(None))
-    }
-
     pub(crate) const fn names_generator(&self) -> bool {
         !self.generators.is_empty()
     }
@@ -170,37 +155,6 @@ impl Arguments {
     pub(crate) fn public_address(&self) -> Option<SocketAddr> {
         let mut addresses = [self.listen].into_iter().chain(self.redis);
         addresses.find(|address| !address.ip().to_canonical().is_loopback())
-    }
-}
-
-/// Parses `--node`. The flag must be a number. `IDGEN_NODE` is ignored if it is not, because the
-/// environment may use that variable for something else.
-#[derive(Clone)]
-struct NodeParser;
-
-impl TypedValueParser for NodeParser {
-    type Value = Node;
-
-    fn parse_ref(
-        &self,
-        command: &Command,
-        flag: Option<&Arg>,
-        text: &OsStr,
-    ) -> Result<Node, clap::Error> {
-        clap::value_parser!(u64).parse_ref(command, flag, text).map(Some)
-    }
-
-    fn parse_ref_(
-        &self,
-        command: &Command,
-        flag: Option<&Arg>,
-        text: &OsStr,
-        source: ValueSource,
-    ) -> Result<Node, clap::Error> {
-        match self.parse_ref(command, flag, text) {
-            Err(_) if source == ValueSource::EnvVariable => Ok(None),
-            parsed => parsed,
-        }
     }
 }
 

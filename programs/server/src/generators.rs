@@ -19,6 +19,7 @@ use crate::data::{self, USUAL_PARAMETERS};
 use crate::error::Error;
 use crate::names::{built_in, built_in_named, first_name, renamed};
 use crate::refusal::{Reason, Refusal};
+use crate::scope::{Scope, no_store};
 use crate::served::Served;
 
 /// The name of the built-in scheme that has Leaf's layout and epoch.
@@ -76,8 +77,8 @@ impl Generators {
         };
 
         let with_node = |mut recipe: Recipe| {
-            if arguments.node().is_some() && recipe.needs_node() {
-                recipe.settings.node = arguments.node();
+            if arguments.node.is_some() && recipe.needs_node() {
+                recipe.settings.node = arguments.node;
             }
             recipe
         };
@@ -86,8 +87,15 @@ impl Generators {
         let named = values.map(|value| Ok((value, with_node(recipe(value)?))));
         let named: Vec<_> = named.collect::<Result<_, Error>>()?;
 
+        let has_node_ids = Scope::of(arguments) != Scope::IdsWithoutNode;
         for &(value, recipe) in &named {
-            if arguments.node().is_some() {
+            if recipe.needs_node() && !has_node_ids {
+                return Err(Error::usage(no_store(&format!(
+                    "the node id of {}",
+                    recipe.scheme.name
+                ))));
+            }
+            if arguments.node.is_some() {
                 recipe
                     .check_settings()
                     .map_err(|error| Error::usage(format!("--node: {error}")))?;
@@ -107,8 +115,10 @@ impl Generators {
             }
         }
 
-        for recipe in built_in() {
-            generators.add(recipe.scheme.name, with_node(recipe));
+        if has_node_ids {
+            for recipe in built_in() {
+                generators.add(recipe.scheme.name, with_node(recipe));
+            }
         }
         Ok(generators)
     }

@@ -54,6 +54,7 @@ mod outage;
 mod rate;
 mod redis;
 mod refusal;
+mod scope;
 mod served;
 mod server;
 mod service;

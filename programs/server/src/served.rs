@@ -59,13 +59,13 @@ impl Served {
         let watching = meter.clone();
 
         let lease = place
-            .lease_without_warning(recipe)
+            .bare_lease(recipe)
             .when_idle(if always_renew { Idle::Renew } else { Idle::Rest })
             .watch(move |event: &Event| {
                 watching.event(event);
                 log_event(name.as_str(), event);
             });
-        let ids = AnyIds::start(recipe, lease).map_err(|error| failed_start(name, &error))?;
+        let ids = AnyIds::start_bare(recipe, lease).map_err(|error| failed_start(name, &error))?;
         if let Some(probe) = ids.lease_probe() {
             meter.attach(probe);
         }

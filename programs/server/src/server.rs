@@ -20,6 +20,7 @@ use crate::http::Http;
 use crate::listener::{Connections, bind, spawn};
 use crate::log;
 use crate::redis::Redis;
+use crate::scope::Scope;
 use crate::service::Service;
 use crate::signals::Signals;
 
@@ -79,9 +80,6 @@ async fn serve(arguments: &Arguments, service: &Arc<Service>) -> Result<(), Erro
     let mut signals =
         Signals::new().map_err(|error| Error::data(format!("cannot handle signals: {error}")))?;
     let connections = listen(arguments, service)?;
-    if arguments.ignores_node_variable() {
-        warn!("IDGEN_NODE is not a number, so it is ignored; set it to a node id, or remove it");
-    }
 
     // The call may wait for the store, which must not delay the start.
     let place = service.place.clone();
@@ -144,7 +142,7 @@ fn listen(arguments: &Arguments, service: &Arc<Service>) -> Result<Connections, 
     }
     info!("dashboard: {url}/");
     info!("to get an id: curl {url}/v1/ids");
-    if service.gossip.is_none() {
+    if service.gossip.is_none() && service.scope != Scope::IdsWithoutNode {
         info!("ids are unique among all users of {}", service.place);
     }
     if let Some(next) = service.place.next() {

@@ -8,10 +8,10 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use arc_swap::{ArcSwap, Guard};
+use idgen::Place;
 use idgen::gossip::Gossip;
 use idgen::lease::StoreError;
 use idgen::lease::remote::Lending;
-use idgen::{Place, STORE_VARIABLE};
 use idgen_metrics::Metrics;
 use idgen_range::{Sequence, Sequences, Status, Texts};
 use prometheus_client::collector::Collector;
@@ -32,6 +32,7 @@ use crate::memory::{Buffer, Memory, Reservation};
 use crate::numbers::{Answer, Numbers, Subject};
 use crate::outage::Outage;
 use crate::refusal::{Reason, Refusal};
+use crate::scope::{self, Scope};
 use crate::served::Order;
 use crate::taken::{Form, Taken, open_or_explain};
 use crate::usage::Occupancy;
@@ -43,6 +44,7 @@ pub(crate) struct Service {
     pub(crate) generators: Generators,
     pub(crate) metrics: Metrics,
     pub(crate) place: Place,
+    pub(crate) scope: Scope,
     pub(crate) gossip: Option<Gossip>,
     pub(crate) numbers: Numbers,
     pub(crate) leftovers: Leftovers,
@@ -63,7 +65,7 @@ impl Service {
         let config = Config::read(arguments, None)?;
         config.certificate_warning().inspect(|warning| warn!("{warning}"));
 
-        let place = place(arguments)?;
+        let place = scope::place(arguments)?;
         let metrics = Metrics::new();
         if config.ticket_keys.is_some() && place.remote().is_none() {
             return Err(Error::usage(
@@ -98,6 +100,7 @@ impl Service {
             failure_log: Arc::new(FailureLog::new(place.clone())),
             started: Instant::now(),
             place,
+            scope: Scope::of(arguments),
             numbers: Numbers::new(sequences),
             outage: Arc::default(),
             occupancy: Occupancy::default(),
@@ -211,7 +214,7 @@ impl Service {
         let max_wait = self.config().limits.max_wait;
         let user = Arc::clone(caller);
         let is_wanted = move |status: &Status| status.name > after && user.may_use(&status.name);
-        let found = self.numbers.list(max_wait, limit, is_wanted).await;
+        let found = self.usable_numbers()?.list(max_wait, limit, is_wanted).await;
         found.map_err(|refusal| self.report(caller, refusal))
     }
 
@@ -239,7 +242,10 @@ impl Service {
                 crate::leap::check_leap(None, first)?;
                 drop(caller.charge(1)?);
                 let max_wait = self.config().limits.max_wait;
-                self.told(caller, Box::pin(self.numbers.create(name, first, max_wait)).await)
+                self.told(
+                    caller,
+                    Box::pin(self.usable_numbers()?.create(name, first, max_wait)).await,
+                )
             }
             opened => opened.map(|_| false),
         }
@@ -258,7 +264,7 @@ impl Service {
         call: impl FnOnce(&Sequences) -> Result<T, idgen_range::Error> + Send + 'static,
     ) -> Result<T, Refusal> {
         let max_wait = self.config().limits.max_wait;
-        self.told(caller, Box::pin(self.numbers.ask(subject, max_wait, call)).await)
+        self.told(caller, Box::pin(self.usable_numbers()?.ask(subject, max_wait, call)).await)
     }
 
     /// Returns the current store's [`Lending`], or `None` if the store is a folder.
@@ -329,8 +335,17 @@ impl Service {
         count: u64,
     ) -> Result<Texts, Refusal> {
         let max_wait = self.config().limits.max_wait;
-        let answer = self.numbers.take(name, form, self.creates(form), count, max_wait).await;
+        let numbers = self.usable_numbers().map_err(|refusal| caller.refused(refusal))?;
+        let answer = numbers.take(name, form, self.creates(form), count, max_wait).await;
         self.told(caller, answer).map_err(|refusal| caller.refused(refusal))
+    }
+
+    /// Returns the queues of the sequences, unless the operator has named no store for them.
+    fn usable_numbers(&self) -> Result<&Numbers, Refusal> {
+        match self.scope {
+            Scope::Everything => Ok(&self.numbers),
+            _ => Err(Reason::NotFound.because(scope::no_store("sequences"))),
+        }
     }
 
     /// Returns whether a request of this form creates a sequence that does not exist.
@@ -382,37 +397,4 @@ fn identity(place: &Place) -> Result<String, StoreError> {
         (None, None) => format!("{} {}", records.label(), records.identity()?),
     };
     Ok(Sha256::digest(text).iter().take(8).map(|byte| format!("{byte:02x}")).collect())
-}
-
-/// The folder or the store that the flags name, or else the environment.
-fn place(arguments: &Arguments) -> Result<Place, Error> {
-    let place = match (&arguments.store, &arguments.state) {
-        // A deployment template leaves the flag empty if its value is missing. If each replica then
-        // used its own folder, they would issue the same numbers.
-        (Some(address), _) if address.trim().is_empty() => Err(Error::usage(
-            "--store is empty; set it to the address of the store that all replicas share; only \
-             if no other machine generates these ids, omit it to use a state folder (--state \
-             DIR), or they can repeat",
-        )),
-        (Some(address), _) => Place::server(address).map_err(Error::usage),
-        (None, Some(folder)) => {
-            idgen::check_state_folder(folder).map_err(Error::usage)?;
-            Ok(Place::in_folder(folder))
-        }
-        (None, None)
-            if std::env::var(STORE_VARIABLE).is_ok_and(|address| !address.trim().is_empty()) =>
-        {
-            Place::from_env().map_err(Error::usage)
-        }
-        (None, None) => {
-            if let Some(folder) = idgen::state_folder() {
-                idgen::check_state_folder(&folder).map_err(Error::usage)?;
-            }
-            Place::from_env().map_err(|error| Error::usage(format!("{error} or pass --state DIR")))
-        }
-    };
-
-    let place = place?.real_store().map_err(Error::usage)?;
-    let place = arguments.window.into_iter().try_fold(place, Place::with_window);
-    place.map_err(Error::usage)?.following().map_err(Error::usage)
 }

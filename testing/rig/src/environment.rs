@@ -22,6 +22,7 @@ pub fn isolated(program: impl AsRef<OsStr>) -> Command {
         command.env_remove(name);
     }
     STATE.with(|folder| command.env("IDGEN_STATE", folder.path()));
+    command.env("IDGEN_STORE", "this-machine");
     command
 }
 

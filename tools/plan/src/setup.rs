@@ -107,7 +107,7 @@ impl Setup {
             ),
             Architecture::TicketServer => serve(&served, &format!("ids/{name}")),
             Architecture::ShardedDatabase => {
-                format!("idgen sql{selected} --node 0 # each shard's number")
+                format!("idgen sql{selected} --node 0 --never-leased # each shard's number")
             }
             _ => format!("idgen generate{selected}{}{store}", field_flags(candidate, load)),
         };

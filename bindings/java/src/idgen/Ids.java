@@ -54,7 +54,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
     /**
      * Opens a handle, and returns when the first id can be generated. The scheme is a name such as
      * {@code snowflake}, or the path of a configuration file. The node id is leased from the store in
-     * {@code IDGEN_STORE}, or else from the local state folder. Several machines or containers must share a store.
+     * {@code IDGEN_STORE}: a server that all replicas share, or {@code this-machine} for the local state folder.
      */
     public static Ids open(String scheme) {
         return builder(scheme).open();

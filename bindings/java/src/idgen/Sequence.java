@@ -65,7 +65,7 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
         }
     }
 
-    /** Opens an existing sequence in the store in {@code IDGEN_STORE}, or else in the state folder. */
+    /** Opens an existing sequence in the store in {@code IDGEN_STORE}. */
     public static Sequence open(String name) {
         return builder(name).open();
     }

@@ -82,8 +82,8 @@ class Ids(Generic[_T]):
     """A thread-safe id generator. Open one at startup and keep it; forked children can use it too.
 
     - `scheme`: a name such as "snowflake", or the path of a configuration file.
-    - `store`: a server address or a folder, from which the node id is leased. The default is IDGEN_STORE, or else
-      the local state folder. Several machines or containers must share a store.
+    - `store`: a server address or a folder, from which the node id is leased. The default is IDGEN_STORE.
+      "this-machine" is the local state folder. Several machines or containers must share a store.
     - `id_type`: `int`, `str` or `uuid.UUID`. The default depends on the scheme.
     - `node`: lease exactly this node id, instead of any free one.
     - `max_wait`: how many seconds a call may wait for an id. The default is 1.

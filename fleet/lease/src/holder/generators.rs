@@ -9,12 +9,14 @@
 use std::sync::Arc;
 
 use idgen_core::catalog::Settings;
+use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::generator::{BuildError, ErasedGenerator, Start};
 use idgen_core::{Name, Scheme, Windowed};
 use idgen_fork::generation;
 
 use super::counter_limit::CounterLimit;
 use super::switch::{HasLine, Switch};
+use crate::rules::twins;
 use crate::{Ask, Block, Event, Hold, Lease, LeaseError, Realm, Remedy, Store, StoreError, Wanted};
 
 /// Generators are never freed. So once a lease has built this many, it tries to get one of their
@@ -124,8 +126,40 @@ impl<G: ErasedGenerator> Generators<G> {
             .filter(move |(_, built)| (built.namespace, built.fork_generation) == key)
     }
 
-    /// Takes a block from the lease's store, or from that of its reserve.
+    /// Takes a block from the lease's store, or from that of its reserve. The block is not open in
+    /// the namespace of the scheme's [twin](twins).
     pub(crate) fn acquire_block(
+        &self,
+        lease: &Lease,
+        store: &dyn Store,
+        realm: &Realm,
+        events: &dyn Fn(Event),
+    ) -> Result<Box<dyn Hold>, LeaseError> {
+        let Some(twin) = lease.realm.twin() else {
+            return self.take_block(lease, store, realm, events);
+        };
+        let is_reserve = realm.namespace() != lease.realm.namespace();
+        let reserve = if is_reserve { lease.store.reserve(&twin) } else { None };
+        let (twins_store, twins_realm) = match &reserve {
+            Some(reserve) => (&*reserve.store, &reserve.realm),
+            None => (store, &twin),
+        };
+
+        // Keep the rejected blocks until the search has ended, so that the store offers others.
+        let mut rejected = Vec::new();
+        loop {
+            let hold = self.take_block(lease, store, realm, events)?;
+            if !twins::is_open_in(twins_store, twins_realm, hold.block(), SystemClock.wall())? {
+                return Ok(hold);
+            }
+            if lease.settings.node.is_some() {
+                return Err(twins::in_use_error(&lease.realm, &twin, hold.block()).into());
+            }
+            rejected.push(hold);
+        }
+    }
+
+    fn take_block(
         &self,
         lease: &Lease,
         store: &dyn Store,

@@ -20,7 +20,7 @@ use crate::rules::configuration::{Change, Configuration};
 use crate::rules::grant::Reach;
 use crate::rules::store::MAX_START_WAIT;
 use crate::text::warning::write_to_stderr;
-use crate::{Event, Idle, Interval, LeaseError, Realm, Store, Wanted, Watch};
+use crate::{Event, Idle, Interval, LeaseError, Realm, Store, StoreError, Wanted, Watch};
 
 /// The default idle time after which a lease rests, which means that it stops renewing windows.
 const REST_AFTER: Duration = Duration::from_secs(5);
@@ -87,6 +87,8 @@ pub struct Lease {
     pub(crate) changes_followed: u32,
     /// Whether the generator's layout is compiled in, so that it cannot switch to a voted one.
     pub(crate) has_static_layout: bool,
+    /// Why the lease must not start, if it was made from an invalid setting.
+    pub(crate) refusal: Option<Arc<str>>,
 }
 
 impl Lease {
@@ -122,6 +124,7 @@ impl Lease {
             is_quiet: false,
             changes_followed: 0,
             has_static_layout: false,
+            refusal: None,
         }
     }
 
@@ -136,6 +139,19 @@ impl Lease {
     pub fn node(mut self, node: u64) -> Self {
         self.settings.node = Some(node);
         self
+    }
+
+    /// Returns the node id that the lease asks for, if it has a fixed one.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn fixed_node(&self) -> Option<u64> {
+        self.settings.node
+    }
+
+    /// Makes each start fail with this message, for a caller that cannot return an error itself.
+    #[doc(hidden)]
+    pub fn refusing(self, why: &str) -> Self {
+        Self { refusal: Some(why.into()), ..self }
     }
 
     /// Settings of the generator: node id, size of the block of node ids, drift and waits.
@@ -228,6 +244,10 @@ impl Lease {
     }
 
     pub(crate) fn wanted(&self) -> Result<Wanted, LeaseError> {
+        if let Some(why) = &self.refusal {
+            return Err(StoreError::Unsupported { why: why.to_string() }.into());
+        }
+
         let bits = self.settings.block_bits;
         match self.settings.node {
             Some(node) => self.realm.block(node, bits).map(Wanted::This),

@@ -22,10 +22,12 @@
 mod overlap;
 mod range;
 mod shares;
+mod unleased;
 
 pub use overlap::{overlap_summary, overlaps};
 pub use range::{Effect, effects, effects_of_reserve, set_range};
 pub use shares::{Shortfall, shortfalls};
+pub use unleased::{held_in, may_grant};
 
 pub(super) use range::record_range;
 pub(super) use shares::check_voted_ranges;

@@ -6,10 +6,12 @@
 //!
 //! There are two exceptions. If the clock was set back, the folder store first tries the blocks
 //! that have a record. If the chosen block is announced by a peer or barred, the gossip store walks
-//! an [`Order`] by itself. Both still respect [`comes_last`].
+//! an [`Order`] by itself. Both still respect [`database_nodes`] and [`comes_last`].
 
 use core::ops::RangeInclusive;
 use core::time::Duration;
+
+use idgen_core::layout::{Kind, Layout};
 
 use crate::{Block, Realm};
 
@@ -79,6 +81,16 @@ impl Order {
             _ => node,
         };
 
+        Self::new(realm, bits, first).only(nodes)
+    }
+
+    /// Omits the blocks that do not lie within `nodes`, and keeps the order of the others.
+    #[must_use]
+    pub(crate) fn only(mut self, nodes: &RangeInclusive<u64>) -> Self {
+        let bits = self.bits;
+        let start = *nodes.start();
+        let end = *nodes.end();
+
         // Find the numbers of the first and the last block that lie entirely within the range.
         let lowest = Block::containing(start, bits);
         let lowest_number = start >> lowest.bits();
@@ -90,14 +102,13 @@ impl Order {
         let high =
             if highest.last() > end { highest_number.checked_sub(1) } else { Some(highest_number) };
 
-        let mut order = Self::new(realm, bits, first);
-        for range in &mut order.ranges {
+        for range in &mut self.ranges {
             *range = match high {
                 Some(high) => low.max(*range.start())..=high.min(*range.end()),
                 None => EMPTY,
             };
         }
-        order
+        self
     }
 
     /// Each block has 2^`bits` node ids. Returns that exponent.
@@ -136,8 +147,24 @@ impl Iterator for Order {
     }
 }
 
-/// Whether a block contains one of the layout's two greatest node ids. `idgen migrate` gives these
-/// to a database by default, and a database takes no lease. So processes take them last.
+/// Returns the layout's two highest node ids, if they belong to the database.
+///
+/// `idgen migrate` and `idgen sql` use them without a lease. So a lease gets them only by number, or
+/// if its range has no other block of the wanted size. A layout with fewer than 64 node ids cannot
+/// spare them, and in Instagram's layout each is a shard that needs a writer.
+#[must_use]
+pub fn database_nodes(layout: &Layout) -> Option<RangeInclusive<u64>> {
+    let has_shards = layout.fields().iter().any(|field| field.kind() == Kind::Shard);
+    if layout.node_bits() < 6 || has_shards {
+        return None;
+    }
+
+    let last = u64::MAX >> (u64::BITS - layout.node_bits());
+    Some(last - 1..=last)
+}
+
+/// Whether a block contains one of the layout's two highest node ids. Even if they are not the
+/// [database's](database_nodes), a migration prefers them, so processes take them last.
 #[must_use]
 pub fn comes_last(realm: &Realm, block: Block) -> bool {
     block.last() >= realm.last_node().saturating_sub(1)

@@ -7,7 +7,7 @@ use core::ops::RangeInclusive;
 
 use idgen_core::layout::Layout;
 
-use super::choice::Order;
+use super::choice::{Order, database_nodes};
 use super::configuration::Configuration;
 use super::nodes::Nodes;
 use super::records::{Records, flag};
@@ -89,6 +89,15 @@ impl GrantedNodes {
             return Err(Remedy::Redeploy.error(&self.place, why));
         }
         Ok(Self { nodes, ..self })
+    }
+
+    /// The part of these node ids from which a lease gets any block of 2^`bits`.
+    pub(crate) fn for_any(&self, realm: &Realm, bits: u32) -> Self {
+        let Some(own) = database_nodes(&realm.scheme().layout) else { return self.clone() };
+        let below = *self.nodes.start()..=(own.start() - 1).min(*self.nodes.end());
+
+        let has_block = !below.is_empty() && Order::within(realm, bits, 0, &below).next().is_some();
+        Self { nodes: if has_block { below } else { self.nodes.clone() }, ..self.clone() }
     }
 
     pub(crate) fn contains(&self, block: Block) -> bool {

@@ -26,7 +26,7 @@ fn disk() -> PathBuf {
 fn lease(folder: &Path) -> Result<Leased<Shared<Snowflake>>, LeaseError> {
     let mut settings = Settings::default();
     settings.max_wait = Some(Duration::from_millis(10));
-    let store = FileStore::new(folder).longest_window(Duration::from_millis(500));
+    let store = FileStore::new(folder).first_node(0).longest_window(Duration::from_millis(500));
     let lease = Lease::of::<Snowflake>(store).settings(settings);
     lease.start(|settings| Builder::<Snowflake>::new().settings(settings).shared())
 }
@@ -77,8 +77,10 @@ fn a_full_or_read_only_disk_stops_new_processes_only() {
         assert!(error.in_short().contains("is read-only; make it writable"), "{error}");
     }
     // The node ids can still be listed.
-    let nodes =
-        FileStore::new(disk.join("state")).nodes(&Realm::of(Scheme::of::<Snowflake>())).unwrap();
+    let nodes = FileStore::new(disk.join("state"))
+        .first_node(0)
+        .nodes(&Realm::of(Scheme::of::<Snowflake>()))
+        .unwrap();
     assert_eq!((nodes.len(), nodes[0].holder), (1, None));
     remount(&disk, "rw");
     lease(&disk.join("state")).unwrap().generate().unwrap();

@@ -307,8 +307,9 @@ impl Ledger {
         }
 
         let why = format!(
-            "the sequence '{name}' has the stride {stored} in this store, not {wanted}; use a \
-             separate store for each stride, or change the stride by setting the sequence"
+            "the sequence '{name}' has the stride {stored} in this store, not {wanted}; correct the \
+             stride or the address; only if the two strides share no number, use a separate \
+             store for each, or numbers repeat. To change this store's stride, set the sequence"
         );
         Some(Error::BadValue { why })
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use idgen_core::generator::{AnyGenerator, ErasedGenerator};
 use idgen_core::succession::Succession;
-use idgen_lease::{Lease, LeaseError, Realm};
+use idgen_lease::{Lease, LeaseError};
 
 use super::AnyIds;
 use crate::ids::any_id::interned;
@@ -13,7 +13,6 @@ use crate::ids::builder::{Choices, IdsBuilder, Origin};
 use crate::ids::data::Data;
 use crate::ids::opening::Opening;
 use crate::ids::setup;
-use crate::warning::warn;
 use crate::{OpenError, Place, Recipe};
 
 impl AnyIds {
@@ -122,29 +121,26 @@ impl AnyIds {
     /// Opens a handle with a [`Lease`] that you have configured, for example with an event
     /// callback.
     ///
-    /// The generator uses the lease's scheme and settings. If the recipe [needs no node
+    /// The generator uses the lease's settings, and `IDGEN_NODE` unless they have a node id. If the recipe [needs no node
     /// id](Recipe::needs_node), the lease is not used.
     ///
     /// See [`Ids::start`](crate::Ids::start) for an example.
     ///
     /// # Errors
-    /// Returns an error if no generator can be built from the recipe, and otherwise the same errors
-    /// as [`Lease::start`].
+    /// Returns an error if no generator can be built from the recipe, or if the lease is for
+    /// another layout, epoch or tick. Otherwise returns the same errors as [`Lease::start`].
     pub fn start(recipe: Recipe, lease: Lease) -> Result<Self, LeaseError> {
         if !recipe.needs_node() {
             return Self::without_lease(recipe);
         }
+        Self::opened(Opening::new(recipe)?.with_callers_lease(lease))
+    }
 
-        if !lease.realm().has_same_ids(&Realm::of(recipe.scheme)) {
-            warn(&format!(
-                "the recipe's scheme ({}) and the lease's ({}) have different ids, so the lease's \
-                 scheme is used; call AnyIds::builder() to specify the scheme only once",
-                recipe.scheme.name,
-                lease.realm().scheme().name
-            ));
-        }
-
-        Self::opened(Opening::new(recipe)?.with_lease(lease))
+    /// Like [`start`](Self::start), for a caller that has already handled `IDGEN_NODE`.
+    #[doc(hidden)]
+    pub fn start_bare(recipe: Recipe, lease: Lease) -> Result<Self, LeaseError> {
+        let opening = Opening::new(recipe)?;
+        Self::opened(if recipe.needs_node() { opening.with_lease(lease) } else { opening })
     }
 
     /// Opens a handle that uses no store.

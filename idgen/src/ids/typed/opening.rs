@@ -4,7 +4,7 @@ use idgen_core::blueprint::Method;
 use idgen_core::catalog::Settings;
 use idgen_core::generator::{BuildError, Builder};
 use idgen_core::{IdScheme, Scheme};
-use idgen_lease::{Lease, Realm};
+use idgen_lease::Lease;
 
 use super::inlined::Inlined;
 use super::{Ids, State};
@@ -13,7 +13,6 @@ use crate::ids::backend::Backend;
 use crate::ids::builder::{IdsBuilder, Origin};
 use crate::ids::data::Data;
 use crate::ids::opening::Opening;
-use crate::warning::warn;
 
 impl<S: IdScheme> Ids<S> {
     /// Returns a builder for configuring a handle's node id, namespace, timeout, drift and spread.
@@ -38,14 +37,14 @@ impl<S: IdScheme> Ids<S> {
     ///
     /// | variable | the node id is |
     /// |---|---|
-    /// | `IDGEN_STORE` | a free one, leased from the server at this address |
-    /// | `IDGEN_NODE` | exactly this one; it is recorded on that server, or else in the state folder |
-    /// | neither | a free one, leased from the local [state folder](crate::state_folder) |
+    /// | `IDGEN_STORE=postgres://…` | a free one, leased from the server at this address |
+    /// | `IDGEN_STORE=this-machine` | a free one, leased from the local [state folder](crate::state_folder) |
+    /// | `IDGEN_NODE` | exactly this one; it is recorded in that store, or else in the state folder |
     ///
-    /// **To run on several machines or in containers, set `IDGEN_STORE`,** and enable the matching
-    /// `store-*` feature. Otherwise each machine or container uses its own state folder, so two of
-    /// them could lease the same node id. In a container, this method warns once if neither
-    /// variable is set. Schemes that need no node id, such as UUIDs and ULIDs, ignore both.
+    /// If neither variable is set, the call fails, because a process cannot tell whether it has
+    /// replicas. **On several machines or in containers, set `IDGEN_STORE` to a server,** and enable
+    /// the matching `store-*` feature. Use `this-machine` only if every process that generates these
+    /// ids uses that folder. Schemes that need no node id, such as UUIDs and ULIDs, need no variable.
     ///
     /// The call blocks until it can no longer repeat the ids of an earlier process. An empty store
     /// may have lost its records, so the call waits 2 s when a state folder is first used, and 12 s
@@ -55,8 +54,8 @@ impl<S: IdScheme> Ids<S> {
     /// else on standard error.
     ///
     /// # Errors
-    /// Returns an error if a variable is empty or invalid, the store is unreachable, or no node id
-    /// is available.
+    /// Returns an error if no store is set, a variable is empty or invalid, the store is unreachable,
+    /// or no node id is available.
     ///
     /// # Example
     /// ```
@@ -96,8 +95,8 @@ impl<S: IdScheme> Ids<S> {
         Self::builder().from_env_async().await
     }
 
-    /// Opens a handle that leases its node id from the given store. `IDGEN_STORE` and `IDGEN_NODE`
-    /// are ignored.
+    /// Opens a handle that leases its node id from the given store. `IDGEN_STORE` is ignored, but
+    /// `IDGEN_NODE` still chooses the node id.
     ///
     /// `store` is either a server address such as `redis://cache`, which needs the matching
     /// `store-*` feature, or the path of [a folder](crate::Place::at). The path must be absolute or
@@ -133,12 +132,13 @@ impl<S: IdScheme> Ids<S> {
     }
 
     /// Opens a handle with a [`Lease`] that you have configured, for example with a custom store or
-    /// an event callback. If the scheme needs no node id, the lease is not used.
+    /// an event callback. If the scheme needs no node id, the lease is not used. Unless the lease
+    /// has a fixed node id, it asks for the one in `IDGEN_NODE`.
     ///
     /// To change only settings, use [`builder`](Self::builder) instead.
     ///
     /// # Errors
-    /// Returns an error if the lease is for a scheme with a different epoch or tick length, and
+    /// Returns an error if the lease is for a scheme with a different layout, epoch or tick, and
     /// otherwise the same errors as [`Lease::start`].
     ///
     /// # Example
@@ -159,8 +159,7 @@ impl<S: IdScheme> Ids<S> {
         if !opening.factory.needs_lease() {
             return Self::opened(opening);
         }
-        check_scheme(Scheme::of::<S>(), lease.realm())?;
-        Self::opened(opening.with_lease(lease))
+        Self::opened(opening.with_callers_lease(lease))
     }
 
     /// Creates a deterministic handle for tests, which generates the same ids in every run and on
@@ -246,26 +245,6 @@ impl<S: IdScheme> IdsBuilder<Ids<S>> {
     fn opening(&self, origin: Origin<'_>) -> Result<Opening, OpenError> {
         self.choices.apply(Opening::of::<S>()?, origin)
     }
-}
-
-/// Rejects a lease with a different epoch or tick length, because its windows would protect the
-/// wrong times. Any other mismatch only warns, because the lease still keeps its holders apart.
-fn check_scheme(scheme: Scheme, realm: &Realm) -> Result<(), OpenError> {
-    if realm.has_same_ids(&Realm::of(scheme)) {
-        return Ok(());
-    }
-
-    let message = format!(
-        "the handle is for {}, but its lease is for {}; call Ids::builder() to specify the scheme \
-         only once",
-        scheme.name,
-        realm.scheme().name
-    );
-    if realm.scheme().timebase != scheme.timebase {
-        return Err(OpenError::Setting(message));
-    }
-    warn(&message);
-    Ok(())
 }
 
 /// Returns the function that builds the lease's generators.

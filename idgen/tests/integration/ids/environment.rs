@@ -33,7 +33,7 @@ const RUNS: [(&[&str], &str); 6] = [
 /// A running handle, and its node id.
 type Opened = Result<(Box<dyn Send>, Option<u64>), OpenError>;
 
-/// The call's name, whether it reads the environment, the node id that it chooses, and the call.
+/// The call's name, whether it reads `IDGEN_STORE`, the node id that it chooses, and the call.
 type Way<'a> = (&'a str, bool, Option<u64>, Box<dyn Fn() -> Opened + 'a>);
 
 fn ways<S: IdScheme>(given: &str) -> Vec<Way<'_>> {
@@ -117,7 +117,7 @@ fn check<S: IdScheme>(root: &Path, store_of_env: &str, node: Node) {
         }
         let (handle, held) = open().unwrap_or_else(|error| panic!("{what}: {error}"));
         assert_eq!(held.is_some(), node == Node::Needs || chosen.is_some(), "{what}");
-        let fixed = chosen.or(assigned.filter(|_| reads_env && node == Node::Needs));
+        let fixed = chosen.or(assigned.filter(|_| node == Node::Needs));
         assert!(fixed.is_none() || held == fixed, "{what}: {held:?}");
         let store = if reads_env { store_of_env } else { "given" };
         let expected = Vec::from_iter(held.map(|held| (store, held)));
@@ -144,6 +144,9 @@ fn each_way_to_open_a_scheme_takes_the_right_node_id_from_the_right_store() {
         program.env("SCHEME", scheme.to_string());
         program.env("ROOT", root.path()).env("EXPECTED_STORE", store);
         program.env("IDGEN_STATE", address(root.path(), "state"));
+        if variables.iter().all(|&variable| variable == "IDGEN_NEXT_STORE") {
+            program.env("IDGEN_STORE", "this-machine");
+        }
         for &variable in variables {
             let value = match variable {
                 "IDGEN_NODE" => ASSIGNED.to_string(),
@@ -156,7 +159,7 @@ fn each_way_to_open_a_scheme_takes_the_right_node_id_from_the_right_store() {
     });
     for run in Vec::from_iter(runs) {
         let (output, _root) = run.join().unwrap();
-        assert!(output.contains("1 passed") && !output.contains("ignores"), "{output}");
+        assert!(output.contains("1 passed"), "{output}");
     }
 }
 
@@ -167,6 +170,7 @@ fn each_way_to_open_reads_the_next_store() {
         let folder = tempdir().unwrap();
         let mut program = program();
         program.env("IDGEN_STATE", folder.path()).env("IDGEN_NEXT_STORE", "nonsense://next");
+        program.env("IDGEN_STORE", "this-machine");
         return assert!(output_of(&mut program).contains("1 passed"));
     }
     for (call, _, _, open) in ways::<Snowflake>(&env::var("IDGEN_STATE").unwrap()) {

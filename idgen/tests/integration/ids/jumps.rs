@@ -31,6 +31,7 @@ fn output_with_offset(folder: &Path, seconds: u32) -> String {
     let library = output_of(Command::new("faketime").args(["-m", "now", "printenv", "LD_PRELOAD"]));
     let settings = [("FAKETIME_NO_CACHE", "1"), ("FAKETIME_DONT_FAKE_MONOTONIC", "1")];
     let mut program = program();
+    program.env("IDGEN_STORE", "this-machine");
     program.env("LD_PRELOAD", library.trim()).env(OFFSET, offset).envs(settings);
     output_of(program.env("IDGEN_STATE", folder.join("state")))
 }

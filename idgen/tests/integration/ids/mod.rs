@@ -42,7 +42,8 @@ fn block_on<T>(future: impl Future<Output = T> + Send) -> T {
 
 /// A lease that starts soon, and whose calls outlast a slow disk.
 fn quick_lease(scheme: Scheme, folder: &TempDir) -> Lease {
-    let store = FileStore::new(folder.path()).longest_window(Duration::from_millis(60));
+    let store =
+        FileStore::new(folder.path()).first_node(0).longest_window(Duration::from_millis(60));
     let mut settings = Settings::default();
     settings.max_wait = Some(Duration::from_secs(60));
     Lease::new(Realm::of(scheme), store).settings(settings)
@@ -169,7 +170,8 @@ fn a_configuration_can_be_like_a_preset() {
 #[test]
 fn both_handles_share_the_records_of_a_scheme() {
     let folder = tempdir().unwrap();
-    let store = FileStore::new(folder.path()).longest_window(Duration::from_millis(100));
+    let store =
+        FileStore::new(folder.path()).first_node(0).longest_window(Duration::from_millis(100));
     let recipe = Recipe::named("snowflake").unwrap();
     let lease = Lease::new(Realm::of(recipe.scheme), store).node(7);
     let typed = Ids::<Snowflake>::start(lease.clone()).unwrap();

@@ -187,7 +187,7 @@ fn a_handle_takes_no_other_layout_if_either_has_random_bits_or_data() {
         for (from, to) in [(plain, other), (other, plain)] {
             let folder = tempdir().unwrap();
             let error = AnyIds::start(from, quick_lease(to.scheme, &folder)).unwrap_err();
-            assert!(error.to_string().contains("another layout"), "{error}");
+            assert!(error.to_string().contains("has another layout"), "{error}");
         }
     }
 }
@@ -220,7 +220,7 @@ fn opening_warns_once_of_each_risk() {
         }
         return;
     }
-    let output = output_of(&mut program());
+    let output = output_of(program().env("IDGEN_STORE", "this-machine"));
     assert_eq!(output.matches("idgen: ").count(), 4, "{output}");
     for part in ["Kind::Random", "Kind::Shard", "likely among 2412 ids", "more than 1 in 1ms"] {
         assert!(output.contains(part), "{output}");

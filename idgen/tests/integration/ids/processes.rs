@@ -4,12 +4,14 @@ use idgen::lease::{Event, FileStore, Lease};
 use idgen::prelude::*;
 use tempfile::{TempDir, tempdir};
 
-use super::program::{is_program, output_of, program};
+use super::program::{in_own_process, is_program, output_of, program};
+
+const THIS_MACHINE: (&str, &str) = ("IDGEN_STORE", "this-machine");
 
 /// Runs the calling test again, in a process with only these variables. Returns all its output.
 fn run(folder: Option<&TempDir>, variables: &[(&str, &str)]) -> String {
     let state = folder.map(|it| ("IDGEN_STATE", it.path()));
-    output_of(program().envs(variables.iter().copied()).envs(state))
+    output_of(program().envs(state).envs(variables.iter().copied()))
 }
 
 #[test]
@@ -23,12 +25,17 @@ fn the_environment_chooses_the_node_id() {
         return println!("{both:?}");
     }
     let folder = tempdir().unwrap();
-    let in_container =
-        |variables: &[_]| run(Some(&folder), &[variables, &[("container", "oci")]].concat());
-    let free = in_container(&[]);
-    assert!(free.contains("Ok([") && free.matches("runs in a container").count() == 1, "{free}");
-    let fixed = in_container(&[("IDGEN_NODE", "7")]);
-    assert!(fixed.contains("Ok([7, 7])") && !fixed.contains("runs in a container"), "{fixed}");
+    let with = |variables: &[_]| run(Some(&folder), variables);
+    let nothing = with(&[]);
+    assert!(
+        nothing.contains("Err(IDGEN_STORE is not set") && !nothing.contains("IDGEN_NODE"),
+        "{nothing}"
+    );
+    assert_eq!(folder.path().read_dir().unwrap().count(), 0);
+
+    assert!(with(&[THIS_MACHINE]).contains("Ok(["));
+    assert!(with(&[("IDGEN_NODE", "7")]).contains("Ok([7, 7])"));
+    assert!(with(&[THIS_MACHINE, ("IDGEN_STATE", "ids")]).contains("relative path"));
     for (variable, value, error) in [
         ("IDGEN_NODE", "", "a number from 0 to 1023"),
         ("IDGEN_NODE", "1024", "a number from 0 to 1023"),
@@ -36,10 +43,10 @@ fn the_environment_chooses_the_node_id() {
         ("IDGEN_STORE", " ", "IDGEN_STORE is empty"),
         ("IDGEN_STORE", "cache", "Err("),
     ] {
-        let output = in_container(&[(variable, value)]);
+        let output = with(&[(variable, value)]);
         assert!(output.contains(error), "{variable}={value}: {output}");
     }
-    assert!(run(None, &[]).contains("set IDGEN_STATE to a folder"));
+    assert!(run(None, &[THIS_MACHINE]).contains("set IDGEN_STATE to a folder"));
 }
 
 #[test]
@@ -83,25 +90,54 @@ fn a_forked_child_takes_a_node_id_of_its_own() {
 }
 
 #[test]
-fn a_lease_that_ignores_the_assigned_node_id_warns_once() {
+fn every_way_to_open_follows_the_assigned_node_id() {
     if is_program() {
-        let mut recipe = idgen::Recipe::load("snowflake").unwrap();
-        recipe.settings.node = std::env::var("OWN_NODE").ok().map(|it| it.parse().unwrap());
-        let place = idgen::Place::from_env().unwrap();
-        let _unused = [place.lease(recipe), place.lease(recipe)];
-        return;
+        let folder = idgen::state_folder().unwrap();
+        let recipe = idgen::Recipe::load("snowflake").unwrap();
+        let lease = || Lease::of::<Snowflake>(FileStore::new(&folder));
+        let shared = |settings: &_| {
+            idgen::generator::Builder::<Snowflake>::new().settings(settings).shared()
+        };
+
+        // Each handle ends with its statement, and so frees the node id for the next.
+        let opened = Ids::<Snowflake>::open("this-machine").ok().and_then(|ids| ids.node());
+        let typed = Ids::<Snowflake>::start(lease()).ok().and_then(|ids| ids.node());
+        let any = AnyIds::start(recipe, lease()).ok().and_then(|ids| ids.node());
+        let bare = idgen::Place::in_folder(&folder).lease(recipe).start(shared).ok();
+        let bare = bare.map(|ids| ids.generate().unwrap().node());
+        let own = Ids::<Snowflake>::start(lease().node(9)).ok().and_then(|ids| ids.node());
+        return println!("{:?}", [opened, typed, any, bare, own]);
     }
+
     let folder = tempdir().unwrap();
-    let warnings = |variables| run(Some(&folder), variables).matches("ignores IDGEN_NODE").count();
-    assert_eq!(warnings(&[("IDGEN_NODE", "7")]), 1);
-    assert_eq!(warnings(&[("IDGEN_NODE", "7"), ("OWN_NODE", "8")]), 1);
-    assert_eq!(warnings(&[("IDGEN_NODE", "7"), ("OWN_NODE", "7")]), 0);
-    assert_eq!(warnings(&[]), 0);
-    #[cfg(feature = "store")]
-    assert!(
-        run(Some(&folder), &[("IDGEN_NEXT_STORE", "sqlite:next")])
-            .contains("ignores IDGEN_NEXT_STORE")
-    );
+    let assigned = run(Some(&folder), &[("IDGEN_NODE", "7")]);
+    assert!(assigned.contains("[Some(7), Some(7), Some(7), Some(7), Some(9)]"), "{assigned}");
+    let invalid = run(Some(&folder), &[("IDGEN_NODE", "web-3")]);
+    assert!(invalid.contains("[None, None, None, None, Some(9)]"), "{invalid}");
+}
+
+#[test]
+fn a_lease_of_another_scheme_is_refused() {
+    let folder = tempdir().unwrap();
+    let lease = Lease::of::<idgen::snowflake::Js53>(FileStore::new(folder.path()));
+    let recipe = idgen::Recipe::load("snowflake").unwrap();
+
+    let typed = Ids::<Snowflake>::start(lease.clone()).unwrap_err();
+    let any = AnyIds::start(recipe, lease).unwrap_err();
+    assert_eq!([typed.kind(), any.kind()], [idgen::ErrorKind::Invalid; 2]);
+    assert!(typed.to_string().contains("its lease is for js53"), "{typed}");
+}
+
+#[test]
+fn a_real_handle_replaces_an_installed_test_handle() {
+    in_own_process(|| {
+        let is_for_test = |ids: &AnyIds| format!("{ids:?}").contains("for_test");
+        let for_test = || AnyIds::for_test("uuid-v7", 7).unwrap();
+
+        assert!(is_for_test(for_test().install()));
+        assert!(!is_for_test(AnyIds::from_env("uuid-v7").unwrap().install()));
+        assert!(!is_for_test(for_test().install()) && !is_for_test(AnyIds::installed().unwrap()));
+    });
 }
 
 #[test]
@@ -135,7 +171,7 @@ fn calls_on_other_threads_wait_for_the_exit_before_they_fail() {
         std::process::exit(0);
     }
 
-    let output = run(Some(&tempdir().unwrap()), &[]);
+    let output = run(Some(&tempdir().unwrap()), &[THIS_MACHINE]);
     let millis_after = |label| -> u64 {
         output.split_once(label).unwrap().1.lines().next().unwrap().parse().unwrap()
     };
@@ -151,6 +187,6 @@ fn a_home_without_room_for_the_folder_names_the_variable() {
 
     // Unlike a mode, a file in the way also stops root.
     let home = tempfile::NamedTempFile::new().unwrap();
-    let output = run(None, &[("HOME", home.path().to_str().unwrap())]);
+    let output = run(None, &[THIS_MACHINE, ("HOME", home.path().to_str().unwrap())]);
     assert!(output.contains("set IDGEN_STATE to a writable folder"), "{output}");
 }

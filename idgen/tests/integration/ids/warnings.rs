@@ -1,4 +1,4 @@
-//! What a handle says on standard error if its layout makes it wait, or a test handle replaces it.
+//! What a handle says on standard error if its layout makes it wait.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -73,20 +73,4 @@ fn a_layout_whose_calls_take_long_ticks_warns_once() {
     let output = output_of(&mut program());
     assert_eq!(output.matches("idgen: ").count(), 1, "{output}");
     assert!(output.contains("one single id in 1ms") && output.contains("at most 64"), "{output}");
-}
-
-#[test]
-fn a_real_handle_warns_if_a_test_handle_is_installed_in_its_place() {
-    if !is_program() {
-        let warning = first_warning();
-        return assert!(warning.contains("install() returns the test handle"), "{warning}");
-    }
-
-    for seed in [7, 8] {
-        AnyIds::for_test("uuid-v7", seed).unwrap().install();
-    }
-    let real = AnyIds::from_env("uuid-v7").unwrap();
-    assert!(!format!("{real:?}").contains("for_test"));
-    assert!(format!("{:?}", AnyIds::installed()).contains("for_test: true"));
-    real.install();
 }

@@ -112,7 +112,7 @@ fn with_folder_in_child(test: impl FnOnce(&Path)) {
 }
 
 fn lease(folder: &Path, watch: impl Watch + 'static) -> Lease {
-    let store = FileStore::new(folder).longest_window(Duration::from_millis(200));
+    let store = FileStore::new(folder).first_node(0).longest_window(Duration::from_millis(200));
     Lease::of::<Snowflake>(store).when_idle(Idle::Renew).watch(watch)
 }
 

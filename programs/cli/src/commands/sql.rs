@@ -1,6 +1,5 @@
 //! `idgen sql`: SQL functions that generate ids or extract their timestamps.
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
@@ -9,27 +8,28 @@ use idgen::catalog::Overrides;
 use idgen::clock::{Clock, SystemClock};
 use idgen::generator::BuildError;
 use idgen::lease::Realm;
+use idgen::lease::choice::database_nodes;
 use idgen::sql::{Postgres, SqlError, Times, postgres_uuid_v7};
 use idgen::{Recipe, Scheme, UnixTime};
 
 use crate::exit::{Failure, note};
-use crate::leases::unleased::Leases;
+use crate::leases::unleased::Unleased;
 use crate::output::stdout;
 use crate::scheme::arguments::{Custom, SchemeNames, is_preset, names};
 use crate::scheme::choice;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
-  idgen sql instagram --node 1341 | psql -1 -v ON_ERROR_STOP=1
-  idgen sql snowflake --node 7 --schema app --table app.orders --column id
-  idgen sql --layout 41:5:5:12 --epoch 2024-01-01 --node 7
+  idgen sql instagram --node 1341 --never-leased | psql -1 -v ON_ERROR_STOP=1
+  idgen sql snowflake --node 1022 --schema app --table app.orders --column id
+  idgen sql --layout 41:5:5:12 --epoch 2024-01-01 --node 1022
   idgen sql uuid-v7 --table orders --column id
   idgen sql snowflake --times --dialect mysql
 
 The function for a 64-bit scheme uses the scheme's layout. It needs no extension and no special role. Its ids are \
 unique across sessions and transactions, even if the clock is set back; comments in the script say \
 why, and under which conditions. No other database or program may use the same node id. The \
-function takes no lease, so the command warns if a store may grant its node id.
+function takes no lease, so it needs one of the two highest node ids, or --never-leased.
 
 You can run the script again. If a --config file has changed the layout, epoch or tick of a working \
 function, the script fails unless the ids keep increasing. Changing those flags creates a separate \
@@ -56,18 +56,14 @@ pub(crate) struct Arguments {
     #[arg(long, value_enum, default_value = "postgres")]
     pub(crate) dialect: Dialect,
     /// Print only the functions that convert between ids and timestamps. Also supports ulid
-    #[arg(long, conflicts_with_all = ["node", "store", "table", "max_drift", "max_wait", "spread"])]
+    #[arg(long, conflicts_with_all = ["node", "store", "state", "never_leased", "table", "max_drift", "max_wait", "spread"])]
     pub(crate) times: bool,
-    /// Node id of the function. Required if the layout has a node field
+    /// Node id of the function, if the layout has a node field. Use one of its two highest, such as
+    /// 1022, which no process leases
     #[arg(long, value_name = "N")]
     pub(crate) node: Option<u64>,
-    /// Server from which processes lease node ids. The command warns if it grants the function's
-    /// node id, and changes nothing there [default: $IDGEN_STORE]
-    #[arg(long, value_name = "URL")]
-    pub(crate) store: Option<String>,
-    /// Like --store, for a state folder
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["store", "times"])]
-    pub(crate) state: Option<PathBuf>,
+    #[command(flatten)]
+    unleased: Unleased,
     /// Existing schema for the function and its sequences
     #[arg(long, value_name = "NAME", default_value = "public")]
     pub(crate) schema: String,
@@ -201,13 +197,8 @@ fn postgres(
     }
 
     let has_node_field = scheme.layout.node_bits() > 0;
-    let leases = if has_node_field {
-        Leases::read(arguments.store.as_deref(), arguments.state.as_deref())?
-    } else {
-        Leases::Unnamed
-    };
     let node = match settings.node {
-        None if has_node_field => return Err(missing_node(&scheme, &leases)),
+        None if has_node_field => return Err(missing_node(&scheme)),
         node => node.unwrap_or(0),
     };
 
@@ -239,8 +230,8 @@ fn postgres(
         ));
     }
 
-    if has_node_field && let Some(warning) = leases.warning(&scheme.layout, &[node], "--node") {
-        note(&format!("the function does not lease its node id; {}", warning.lines().join("\n")));
+    if has_node_field {
+        arguments.unleased.check(&scheme, &[node], "--node")?;
     }
     if arguments.column.is_some() {
         note(
@@ -267,12 +258,13 @@ fn check_successor_has_begun(scheme: &Scheme, first: UnixTime) -> Result<(), Fai
 
 /// Returns the error for a missing `--node`. We cannot choose a default: each database needs
 /// its own node id, and all of them would get the same one.
-fn missing_node(scheme: &Scheme, leases: &Leases) -> Failure {
-    let max = u64::MAX >> (u64::BITS - scheme.layout.node_bits());
-    let mut tip = format!("pass --node N, with N from 0 to {max}");
-    if let Some(outside) = leases.outside(&scheme.layout, 1) {
-        tip += &format!("; prefer {outside}, which the store does not grant");
-    }
+fn missing_node(scheme: &Scheme) -> Failure {
+    let tip = match database_nodes(&scheme.layout) {
+        Some(own) => {
+            format!("pass --node {} or --node {}, which no process leases", own.start(), own.end())
+        }
+        None => format!("pass --node N, with N from 0 to {}", Realm::of(*scheme).last_node()),
+    };
     Failure::usage(format!("the {} function needs a node id of its own", scheme.name)).tip(tip)
 }
 

@@ -5,14 +5,18 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use idgen::lease::{FileStore, LockoutCheck};
 
 use crate::exit::{Failure, note};
+use crate::leases::copies;
 
 /// The folders that this process has opened, each with the check to finish before it exits.
 static OPENED: Mutex<BTreeMap<PathBuf, LockoutCheck>> = Mutex::new(BTreeMap::new());
+
+/// The default state folder, if the command issues ids or numbers from it.
+static ISSUING: OnceLock<PathBuf> = OnceLock::new();
 
 /// Opens the store in `folder`. If `replica` is given, the store keeps a copy of its records there.
 pub(crate) fn open(folder: &Path, replica: Option<&Path>) -> Result<FileStore, Failure> {
@@ -21,15 +25,22 @@ pub(crate) fn open(folder: &Path, replica: Option<&Path>) -> Result<FileStore, F
         opened().entry(path.into()).or_insert_with(|| LockoutCheck::begin(path));
     }
 
-    let store = FileStore::new(folder).random_first_node();
+    let store = FileStore::new(folder);
     Ok(replica.into_iter().fold(store, FileStore::second))
 }
 
-/// Warns about each folder in which the command has left files that the folder's owner cannot use.
-pub(crate) fn note_lockouts() {
+/// Lets [`finish`] record this machine in the folder, which may not exist before then.
+pub(crate) fn record_machine_at_exit(folder: &Path) {
+    ISSUING.get_or_init(|| folder.into());
+}
+
+/// Warns about each folder in which the command has left files that the folder's owner cannot use,
+/// and records the machine.
+pub(crate) fn finish() {
     for warning in opened().values().filter_map(LockoutCheck::warning) {
         note(&warning);
     }
+    ISSUING.get().inspect(|folder| copies::record_machine(folder));
 }
 
 fn opened() -> MutexGuard<'static, BTreeMap<PathBuf, LockoutCheck>> {

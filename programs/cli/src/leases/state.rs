@@ -1,30 +1,22 @@
 //! Chooses where the records of node ids are kept: in a folder, or on a shared server.
 
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
 use clap::Args;
 use idgen::lease::fleet::overlap_summary;
 use idgen::lease::{ErrorKind, Event, Idle, LeaseError, Realm, StoreError};
-use idgen::{AnyIds, NODE_VARIABLE, Name, Place, Recipe, STORE_VARIABLE, Scheme};
+use idgen::{AnyIds, NODE_VARIABLE, Name, Place, Recipe, STORE_VARIABLE, Scheme, THIS_MACHINE};
 
 use crate::exit::{Failure, INSTALL_FULL_BUILD, note};
-use crate::leases::folders;
 use crate::leases::notes::Notes;
+use crate::leases::{copies, folders};
 use crate::scheme::choice;
-
-/// The end of an error message about the state folder, for commands that have `--stateless`.
-const STATELESS: &str = ", or use --node N --stateless to work without one";
-
-/// Whether the note about an empty `IDGEN_STORE` was printed. Relaxed ordering is enough, because
-/// the flag guards no other memory.
-static HAS_NOTED_BLANK: AtomicBool = AtomicBool::new(false);
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct State {
-    /// Connection string of the shared store for node ids, for example redis://cache or
-    /// postgres://app@db/shop [default: $IDGEN_STORE]
+    /// Store for node ids: a shared one such as redis://cache or postgres://app@db/shop, or
+    /// this-machine for the state folder [default: $IDGEN_STORE]
     #[arg(long, value_name = "URL", conflicts_with_all = ["state", "replica"])]
     pub(crate) store: Option<String>,
     /// Directory that records node ids and windows [default: $IDGEN_STATE, $XDG_STATE_HOME/idgen
@@ -43,14 +35,9 @@ pub(crate) struct State {
 /// on behalf of its clients.
 pub(crate) fn server(address: &str) -> Result<Place, Failure> {
     if !cfg!(feature = "stores") {
-        let is_from_variable = default_server().is_some_and(|default| default == address);
-        let folder = match is_from_variable {
-            true => format!("unset {STORE_VARIABLE}"),
-            false => "omit the address".into(),
-        };
         return Err(Failure::usage("this build of idgen cannot use a shared store").tip(format!(
-            "{INSTALL_FULL_BUILD}; only if no other machine generates these ids, \
-                {folder} to use a folder, or they can repeat"
+            "{INSTALL_FULL_BUILD}; only if no other machine generates these ids, use the address \
+             {THIS_MACHINE}, or they can repeat"
         )));
     }
     Place::server(address).map_err(|error| Failure::Usage(error.to_string()))
@@ -73,84 +60,85 @@ pub(crate) fn following(place: Place) -> Result<Place, Failure> {
     place.following().map_err(|error| Failure::Usage(error.to_string()))
 }
 
-/// Returns the address in `$IDGEN_STORE`, unless it is unset or blank.
+/// Returns the address in `$IDGEN_STORE`, if it names a server.
 pub(crate) fn default_server() -> Option<String> {
-    std::env::var(STORE_VARIABLE).ok().filter(|address| !address.trim().is_empty())
+    std::env::var(STORE_VARIABLE).ok().filter(|address| is_server(address))
+}
+
+/// Returns whether the value of `--store` or `$IDGEN_STORE` is meant as a server's address.
+pub(crate) fn is_server(address: &str) -> bool {
+    !["", THIS_MACHINE].contains(&address.trim())
 }
 
 impl State {
     /// Returns the server of `--store`, the folder of `--state`, or the default store.
     pub(crate) fn place(&self) -> Result<Place, Failure> {
-        self.place_or("")
+        if let Some(address) = self.address() {
+            return server(&address);
+        }
+
+        // A deployment template leaves the value empty if it is missing.
+        if self.named_store().is_some_and(|address| address.trim().is_empty()) {
+            let name = if self.store.is_some() { "--store" } else { STORE_VARIABLE };
+            return Err(Failure::usage(format!("{name} is empty")).tip(format!(
+                "set it to the address of a server, such as redis://cache; only if no other machine \
+                 generates these ids, set it to {THIS_MACHINE}, or they can repeat"
+            )));
+        }
+
+        let folder = self.state.clone().or_else(idgen::state_folder).ok_or_else(|| {
+            let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
+            Failure::usage(format!("{home} is not set, so there is no default state folder")).tip(
+                "pass --state DIR with the folder of this machine's other processes (ids repeat if \
+                 a node id is also used without that folder)",
+            )
+        })?;
+        Ok(folders::open(&folder, self.replica.as_deref())?.into())
+    }
+
+    /// Like `place`, for a command that issues ids or numbers. It uses the default state folder only
+    /// if that is safe. A fixed node id is safe on every machine.
+    pub(crate) fn issuing_place(&self, has_fixed_node: bool) -> Result<Place, Failure> {
+        let place = self.place()?;
+        let Some(store) = place.folder() else { return Ok(place) };
+        if self.state.is_some() {
+            return Ok(place);
+        }
+
+        let folder = store.folder();
+        idgen::check_absolute(folder).map_err(Failure::usage)?;
+        let is_declared = has_fixed_node
+            || self.store.is_some()
+            || std::env::var(STORE_VARIABLE).is_ok_and(|address| address.trim() == THIS_MACHINE);
+        if !is_declared {
+            copies::refuse_copy(folder)?;
+        }
+        folders::record_machine_at_exit(folder);
+        Ok(place)
     }
 
     /// Like `place`, for a subcommand that reads or changes the records, which a lender does not
     /// expose.
     pub(crate) fn real_store(&self) -> Result<Place, Failure> {
         match self.address() {
-            Some(address) if !address.trim().is_empty() => real_server(&address),
-            _ => self.place(),
+            Some(address) => real_server(&address),
+            None => self.place(),
         }
-    }
-
-    /// Like `place`. If there is no default folder, the error ends with `alternative`.
-    fn place_or(&self, alternative: &str) -> Result<Place, Failure> {
-        if self.store.as_ref().is_some_and(|address| address.trim().is_empty()) {
-            return Err(Failure::usage("--store is empty")
-                .tip("pass the address of a server, such as redis://cache"));
-        }
-        if let Some(address) = self.address() {
-            return server(&address);
-        }
-
-        let folder = self.state.clone().or_else(idgen::state_folder).ok_or_else(|| {
-            let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
-            Failure::usage(format!("{home} is not set, so there is no default state folder")).tip(
-                format!(
-                    "pass --state DIR with the folder of this machine's other processes \
-                    (ids repeat if a node id is also used without that folder){alternative}"
-                ),
-            )
-        })?;
-
-        if self.is_variable_blank() && !HAS_NOTED_BLANK.swap(true, Relaxed) {
-            note(&format!(
-                "{STORE_VARIABLE} is empty, so node ids and numbers are unique only within {}; \
-                 set it to the address of a server; only if no other machine generates these ids, \
-                 unset it, or they can repeat",
-                folder.display()
-            ));
-        }
-        Ok(folders::open(&folder, self.replica.as_deref())?.into())
     }
 
     /// Returns the server's address, or `None` if the records are in a folder.
     pub(crate) fn address(&self) -> Option<String> {
+        self.named_store().filter(|address| is_server(address))
+    }
+
+    /// Returns the value of `--store`, or of `$IDGEN_STORE` unless a flag names a folder.
+    fn named_store(&self) -> Option<String> {
         let has_folder_flag = self.state.is_some() || self.replica.is_some();
         match &self.store {
             Some(address) => Some(address.clone()),
             None if has_folder_flag => None,
-            None => default_server(),
+            None => std::env::var_os(STORE_VARIABLE).map(|value| value.to_string_lossy().into()),
         }
-    }
-
-    /// Returns whether `$IDGEN_STORE` applies, and is set but blank. That happens when a deployment
-    /// template lacks a value, and each machine would then use its own folder.
-    fn is_variable_blank(&self) -> bool {
-        let has_flag = self.store.is_some() || self.state.is_some() || self.replica.is_some();
-        !has_flag && std::env::var_os(STORE_VARIABLE).is_some() && default_server().is_none()
-    }
-
-    /// Fails if `$IDGEN_STORE` is blank, for a command that must not fall back on the folder.
-    #[cfg(feature = "stores")]
-    pub(crate) fn refuse_blank_variable(&self) -> Result<(), Failure> {
-        if !self.is_variable_blank() {
-            return Ok(());
-        }
-        Err(Failure::usage(format!("{STORE_VARIABLE} is empty")).tip(
-            "set it to the address of a server; only if no other machine generates these ids, \
-             unset it or pass --state DIR to use a folder, or they can repeat",
-        ))
     }
 
     /// Returns an error if any flag for the store was given. Call this for a generator that records
@@ -183,18 +171,20 @@ impl State {
         realm: Realm,
         window: Option<Duration>,
     ) -> Result<AnyIds, Failure> {
-        let place = window.into_iter().try_fold(self.place_or(STATELESS)?, Place::with_window);
+        let place = self.issuing_place(recipe.settings.node.is_some())?;
+        let place = window.into_iter().try_fold(place, Place::with_window);
         let place = following(place.map_err(|error| Failure::Usage(error.to_string()))?)?;
 
         let picks_node_in_folder = place.folder().is_some() && recipe.settings.node.is_none();
         let has_node_variable =
             std::env::var_os(NODE_VARIABLE).is_some_and(|node| !node.is_empty());
         if picks_node_in_folder && has_node_variable {
-            note(&format!(
-                "this command ignores {NODE_VARIABLE}, which is meant for your app, and takes a \
-                 free node id from the state folder. Another machine may use the same one; to \
-                 avoid that, pass --node N with a node id that no other process uses"
-            ));
+            // The app on this machine holds that node id, so the command cannot use it either.
+            return Err(Failure::usage(format!(
+                "{NODE_VARIABLE} shows that node ids are assigned by hand, so a free one from the \
+                 state folder may be another machine's"
+            ))
+            .tip("pass --node N, with a node id that no other process uses"));
         }
 
         // Explain where a folder's node ids are unique only once, while the folder is still unused.
@@ -202,8 +192,8 @@ impl State {
         let tells_scope = picks_node_in_folder && is_unused();
         let notes = Notes::new(realm, &place, recipe.settings.node.is_some(), tells_scope);
 
-        let lease = place.lease_without_warning(recipe).in_realm(realm).when_idle(Idle::Auto);
-        let ids = AnyIds::start(recipe, lease.watch(move |event: &Event| notes.print(event)));
+        let lease = place.bare_lease(recipe).in_realm(realm).when_idle(Idle::Auto);
+        let ids = AnyIds::start_bare(recipe, lease.watch(move |event: &Event| notes.print(event)));
         let ids = ids.map_err(|error| failed_start(&recipe.scheme, error))?;
 
         place.warnings().iter().for_each(|warning| note(warning));
@@ -228,7 +218,7 @@ pub(crate) fn is_built_in(name: &str) -> bool {
 pub(crate) fn failed_start(scheme: &Scheme, error: LeaseError) -> Failure {
     match error {
         LeaseError::Build(error) => choice::failure(scheme, *error),
-        LeaseError::Store(error) => failure_or(&error, STATELESS),
+        LeaseError::Store(error) => failure(&error),
         error if error.kind() == ErrorKind::Invalid => Failure::Usage(error.to_string()),
         error => Failure::Data(error.to_string()),
     }
@@ -236,18 +226,13 @@ pub(crate) fn failed_start(scheme: &Scheme, error: LeaseError) -> Failure {
 
 /// Converts a store error into a failure, with advice.
 pub(crate) fn failure(error: &StoreError) -> Failure {
-    failure_or(error, "")
-}
-
-/// Like `failure`. If the folder is unusable, the advice ends with `alternative`.
-fn failure_or(error: &StoreError, alternative: &str) -> Failure {
     let failure = Failure::data(error);
     match error {
         _ if error.kind() == ErrorKind::Invalid => Failure::usage(error),
         _ if error.is_limit_on_files() => failure,
-        _ if error.is_about_unused_folder() => failure.tip(format!(
-            "pass --state DIR with a writable folder (or set IDGEN_STATE){alternative}"
-        )),
+        _ if error.is_about_unused_folder() => {
+            failure.tip("pass --state DIR with a writable folder (or set IDGEN_STATE)")
+        }
         // `fleet.d` may record that the folder's fleet has moved to a server, or that it grants
         // only some node ids. Another folder would ignore both, so do not suggest one.
         StoreError::Io { path, source, .. }
@@ -262,7 +247,7 @@ fn failure_or(error: &StoreError, alternative: &str) -> Failure {
         StoreError::Io { .. } => failure.tip(format!(
             "{}, or stop the folder's processes and move it with its contents. An empty folder \
              repeats ids and numbers, so only if this one has no sequences, pass another --state \
-             DIR, with a --node that no process in the old folder uses{alternative}",
+             DIR, with a --node that no process in the old folder uses",
             error.remedy().unwrap_or_default()
         )),
         _ => failure,

@@ -284,14 +284,14 @@ fn completions_include_schemes_and_flags() {
 
 #[test]
 fn sql_prints_a_script_or_explains_why_not() {
-    let script = stdout("sql instagram --node 1341 --schema app --table app.photos --column id");
+    let script = stdout("sql instagram --node 1341 --never-leased --schema app --table app.photos --column id");
     assert!(script.contains(r#"CREATE OR REPLACE FUNCTION "app"."idgen_instagram_1341"()"#));
     let default = r#"ALTER TABLE "app"."photos" ALTER COLUMN "id" SET DEFAULT "app"."idgen_instagram_1341"();"#;
     assert!(script.contains(default), "{script}");
     assert!(!script.contains("{{") && !script.contains("}}"));
 
     for (arguments, expected) in [
-        ("sql snowflake", "needs a node id of its own\ntip: pass --node N, with N from 0 to 1023"),
+        ("sql snowflake", "needs a node id of its own\ntip: pass --node 1022"),
         ("sql snowflake --node 1024", "node id 1024 is not in 0..=1023 for the snowflake layout"),
         ("sql snowflake --node 1 --dialect oracle", "[possible values: postgres, mysql]"),
         ("sql snowflake --node 1 --table orders", "--column"),
@@ -421,7 +421,8 @@ fn node_ids_of_a_custom_layout_are_listed_and_released() {
     };
     let realm = idgen::lease::Realm::by_layout(choice);
     assert_eq!(realm.namespace().as_str(), namespace);
-    let (store, block) = (idgen::lease::FileStore::new(folder.path()), realm.block(7, 0).unwrap());
+    let (store, block) =
+        (idgen::lease::FileStore::new(folder.path()).first_node(0), realm.block(7, 0).unwrap());
     let wanted = idgen::lease::Wanted::This(block);
     let mut hold = idgen::lease::Store::acquire(&store, &realm, wanted, &|_| ()).unwrap();
     hold.grant(idgen::lease::Ask { from: hold.begins(), length: 360_000 }).unwrap();
@@ -443,7 +444,7 @@ fn node_ids_in_a_held_block_are_not_free() {
     use idgen::lease::{Ask, FileStore, Realm, Store, Wanted};
 
     let folder = tempfile::tempdir().unwrap();
-    let store = FileStore::new(folder.path());
+    let store = FileStore::new(folder.path()).first_node(0);
     let realm = Realm::of(idgen::find("snowflake").unwrap().scheme);
     let take = |node, bits| {
         let block = realm.block(node, bits).unwrap();

@@ -4,6 +4,8 @@
 
 mod bench;
 mod command;
+#[cfg(target_os = "linux")] // uses mount namespaces
+mod copies;
 mod doubts;
 #[cfg(all(feature = "migrate", feature = "stores", feature = "serve"))]
 mod every_tool;
@@ -47,6 +49,7 @@ mod rows;
 mod schemes;
 #[cfg(feature = "stores")]
 mod sequence;
+mod settings;
 #[cfg(unix)]
 #[allow(dead_code, reason = "only the torture uses the rest")]
 #[path = "../../src/commands/torture/skew.rs"]

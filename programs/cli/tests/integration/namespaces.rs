@@ -17,7 +17,7 @@ fn run(folder: &Path, arguments: &str) -> Ended {
 
 /// Holds node id 7, with one recorded window.
 fn hold(folder: &Path, realm: Realm) -> Box<dyn Hold> {
-    let store = FileStore::new(folder).longest_window(Duration::from_millis(10));
+    let store = FileStore::new(folder).first_node(0).longest_window(Duration::from_millis(10));
     let mut hold =
         store.acquire(&realm, Wanted::This(realm.block(7, 0).unwrap()), &|_| ()).unwrap();
     hold.grant(Ask { from: hold.begins(), length: 1 }).unwrap();

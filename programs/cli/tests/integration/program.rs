@@ -3,6 +3,8 @@
 //! A test adds its arguments and variables to [`command`], calls [`Run::run`], and looks at the
 //! [`Ended`] that it gets.
 
+use std::env;
+use std::ffi::{OsStr, OsString};
 use std::process::{Child, Command, Output};
 
 use idgen_rig::isolated;
@@ -17,6 +19,18 @@ pub(crate) fn process() -> Command {
 /// The command, which can also take an input and a timeout.
 pub(crate) fn command() -> assert_cmd::Command {
     process().into()
+}
+
+/// The command of another release, which takes the state folder if `IDGEN_STORE` is not set.
+pub(crate) fn other_release(path: &OsStr) -> Command {
+    let mut command = isolated(path);
+    command.env_remove("IDGEN_STORE");
+    command
+}
+
+/// The path of the last release's command.
+pub(crate) fn last_release() -> OsString {
+    env::var_os("IDGEN_TEST_RELEASED").expect("IDGEN_TEST_RELEASED: scripts/test released")
 }
 
 /// A script for `sh`, in which `$0` is the command.

@@ -53,37 +53,6 @@ fn a_sequence_is_created_used_set_and_listed() {
 }
 
 #[test]
-fn an_empty_address_is_refused_for_sequences_and_noted_for_node_ids() {
-    let state = tempdir().unwrap();
-    for (variable, line, code, words) in [
-        ("", &["sequence", "create", "a"][..], 2, "IDGEN_STORE is empty"),
-        (" ", &["sequence", "list"], 2, "IDGEN_STORE is empty"),
-        ("", &["sequence", "list", "--store", ""], 2, "--store is empty"),
-        ("", &["sequence", "list", "--state", "other"], 0, "has no sequences"),
-        ("", &["node", "list"], 0, "IDGEN_STORE is empty"),
-        (" ", &["generate", "lamport"], 0, "IDGEN_STORE is empty"),
-    ] {
-        let mut command = program::process();
-        command.current_dir(&state).env("IDGEN_STATE", state.path()).env("IDGEN_STORE", variable);
-        let output = command.args(line).run();
-        assert_eq!(output.stderr.matches(words).count(), 1, "{output:?}");
-        assert_eq!(output.code, code, "{line:?}");
-    }
-}
-
-#[test]
-fn an_empty_address_is_only_noted_for_a_sequence_of_the_folder() {
-    let state = tempdir().unwrap();
-    sequence(&state, "create orders", 0);
-    for (line, code) in [("next orders", 0), ("set orders 9", 0), ("list", 0), ("set other 9", 2)] {
-        assert!(
-            on_server(&state, "", line, code).stderr.contains("IDGEN_STORE is empty"),
-            "{line}"
-        );
-    }
-}
-
-#[test]
 fn processes_share_a_folder_without_duplicates_or_gaps() {
     let state = tempdir().unwrap();
     sequence(&state, "create orders", 0);

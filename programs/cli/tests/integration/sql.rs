@@ -30,7 +30,7 @@ fn schemes_that_have_ended_are_errors() {
     assert_eq!((code, out.as_str()), (1, ""));
     assert!(error.contains("baidu ids stopped fitting a BIGINT after 2024-"), "{error}");
     // A layout that uses all 64 bits ends earlier in a signed column.
-    let custom = "sql --layout tick=42:worker(node)=10:sequence=12 --epoch 1950-01-01 --node 7";
+    let custom = "sql --layout tick=42:worker(node)=10:sequence=12 --epoch 1950-01-01 --node 1022";
     let Ended { code, stderr: error, .. } = idgen(&words(custom));
     assert_eq!(code, 1, "{error}");
     assert!(error.contains("stopped fitting a BIGINT after 2019-"), "{error}");
@@ -38,25 +38,25 @@ fn schemes_that_have_ended_are_errors() {
 
 #[test]
 fn each_layout_and_configuration_has_its_own_function() {
-    let custom = "sql --layout 41:5:5:12 --node 7 --epoch";
+    let custom = "sql --layout 41:5:5:12 --node 1022 --epoch";
     let names = ["2024-01-01", "2025-01-01"].map(|epoch| {
         let script = stdout(&words(&format!("{custom} {epoch}")));
         let (_, rest) = script.split_once(r#"FUNCTION "public"."idgen_custom_"#).unwrap();
         rest.split('"').next().unwrap().to_owned()
     });
     assert_ne!(names[0], names[1], "both functions have the same name");
-    let name = stdout(&words("sql snowflake --node 7 --epoch 2024-01-01"));
-    assert!(!name.contains(r#""idgen_snowflake_7""#), "another epoch needs another function");
+    let name = stdout(&words("sql snowflake --node 1022 --epoch 2024-01-01"));
+    assert!(!name.contains(r#""idgen_snowflake_1022""#), "another epoch needs another function");
 
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("orders.toml");
     let config = "[scheme]\nname = 'orders'\nlayout = '41:5:5:12'\nepoch = '2024-01-01'\n\
-                  tick = '1ms'\n[generator]\nnode = 5\nmax-drift = '7ms'\n";
+                  tick = '1ms'\n[generator]\nnode = 1022\nmax-drift = '7ms'\n";
     fs::write(&file, config).unwrap();
     let file = file.to_str().unwrap();
     let script = stdout(&["sql", "--config", file]);
-    assert!(script.contains(r#"FUNCTION "public"."idgen_orders_5"()"#), "{script}");
-    assert!(stdout(&["sql", "--config", file, "--node", "6"]).contains("idgen_orders_6"));
+    assert!(script.contains(r#"FUNCTION "public"."idgen_orders_1022"()"#), "{script}");
+    assert!(stdout(&["sql", "--config", file, "--node", "1023"]).contains("idgen_orders_1023"));
     assert_ne!(script, stdout(&["sql", "--config", file, "--max-drift", "9ms"]));
 
     assert_eq!(idgen(&words("sql")).code, 2);
@@ -117,7 +117,7 @@ fn inspected(ids: &str, scheme: [&str; 2]) -> Vec<Value> {
 fn the_function_generates_valid_ids() {
     let Schema(schema) = &Schema::new("idgen_command");
     psql(&format!("CREATE TABLE {schema}.photos (id bigint PRIMARY KEY, n integer)"));
-    let script = format!("sql instagram --node 1341 --schema {schema} --table {schema}.photos");
+    let script = format!("sql instagram --node 1341 --never-leased --schema {schema} --table {schema}.photos");
     let Ended { code, stderr: err, .. } =
         install(&stdout(&words(&format!("{script} --column id"))));
     assert_eq!(code, 0, "{err}");
@@ -147,22 +147,22 @@ fn the_function_of_a_configured_layout_generates_valid_ids() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("orders.toml");
     let config = "[scheme]\nname = 'orders'\nlayout = 'unused=4:tick=38:till(node)=8:sequence=14'\n\
-                  epoch = '2024-01-01'\ntick = '10ms'\n[generator]\nnode = 200\n";
+                  epoch = '2024-01-01'\ntick = '10ms'\n[generator]\nnode = 254\n";
     fs::write(&file, config).unwrap();
     let file = file.to_str().unwrap();
     let script = stdout(&["sql", "--config", file, "--schema", schema]);
     assert_eq!(install(&script).code, 0);
-    let ids = psql(&format!("SELECT {schema}.idgen_orders_200() FROM generate_series(1, 100)"));
+    let ids = psql(&format!("SELECT {schema}.idgen_orders_254() FROM generate_series(1, 100)"));
     let found = inspected(&ids, ["--config", file]);
     assert_eq!(found.len(), 100);
-    assert!(found.iter().all(|id| id["fields"]["till"] == 200 && id["scheme"] == "orders"));
+    assert!(found.iter().all(|id| id["fields"]["till"] == 254 && id["scheme"] == "orders"));
 }
 
 #[test]
 #[ignore = "needs a server: scripts/test postgres"]
 fn a_failed_script_exits_with_3_and_changes_nothing() {
     let Schema(schema) = &Schema::new("idgen_failing");
-    let script = format!("sql snowflake --node 7 --schema {schema} --table nosuch --column id");
+    let script = format!("sql snowflake --node 1022 --schema {schema} --table nosuch --column id");
     let Ended { code, stderr: err, .. } = install(&stdout(&words(&script)));
     assert_eq!(code, 3, "{err}");
     assert!(err.contains("\"nosuch\" does not exist"), "{err}");
@@ -179,7 +179,7 @@ const ODD_NAME: &str = "\"a.b\"\"$idgen$'\\\nSELECT 1/0;\r\x1b[1m\"";
 fn script_with_odd_names() -> String {
     let table = format!("{ODD_NAME}.{ODD_NAME}");
     let names = ["--schema", ODD_NAME, "--table", &table, "--column", ODD_NAME];
-    stdout(&[&words("sql snowflake --node 7")[..], &names].concat())
+    stdout(&[&words("sql snowflake --node 1022")[..], &names].concat())
 }
 
 #[test]
@@ -230,15 +230,15 @@ fn model_ranges_select_their_rows_under_a_linguistic_collation() {
 fn the_longest_wait_is_not_limited_by_the_number_of_ticks() {
     // This layout has 65,536 ticks of a day. A call may wait two ticks, which is more milliseconds.
     let layout = ["--layout", "unused=25:tick=16:node=1:sequence=22", "--tick", "24h"];
-    let script = stdout(&[&["sql", "--epoch", "2024-01-01", "--node", "1"], &layout[..]].concat());
+    let script = stdout(&[&["sql", "--epoch", "2024-01-01", "--node", "1", "--never-leased"], &layout[..]].concat());
     assert!(script.contains("waited >= 172800000 "), "{script}");
 }
 
 #[test]
 fn a_default_for_a_column_comes_with_a_note_about_lastval() {
     let has_note = |line| idgen(&words(line)).stderr.contains("lastval()");
-    assert!(has_note("sql snowflake --node 7 --table orders --column id"));
-    assert!(!has_note("sql snowflake --node 7"));
+    assert!(has_note("sql snowflake --node 1022 --table orders --column id"));
+    assert!(!has_note("sql snowflake --node 1022"));
 }
 
 #[test]
@@ -251,9 +251,9 @@ fn a_refused_script_keeps_the_function_even_if_psql_goes_on() {
         let scheme =
             format!("name = 'orders'\nlayout = '{layout}'\nepoch = '{epoch}'\ntick = '1ms'");
         fs::write(&file, format!("[scheme]\n{scheme}\n")).unwrap();
-        stdout(&["sql", "--config", file.to_str().unwrap(), "--node", "5", "--schema", schema])
+        stdout(&["sql", "--config", file.to_str().unwrap(), "--node", "1022", "--never-leased", "--schema", schema])
     };
-    let next = || psql(&format!("SELECT {schema}.idgen_orders_5()")).trim().parse::<i64>().unwrap();
+    let next = || psql(&format!("SELECT {schema}.idgen_orders_1022()")).trim().parse::<i64>().unwrap();
     assert_eq!(install(&script("41:10:12", "2020-01-01")).code, 0);
     for changed in [script("41:12:10", "2020-01-01"), script("41:10:12", "2024-01-01")] {
         let before = next();
@@ -267,21 +267,20 @@ fn a_refused_script_keeps_the_function_even_if_psql_goes_on() {
 
 mod released {
     use super::{Schema, install, psql, stdout, words};
-    use crate::program::{Ended, Run};
+    use crate::program::{self, Ended, Run};
 
     #[test]
     #[ignore = "needs the command of a release: scripts/test released"]
     fn the_script_and_that_of_a_release_replace_each_other() {
         let Schema(schema) = &Schema::new("idgen_upgraded");
-        let released = std::env::var("IDGEN_TEST_RELEASED").unwrap();
         for scheme in ["snowflake", "sonyflake", "instagram"] {
             psql(&format!("DROP TABLE IF EXISTS {schema}.t; CREATE TABLE {schema}.t (id bigint)"));
             let line =
                 format!("sql {scheme} --node 7 --schema {schema} --table {schema}.t --column id");
             let Ended { code, stdout: old, stderr: err, .. } =
-                idgen_rig::isolated(&released).args(words(&line)).run();
+                program::other_release(&program::last_release()).args(words(&line)).run();
             assert_eq!(code, 0, "{err}");
-            let new = stdout(&words(&line));
+            let new = stdout(&words(&format!("{line} --never-leased")));
             let ids = [&old, &new, &old, &new].map(|script| {
                 assert_eq!(install(script).exits(0).streams(), ["", ""], "{line}");
                 let id = psql(&format!("INSERT INTO {schema}.t DEFAULT VALUES RETURNING id"));

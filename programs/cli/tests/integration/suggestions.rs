@@ -211,31 +211,6 @@ fn a_gap_is_given_in_days() {
 
 #[test]
 #[cfg(feature = "stores")]
-fn the_advice_of_sql_leaves_the_fleet_working() {
-    let folder = tempdir().unwrap();
-    let generate = |flags: &str| run(&folder, &format!("generate {flags}"), 0);
-    let advice = run(&folder, "sql instagram --node 1341", 0).stderr;
-    assert!(follow(&folder, &advice).contains("grants nodes=0-1340 from now on"), "{advice}");
-    generate("snowflake");
-    assert!(run(&folder, "generate instagram --node 1341", 1).stderr.contains("1340"));
-
-    let setup = run(&folder, "store setup sqlite:ids.db?mode=rwc&window=1s --no-reserve", 0).stdout;
-    let store = setup.trim().strip_prefix("IDGEN_STORE=").unwrap();
-    generate(&format!("mastodon {store}"));
-    // Any range without node id 0 would stop mastodon.
-    let advice = run(&folder, &format!("sql instagram --node 0 {store}"), 0).stderr;
-    assert!(
-        advice.contains("the greatest node ids") && !advice.contains("store range"),
-        "{advice}"
-    );
-    assert!(
-        run(&folder, &format!("sql instagram --node 7 {store}"), 0).stderr.contains("range 0-6 ")
-    );
-    assert!(run(&folder, "sql instagram --node 1341 --state state", 0).stderr.is_empty());
-}
-
-#[test]
-#[cfg(feature = "stores")]
 fn a_store_is_checked_by_its_address_and_numbers_come_as_json() {
     let folder = tempdir().unwrap();
     let setup = run(&folder, "store setup sqlite:ids.db?mode=rwc", 0).stdout;

@@ -21,7 +21,8 @@ fn begun(lease: Lease) -> Arc<LeaseState<Shared<Snowflake>>> {
 /// A lease with short windows, so that a test uses many of them. Calls wait long enough for the
 /// next window even on a busy machine.
 fn lease(folder: &tempfile::TempDir) -> Lease {
-    let store = FileStore::new(folder.path()).longest_window(Duration::from_millis(40));
+    let store =
+        FileStore::new(folder.path()).first_node(0).longest_window(Duration::from_millis(40));
     let mut settings = Settings::default();
     settings.max_wait = Some(Duration::from_secs(60));
     Lease::of::<Snowflake>(store).settings(settings)

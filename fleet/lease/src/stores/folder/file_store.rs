@@ -92,7 +92,7 @@ const OLD_RECORD_AGE: Duration = Duration::from_secs(24 * 60 * 60);
 /// let mut hold = store.acquire(&realm, Wanted::Any { bits: 0 }, &|_| ())?;
 /// let window = hold.grant(Ask { from: 0, length: 100 })?;
 /// let next = hold.grant(Ask { from: 0, length: 100 })?;
-/// assert_eq!((hold.block().first(), next.start()), (0, window.end()));
+/// assert_eq!(next.start(), window.end());
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub struct FileStore<D = SystemDisk> {
@@ -113,8 +113,12 @@ pub struct FileStore<D = SystemDisk> {
 
 impl FileStore {
     /// Creates a store that keeps its records in `folder`. The folder is created at first use.
+    ///
+    /// A new folder grants node ids from a random [first one](Self::first_node). That limits the
+    /// damage if machines use separate folders by mistake, but does not prevent duplicates: among 38
+    /// machines with 1,024 node ids, two share one with a probability of 1 in 2.
     pub fn new(folder: impl Into<PathBuf>) -> Self {
-        Self::on(folder, SystemDisk, SystemClock)
+        Self::on(folder, SystemDisk, SystemClock).first_node(choice::random())
     }
 
     /// Converts the store to a trait object. A cast in the caller would compile the store's generic
@@ -180,43 +184,18 @@ impl<D: Disk> FileStore<D> {
         self
     }
 
-    /// Sets the node id that is tried first in a new folder: 0 by default. If `node` is greater
+    /// Sets the node id that is tried first in a new folder. If `node` is greater
     /// than the last node id, only its low bits are used.
     ///
     /// This setting only matters in the process that creates the folder. That process records the
     /// number, and all later processes begin their search for a free node id there. [`Order`]
     /// describes how the search continues. Because all processes search in the same order, the node
-    /// ids in use stay close together, and large blocks of node ids stay free. The two greatest node
-    /// ids [come last](choice::comes_last), even if the search begins there.
+    /// ids in use stay close together, and large blocks of node ids stay free. The search skips
+    /// [the database's node ids](choice::database_nodes), even if it begins there.
     #[must_use]
     pub const fn first_node(mut self, node: u64) -> Self {
         self.first_node = node;
         self
-    }
-
-    /// Like [`first_node`](Self::first_node), but picks the node id at random.
-    ///
-    /// This limits the damage if machines use separate folders by mistake: by default they would
-    /// all take node id 0 and issue the same ids. It does not prevent duplicates. With 1,024 node
-    /// ids, two machines collide with a probability of 1 in 1,024. Among 38 machines, the chance of
-    /// a collision is 1 in 2. To be safe, share one folder, or give each machine its own node id.
-    ///
-    /// # Example
-    /// ```
-    /// use idgen_core::Scheme;
-    /// use idgen_lease::{FileStore, Realm, Store, Wanted};
-    /// use idgen_snowflake::Snowflake;
-    ///
-    /// let folder = tempfile::tempdir()?;
-    /// let store = FileStore::new(folder.path()).random_first_node();
-    /// let realm = Realm::of(Scheme::of::<Snowflake>());
-    /// let hold = store.acquire(&realm, Wanted::Any { bits: 0 }, &|_| ())?;
-    /// assert!((0..1_024).contains(&hold.block().first()));
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
-    #[must_use]
-    pub fn random_first_node(self) -> Self {
-        self.first_node(choice::random())
     }
 
     /// The folder.
@@ -361,6 +340,7 @@ impl<D: Disk> FileStore<D> {
             }
             Wanted::Any { bits } => {
                 let order = Order::within(realm, bits, namespace.first_node, &granted.nodes);
+                let order = order.only(&granted.for_any(realm, bits).nodes);
                 let start_limits =
                     StartLimits::new(realm, now, earliest_start, reach, self.max_ahead);
                 Search { folders: &folders, clock, order, start_limits, granted: &granted }

@@ -141,10 +141,13 @@ impl Search<'_> {
     /// Lists the blocks of the wanted size that overlap a recorded block, sorted by when their next
     /// window can start. Omits a block if that start is too far in the future.
     fn previously_used_blocks(&self, marks: &Marks) -> Vec<Block> {
+        let realm = self.folders.realm();
+        let grantable = self.granted.for_any(realm, self.order.bits());
+
         let mut candidates = Vec::new();
         for (recorded, _) in marks {
             let block = recorded.sized(self.order.bits());
-            if !self.granted.contains(block) {
+            if !grantable.contains(block) {
                 continue;
             }
             let Some(mark) = mark_of(block, marks) else { continue };
@@ -155,7 +158,6 @@ impl Search<'_> {
             }
         }
 
-        let realm = self.folders.realm();
         candidates
             .sort_unstable_by_key(|&(begins, block)| (comes_last(realm, block), begins, block));
         candidates.dedup();

@@ -124,8 +124,7 @@ impl Client {
                 Wait::Forbidden,
             );
 
-            // `idgen migrate` gives the two greatest node ids to a database by default, without a
-            // lease. So they are a last resort, which only `choose_any` may take.
+            // Only `choose_any` decides whether a lease may have the two highest node ids.
             if let Some(block) = free
                 && !comes_last(realm, block)
             {
@@ -154,7 +153,8 @@ impl Client {
 
         // Each lost race adds a bit, and so doubles the stretch over which the rivals spread.
         let first = self.first_to_try(opened, occupancy, bits + lost_races, random);
-        let order = Order::within(realm, bits, first, &opened.granted.nodes);
+        let order = Order::within(realm, bits, first, &opened.granted.nodes)
+            .only(&opened.granted.for_any(realm, bits).nodes);
 
         let rules = Rules::new(occupancy, taker, realm, opened.margins.longest_window);
         let free = occupancy.free_or_lapsed(order, first_usable_tick(realm, opened), wait, &rules);

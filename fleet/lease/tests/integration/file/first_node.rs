@@ -68,9 +68,12 @@ fn any_first_node_id_fits_a_layout_with_few() {
     let only =
         store.acquire(&Realm::of(Scheme::of::<Mastodon>()), Wanted::Any { bits: 0 }, &|_| ());
     assert_eq!(only.unwrap().block().first(), 0);
-    let halves =
-        [(); 2].map(|()| store.acquire(&realm(), Wanted::Any { bits: 9 }, &|_| ()).unwrap());
-    assert_eq!(halves.map(|half| half.block().first()), [0, 512]);
+    let half = store.acquire(&realm(), Wanted::Any { bits: 9 }, &|_| ()).unwrap();
+    assert_eq!(half.block().first(), 0);
+
+    // The other half has the database's node ids. Only the whole range leaves no other choice.
+    assert!(store.acquire(&realm(), Wanted::Any { bits: 9 }, &|_| ()).is_err());
+    drop(half);
     let whole = store.acquire(&realm(), Wanted::Any { bits: 10 }, &|_| ());
     assert_eq!(whole.unwrap().block().first(), 0);
 }
@@ -79,5 +82,5 @@ fn any_first_node_id_fits_a_layout_with_few() {
 fn a_folder_with_a_random_first_node_id_conforms() {
     let folder = tempfile::tempdir().unwrap();
     let store = || FileStore::new(folder.path()).longest_window(Duration::from_millis(20));
-    conformance::store(|| store().random_first_node());
+    conformance::store(store);
 }

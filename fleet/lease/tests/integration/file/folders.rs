@@ -147,7 +147,7 @@ fn a_window_recorded_only_in_the_lost_folder_is_not_granted_again() {
 /// to a different folder.
 #[test]
 fn a_relative_path_is_made_absolute() {
-    assert!(FileStore::new("state").folder().is_absolute());
+    assert!(FileStore::new("state").first_node(0).folder().is_absolute());
 }
 
 /// Either copy of the namespace's record suffices. The damaged copy is written again.

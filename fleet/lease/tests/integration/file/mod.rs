@@ -53,14 +53,16 @@ const SECOND: Ask = Ask { from: 0, length: 1_000 };
 #[test]
 fn the_folder_conforms() {
     let folder = tempfile::tempdir().unwrap();
-    conformance::store(|| FileStore::new(folder.path()).longest_window(Duration::from_millis(20)));
+    conformance::store(|| {
+        FileStore::new(folder.path()).first_node(0).longest_window(Duration::from_millis(20))
+    });
 }
 
 #[test]
 fn with_a_second_folder_it_conforms_too() {
     let folder = tempfile::tempdir().unwrap();
     conformance::store(|| {
-        let store = FileStore::new(folder.path().join("first"));
+        let store = FileStore::new(folder.path().join("first")).first_node(0);
         store.second(folder.path().join("second")).longest_window(Duration::from_millis(20))
     });
 }

@@ -33,7 +33,8 @@ fn sendable<'a, G: Generator + ErasedGenerator>(
 #[test]
 fn batches_wait_for_ticks_and_windows() {
     let folder = tempfile::tempdir().unwrap();
-    let store = FileStore::new(folder.path()).longest_window(Duration::from_millis(40));
+    let store =
+        FileStore::new(folder.path()).first_node(0).longest_window(Duration::from_millis(40));
     let lease = Lease::of::<Snowflake>(store).settings(waiting(HOUR));
     let start = lease.start_async(|settings| Builder::new().settings(settings).shared());
     let ids: Leased<Shared<Snowflake>> = block_on(start).unwrap();
@@ -135,7 +136,8 @@ fn a_call_after_a_rest_does_not_block_and_the_lease_rests_again() {
 fn a_cancelled_start_stops_waiting_and_frees_its_node_id() {
     let folder = tempfile::tempdir().unwrap();
     let (sender, events) = mpsc::channel();
-    let store = FileStore::new(folder.path()).longest_window(Duration::from_secs(100));
+    let store =
+        FileStore::new(folder.path()).first_node(0).longest_window(Duration::from_secs(100));
     let lease = Lease::of::<Snowflake>(store.clone())
         .watch(move |event: &Event| sender.send(event.clone()).unwrap());
     let make = |settings: &_| Builder::<Snowflake>::new().settings(settings).shared();

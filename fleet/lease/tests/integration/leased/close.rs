@@ -14,7 +14,8 @@ use super::rest::{HOUR, Scripted, waiting};
 use super::*;
 
 fn mark(folder: &Path) -> (u64, bool) {
-    let nodes = FileStore::new(folder).nodes(&Realm::of(Scheme::of::<Snowflake>())).unwrap();
+    let nodes =
+        FileStore::new(folder).first_node(0).nodes(&Realm::of(Scheme::of::<Snowflake>())).unwrap();
     (nodes[0].mark, nodes[0].holder.is_some())
 }
 

@@ -369,7 +369,7 @@ fn windows_grow_if_ids_are_drawn_faster_than_renewed() {
 fn start_with_keeper(folder: &Path, mut settings: Settings) -> Leased<Box<dyn ErasedGenerator>> {
     // On a busy machine a renewal can be very late. Let callers wait for it instead of failing.
     settings.max_wait = settings.max_wait.or(Some(Duration::from_secs(60)));
-    let store = FileStore::new(folder).longest_window(Duration::from_millis(40));
+    let store = FileStore::new(folder).first_node(0).longest_window(Duration::from_millis(40));
     let lease = Lease::of::<Snowflake>(store).settings(settings);
     let make = |settings: &_| -> Result<Box<dyn ErasedGenerator>, _> {
         Ok(Box::new(Builder::<Snowflake>::new().settings(settings).laned()?))
@@ -432,7 +432,8 @@ fn a_watcher_may_ask_what_is_held() {
 fn ids_continue_after_a_watcher_panics() {
     let folder = tempfile::tempdir().unwrap();
     let granted = AtomicU64::new(0);
-    let store = FileStore::new(folder.path()).longest_window(Duration::from_millis(100));
+    let store =
+        FileStore::new(folder.path()).first_node(0).longest_window(Duration::from_millis(100));
     // Let callers wait up to a minute for the keeper. On a busy machine, the keeper can take
     // seconds to print the backtrace of the panic.
     let mut settings = Settings::default();

@@ -229,7 +229,8 @@ fn ids_continue_after_days_of_rest_with_wall_time_set_back() {
 #[test]
 fn numbers_without_a_clock_continue_after_each_rest_without_a_gap() {
     let folder = tempfile::tempdir().unwrap();
-    let lease = Lease::of::<Number>(FileStore::new(folder.path())).settings(waiting(HOUR));
+    let lease =
+        Lease::of::<Number>(FileStore::new(folder.path()).first_node(0)).settings(waiting(HOUR));
     let make = |settings: &_| {
         Builder::<Number>::over(Timeless::new(SystemClock)).settings(settings).shared()
     };
@@ -246,7 +247,8 @@ fn numbers_without_a_clock_continue_after_each_rest_without_a_gap() {
 #[test]
 fn the_child_of_a_resting_process_takes_its_own_node_id() {
     let folder = tempfile::tempdir().unwrap();
-    let store = FileStore::new(folder.path()).longest_window(Duration::from_millis(200));
+    let store =
+        FileStore::new(folder.path()).first_node(0).longest_window(Duration::from_millis(200));
     let lease = Lease::of::<Snowflake>(store).settings(waiting(HOUR));
     let make = |settings: &_| Builder::<Snowflake>::new().settings(settings).laned();
     let ids = lease.rest_after(Duration::from_millis(300)).start(make).unwrap();

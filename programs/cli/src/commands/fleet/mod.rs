@@ -71,7 +71,6 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 }
 
 fn status(ids: &NodeIds, file: Option<&Path>, json: bool) -> Result<(), Failure> {
-    ids.state.refuse_blank_variable()?;
     let place = ids.state.real_store()?;
     let realm = ids.realm()?;
 
@@ -89,7 +88,6 @@ fn status(ids: &NodeIds, file: Option<&Path>, json: bool) -> Result<(), Failure>
 }
 
 fn abort(ids: &NodeIds) -> Result<(), Failure> {
-    ids.state.refuse_blank_variable()?;
     let place = ids.state.real_store()?;
     let realm = ids.realm()?;
 

@@ -79,7 +79,6 @@ impl Arguments {
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let ids = &arguments.ids;
-    ids.state.refuse_blank_variable()?;
     let place = ids.state.real_store()?;
     let realm = ids.realm()?;
     let proposal = arguments.proposal()?;

@@ -16,7 +16,7 @@ use super::node_ids::{self, Report};
 use super::roles::Roles;
 use super::{failure, overview, show, with_operator};
 use crate::exit::Failure;
-use crate::leases::unleased::Leases;
+use crate::leases::unleased::Unleased;
 use crate::output::file::{self, FileKind};
 use crate::scheme::arguments::{SchemeNames, has_ended, names_that};
 use crate::scheme::choice;
@@ -63,15 +63,10 @@ pub(super) struct Request {
     reference: Vec<String>,
     #[command(flatten)]
     roles: Roles,
-    /// Server from which processes lease node ids. The migration prefers node ids outside its range,
-    /// and changes nothing there [default: $IDGEN_STORE]
-    #[arg(long, value_name = "URL")]
-    store: Option<String>,
-    /// Like --store, for a state folder
-    #[arg(long, value_name = "DIR", conflicts_with = "store")]
-    state: Option<PathBuf>,
-    /// Node ids for the backfill and the triggers [default: the highest two outside the store's
-    /// range, or else the highest two]
+    #[command(flatten)]
+    unleased: Unleased,
+    /// Node ids for the backfill and the triggers [default: the layout's highest two, which no
+    /// process leases]
     #[arg(long, value_name = "BACKFILL,TRIGGERS", value_parser = node_ids::pair)]
     node_ids: Option<(u64, u64)>,
 }
@@ -151,23 +146,11 @@ fn target(name: &str) -> Result<Target, Failure> {
 }
 
 pub(super) fn wish(arguments: &Request) -> Result<Wish, Failure> {
-    wish_with_leases(arguments, &leases(arguments)?)
-}
-
-/// Reads the store's range, unless the migration generates no ids.
-fn leases(arguments: &Request) -> Result<Leases, Failure> {
-    match (arguments.to == BIGINT, arguments.node_ids) {
-        (false, _) => Leases::read(arguments.store.as_deref(), arguments.state.as_deref()),
-        (true, None) => Ok(Leases::Unnamed),
-        (true, Some(_)) => {
-            Err(Failure::usage("--to bigint keeps the existing ids, so it uses no node ids")
-                .tip("omit --node-ids"))
-        }
-    }
-}
-
-fn wish_with_leases(arguments: &Request, leases: &Leases) -> Result<Wish, Failure> {
     let widens = arguments.to == BIGINT;
+    if widens && arguments.node_ids.is_some() {
+        return Err(Failure::usage("--to bigint keeps the existing ids, so it uses no node ids")
+            .tip("omit --node-ids"));
+    }
     if !widens && has_ended(&choice::entry(&arguments.to)?.scheme) {
         return Err(Failure::usage(format!(
             "the last timestamp of {} has passed, so new rows would get no ids",
@@ -185,7 +168,9 @@ fn wish_with_leases(arguments: &Request, leases: &Leases) -> Result<Wish, Failur
         source: arguments.from.as_deref().map(target).transpose()?,
         target: match widens {
             true => Target::bigint(),
-            false => node_ids::choose(target(&arguments.to)?, arguments.node_ids, leases)?,
+            false => {
+                node_ids::choose(target(&arguments.to)?, arguments.node_ids, &arguments.unleased)?
+            }
         },
         suffix: arguments.suffix.clone(),
         keep_key: arguments.keep_key,
@@ -197,8 +182,7 @@ async fn plan(address: &str, arguments: &Arguments) -> Result<(Plan, Option<Repo
     if let Some(path) = &arguments.svg {
         SVG.check_replaceable(path)?;
     }
-    let leases = leases(&arguments.request)?;
-    let wish = wish_with_leases(&arguments.request, &leases)?;
+    let wish = wish(&arguments.request)?;
 
     let mut session = Session::connect(address).await.map_err(failure)?;
     let mut plan = survey_with(&mut session, &wish, &links(&arguments.request)?, &SystemClock)
@@ -207,7 +191,10 @@ async fn plan(address: &str, arguments: &Arguments) -> Result<(Plan, Option<Repo
     if arguments.early_primary_key {
         plan.move_primary_key_early();
     }
-    Report::of(&plan, &leases).map(|node_ids| (plan, node_ids))
+    node_ids::refuse_function(&mut session, &plan).await?;
+
+    let node_ids = Report::of(&plan);
+    Ok((plan, node_ids))
 }
 
 pub(super) fn links(arguments: &Request) -> Result<Links, Failure> {

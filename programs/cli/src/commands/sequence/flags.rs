@@ -27,16 +27,13 @@ impl Location {
         let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
         self.store.is_some()
             || self.state.is_some()
-            || is_set(idgen::STORE_VARIABLE)
+            || state::default_server().is_some()
             || is_set(idgen::STATE_VARIABLE)
     }
 
     /// Returns the store or the folder that holds the sequences.
-    ///
-    /// If `$IDGEN_STORE` is blank, the operator probably meant a store, and a new sequence in the
-    /// default folder could repeat that store's numbers. So the folder is then accepted only if
-    /// `is_in_use` returns true for its sequences.
-    pub(crate) fn place(&self, is_in_use: impl Fn(&Sequences) -> bool) -> Result<Place, Failure> {
+    /// `issues` says whether the command creates a sequence or takes numbers.
+    pub(crate) fn place(&self, issues: bool) -> Result<Place, Failure> {
         // clap does not detect the conflict if one flag is before the subcommand and one after it.
         if self.store.is_some() && self.state.is_some() {
             return Err(Failure::Usage("pass either --store or --state, not both".into()));
@@ -48,14 +45,8 @@ impl Location {
             replica: None,
             namespace: None,
         };
-        if let Err(refusal) = state.refuse_blank_variable() {
-            let folder = idgen::state_folder().map(|path| Place::in_folder(path).sequence_store());
-            if !folder.is_some_and(|folder| is_in_use(&Sequences::new(folder, Options::new()))) {
-                return Err(refusal);
-            }
-        }
+        let place = if issues { state.issuing_place(false)? } else { state.place()? };
 
-        let place = state.place()?;
         // Check once whether the fleet has moved. The command is too short-lived to keep watching.
         match state::following(place.clone())?.next() {
             Some(next) if next.follow().map_err(|error| state::failure(&error))? => {

@@ -139,25 +139,14 @@ enum Action {
 }
 
 impl Action {
-    /// Returns whether the store already has the sequences that the command refers to.
-    fn finds_its_sequences(&self, sequences: &Sequences) -> bool {
-        match self {
-            Self::Show { name, .. }
-            | Self::Create { name, .. }
-            | Self::Next { name, .. }
-            | Self::Set { name, .. } => {
-                !matches!(sequences.status(name), Err(Error::Unknown { .. }))
-            }
-            Self::List { .. } | Self::Confirm { .. } | Self::Resume { .. } => {
-                !sequences.list().is_ok_and(|all| all.is_empty())
-            }
-            Self::TakeOver(_) => false,
-        }
+    /// Returns whether the command creates a sequence or takes numbers. The others look or repair.
+    const fn issues(&self) -> bool {
+        matches!(self, Self::Create { .. } | Self::Next { .. } | Self::TakeOver(_))
     }
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let place = arguments.location.place(|folder| arguments.action.finds_its_sequences(folder))?;
+    let place = arguments.location.place(arguments.action.issues())?;
     place.warnings().iter().for_each(|warning| note(warning));
 
     let site = &Site::new(&place);

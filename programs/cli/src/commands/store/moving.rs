@@ -18,7 +18,7 @@ use crate::text::count::counted;
 
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
-    /// The current store: a state folder or a server's address
+    /// The current store: a state folder, this-machine or a server's address
     from: String,
     /// The new server's address. It does not inherit durable=true from FROM
     to: String,
@@ -106,13 +106,15 @@ fn source(Arguments { from, replica, .. }: &Arguments) -> Result<Source, Failure
         };
     }
 
-    if !Path::new(from).is_dir() {
+    let default = if from == idgen::THIS_MACHINE { idgen::state_folder() } else { None };
+    let from = default.as_deref().unwrap_or(Path::new(from));
+    if !from.is_dir() {
         // The text is not shown, because it may be a mistyped address with a password.
         return Err(Failure::Usage(
             "the source is neither a folder nor the address of a server".into(),
         ));
     }
-    crate::leases::folders::open(from.as_ref(), replica.as_deref()).map(Source::Folder)
+    crate::leases::folders::open(from, replica.as_deref()).map(Source::Folder)
 }
 
 fn is_address(text: &str) -> bool {

@@ -39,7 +39,6 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         replica: replica.clone(),
         namespace: None,
     };
-    state.refuse_blank_variable()?;
     let place = state.real_store()?;
     let records = place.records();
     let failed = |error| state::failure(&error);

@@ -87,8 +87,7 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    // `false`: if `IDGEN_STORE` is blank, never fall back on the default state folder.
-    let place = arguments.location.place(|_| false)?;
+    let place = arguments.location.place(false)?;
     let mut answers = arguments.answers()?;
     let place = place.real_store().map_err(|error| crate::leases::state::failure(&error))?;
     let site = Site::new(&place);

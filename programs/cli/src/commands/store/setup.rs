@@ -4,13 +4,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
-use idgen::STORE_VARIABLE;
 use idgen::lease::Realm;
 use idgen::lease::fleet::Reserve;
 use idgen::lease::folder_name::is_address;
 use idgen::lease::shell::quoted;
 use idgen::store::check::{Finding, Level, Restarts};
 use idgen::store::{RemoteStore, Setup};
+use idgen::{STORE_VARIABLE, THIS_MACHINE};
 
 use super::answers::flags;
 use super::{
@@ -72,10 +72,12 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let address = arguments.address.clone().or(arguments.store.clone()).or_else(default_server);
     // An earlier release may have created a folder that is named like the address.
     let is_folder = |path: &Path| path.is_dir() && !is_address(path);
-    let address = address.filter(|address| !is_folder(address.as_ref())).ok_or_else(|| {
-        Failure::usage("this command needs a server; a state folder needs no setup")
-            .tip("pass an address such as postgres://app@db/shop or redis://cache")
-    })?;
+    let address = address
+        .filter(|address| address != THIS_MACHINE && !is_folder(address.as_ref()))
+        .ok_or_else(|| {
+            Failure::usage("this command needs a server; a state folder needs no setup")
+                .tip("pass an address such as postgres://app@db/shop or redis://cache")
+        })?;
     let store =
         RemoteStore::connect(&address).map_err(|error| Failure::Usage(error.to_string()))?;
     let store = in_schema(store, arguments.schema.as_deref())?;

@@ -235,6 +235,8 @@ impl Workers {
             // Pass the address in the environment: it may contain a password, and other users can
             // read a process's arguments.
             command.env(idgen::STORE_VARIABLE, address).args(["--namespace", namespace]);
+        } else {
+            command.env_remove(idgen::STORE_VARIABLE);
         }
         Ok(command)
     }

@@ -92,7 +92,10 @@ pub(crate) struct Arguments {
 
 impl Arguments {
     fn server(&self) -> Option<String> {
-        self.store.clone().or_else(crate::leases::state::default_server)
+        match &self.store {
+            Some(address) => (address != idgen::THIS_MACHINE).then(|| address.clone()),
+            None => crate::leases::state::default_server(),
+        }
     }
 }
 

@@ -99,7 +99,9 @@ fn lease(arguments: &Arguments) -> Result<Box<AnyIds>, Failure> {
     // A layout without a node field has only node id 0.
     recipe.settings.node = if scheme.layout.node_bits() > 0 { arguments.node } else { None };
     let lease = Lease::new(realm, store(arguments, &realm)?).settings(recipe.settings);
-    AnyIds::start(recipe, lease).map(Box::new).map_err(|error| Failure::Data(error.to_string()))
+    AnyIds::start_bare(recipe, lease)
+        .map(Box::new)
+        .map_err(|error| Failure::Data(error.to_string()))
 }
 
 /// Opens the store of node ids. `--window` limits how much time a process can reserve at once.

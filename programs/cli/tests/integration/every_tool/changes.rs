@@ -67,7 +67,8 @@ pub(super) fn vote_for_the_layout(trial: &Trial) -> Outcome {
 
 /// Commits a change while no process runs. After it, a process with the old settings must start.
 fn vote(trial: &Trial, change: &str) -> Outcome {
-    let store = FileStore::new(trial.machine.folder()).longest_window(Duration::from_secs(1));
+    let store =
+        FileStore::new(trial.machine.folder()).first_node(0).longest_window(Duration::from_secs(1));
     if trial.listed.is_leased() {
         drop(store.acquire(&Realm::of(trial.scheme), Wanted::Any { bits: 0 }, &|_| ()).unwrap());
     }

@@ -140,7 +140,7 @@ pub(super) fn range(trial: &Trial) -> Outcome {
 /// The tests in `sql.rs` and `sql_times.rs` run such scripts in the databases.
 pub(super) fn sql(trial: &Trial) -> Outcome {
     let has_node = trial.scheme.layout.node_bits() > 0;
-    let node = if has_node { format!(" --node {}", trial.node) } else { String::new() };
+    let node = if has_node { format!(" --node {} --never-leased", trial.node) } else { String::new() };
     assert_defines_function(trial, &trial.run(&format!("sql {}{node}", trial.flag()))?, "");
     Ok(())
 }

@@ -53,7 +53,9 @@ pub(super) fn with_data(trial: &Trial, ids: AnyIds) -> AnyIds {
 fn open(trial: &Trial) -> Outcome<AnyIds> {
     let mut recipe = Recipe::load_with_data(&trial.name_or_file).map_err(|it| it.to_string())?;
     recipe.settings.max_wait = trial.listed.is_leased().then_some(idgen_rig::PATIENCE);
-    let store = FileStore::new(trial.machine.folder()).longest_window(Duration::from_millis(200));
+    let store = FileStore::new(trial.machine.folder())
+        .first_node(0)
+        .longest_window(Duration::from_millis(200));
     let lease = Lease::new(Realm::of(trial.scheme), store).settings(recipe.settings);
     let ids = AnyIds::start(recipe, lease.node(trial.node)).map_err(|it| it.to_string())?;
     Ok(with_data(trial, ids))

@@ -1,17 +1,15 @@
 //! The last release's command, running beside this one.
 
-use std::{env, thread};
+use std::thread;
 
 use idgen_rig::wait_until;
 
 use super::machine::{Machine, Replica, assert_unique, now};
 use super::servers::every_shared;
+use crate::program;
 
 pub(super) fn released() -> Machine {
-    let program = env::var_os("IDGEN_TEST_RELEASED");
-    Machine::with_program(
-        program.unwrap_or_else(|| panic!("IDGEN_TEST_RELEASED: scripts/test released")),
-    )
+    Machine::with_program(program::last_release())
 }
 
 /// Runs a check on a folder and on each kind of server at once. It gets the store's flag and place.

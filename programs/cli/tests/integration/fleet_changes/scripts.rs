@@ -112,9 +112,6 @@ fn on_one_machine() {
         );
         script.run("sequence create orders; sequence create orders; sequence next orders -n 4");
         script.run(LOOK);
-        let folder = script.machine.folder();
-        script.variable = Some(("IDGEN_STORE", String::new()));
-        script.run_or("sequence next orders", &format!("sequence next orders --state {folder}"));
         script.variable = Some(("IDGEN_STORE", script.machine.sqlite("store")));
         script.run_or("sequence create orders --first 6", "sequence create orders --first 7");
     });

@@ -1,14 +1,14 @@
 //! Migrations that pass between the last release's command and this one, and those that an early
 //! release has left in `tools/migrate/tests/fixtures/phases`.
 
-use std::{env, fs, thread};
+use std::{fs, thread};
 
 use idgen_migrate::Phase;
 use idgen_migrate::session::Session;
 
 use super::database::{Database, on_server};
 use super::words;
-use crate::program::Run;
+use crate::program::{self, Run};
 
 const SHOP: &str = "CREATE TABLE p (id INT PRIMARY KEY, n INT); \
     CREATE TABLE o (id INT PRIMARY KEY, p_id INT NOT NULL, n INT, FOREIGN KEY (p_id) REFERENCES p (id)); \
@@ -32,10 +32,7 @@ fn on_every_engine(check: impl Fn(&Database) + Sync) {
 
 /// Like `Database::output`, with the released command.
 fn released(database: &Database, command: &str, code: i32) -> String {
-    let program = env::var_os("IDGEN_TEST_RELEASED");
-    let mut idgen = idgen_rig::isolated(
-        program.unwrap_or_else(|| panic!("IDGEN_TEST_RELEASED: scripts/test released")),
-    );
+    let mut idgen = program::other_release(&program::last_release());
     idgen.arg("migrate").args(command.split(' ')).env("IDGEN_DATABASE", &database.address);
     words(&idgen.run().exits(code).text())
 }

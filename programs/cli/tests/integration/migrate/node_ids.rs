@@ -1,15 +1,13 @@
 //! Tests that the node ids of a database stay apart from those that a store leases.
 
 use std::collections::HashSet;
-use std::process::Command;
+use std::io::Read;
+use std::process::{Command, Stdio};
 use std::thread;
-use std::time::Duration;
 
-use idgen::clock::{Clock, SystemClock};
 use serde_json::{Value, json};
 
 use super::database::{Database, on_server};
-use super::words;
 use crate::program::{self, Run};
 
 const TABLE: &str = "CREATE TABLE users (id INTEGER PRIMARY KEY); INSERT INTO users VALUES (1)";
@@ -51,113 +49,86 @@ fn node_ids(database: &Database, command: &str) -> Value {
     plan["node_ids"].clone()
 }
 
-/// Runs the command of each printed step, and returns the address to deploy.
-fn follow(node_ids: &Value) -> String {
-    let mut output = String::new();
-    for step in node_ids["warning"]["steps"].as_array().unwrap() {
-        let Some(arguments) = step.as_str().unwrap().split('`').nth(1) else { continue };
-        let arguments = arguments.strip_prefix("idgen ").unwrap();
-        output = run(arguments, 0);
-        // The step says to wait until the reserve's windows have ended.
-        if let Some((_, rest)) = output.split_once("windows last until ") {
-            let end = idgen::config::parse_epoch(rest.lines().next().unwrap()).unwrap();
-            while SystemClock.wall() <= end {
-                SystemClock.wait(Duration::from_millis(50));
-            }
+#[test]
+fn after_the_usual_setup_a_migration_and_a_function_need_no_further_step() {
+    let database = Database::with(TABLE);
+    for options in ["outage=1h", "nodes=0-511", "nodes=1021-1023", "datacenter=31"] {
+        let store = store(&database, options);
+        let found = node_ids(&database, &format!("{PLAN} --store {store}"));
+        assert_eq!([&found["backfill"], &found["triggers"]], [&json!(1_023), &json!(1_022)]);
+
+        for node in [1_022, 1_023] {
+            let script = command(&format!("sql snowflake --node {node} --store {store}")).run();
+            assert_eq!(script.exits(0).stderr, "", "{options}");
         }
     }
-    deployed(&output)
 }
 
 #[test]
-fn the_plan_prefers_node_ids_outside_the_range_of_the_store() {
-    let database = Database::with(TABLE);
-    for (options, backfill, triggers, warns) in [
-        ("nodes=0-511", 1_023, 1_022, false),
-        ("nodes=1020-1023&outage=1h", 1_019, 1_018, false),
-        ("nodes=1-1022", 1_023, 0, false),
-        ("datacenter=31", 991, 990, false),
-        ("nodes=0-1022", 1_022, 1_023, true),
-        ("nodes=1-1023", 1_023, 0, true),
-    ] {
-        let found = node_ids(&database, &format!("{PLAN} --store {}", store(&database, options)));
-        let chosen = (&found["backfill"], &found["triggers"], found["warning"].is_object());
-        assert_eq!(chosen, (&json!(backfill), &json!(triggers), warns), "{options}: {found}");
-    }
-}
-
-#[test]
-fn the_plan_names_its_node_ids_and_warns_if_it_knows_no_store() {
+fn the_plan_names_its_node_ids() {
     let database = Database::with(TABLE);
     let named = "1023 for the backfill, and 1022 for the triggers";
-    let parts =
-        [named, "warning: no --store was passed", "`idgen store range 0-1021`", "all schemes"];
-    database.assert_output(PLAN, 0, &parts);
+    database.assert_output(PLAN, 0, &[named]);
     database.assert_output(
         &format!("{PLAN} --keep-key"),
         0,
         &["triggers, which keep it permanently"],
     );
-    assert!(!database.assert_output("plan users --to uuid-v7", 0, &[named]).contains("warning"));
-    database.assert_output(
-        &format!("{PLAN} --node-ids 9,8"),
-        0,
-        &["9 for the backfill", "10-1023"],
-    );
+    database.assert_output("plan users --to uuid-v7 --node-ids 9,8", 0, &["9 for the backfill"]);
     for (flag, error) in [("7,7", "two different"), ("0,1", "the id 0"), ("1,1024", "1024")] {
         database.assert_output(&format!("{PLAN} --node-ids {flag}"), 2, &[error]);
     }
-    // A store that is only the default must not keep a migration from starting.
+}
+
+#[test]
+fn a_store_that_is_only_the_default_does_not_keep_a_migration_from_starting() {
+    let database = Database::with(TABLE);
     let missing = format!("sqlite:{}/none/store.db", database.folder.path().display());
     database.output(&format!("{PLAN} --store {missing}"), 1);
+
     let start = format!("migrate start users --to snowflake --database {}", database.address);
-    let text = words(&command(&start).env("IDGEN_STORE", missing).run().exits(0).text());
-    assert!(text.contains(named) && text.contains("IDGEN_STORE cannot be read"), "{text}");
+    let started = command(&start).env("IDGEN_STORE", missing).run().exits(0);
+    assert!(started.stderr.contains("IDGEN_STORE cannot be read"), "{started:?}");
 }
 
 #[test]
-fn the_printed_steps_narrow_a_store_with_a_reserve() {
+fn any_other_node_id_needs_a_declaration() {
     let database = Database::with(TABLE);
-    let store = store(&database, "outage=1s&reserve=25");
-    let found = node_ids(&database, &format!("start users --to snowflake --store {store}"));
-    let cost = found["warning"]["cost"].as_str().unwrap();
-    assert!(cost.contains("1,022 of 65,536 remain for") && cost.contains("sonyflake"), "{cost}");
-    assert!(run(&format!("store range --store {store}"), 0).contains("grants nodes=all"));
-    let store = follow(&found);
-    assert!(store.contains("nodes=0-1021&outage=1s&reserve=25"), "{store}");
-}
-
-/// Runs `idgen sql snowflake` with a store that leases the node ids 0 to 999, and returns its
-/// standard error.
-#[track_caller]
-fn sql_with_a_store(flags: &str, code: i32) -> String {
-    let database = Database::with(TABLE);
-    let store = store(&database, "nodes=0-999");
-    command(&format!("sql snowflake{flags} --store {store}")).run().exits(code).stderr
-}
-
-#[test]
-fn idgen_sql_without_a_node_id_suggests_those_outside_the_store() {
-    let error = sql_with_a_store("", 2);
-    assert!(error.contains("prefer 1000..=1023"), "{error}");
-}
-
-#[test]
-fn idgen_sql_is_silent_about_a_node_id_outside_the_store() {
-    assert_eq!(sql_with_a_store(" --node 1000", 0), "");
-}
-
-#[test]
-fn idgen_sql_warns_of_a_node_id_that_the_store_may_lease() {
-    let warning = sql_with_a_store(" --node 7", 0);
-    for part in ["may lease 7", "node ids from 1000..=1023", "store range 8-999", "sonyflake"] {
-        assert!(warning.contains(part), "{part}: {warning}");
+    let outside = format!("--store {}", store(&database, "nodes=0-511"));
+    let only_highest = format!("--store {}", store(&database, "nodes=1022-1023"));
+    for line in [
+        "sql snowflake --node 7".into(),
+        "sql instagram --node 8191".into(),
+        "sql --layout 45:5:13 --epoch 2024-01-01 --node 31".into(),
+        format!("sql snowflake --node 700 {outside}"),
+        format!("sql snowflake --node 1022 {only_highest}"),
+        format!("migrate {PLAN} --node-ids 700,701 {outside} --database {}", database.address),
+    ] {
+        assert!(run(&line, 2).contains("--never-leased"), "{line}");
+        run(&format!("{line} --never-leased"), 0);
     }
+    assert!(run("sql snowflake", 2).contains("--node 1022 or --node 1023"));
 }
 
 #[test]
-fn idgen_sql_warns_if_it_knows_no_store() {
-    assert!(run("sql snowflake --node 7", 0).contains("no --store was passed"));
+fn a_node_id_that_a_process_holds_is_refused_despite_a_declaration() {
+    let database = Database::with(TABLE);
+    for flags in [String::new(), format!(" --store {}", store(&database, "outage=1h"))] {
+        // A server with a reserve grants its upper half only as a reserve.
+        let node = if flags.is_empty() { 1_022 } else { 7 };
+        let mut generate = command(&format!("generate --node {node} -n 1000000000000{flags}"));
+        let mut holder = generate.stdout(Stdio::piped()).spawn().unwrap();
+        holder.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+
+        let plan = format!("migrate {PLAN} --node-ids 1023,{node} --database {}", database.address);
+        let lines = [format!("sql snowflake --node {node}"), plan];
+        let ended = lines.map(|line| command(&format!("{line} --never-leased{flags}")).run());
+        holder.kill().unwrap();
+        holder.wait().unwrap();
+        for ended in ended {
+            assert!(ended.exits(2).stderr.contains(&format!("a process holds node id {node}")));
+        }
+    }
 }
 
 /// Inserts users without a key while a process generates ids. Checks that no id comes twice, and
@@ -177,50 +148,60 @@ fn insert_beside(database: &Database, generate: &str) -> HashSet<u64> {
 
 #[test]
 #[ignore = "needs a PostgreSQL: scripts/test migrate"]
-fn after_the_printed_steps_no_process_gets_the_node_id_of_the_default() {
+fn no_process_gets_the_node_id_that_the_default_keeps() {
     let database = on_server("IDGEN_TEST_POSTGRES");
     database.run(SERIAL);
-    let store =
-        deployed(&run(&format!("store setup {}?window=1s --no-reserve", database.address), 0));
-    let kept = "the key's default keeps 1022 permanently";
-    database.assert_output(
-        &format!("{PLAN} --store {store}"),
-        0,
-        &[kept, "may lease 1022 or 1023"],
-    );
-    let found = node_ids(&database, &format!("start users --to snowflake --store {store}"));
-    assert_eq!(found["key_default"], 1_022);
-    run(&format!("generate --node 1022 --store {store}"), 0);
-    let store = follow(&found);
+    let store = store(&database, "nodes=1021-1023");
+    let start = format!("start users --to snowflake --store {store}");
+    database.assert_output(&start, 0, &["the key's default keeps 1022 permanently"]);
     database.output(END, 0);
-    let refusal = run(&format!("generate --node 1022 --store {store}"), 1);
-    assert!(refusal.contains("grants only the node ids 0..=1021"), "{refusal}");
-    let generate = format!("generate --node 1021 -n 100000 --store {store}");
+
+    let generate = format!("generate -n 100000 --store {store}");
     assert_eq!(insert_beside(&database, &generate), HashSet::from([1_022]));
+}
+
+/// Runs the script of `idgen sql` with these arguments. Returns its errors.
+fn install(database: &Database, arguments: &str) -> String {
+    let script = command(&format!("sql {arguments}")).run().exits(0).stdout;
+    let mut psql = assert_cmd::Command::new("psql");
+    psql.args(["-1", "-qd", &database.address]).write_stdin(script).run().stderr
 }
 
 #[test]
 #[ignore = "needs a PostgreSQL: scripts/test migrate"]
-fn the_default_keeps_the_node_id_that_was_chosen_outside_the_range() {
+fn a_function_and_a_migration_share_no_node_id_for_a_table() {
     let database = on_server("IDGEN_TEST_POSTGRES");
-    database.run(SERIAL);
-    let store = store(&database, "nodes=1020-1023");
-    let start = format!("start users --to snowflake --store {store}");
-    database.assert_output(&start, 0, &["default keeps 1018 permanently", "grants neither"]);
-    database.output(END, 0);
-    run(&format!("generate --node 1018 --store {store}"), 1);
-    let generate = format!("generate --node 1022 -n 100000 --store {store}");
-    assert_eq!(insert_beside(&database, &generate), HashSet::from([1_018]));
+    database.run("CREATE TABLE users (id serial PRIMARY KEY, a bigint, b bigint); CREATE TABLE others (id bigint)");
+    let taken = "already uses node id 1022 for this table";
+
+    assert_eq!(install(&database, "twitter --node 1022 --table users --column a"), "");
+    assert!(install(&database, "leaf --node 1022 --table users --column b").contains(taken));
+    assert_eq!(install(&database, "twitter --node 1022 --table users --column b"), "");
+    database.assert_output(PLAN, 1, &["calls idgen_twitter_1022"]);
+
+    database.run("ALTER TABLE users ALTER a DROP DEFAULT, ALTER b DROP DEFAULT");
+    database.output("start users --to snowflake", 0);
+    assert!(install(&database, "snowflake --node 1022 --table users --column a").contains(taken));
+    assert_eq!(install(&database, "snowflake --node 1022 --table others --column id"), "");
 }
 
 /// Each store begins its search at a random node id.
 #[test]
-fn a_process_takes_the_two_greatest_node_ids_last() {
+fn a_full_store_keeps_the_two_highest_node_ids() {
     let database = Database::with(TABLE);
-    let store = store(&database, "nodes=1021-1023");
-    for _ in 0..10 {
-        let output = command(&format!("generate --store {store}")).run();
-        let id: u64 = output.stdout.trim().parse().unwrap();
-        assert_eq!(id >> 12 & 1_023, 1_021);
+    let folder = format!("--state {}", database.folder.path().join("state").display());
+    run(&format!("store range 1021-1023 {folder}"), 0);
+
+    for flags in [folder, format!("--store {}", store(&database, "nodes=1021-1023"))] {
+        let mut generate = command(&format!("generate -n 1000000000000 {flags}"));
+        let mut holder = generate.stdout(Stdio::piped()).spawn().unwrap();
+        holder.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+
+        let any = command(&format!("generate {flags}")).run();
+        let by_number = command(&format!("generate --node 1022 {flags}")).run();
+        holder.kill().unwrap();
+        holder.wait().unwrap();
+        assert!(any.exits(1).stderr.contains("are held"));
+        by_number.ok();
     }
 }

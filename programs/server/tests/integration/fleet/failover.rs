@@ -76,7 +76,7 @@ async fn calls_end_at_the_wait_limit_and_succeed_once_the_server_is_back() {
 async fn the_fallback_issues_ids_only_while_the_server_fails() {
     let folder = tempdir().unwrap();
     let mut server = orders_from_node_0(folder.path());
-    let store = || FileStore::new(folder.path().join("state"));
+    let store = || FileStore::new(folder.path().join("state")).first_node(0);
     let builder = patient_client([&server]).batch_sizes(10..=10);
     let client = builder.clone().build().unwrap();
     let ids = client.ids_with_fallback::<Snowflake>("orders", store()).unwrap();
@@ -112,8 +112,9 @@ fn the_fallback_serves_while_a_proxy_answers_404() {
 
     let folder = tempdir().unwrap();
     let client = idgen_client::Client::new([url]).unwrap();
-    let ids =
-        client.ids_with_fallback::<Snowflake>("orders", FileStore::new(folder.path())).unwrap();
+    let ids = client
+        .ids_with_fallback::<Snowflake>("orders", FileStore::new(folder.path()).first_node(0))
+        .unwrap();
     ids.generate().unwrap();
     assert_eq!(ids.status().from_fallback, 1);
 }
@@ -123,7 +124,7 @@ fn a_fallback_that_was_seen_to_share_a_node_id_is_not_used() {
     let folder = tempdir().unwrap();
     let mut server = orders_from_node_0(folder.path());
     let client = patient_client([&server]).fallback_after(Duration::ZERO).build().unwrap();
-    let wrong_store = FileStore::new(folder.path().join("other"));
+    let wrong_store = FileStore::new(folder.path().join("other")).first_node(0);
     let ids = client.ids_with_fallback::<Snowflake>("orders", wrong_store).unwrap();
     assert_eq!(ids.ready(), Err(Error::SharedNodeId(0)));
     server.kill();
@@ -138,7 +139,7 @@ fn a_child_of_fork_falls_back_to_a_node_id_of_its_own() {
     let mut server = Server::in_folder(folder.path(), "");
     server.kill();
     let client = patient_client([&server]).build().unwrap();
-    let store = FileStore::new(folder.path().join("state"));
+    let store = FileStore::new(folder.path().join("state")).first_node(0);
     let ids = client.ids_with_fallback::<Snowflake>("orders", store).unwrap();
     let node = || vec![u128::from(ids.generate().unwrap().node())];
     assert_ne!(node(), idgen_testkit::in_child(node));
@@ -148,7 +149,8 @@ fn a_child_of_fork_falls_back_to_a_node_id_of_its_own() {
 fn a_scheme_with_random_bits_gets_no_fallback() {
     let folder = tempdir().unwrap();
     let client = idgen_client::Client::new(["http://unused.invalid"]).unwrap();
-    let refused = client.ids_with_fallback::<UuidV7>("uuid-v7", FileStore::new(folder.path()));
+    let refused =
+        client.ids_with_fallback::<UuidV7>("uuid-v7", FileStore::new(folder.path()).first_node(0));
     assert!(matches!(refused, Err(Error::Setting(_))));
 }
 

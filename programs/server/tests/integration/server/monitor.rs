@@ -80,10 +80,11 @@ fn the_status_takes_the_issued_ids_apart() {
 #[test]
 fn the_fleet_includes_a_generator_of_another_program() {
     let server = Server::start("");
-    let embedded = Lease::of::<Sonyflake>(FileStore::new(server.folder.path().join("state")))
-        .node(300)
-        .start(|settings| Builder::<Sonyflake>::new().settings(settings).shared())
-        .unwrap();
+    let embedded =
+        Lease::of::<Sonyflake>(FileStore::new(server.folder.path().join("state")).first_node(0))
+            .node(300)
+            .start(|settings| Builder::<Sonyflake>::new().settings(settings).shared())
+            .unwrap();
     let node = || fleet(&server, "sonyflake")[0].clone();
     // Windows refuses to read the process id from a locked file.
     let is_named = || cfg!(windows) || node()["process"] == std::process::id();

@@ -43,16 +43,38 @@ fn variables_alone_set_up_a_server_and_a_reload_reads_its_token_again() {
     assert_eq!(ask(1, "the-first-token").status, 401);
 }
 
+/// Returns the command of a server that is told no store.
+fn without_store(folder: &TempDir, flags: &[&str]) -> std::process::Command {
+    let mut command = command(folder.path());
+    command.env_remove("IDGEN_STORE").args(["--listen", "0", "--redis", "0"]).args(flags);
+    command
+}
+
 #[test]
-fn a_node_that_is_no_number_is_ignored_in_the_variable_and_refused_in_the_flag() {
+fn without_a_store_a_server_that_needs_a_node_id_does_not_start() {
     let folder = TempDir::new().unwrap();
-    let by_flag = command(folder.path()).args(["--node", "web-1"]).output().unwrap();
-    assert_eq!(by_flag.status.code(), Some(2));
-    let mut by_variable = command(folder.path());
-    by_variable.args(["--listen", "0", "--redis", "0"]).env("IDGEN_NODE", "web-1");
-    let server = Server::run(folder, by_variable);
-    eventually(|| server.get("/v1/ids").status == 200);
-    eventually(|| server.log().contains("IDGEN_NODE is not a number"));
+    for flags in [&[][..], &["--generator", "ulid,sonyflake"]] {
+        let output = without_store(&folder, flags).output().unwrap();
+        let error = String::from_utf8(output.stderr).unwrap();
+        assert!(error.contains("has no store") && !error.contains("--node"), "{error}");
+        assert_eq!((output.status.code(), output.stdout.len()), (Some(2), 0));
+    }
+}
+
+#[test]
+fn without_a_store_a_server_serves_only_its_generators_and_no_sequence() {
+    for (flags, snowflakes) in [(["--generator", "ulid"], 404), (["--node", "7"], 200)] {
+        let folder = TempDir::new().unwrap();
+        let command = without_store(&folder, &flags);
+        let server = Server::run(folder, command);
+        eventually(|| server.get("/health/ready").status == 200);
+
+        assert_eq!(server.get("/v1/ids").status, 200);
+        assert_eq!(server.get("/v1/ids/snowflake").status, snowflakes);
+        for line in ["POST /v1/sequences/orders/numbers", "PUT /v1/sequences/orders?next=5"] {
+            server.request(line, "", "").assert_refused(404, "has no store");
+        }
+    }
 }
 
 #[test]
@@ -67,6 +89,7 @@ fn a_wrong_variable_opens_nothing() {
         ("IDGEN_ALLOW_ANONYMOUS", "false", "without a token"),
         ("IDGEN_ALLOW_ANONYMOUS", "perhaps", "--allow-anonymous"),
         ("IDGEN_ALLOW_HOST", "*", "a host name"),
+        ("IDGEN_NODE", "shop-3", "--node"),
         ("IDGEN_REDIS", "redis://app:hunter2@cache", "expected a port"),
         ("IDGEN_TOKEN", "", "IDGEN_TOKEN is empty"),
         ("IDGEN_TOKEN_FILE", "", "--token-file"),

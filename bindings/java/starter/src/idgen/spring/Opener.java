@@ -32,10 +32,6 @@ final class Opener implements AutoCloseable {
         }
         temporary = null;
         store = Optional.ofNullable(properties.store()).map(text -> JdbcAddress.resolve(text, context));
-        if (store.isEmpty() && System.getenv("IDGEN_STORE") == null) {
-            System.getLogger("idgen").log(System.Logger.Level.INFO,
-                "idgen.store is not set, so node ids and sequences are unique only on this machine");
-        }
     }
 
     Ids ids(IdgenProperties.Generator settings) {

@@ -17,6 +17,7 @@ use super::loan::{Borrower, LendError, LentWindow, Loan};
 use crate::process::lock;
 use crate::rules::configuration::Change;
 use crate::rules::records::Records;
+use crate::rules::twins;
 use crate::stores::remote::choosing::BlockRequest;
 use crate::stores::remote::client::OpenNamespace;
 use crate::stores::remote::holding::holder_bits;
@@ -84,6 +85,13 @@ impl Lending {
                     loan,
                     first_tick.max(now),
                 )?);
+            }
+
+            if let Some(twin) = realm.twin()
+                && twins::is_open_in(&**client, &twin, block, cache.opened.now)?
+            {
+                cache.release(&loan)?;
+                continue;
             }
             if let Some(loan) = cache.extend(&loan, stamp, now)? {
                 return Ok((cache, loan));

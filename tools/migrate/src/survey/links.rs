@@ -3,16 +3,17 @@
 //!
 //! The operator *declares* a column that the migration is to change. Any other gets a `Role`.
 
+use super::column_names::{exactly_one, full_name, has_name};
 use super::polymorphic::{Meaning, find_type_column, read_type, read_types};
+use super::sample::is_text;
 use super::{roles, text_references};
 use crate::check::TYPES;
 use crate::engine::{dialect, keeps_value_condition, type_constant};
 use crate::schema::{
-    Carrier, Catalog, Column, DECLARED, Declared, Finding, Kind, Plan, ROOT, Risk, Role, Table,
-    TableId,
+    Carrier, Catalog, Column, DECLARED, Declared, Finding, Kind, Plan, ROOT, Risk, Role, TableId,
 };
 use crate::session::Session;
-use crate::{Error, plural, schema};
+use crate::{Error, plural};
 
 /// The advice for a column with ids of rows that no longer exist, and so get no new id.
 pub(crate) const HISTORY_ADVICE: &str = "a history table that must keep such ids needs --keep-old-ids and a \
@@ -138,39 +139,6 @@ pub(super) async fn record(
     Ok(())
 }
 
-/// Finds the column of `table.column` or `table.column:type_column=value`. Also returns the part from
-/// the colon on, which may be empty.
-pub(super) fn find_column_and_type<'a>(
-    catalog: &'a Catalog,
-    name: &'a str,
-) -> Result<(&'a Table, &'a Column, &'a str), Error> {
-    // The value may contain colons too.
-    let colon = name.split_once('=').and_then(|(left, _)| left.rfind(':'));
-    let (name, of_type) = name.split_at(colon.unwrap_or(name.len()));
-
-    let (table, column) = exactly_one(
-        catalog.all_columns().filter(|(table, column)| has_name(table, column, name)),
-        name,
-    )?;
-    Ok((table, column, of_type))
-}
-
-/// Returns `schema.table.column`, or `table.column` on an engine without schemas.
-pub(super) fn full_name(table: &Table, column: &Column) -> String {
-    format!("{}.{}", schema::full_name(table), column.name)
-}
-
-/// Returns `table.column`, with the schema only if several tables have this name.
-pub(super) fn shortest_name(catalog: &Catalog, table: &Table, column: &Column) -> String {
-    let is_ambiguous = catalog.tables.iter().filter(|other| other.name == table.name).count() > 1;
-    if is_ambiguous { full_name(table, column) } else { format!("{}.{}", table.name, column.name) }
-}
-
-/// Compares whole strings, so the names may contain dots.
-pub(super) fn has_name(table: &Table, column: &Column, name: &str) -> bool {
-    name == full_name(table, column) || name == format!("{}.{}", table.name, column.name)
-}
-
 /// Finds a column that the operator may declare, with its table's id in the catalog.
 fn find_declarable_column<'a>(
     catalog: &'a Catalog,
@@ -185,15 +153,6 @@ fn find_declarable_column<'a>(
 
     let all = catalog.columns.iter().map(|(table, column)| (*table, column));
     exactly_one(all.filter(|(table, column)| has_name(&catalog.tables[*table], column, name)), name)
-}
-
-/// Returns the one column that was found for `name`.
-fn exactly_one<T>(mut found: impl Iterator<Item = T>, name: &str) -> Result<T, Error> {
-    match (found.next(), found.next()) {
-        (Some(column), None) => Ok(column),
-        (None, _) => Err(Error::Schema(format!("there is no column {name}; write table.column"))),
-        _ => Err(Error::Schema(format!("there are several columns {name}; write schema.{name}"))),
-    }
 }
 
 /// Collects the type column of a polymorphic reference, and its values.
@@ -270,7 +229,7 @@ pub(super) fn misfit(plan: &Plan, column: &Column, is_polymorphic: bool) -> Opti
         if plan.widens() {
             return Some(Misfit { cause, advice: "widen it yourself".into() });
         }
-        let otherwise = match text_references::is_text(column) {
+        let otherwise = match is_text(column) {
             true => text_references::advice(),
             false => "declare it with --keep-old-ids".into(),
         };

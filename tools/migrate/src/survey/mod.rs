@@ -2,6 +2,7 @@
 
 mod addition;
 mod adoption;
+mod column_names;
 mod comparison;
 pub(crate) mod conflict;
 pub(crate) mod conversion;

@@ -3,11 +3,10 @@
 //! A text column is *undecided* if an earlier release has dismissed it, or if the operator has
 //! accepted it as `unlinked`. It may be a text reference, so it is searched like one.
 
+use super::column_names::{find_column_and_type, full_name, has_name, shortest_name};
 use super::hint::is_carrier;
-use super::links::{find_column_and_type, full_name, has_name, shortest_name};
 use super::polymorphic::type_column;
-use super::sample::is_list;
-use super::text_references::is_text;
+use super::sample::{is_list, is_text};
 use crate::Error;
 use crate::check::UNLINKED;
 use crate::engine::text_repair::type_condition;

@@ -38,6 +38,11 @@ pub(super) struct Sample {
     pub(super) is_in_documents: bool,
 }
 
+pub(super) fn is_text(column: &Column) -> bool {
+    // MariaDB's TEXT cannot be a key, so it has no kind of its own.
+    column.kind == Kind::Text || (column.kind == Kind::Other && column.sql_type.contains("text "))
+}
+
 /// Whether a column is an array, or is a text or JSON whose name ends in `ids`.
 pub(super) fn is_list(column: &Column) -> bool {
     let is_array = column.stored_type().ends_with("[]");

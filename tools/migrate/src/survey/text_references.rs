@@ -4,14 +4,9 @@
 use idgen_core::shell::quoted;
 
 use super::roles::{Certainty, text_rows};
-use crate::schema::{Catalog, Column, Kind, Plan};
+use crate::schema::{Catalog, Plan};
 
 pub(super) const GUIDE: &str = "docs/guides/migration/references.md#ids-stored-as-text";
-
-pub(super) fn is_text(column: &Column) -> bool {
-    // MariaDB's TEXT cannot be a key, so it has no kind of its own.
-    column.kind == Kind::Text || (column.kind == Kind::Other && column.sql_type.contains("text "))
-}
 
 /// Says what to do about a text column if it is a reference.
 pub(super) fn advice() -> String {

@@ -4,8 +4,8 @@
 
 use idgen_core::UnixTime;
 
+use super::column_names::{find_column_and_type, full_name};
 use super::frameworks::is_django;
-use super::links::{find_column_and_type, full_name};
 use super::roles::{check_text_reference, find_sibling, parse_type};
 use super::sample::is_uuid;
 use super::text_references::GUIDE;

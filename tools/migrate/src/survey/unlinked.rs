@@ -11,16 +11,17 @@ use std::cmp::Reverse;
 
 use idgen_core::shell::quoted;
 
+use super::column_names::{full_name, shortest_name};
 use super::hint::{Hint, hint, is_carrier};
-use super::links::{HISTORY_ADVICE, full_name, misfit, shortest_name};
+use super::links::{HISTORY_ADVICE, misfit};
 use super::naming::{is_named_after_user, may_name_a_row, names_a_category, names_a_person};
 use super::polymorphic::{Meaning, Type, read_types};
 use super::roles::{declared_type_column, is_excluded};
 use super::sample::{
-    DISTINCTIVE, Sample, is_json, is_list, maximum_is_near_last_id, sample, sample_documents,
-    search,
+    DISTINCTIVE, Sample, is_json, is_list, is_text, maximum_is_near_last_id, sample,
+    sample_documents, search,
 };
-use super::text_references::{self, is_text};
+use super::text_references;
 use crate::Error;
 use crate::check::UNLINKED;
 use crate::engine::{dialect, keeps_value_condition};

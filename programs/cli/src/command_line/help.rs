@@ -20,7 +20,7 @@ const OTHER_TASKS: &str = "Commands for other tasks";
 
 /// The headings under which flags are grouped, each with the ids of its flags. A subcommand uses a
 /// heading only if it has one of the flags before the `|`.
-const TOPICS: [(&str, &str); 12] = [
+const TOPICS: [(&str, &str); 13] = [
     ("Input", "encoding | input column key header no_header valid_csv binary time_column"),
     ("Times", "time_format | zone time_unit repeated_hour"),
     ("Your own scheme", "layout | config epoch tick node_bits"),
@@ -28,7 +28,8 @@ const TOPICS: [(&str, &str); 12] = [
     ("Store", "store | state replica stateless always_renew"),
     ("Store", "stateless | namespace window"),
     ("Output", "json | form prefix add_column html svg list all steps upper braces to_bytes"),
-    ("Old ids and their references", "created | from key key_order reference dismiss"),
+    ("Old ids", "created | from key key_order zone"),
+    ("References", "reference | dismiss text_reference keep_old_ids"),
     ("Backfill", "workers | chunk_rows duty max_lag lag_patience"),
     ("Access", "allow_anonymous | token_file lend_key_file lend_second_key_file allowed_hosts"),
     ("Gossip", "gossip | gossip_listen gossip_advertise gossip_secret_file"),

@@ -105,8 +105,11 @@ impl State {
             return Ok(place);
         }
 
+        // The store has already made its path absolute.
+        let configured = idgen::state_folder().unwrap_or_default();
+        idgen::check_absolute(&configured).map_err(Failure::usage)?;
+
         let folder = store.folder();
-        idgen::check_absolute(folder).map_err(Failure::usage)?;
         let is_declared = has_fixed_node
             || self.store.is_some()
             || std::env::var(STORE_VARIABLE).is_ok_and(|address| address.trim() == THIS_MACHINE);

@@ -284,7 +284,9 @@ fn completions_include_schemes_and_flags() {
 
 #[test]
 fn sql_prints_a_script_or_explains_why_not() {
-    let script = stdout("sql instagram --node 1341 --never-leased --schema app --table app.photos --column id");
+    let script = stdout(
+        "sql instagram --node 1341 --never-leased --schema app --table app.photos --column id",
+    );
     assert!(script.contains(r#"CREATE OR REPLACE FUNCTION "app"."idgen_instagram_1341"()"#));
     let default = r#"ALTER TABLE "app"."photos" ALTER COLUMN "id" SET DEFAULT "app"."idgen_instagram_1341"();"#;
     assert!(script.contains(default), "{script}");
@@ -484,6 +486,7 @@ fn each_custom_layout_has_its_own_namespace() {
     let names: HashSet<_> = std::fs::read_dir(folder.path())
         .unwrap()
         .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+        .filter(|name| name != "machine.id")
         .collect();
     assert!(names.len() == 3 && names.iter().all(|name| name.starts_with("custom-")), "{names:?}");
 }

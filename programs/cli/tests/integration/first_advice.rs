@@ -55,7 +55,7 @@ fn a_job_in_the_wrong_store_or_directory_is_sent_to_the_right_one() {
     assert_advises(&failed, &[&searched, "right store", "repeats", "only if", "create it"]);
 
     let failed = run_in(job.path(), "sequence next orders --store sqlite:shop.db");
-    assert_advises(&failed, &["make it absolute", "repeats", "only for a new fleet", "setup"]);
+    assert_advises(&failed, &["make it absolute", "repeats", "only for a new fleet", "mode=rwc"]);
 
     let absolute = format!("sqlite:{}", service.path().join("shop.db").display());
     assert!(

@@ -42,7 +42,13 @@ fn flags_that_spell_out_a_scheme_share_its_node_ids() {
         assert!(code != 0 && errors.contains("node id 7"), "{flags}: {errors}");
     }
     assert!(run(folder.path(), "node show 7 --epoch 2020-01-01").succeeded());
-    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 2);
+    assert_eq!(
+        fs::read_dir(folder.path())
+            .unwrap()
+            .filter(|it| it.as_ref().unwrap().path().is_dir())
+            .count(),
+        2
+    );
 }
 
 #[test]

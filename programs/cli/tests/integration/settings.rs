@@ -31,6 +31,7 @@ fn the_apps_node_id_is_not_ignored_in_a_folder() {
     let assigned = [("IDGEN_NODE", "1")];
     assert_refused(run("generate", &assigned), "pass --node N");
     run("generate --node 2", &assigned).ok();
+    run("generate uuid-v7", &assigned).ok();
 }
 
 #[test]

@@ -117,7 +117,9 @@ fn inspected(ids: &str, scheme: [&str; 2]) -> Vec<Value> {
 fn the_function_generates_valid_ids() {
     let Schema(schema) = &Schema::new("idgen_command");
     psql(&format!("CREATE TABLE {schema}.photos (id bigint PRIMARY KEY, n integer)"));
-    let script = format!("sql instagram --node 1341 --never-leased --schema {schema} --table {schema}.photos");
+    let script = format!(
+        "sql instagram --node 1341 --never-leased --schema {schema} --table {schema}.photos"
+    );
     let Ended { code, stderr: err, .. } =
         install(&stdout(&words(&format!("{script} --column id"))));
     assert_eq!(code, 0, "{err}");
@@ -230,7 +232,9 @@ fn model_ranges_select_their_rows_under_a_linguistic_collation() {
 fn the_longest_wait_is_not_limited_by_the_number_of_ticks() {
     // This layout has 65,536 ticks of a day. A call may wait two ticks, which is more milliseconds.
     let layout = ["--layout", "unused=25:tick=16:node=1:sequence=22", "--tick", "24h"];
-    let script = stdout(&[&["sql", "--epoch", "2024-01-01", "--node", "1", "--never-leased"], &layout[..]].concat());
+    let script = stdout(
+        &[&["sql", "--epoch", "2024-01-01", "--node", "1", "--never-leased"], &layout[..]].concat(),
+    );
     assert!(script.contains("waited >= 172800000 "), "{script}");
 }
 
@@ -251,9 +255,19 @@ fn a_refused_script_keeps_the_function_even_if_psql_goes_on() {
         let scheme =
             format!("name = 'orders'\nlayout = '{layout}'\nepoch = '{epoch}'\ntick = '1ms'");
         fs::write(&file, format!("[scheme]\n{scheme}\n")).unwrap();
-        stdout(&["sql", "--config", file.to_str().unwrap(), "--node", "1022", "--never-leased", "--schema", schema])
+        stdout(&[
+            "sql",
+            "--config",
+            file.to_str().unwrap(),
+            "--node",
+            "1022",
+            "--never-leased",
+            "--schema",
+            schema,
+        ])
     };
-    let next = || psql(&format!("SELECT {schema}.idgen_orders_1022()")).trim().parse::<i64>().unwrap();
+    let next =
+        || psql(&format!("SELECT {schema}.idgen_orders_1022()")).trim().parse::<i64>().unwrap();
     assert_eq!(install(&script("41:10:12", "2020-01-01")).code, 0);
     for changed in [script("41:12:10", "2020-01-01"), script("41:10:12", "2024-01-01")] {
         let before = next();

@@ -49,22 +49,6 @@ fn a_damaged_record_is_listed_and_released() {
     assert_eq!(shell(folder.path(), "idgen generate --node 7").code, 0);
 }
 
-#[test]
-fn an_unused_node_variable_and_a_relative_folder_get_a_warning() {
-    let folder = tempfile::tempdir().unwrap();
-    let notes = |line: &str| {
-        let Ended { code, stderr: notes, .. } =
-            shell(folder.path(), &format!("cd \"$IDGEN_STATE\"; export {line}"));
-        assert_eq!(code, 0, "{notes}");
-        notes
-    };
-    assert!(!notes("IDGEN_NODE=7; idgen generate --node 8").contains("IDGEN_"));
-    assert_eq!(notes("IDGEN_NODE=7; idgen generate uuid-v7"), "");
-    assert!(notes("IDGEN_NODE=7; idgen generate").contains("pass --node N"));
-    assert_eq!(notes("IDGEN_STATE='~/ids'; idgen generate").matches("relative path").count(), 1);
-    assert!(folder.path().join("~/ids/snowflake").is_dir());
-}
-
 #[cfg(target_os = "linux")]
 #[test]
 fn new_subfolders_are_shared_only_in_a_shared_folder() {
@@ -119,16 +103,17 @@ fn an_address_does_not_become_a_folder() {
 }
 
 #[test]
-fn an_existing_folder_that_is_named_like_an_address_works_with_a_warning() {
+fn an_existing_folder_that_is_named_like_an_address_is_refused_and_can_be_moved() {
     let folder = tempfile::tempdir().unwrap();
     let script = "set -e; cd \"$IDGEN_STATE\"; IDGEN_STATE=postgres://app:secret@db/shop; mkdir -p $IDGEN_STATE
-        idgen sequence create orders --first 7; idgen store check
+        idgen sequence create orders --first 7 --state ./$IDGEN_STATE
+        idgen sequence next orders && exit 1
         idgen store move ./$IDGEN_STATE 'sqlite:ids.db?mode=rwc'
         idgen sequence next orders --store sqlite:ids.db";
 
     let ended = shell(folder.path(), script).exits(0);
     assert!(ended.stdout.ends_with("\n7\n") && !ended.text().contains("secret"), "{ended:?}");
-    assert_eq!(ended.stderr.matches("it is a local directory").count(), 2, "{ended:?}");
+    assert!(ended.stderr.contains("idgen store move"), "{ended:?}");
 }
 
 #[test]

@@ -319,9 +319,9 @@ fn the_advice_of_a_reserve_widens_the_range_of_its_own_store() {
 fn the_advice_for_a_missing_file_and_a_missing_sequence_creates_them() {
     let folder = tempdir().unwrap();
     let advice = run(&folder, "generate sqlite:ids.db", 1).stderr;
-    assert!(advice.contains("`idgen store setup` creates"), "{advice}");
-    let setup = run(&folder, "store setup sqlite:ids.db", 0).stdout;
-    let store = setup.trim().strip_prefix("IDGEN_STORE=").unwrap();
+    assert!(advice.contains("with ?mode=rwc"), "{advice}");
+    let setup = run(&folder, "store setup sqlite:ids.db?mode=rwc", 0).stdout;
+    let store = setup.trim().strip_prefix("IDGEN_STORE=").unwrap().trim_matches('\'');
     let next = format!("sequence next orders {store}");
     follow(&folder, &run(&folder, &next, 1).stderr);
     assert_eq!(run(&folder, &next, 0).stdout, "1\n");
@@ -407,7 +407,7 @@ fn an_argument_in_the_wrong_place_is_explained() {
 
     let error = run(&folder, "sql postgres --node 7", 2).stderr;
     assert!(!error.contains("possible values"), "{error}");
-    let error = run(&folder, "sql snowflake postgres --node 7", 2).stderr;
+    let error = run(&folder, "sql snowflake postgres --node 1022", 2).stderr;
     assert!(follow(&folder, &error).contains("CREATE"));
 
     for scheme in ["", "snowflake"] {

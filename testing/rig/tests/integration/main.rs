@@ -10,7 +10,7 @@ mod runner;
 fn no_store_of_the_user_reaches_this_test() {
     for name in ["IDGEN_STORE", "IDGEN_NEXT_STORE", "IDGEN_DATABASE"] {
         assert!(
-            std::env::var_os(name).is_none(),
+            std::env::var_os(name).is_none_or(|value| value == "this-machine"),
             "{name} has reached a test, so tests could write there; unset it, or let Cargo start \
              tests with the runner of .cargo/config.toml"
         );

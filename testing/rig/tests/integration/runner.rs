@@ -8,7 +8,7 @@ use tempfile::TempDir;
 /// A program, its unit test and its doctest. Each succeeds only with the right settings.
 const SOURCE: &str = r#"
 /// ```
-/// assert!(std::env::var("IDGEN_STORE").is_err());
+/// assert_eq!(std::env::var("IDGEN_STORE").unwrap(), "this-machine");
 /// assert_ne!(std::env::var("IDGEN_STATE").unwrap(), "the user's");
 /// ```
 pub fn main() {
@@ -18,7 +18,7 @@ pub fn main() {
 
 #[test]
 fn is_isolated() {
-    assert!(std::env::var("IDGEN_STORE").is_err());
+    assert_eq!(std::env::var("IDGEN_STORE").unwrap(), "this-machine");
     assert_ne!(std::env::var("IDGEN_STATE").unwrap(), "the user's");
 }
 "#;

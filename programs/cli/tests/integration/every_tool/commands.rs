@@ -39,7 +39,8 @@ pub(super) fn generate_by_flags(trial: &Trial) -> Outcome {
     let same: Vec<_> = built_in.filter(|it| it.has_same_ids(&Realm::of(scheme))).collect();
     if trial.listed.is_leased() && !same.is_empty() {
         let folders = fs::read_dir(trial.machine.folder()).unwrap();
-        let used: Vec<_> = folders.map(|it| it.unwrap().file_name()).collect();
+        let used: Vec<_> =
+            folders.map(|it| it.unwrap().file_name()).filter(|it| it != "machine.id").collect();
         assert!(same.iter().any(|it| used == [it.namespace().as_str()]), "namespaces {used:?}");
     }
     Ok(())
@@ -140,7 +141,8 @@ pub(super) fn range(trial: &Trial) -> Outcome {
 /// The tests in `sql.rs` and `sql_times.rs` run such scripts in the databases.
 pub(super) fn sql(trial: &Trial) -> Outcome {
     let has_node = trial.scheme.layout.node_bits() > 0;
-    let node = if has_node { format!(" --node {} --never-leased", trial.node) } else { String::new() };
+    let node =
+        if has_node { format!(" --node {} --never-leased", trial.node) } else { String::new() };
     assert_defines_function(trial, &trial.run(&format!("sql {}{node}", trial.flag()))?, "");
     Ok(())
 }
@@ -154,7 +156,10 @@ pub(super) fn migrate(trial: &Trial) -> Outcome {
     let database = Database::with("CREATE TABLE orders (id INTEGER PRIMARY KEY)");
     let address = super::trial::argument(&database.address);
     let name = trial.listed.name();
-    let plan = trial.run(&format!("migrate plan orders --to {name} --database {address}"))?;
+    let has_own_nodes = idgen::lease::choice::database_nodes(&trial.scheme.layout).is_some();
+    let declaration = if has_own_nodes { "" } else { " --never-leased" };
+    let plan =
+        trial.run(&format!("migrate plan orders --to {name} --database {address}{declaration}"))?;
     assert!(plan.contains(name), "{plan}");
     Ok(())
 }

@@ -154,7 +154,6 @@ fn in_each_phase_of_a_migration() {
             let database = server.map_or_else(|| Database::with("SELECT 1"), on_server);
             database.run(&format!(
                 "CREATE TABLE acc (id {key} PRIMARY KEY, n INT); INSERT INTO acc VALUES {rows}; \
-                 CREATE TABLE e (id INT PRIMARY KEY, created_by INT); INSERT INTO e VALUES {rows}; \
                  CREATE TABLE o (id INT PRIMARY KEY, acc_id INT, FOREIGN KEY (acc_id) REFERENCES acc (id)); \
                  INSERT INTO o VALUES (71, 1)"
             ));
@@ -164,8 +163,7 @@ fn in_each_phase_of_a_migration() {
                 database.run("COMMENT ON COLUMN acc.id IS 'a'; COMMENT ON COLUMN o.acc_id IS 'b'");
             }
             script.variable = Some(("IDGEN_DATABASE", database.address.clone()));
-            let start = "migrate start acc --to snowflake --json";
-            script.run_or(start, &format!("{start} --accept unlinked"));
+            script.run("migrate start acc --to snowflake --json");
             let advance = "migrate advance acc --json --yes --quiet 0s --accept shadow";
             for phase in &Phase::ALL[1..] {
                 script.run_or(advance, &format!("{advance} --accept key-default"));

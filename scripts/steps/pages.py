@@ -219,7 +219,8 @@ def main():
         for found in (
             open_blocks(text),
             missing_paths(page, text),
-            missing_names(text),
+            # An upgrade step names what was removed.
+            missing_names(text) if page != "CHANGELOG.md" else (),
             missing_messages(text),
             missing_commands(text),
         ):

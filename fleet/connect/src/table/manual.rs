@@ -42,7 +42,7 @@ fn verdict(kind: Kind, effect: Effect) -> String {
         Effect::Login => "honoured, unless a login stands before the host",
         Effect::AppData => "honoured by takeovers and migrations; a warning for a store",
         Effect::Passfile => "honoured; the default is `~/.pgpass`",
-        Effect::Service => "honoured, but [it never moves a store](#where-an-address-leads)",
+        Effect::Service => "honoured, but [it never moves a store](#how-addresses-are-resolved)",
         Effect::Mode => "honoured; an unknown mode is refused",
         Effect::Switch => {
             "honoured: a mode, or `true`, which verifies the server unless a mode is given"

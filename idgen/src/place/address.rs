@@ -153,6 +153,12 @@ impl Place {
 /// # Errors
 /// Returns an error if it is one. Each machine would otherwise get a local folder of that name.
 pub fn check_state_folder(folder: &Path) -> Result<(), OpenError> {
+    if folder == Path::new(THIS_MACHINE) {
+        return Err(OpenError::Setting(format!(
+            "{THIS_MACHINE} is a store's address, not a folder; pass it as --store or \
+             {STORE_VARIABLE}, but only if no other machine generates these ids, or they can repeat"
+        )));
+    }
     if !is_address(folder) {
         return Ok(());
     }

@@ -13,15 +13,11 @@ const TWINS: [[&str; 2]; 1] = [["twitter", "leaf"]];
 
 impl Realm {
     /// Returns the realm of the other built-in scheme that generates the same ids, if there is one.
+    /// Only the namespace counts, because either scheme can be told to use the other's.
     #[doc(hidden)]
     #[must_use]
     pub fn twin(&self) -> Option<Self> {
         let name = self.namespace();
-        // A user who has named the namespace keeps its ids apart from all others.
-        if name != self.scheme().name {
-            return None;
-        }
-
         let pair = TWINS.iter().find(|pair| pair.contains(&name.as_str()))?;
         let other = pair.iter().find(|other| **other != name.as_str())?;
         Some(self.named(Name::new(other)))

@@ -179,8 +179,7 @@ impl State {
         let place = following(place.map_err(|error| Failure::Usage(error.to_string()))?)?;
 
         let picks_node_in_folder = place.folder().is_some() && recipe.settings.node.is_none();
-        let has_node_variable =
-            std::env::var_os(NODE_VARIABLE).is_some_and(|node| !node.is_empty());
+        let has_node_variable = std::env::var_os(NODE_VARIABLE).is_some();
         if picks_node_in_folder && has_node_variable {
             // The app on this machine holds that node id, so the command cannot use it either.
             return Err(Failure::usage(format!(

@@ -27,9 +27,15 @@ fn an_empty_store_is_refused_unless_the_ids_need_none() {
 }
 
 #[test]
+fn the_declaration_is_not_taken_for_a_folder() {
+    assert_refused(run("generate --state this-machine", &[]), "pass it as --store");
+}
+
+#[test]
 fn the_apps_node_id_is_not_ignored_in_a_folder() {
     let assigned = [("IDGEN_NODE", "1")];
     assert_refused(run("generate", &assigned), "pass --node N");
+    assert_refused(run("generate", &[("IDGEN_NODE", "")]), "pass --node N");
     run("generate --node 2", &assigned).ok();
     run("generate uuid-v7", &assigned).ok();
 }
@@ -81,6 +87,7 @@ fn two_names_of_one_scheme_never_share_a_node_id() {
     let _twitter = Holder::start("generate twitter --node 7");
     let refused = run("generate leaf --node 7", &[]).exits(1);
     assert!(refused.stderr.contains("use one of these names in all processes"), "{refused:?}");
+    run("generate twitter --namespace leaf --node 7", &[]).exits(1);
 
     run("generate leaf --node 8", &[]).ok();
     run("generate snowflake --node 7", &[]).ok();

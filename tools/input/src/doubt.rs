@@ -31,6 +31,9 @@ pub enum Doubt {
     /// No column or key is selected, and the line looks like CSV or JSON.
     #[error("may be a whole row of CSV or JSON")]
     WholeRow,
+    /// The name is in single quotes, as SQLite's `.mode quote` writes it.
+    #[error("has single quotes around it, which may not belong to the name")]
+    Quotes,
     /// The name is the label of a row with totals.
     #[error("may be the label of the table's totals")]
     Total,
@@ -75,6 +78,7 @@ impl Doubt {
             "NULL" | "null" | "\\N" => Self::Null,
             _ if origin != Origin::Csv && has_escape(name.as_bytes()) => Self::Escape,
             _ if name.trim() != name => Self::Whitespace,
+            _ if name.len() > 1 && name.starts_with('\'') && name.ends_with('\'') => Self::Quotes,
             _ if origin == Origin::Line && is_whole_row(name) => Self::WholeRow,
             _ if origin != Origin::Line && ["total", "grand total", "sum"].iter().any(is_total) => {
                 Self::Total

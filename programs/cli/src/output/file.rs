@@ -19,7 +19,7 @@ pub(crate) struct Whole {
 }
 
 /// A kind of file that a command writes. Such a file replaces only another of its kind, because it
-/// is easy to type `--html ids.txt` or `-o shop.db` and destroy the input.
+/// is easy to type `--html ids.txt` or `--svg shop.db` and destroy the input.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FileKind {
     /// The flag that names the file.
@@ -41,7 +41,8 @@ pub(crate) const HTML: FileKind = FileKind {
 impl FileKind {
     /// Fails if `path` is a file of another kind, unless it is empty.
     pub(crate) fn check_replaceable(self, path: &Path) -> Result<(), Failure> {
-        let extension = path.extension().unwrap_or_default();
+        let target = fs::canonicalize(path).unwrap_or_default();
+        let extension = target.extension().unwrap_or_default();
         let has_extension = self.extensions.iter().any(|own| extension.eq_ignore_ascii_case(own));
         if has_extension || !has_content(path) || begins_with(path, self.beginning) {
             return Ok(());

@@ -236,6 +236,11 @@ fn a_header_is_not_hashed_as_a_name() {
 }
 
 #[test]
+fn sqlites_quotes_are_not_hashed() {
+    expect(&format!("{NAME} --column host"), "'id','host'\n7,'a.example'\n", 1, "single quotes");
+}
+
+#[test]
 fn the_name_of_a_file_is_ambiguous() {
     expect(&format!("{NAME} ./in"), "a.example\n", 2, "put --input before it");
     expect(&format!("{NAME} ./in --exact"), "", 0, &run(&format!("{NAME} --raw"), "./in").ok());

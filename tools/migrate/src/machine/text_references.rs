@@ -99,8 +99,8 @@ impl Migration {
         let mut found = text_search::old_ids(&mut self.session, plan, &searched, &pairs).await?;
         for name in roles::keeping_old_ids(&catalog, plan) {
             found.push(format!(
-                "{name} keeps its old ids, which lead to no row without the mapping: only once \
-                 nothing needs them, pass `--withdraw {}` to `idgen migrate forget`",
+                "{name} keeps its old ids, which lead to no row without the mapping: drop the \
+                 mapping only once nothing needs them; --drop-mapping then needs `--withdraw {}`",
                 idgen_core::shell::quoted(&name)
             ));
         }

@@ -9,18 +9,14 @@ use idgen_migrate::{Error, Migration};
 
 use super::failure;
 use crate::exit::{self, Failure};
-use crate::output::file::{FileKind, Whole, cannot_write};
+use crate::output::file::{Whole, cannot_write, has_content};
 use crate::output::stdout;
-
-const CSV: FileKind =
-    FileKind { flag: "--output", name: "a CSV file", extensions: &["csv"], beginning: "old,new\n" };
 
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
     /// Name of the migration
     pub(super) name: String,
-    /// Write to this file. An existing file must be a CSV file, and is replaced only once the export
-    /// is complete
+    /// Write to this file. It must be new or empty, and appears only once the export is complete
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
     /// Write each id as ="ID", so that a spreadsheet neither rounds it nor runs it as a formula
@@ -30,7 +26,12 @@ pub(super) struct Arguments {
 
 pub(super) async fn run(migration: &mut Migration, arguments: &Arguments) -> Result<(), Failure> {
     let written = if let Some(path) = &arguments.output {
-        CSV.check_replaceable(path)?;
+        // Even an earlier export may be the only copy of its pairs, for example after a rollback.
+        if has_content(path) {
+            let what = format!("--output would overwrite {}", path.display());
+            return Err(Failure::usage(what).tip("choose another file for --output"));
+        }
+
         let mut file = Whole::create(path)?;
         let written = write_pairs(migration, &mut file, arguments, cannot_write(path)).await?;
         file.keep()?;

@@ -20,13 +20,21 @@ fn an_output_replaces_only_a_file_of_its_kind() {
     assert!(planned.exits(2).text().contains("would overwrite"));
     assert_eq!(database.number("SELECT count(*) FROM users"), 1);
 
-    // An earlier output is replaced under any name.
-    let [pairs, page] = ["pairs", "page"].map(|name| database.folder.path().join(name));
-    for _ in 0..2 {
-        database.output(&format!("export users --spreadsheet -o {}", pairs.display()), 0);
+    // An earlier page is replaced under any name, but an earlier export may be the only copy of its pairs.
+    let [pairs, page] = ["pairs.csv", "page"].map(|name| database.folder.path().join(name));
+    for code in [0, 2] {
+        database.output(&format!("export users -o {}", pairs.display()), code);
         program::process().args(["plan", "--rate", "10/s", "--html"]).arg(&page).run().exits(0);
     }
     assert_eq!(fs::read_to_string(pairs).unwrap().lines().count(), 2);
+
+    #[cfg(unix)]
+    {
+        let link = database.folder.path().join("link.svg");
+        std::os::unix::fs::symlink(&own_file, &link).unwrap();
+        let plan = format!("plan users --to uuid-v7 --svg {}", link.display());
+        database.assert_output(&plan, 2, &refusal);
+    }
 }
 
 fn a_rehearsal_needs_the_name_of_an_unused_copy(new_database: fn() -> Database) {

@@ -292,6 +292,9 @@ fn whole_migration(database: &str, pairs: &Path) {
 
 /// Exports the pairs into a file.
 fn export(database: &str, pairs: &Path, code: i32, message: &str) {
+    if pairs.exists() {
+        std::fs::remove_file(pairs).unwrap();
+    }
     let arguments = ["export", "people", "-o", pairs.to_str().unwrap()];
     let found = idgen(Some(database), &arguments).exits(code).text();
     assert!(found.contains(message), "{found}");

@@ -49,7 +49,7 @@ fn assert_backfills_utc(database: &Database) {
 fn assert_asks_for_zone(database: &Database, zone: &str) {
     let start = "start users --to uuid-v7";
     database.assert_output(start, 1, &["created_at has no time zone", "--zone", "--key-order"]);
-    for unknown in ["Asia/Nowhere", "UTC+9", "'"] {
+    for unknown in ["Asia/Nowhere", "UTC+9", "IST", "'"] {
         database.assert_output(&format!("{start} --zone {unknown}"), 1, &["cannot convert"]);
     }
     database.assert_output("plan users --to uuid-v7 --key-order", 0, &["migration can start"]);

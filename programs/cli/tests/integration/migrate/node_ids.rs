@@ -164,6 +164,7 @@ fn no_process_gets_the_node_id_that_the_default_keeps() {
 fn install(database: &Database, arguments: &str) -> String {
     let script = command(&format!("sql {arguments}")).run().exits(0).stdout;
     let mut psql = assert_cmd::Command::new("psql");
+    psql.env("PGOPTIONS", "-c client_min_messages=warning");
     psql.args(["-1", "-qd", &database.address]).write_stdin(script).run().stderr
 }
 

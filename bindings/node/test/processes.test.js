@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { describe, test } from "node:test";
 import { Worker } from "node:worker_threads";
 import { Ids } from "idgen";
-import { newFleet, newFolder, run } from "./support.js";
+import { freezableLink, newFleet, run, until } from "./support.js";
 
 describe("processes and threads", { concurrency: true }, () => {
   test("importing starts nothing", async () => {
@@ -41,10 +41,16 @@ describe("processes and threads", { concurrency: true }, () => {
     await (await Ids.open("snowflake", { store: argv[0] })).close();
   });
 
-  test("a risk is a process warning", async () => {
-    const env = { IDGEN_STATE: newFolder(), container: "podman" };
-    const { stderr } = await run("exit.js", ["", "return"], env);
-    assert.match(stderr, /IdgenWarning: this process runs in a container/);
+  test("an outage is a process warning", async () => {
+    const warnings = [];
+    process.on("warning", (warning) => warnings.push(warning.name));
+    const link = await freezableLink();
+    const ids = await Ids.open("snowflake", { store: newFleet("warning", link.port) });
+
+    link.freeze();
+    await until(() => warnings.includes("IdgenWarning"));
+    link.thaw();
+    await ids.close();
   });
 
   test("memory, threads and descriptors stay flat", async () => {

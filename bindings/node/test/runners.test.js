@@ -36,7 +36,9 @@ test("Bun's .env names the store, and its login", async () => {
     "main.js": `import { Sequence } from "idgen";
       console.log(await (await Sequence.open("invoices", { createAt: 1 })).next());`,
   };
-  const printed = await inProject(files, resolve("node_modules/.bin/bun"), "main.js");
+  // Bun prefers a variable that the process already has.
+  const bun = resolve("node_modules/.bin/bun");
+  const printed = await inProject(files, "env", "-u", "IDGEN_STORE", bun, "main.js");
   assert.ok(Number(printed) >= 500, printed);
 });
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use idgen::lease::{FileStore, LockoutCheck};
 
@@ -16,7 +16,7 @@ use crate::leases::copies;
 static OPENED: Mutex<BTreeMap<PathBuf, LockoutCheck>> = Mutex::new(BTreeMap::new());
 
 /// The default state folder, if the command issues ids or numbers from it.
-static ISSUING: OnceLock<PathBuf> = OnceLock::new();
+static ISSUING: Mutex<Option<PathBuf>> = Mutex::new(None);
 
 /// Opens the store in `folder`. If `replica` is given, the store keeps a copy of its records there.
 pub(crate) fn open(folder: &Path, replica: Option<&Path>) -> Result<FileStore, Failure> {
@@ -31,7 +31,7 @@ pub(crate) fn open(folder: &Path, replica: Option<&Path>) -> Result<FileStore, F
 
 /// Lets [`finish`] record this machine in the folder, which may not exist before then.
 pub(crate) fn record_machine_at_exit(folder: &Path) {
-    ISSUING.get_or_init(|| folder.into());
+    *issuing() = Some(folder.into());
 }
 
 /// Warns about each folder in which the command has left files that the folder's owner cannot use,
@@ -40,7 +40,13 @@ pub(crate) fn finish() {
     for warning in opened().values().filter_map(LockoutCheck::warning) {
         note(&warning);
     }
-    ISSUING.get().inspect(|folder| copies::record_machine(folder));
+    if let Some(folder) = issuing().take() {
+        copies::record_machine(&folder);
+    }
+}
+
+fn issuing() -> MutexGuard<'static, Option<PathBuf>> {
+    ISSUING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn opened() -> MutexGuard<'static, BTreeMap<PathBuf, LockoutCheck>> {

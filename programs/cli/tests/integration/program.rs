@@ -30,7 +30,8 @@ pub(crate) fn other_release(path: &OsStr) -> Command {
 
 /// The path of the last release's command.
 pub(crate) fn last_release() -> OsString {
-    env::var_os("IDGEN_TEST_RELEASED").expect("IDGEN_TEST_RELEASED: scripts/test released")
+    env::var_os("IDGEN_TEST_RELEASED")
+        .unwrap_or_else(|| panic!("IDGEN_TEST_RELEASED: scripts/test released"))
 }
 
 /// A script for `sh`, in which `$0` is the command.

@@ -59,7 +59,7 @@ def try_pages(arguments: list[str]) -> Results:
     stub = released.with_name("shown.rs")
     stub.write_text(attributes)
     command = ["rustdoc", *(str(stub) if argument == source else argument for argument in arguments)]
-    done = subprocess.run([*command, "--color=never"], capture_output=True, text=True, timeout=900, check=False)
+    done = subprocess.run(command, capture_output=True, text=True, timeout=900, check=False)
 
     results: Results = {}
     for path, verdict in DOCTEST.findall(done.stdout):

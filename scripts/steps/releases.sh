@@ -19,7 +19,7 @@ step_shown() {
     mkdir "$scratch/arguments"
     printf '#!/bin/sh\nprintf "%%s\\0" "$@" >"%s/$CARGO_PKG_NAME"\n' "$scratch/arguments" >"$scratch/rustdoc"
     chmod +x "$scratch/rustdoc"
-    RUSTDOC=$scratch/rustdoc "${cargo[@]}" --quiet --color never --doc
+    RUSTDOC=$scratch/rustdoc "${cargo[@]}" --color never --doc
     run python3 -B scripts/steps/shown.py "$scratch/release" "$scratch/arguments"
 }
 

@@ -58,6 +58,7 @@ class Terminal:
         self.places = {
             "db/shop": database,
             "localhost/shop": database,
+            "--confirm shop": f"--confirm {self.name}",
             "localhost:7474": f"127.0.0.1:{self.port}",
             "/home/app": str(self.home),
         }

@@ -14,6 +14,9 @@ use super::released::released;
 use crate::migrate::database::{Database, on_server};
 use crate::program::Run;
 
+/// The keys whose removal the changelog announces.
+const REMOVED: [&str; 2] = [".node_ids.store", ".node_ids.warning"];
+
 /// A script that is running, and what it has seen.
 struct Script {
     machine: Machine,
@@ -93,7 +96,11 @@ fn compare(steps: impl Fn(&mut Script) + Sync) {
     for (old, new) in old.iter().zip(&new) {
         assert!(!old.errors.contains("--help"), "the script has a mistake: {old:?}");
         assert_eq!(old.code, new.code, "{}: {}; now: {}", new.line, old.errors, new.errors);
-        let lost: Vec<_> = old.keys.difference(&new.keys).collect();
+        let lost: Vec<_> = old
+            .keys
+            .difference(&new.keys)
+            .filter(|key| !REMOVED.iter().any(|it| key.starts_with(it)))
+            .collect();
         assert!(lost.is_empty(), "{} no longer prints {lost:?}", new.line);
     }
 }

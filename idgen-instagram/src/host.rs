@@ -101,7 +101,9 @@ impl<T: Ticks + Clone> Host<T> {
     /// use idgen_core::Window;
     /// use idgen_instagram::{Host, Shard};
     ///
-    /// let (mut host, shard) = (Host::new(), Shard::new(5)?);
+    /// let mut host = Host::new();
+    /// let shard = Shard::new(5)?;
+    ///
     /// // Milliseconds since the epoch.
     /// host.start_in(shard, Window::new(471_000_000_000, 471_000_002_000)?)?;
     /// let ids = host.generator(shard).unwrap();

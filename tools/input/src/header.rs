@@ -130,7 +130,10 @@ struct Search<'a> {
 impl<'a> Search<'a> {
     /// Chooses the separator. Returns `None` if no line has a cell at `index`.
     fn new(lines: &'a [Line], index: Option<usize>, options: &'a Options) -> Option<Self> {
-        let underlined = underlined(lines, options).filter(|_| options.has_header != Some(false));
+        let underlined = match options.has_header {
+            Some(false) => None,
+            _ => underlined(lines, options),
+        };
         let (separator, count) = match underlined {
             Some(at) => shape_of(lines, at),
             None => usual_shape(lines, index, options)?,

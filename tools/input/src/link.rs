@@ -43,7 +43,9 @@ pub(crate) fn id_in(link: &str) -> Option<(&str, Option<&'static str>)> {
         host.strip_suffix(domain).is_some_and(|before| before.is_empty() || before.ends_with('.'))
     };
     let Some(&(_, format, markers)) = SITES.iter().find(|site| site.0.iter().any(is_host)) else {
-        if let Some(id) = status_in(path).filter(|_| after_scheme.is_some()) {
+        if after_scheme.is_some()
+            && let Some(id) = status_in(path)
+        {
             return Some((id, is_number(&id).then_some("mastodon")));
         }
 

@@ -79,9 +79,12 @@ fn lacks_zone(plan: &Plan, column: &Column) -> bool {
 
 async fn knows_zone(session: &mut Session, name: &str) -> Result<bool, Error> {
     // PostgreSQL would read `UTC+9` as nine hours west of Greenwich, and `IST` as Israel's time.
-    let names_a_place = name.contains('/');
+    if !name.contains('/') {
+        return Ok(false);
+    }
+
     let converted = session.sql().in_utc("'2020-01-01 00:00:00'", name);
-    let Some(converted) = converted.filter(|_| names_a_place) else { return Ok(false) };
+    let Some(converted) = converted else { return Ok(false) };
 
     match session
         .row(&format!("SELECT 1 FROM (SELECT {converted} AS t) z WHERE t IS NOT NULL"), &[])

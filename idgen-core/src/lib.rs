@@ -83,7 +83,7 @@ mod contention;
 mod current_window;
 #[cfg(feature = "__db")]
 pub mod db;
-#[cfg(all(feature = "alloc", feature = "jiff"))]
+#[cfg(all(feature = "alloc", feature = "jiff1"))]
 #[doc(hidden)]
 pub mod duration;
 #[cfg(feature = "std")]

@@ -178,7 +178,7 @@ mod system {
     }
 }
 
-#[cfg(feature = "jiff")]
+#[cfg(feature = "jiff1")]
 mod calendar {
     use super::{TimeConversionError, UnixTime};
 
@@ -203,21 +203,21 @@ mod calendar {
     }
 }
 
-#[cfg(feature = "jiff1")]
-mod calendar1 {
+#[cfg(feature = "jiff")]
+mod old_calendar {
     use super::{TimeConversionError, UnixTime};
 
-    impl From<jiff1::Timestamp> for UnixTime {
-        fn from(time: jiff1::Timestamp) -> Self {
+    impl From<jiff02::Timestamp> for UnixTime {
+        fn from(time: jiff02::Timestamp) -> Self {
             Self(time.as_nanosecond())
         }
     }
 
-    impl TryFrom<UnixTime> for jiff1::Timestamp {
+    impl TryFrom<UnixTime> for jiff02::Timestamp {
         type Error = TimeConversionError;
 
         fn try_from(time: UnixTime) -> Result<Self, TimeConversionError> {
-            jiff1::Timestamp::from_nanosecond(time.0)
+            jiff02::Timestamp::from_nanosecond(time.0)
                 .map_err(|_| TimeConversionError { time, target: "jiff::Timestamp" })
         }
     }
@@ -246,19 +246,19 @@ mod tests {
         assert_eq!(UnixTime::from_nanos(-1).to_string(), "1969-12-31T23:59:59.999999999Z");
     }
 
-    #[cfg(feature = "jiff1")]
+    #[cfg(feature = "jiff")]
     #[test]
-    fn an_instant_converts_to_jiff_1_and_back() {
+    fn an_instant_converts_to_jiff_0_2_and_back() {
         let ours = UnixTime::from_nanos(-1);
-        let theirs = jiff1::Timestamp::try_from(ours).unwrap();
+        let theirs = jiff02::Timestamp::try_from(ours).unwrap();
         assert_eq!(theirs.to_string(), "1969-12-31T23:59:59.999999999Z");
         assert_eq!(UnixTime::from(theirs), ours);
 
-        assert!(jiff1::Timestamp::try_from(UnixTime::from_seconds(i64::MAX)).is_err());
+        assert!(jiff02::Timestamp::try_from(UnixTime::from_seconds(i64::MAX)).is_err());
     }
 
     proptest! {
-        #[cfg(feature = "jiff")]
+        #[cfg(feature = "jiff1")]
         #[test]
         fn prop_text_agrees_with_a_calendar_library(
             seconds in -62_167_219_200_i64..253_402_207_200,

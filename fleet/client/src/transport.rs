@@ -278,9 +278,18 @@ fn tls_config(roots_pem: Option<&[u8]>) -> Result<ureq::tls::TlsConfig, Error> {
         roots = RootCerts::new_with_certs(&certificates);
     }
 
-    #[expect(deprecated, reason = "the stores use ring too; a second library doubles the build")]
-    let ring = || rustls::crypto::ring::default_provider().into();
-    let ciphers = CryptoProvider::get_default().cloned().unwrap_or_else(ring);
+    #[cfg(not(any(feature = "tls-aws-lc-rs", feature = "tls-ring")))]
+    compile_error!(
+        "TLS needs a crypto provider. Enable idgen-client's feature `tls-aws-lc-rs`, which is \
+         rustls' default, or `tls-ring` if the rest of the program uses ring"
+    );
+    #[cfg(not(feature = "tls-ring"))]
+    let chosen = rustls::crypto::aws_lc_rs::default_provider;
+    #[cfg(feature = "tls-ring")]
+    #[expect(deprecated, reason = "the app has chosen ring")]
+    let chosen = rustls::crypto::ring::default_provider;
+
+    let ciphers = CryptoProvider::get_default().cloned().unwrap_or_else(|| chosen().into());
     Ok(TlsConfig::builder().root_certs(roots).unversioned_rustls_crypto_provider(ciphers).build())
 }
 

@@ -182,6 +182,6 @@ fn period_in(
         Period::Year => (day.last_of_year(), 0, 0),
     };
     let date = i64::from(day.year()) * 10_000 + i64::from(month) * 100 + i64::from(day_of_month);
-    let end = last_day.tomorrow()?.to_zoned(zone.clone())?.timestamp().as_second();
+    let end = last_day.tomorrow()?.to_zoned_datetime(zone.clone())?.timestamp().as_second();
     Ok(CurrentPeriod { date: date.try_into()?, end: end.try_into()? })
 }

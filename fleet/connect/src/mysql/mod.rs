@@ -65,6 +65,11 @@ pub fn options(address: &Address) -> Result<MySqlConnectOptions, Fault> {
         };
     }
 
+    // sqlx would take the server's default collation, which decides how our statements and the
+    // triggers that they create compare strings.
+    if !address.settings.with(Effect::Driver).any(|setting| setting.name == "charset") {
+        options = options.collation("utf8mb4_unicode_ci");
+    }
     for setting in address.settings.with(Effect::Driver) {
         let value = &setting.url_value;
         options = match &*setting.name {

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use sqlx::{Executor as _, MySqlConnection, Row as _};
+use sqlx::{AssertSqlSafe, Executor as _, MySqlConnection, Row as _};
 
 /// What a session will do, which decides the settings that matter to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -161,7 +161,7 @@ async fn read(
     );
 
     let mut values = BTreeMap::new();
-    for row in connection.fetch_all(sql.as_str()).await? {
+    for row in connection.fetch_all(AssertSqlSafe(sql)).await? {
         let value: Option<String> = row.try_get_unchecked(1)?;
         values.insert(row.try_get_unchecked(0)?, value.unwrap_or_default());
     }
@@ -197,7 +197,7 @@ async fn try_set(
     connection: &mut MySqlConnection,
     assignments: &str,
 ) -> sqlx::Result<Option<String>> {
-    match connection.execute(format!("SET {assignments}").as_str()).await {
+    match connection.execute(AssertSqlSafe(format!("SET {assignments}"))).await {
         Ok(_) => Ok(None),
         Err(sqlx::Error::Database(error)) => Ok(Some(error.message().into())),
         Err(error) => Err(error),

@@ -17,15 +17,17 @@ pub(super) struct Certificate(TbsCertificate);
 
 impl Certificate {
     pub(super) fn parse(der: &[u8]) -> Option<Self> {
-        x509_cert::Certificate::from_der(der).ok().map(|parsed| Self(parsed.tbs_certificate))
+        x509_cert::Certificate::from_der(der)
+            .ok()
+            .map(|parsed| Self(parsed.tbs_certificate().clone()))
     }
 
     pub(super) fn has_version_1(&self) -> bool {
-        self.0.version == Version::V1
+        self.0.version() == Version::V1
     }
 
     pub(super) fn is_authority(&self) -> bool {
-        matches!(self.0.get(), Ok(Some((_, BasicConstraints { ca: true, .. }))))
+        matches!(self.0.get_extension(), Ok(Some((_, BasicConstraints { ca: true, .. }))))
     }
 
     pub(super) fn constrains_names(&self) -> bool {
@@ -34,18 +36,18 @@ impl Certificate {
 
     /// Compares only the names.
     pub(super) fn is_issued_by(&self, issuer: &Self) -> bool {
-        self.0.issuer == issuer.0.subject
+        self.0.issuer() == issuer.0.subject()
     }
 
     /// Checks the dates, and that a server may use the certificate.
     pub(super) fn check_use(&self, now: UnixTime) -> Result<(), CertificateError> {
-        if now.as_secs() < seconds(self.0.validity.not_before) {
+        if now.as_secs() < seconds(self.0.validity().not_before) {
             return Err(CertificateError::NotValidYet);
         }
-        if now.as_secs() > seconds(self.0.validity.not_after) {
+        if now.as_secs() > seconds(self.0.validity().not_after) {
             return Err(CertificateError::Expired);
         }
-        match self.0.get() {
+        match self.0.get_extension() {
             Ok(None) => Ok(()),
             Ok(Some((_, ExtendedKeyUsage(uses)))) if uses.contains(&rfc5280::ID_KP_SERVER_AUTH) => {
                 Ok(())
@@ -69,7 +71,7 @@ impl Certificate {
         let list = list.ok_or(CertificateError::UnknownRevocationStatus)?.tbs_cert_list;
 
         let mut revoked = list.revoked_certificates.iter().flatten();
-        if revoked.any(|entry| entry.serial_number == self.0.serial_number) {
+        if revoked.any(|entry| &entry.serial_number == self.0.serial_number()) {
             return Err(CertificateError::Revoked);
         }
         match list.next_update.is_some_and(|end| now.as_secs() >= seconds(end)) {
@@ -80,14 +82,14 @@ impl Certificate {
 
     /// Whether the certificate has no subjectAltName, and its first common name fits the host.
     pub(super) fn has_only_common_name(&self, host: &ServerName<'_>) -> bool {
-        let mut attributes = self.0.subject.0.iter().flat_map(|names| names.0.iter());
+        let mut attributes = self.0.subject().iter();
         let name = attributes.find(|attribute| attribute.oid == rfc4519::COMMON_NAME);
         let name = name.and_then(|attribute| str::from_utf8(attribute.value.value()).ok());
         !self.has(SubjectAltName::OID) && name.is_some_and(|name| fits(name, host))
     }
 
     fn has(&self, extension: ObjectIdentifier) -> bool {
-        self.0.extensions.iter().flatten().any(|present| present.extn_id == extension)
+        self.0.extensions().into_iter().flatten().any(|present| present.extn_id == extension)
     }
 
     pub(super) fn has_signed(
@@ -96,9 +98,9 @@ impl Certificate {
         algorithms: &WebPkiSupportedAlgorithms,
     ) -> bool {
         let Ok(text) = list.tbs_cert_list.to_der() else { return false };
-        let key = self.0.subject_public_key_info.subject_public_key.raw_bytes();
+        let key = self.0.subject_public_key_info().subject_public_key.raw_bytes();
         let signature = list.signature.raw_bytes();
-        list.tbs_cert_list.issuer == self.0.subject
+        &list.tbs_cert_list.issuer == self.0.subject()
             && algorithms
                 .all
                 .iter()

@@ -20,12 +20,22 @@ use rustls::{ClientConfig, InconsistentKeys, SupportedProtocolVersion};
 pub use self::verifier::{Authorities, Verifier};
 use crate::Fault;
 
-/// Returns the crypto provider that the app has installed, or else ring.
+#[cfg(not(any(feature = "tls-aws-lc-rs", feature = "tls-ring")))]
+compile_error!(
+    "TLS needs a crypto provider. Enable idgen's feature `store-tls-aws-lc-rs`, which is rustls' \
+     default, or `store-tls-ring` if the rest of the program uses ring"
+);
+
+/// Returns the crypto provider that the app has installed, or else the one that a feature chose.
 #[must_use]
 pub fn provider() -> Arc<CryptoProvider> {
-    #[expect(deprecated, reason = "sqlx uses this provider too; a second would double the build")]
-    let ring = || rustls::crypto::ring::default_provider().into();
-    CryptoProvider::get_default().cloned().unwrap_or_else(ring)
+    #[cfg(not(feature = "tls-ring"))]
+    let chosen = rustls::crypto::aws_lc_rs::default_provider;
+    #[cfg(feature = "tls-ring")]
+    #[expect(deprecated, reason = "the app has chosen ring")]
+    let chosen = rustls::crypto::ring::default_provider;
+
+    CryptoProvider::get_default().cloned().unwrap_or_else(|| chosen().into())
 }
 
 /// The configuration of a client. `own` has the contents of the files with its certificate and its

@@ -3,7 +3,7 @@
 
 use idgen_connect::Address;
 use idgen_connect::postgres::Connector;
-use sqlx::{Connection, Executor, PgConnection, Row};
+use sqlx::{AssertSqlSafe, Connection, Executor, PgConnection, Row};
 
 use crate::check::hosts::{Hosts, Relation};
 use crate::client::Fault;
@@ -66,7 +66,8 @@ async fn relation(one: &mut PgConnection, other: &mut PgConnection) -> Result<Re
 
 async fn text(connection: &mut PgConnection, sql: &str) -> Result<Option<String>, Fault> {
     // With a second statement, Pgpool-II sends the query to its primary.
-    let rows = connection.fetch_all(format!("{sql}; SELECT '' WHERE false").as_str()).await?;
+    let sql = AssertSqlSafe(format!("{sql}; SELECT '' WHERE false"));
+    let rows = connection.fetch_all(sql).await?;
     Ok(rows.first().map(|row| row.try_get(0)).transpose()?)
 }
 

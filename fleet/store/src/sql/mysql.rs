@@ -4,7 +4,7 @@ use core::time::Duration;
 
 use futures_util::future::BoxFuture;
 use idgen_connect::mysql::session::{self, Purpose};
-use sqlx::{Executor, MySql};
+use sqlx::{AssertSqlSafe, Executor, MySql};
 
 use super::engine::{Backend, Batch, Configured, Ending, Engine, Row, Value, results};
 use super::evidence::CANARY_COLUMN;
@@ -235,7 +235,7 @@ impl Engine for MySql {
             let sql = all.join("; ");
             // MariaDB gives the result of `CAST(… AS SIGNED)` the type `INT` if that is wide
             // enough.
-            results!(connection, sql.as_str(), "BIGINT" | "INT").await
+            results!(connection, AssertSqlSafe(sql), "BIGINT" | "INT").await
         })
     }
 
@@ -245,7 +245,7 @@ impl Engine for MySql {
         values: &'a [Value],
     ) -> BoxFuture<'a, sqlx::Result<Option<i64>>> {
         Box::pin(async move {
-            let done = connection.execute(with_values(sql, values).as_str()).await?;
+            let done = connection.execute(AssertSqlSafe(with_values(sql, values))).await?;
             if done.rows_affected() == 0 {
                 return Ok(None);
             }

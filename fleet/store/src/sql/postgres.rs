@@ -11,7 +11,7 @@ use futures_util::future::BoxFuture;
 use idgen_connect::Address;
 use idgen_connect::postgres::Connector;
 use sqlx::postgres::PgConnectOptions;
-use sqlx::{Connection as _, PgConnection, Postgres};
+use sqlx::{AssertSqlSafe, Connection as _, PgConnection, Postgres};
 
 use super::engine::{Backend, Batch, Engine, OtherTables, Row, TableLocation, Value, results};
 use super::opening::OpenConnection;
@@ -194,7 +194,7 @@ impl Engine for Postgres {
 
         Box::pin(async move {
             let sql = request::tag().map(tag_comment).unwrap_or_default() + &all.join("; ");
-            let mut results = results!(connection, sql.as_str(), "INT8").await?;
+            let mut results = results!(connection, AssertSqlSafe(sql), "INT8").await?;
             if is_padded {
                 results.pop();
             }

@@ -5,7 +5,7 @@
 //!
 //! If the address names a schema, the prefix of the tables begins with it: `"ids".idgen`.
 
-use sqlx::{Connection, PgConnection, Postgres};
+use sqlx::{AssertSqlSafe, Connection, PgConnection, Postgres};
 
 use super::engine::{TableLocation, schema};
 use super::{Engine, OtherTables, Value, split_prefix};
@@ -221,7 +221,7 @@ pub(super) async fn make_tables(
 ) -> Result<(), Fault> {
     // At READ COMMITTED, the catalog shows the tables of the client that held the lock before.
     let begin = format!("{}; SET LOCAL lock_timeout = '20s'", Postgres::BEGIN);
-    let mut transaction = connection.begin_with(begin).await?;
+    let mut transaction = connection.begin_with(AssertSqlSafe(begin)).await?;
 
     let may_lock = "SELECT CAST(1 AS bigint) FROM pg_proc WHERE proname = 'pg_advisory_xact_lock' \
         AND pronargs = 1 AND has_function_privilege(oid, 'EXECUTE')";

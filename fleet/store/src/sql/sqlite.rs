@@ -1,7 +1,7 @@
 //! The SQL that is specific to SQLite. Only processes on the same machine can share such a store.
 
 use futures_util::future::BoxFuture;
-use sqlx::Sqlite;
+use sqlx::{AssertSqlSafe, Sqlite};
 
 use super::engine::{Batch, Engine, Row, Value, results};
 use super::evidence::EvidenceSource;
@@ -31,7 +31,7 @@ impl Engine for Sqlite {
         Box::pin(async move {
             let mut all = Vec::new();
             for (sql, values) in statements {
-                let mut query = sqlx::query(sql);
+                let mut query = sqlx::query(AssertSqlSafe(*sql));
                 for value in *values {
                     query = match value {
                         Value::Null => query.bind(None::<i64>),

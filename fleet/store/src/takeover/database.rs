@@ -4,7 +4,7 @@
 use idgen_connect::mysql::session::{self, Purpose};
 use idgen_connect::postgres::{Connector, set_search_path};
 use idgen_connect::{Address, Kind, explained, mysql};
-use sqlx::{Executor, MySql, MySqlConnection, PgConnection, Postgres, Row as _};
+use sqlx::{AssertSqlSafe, Executor, MySql, MySqlConnection, PgConnection, Postgres, Row as _};
 
 use super::report::Mode;
 use super::role::Role;
@@ -36,7 +36,7 @@ impl Database {
                      SET LOCAL synchronous_commit = on; SET LOCAL row_security = off; {}",
                     set_search_path(address, is_local)
                 );
-                connection.execute(settings.as_str()).await?;
+                connection.execute(AssertSqlSafe(settings)).await?;
                 Ok((Self::Postgres(connection), role))
             }
             Some(Kind::MySql) => {
@@ -60,8 +60,8 @@ impl Database {
 
     pub(super) async fn run(&mut self, sql: &str) -> sqlx::Result<()> {
         match self {
-            Self::Postgres(connection) => connection.execute(sql).await.map(drop),
-            Self::MySql(connection) => connection.execute(sql).await.map(drop),
+            Self::Postgres(connection) => connection.execute(AssertSqlSafe(sql)).await.map(drop),
+            Self::MySql(connection) => connection.execute(AssertSqlSafe(sql)).await.map(drop),
         }
     }
 
@@ -143,7 +143,7 @@ async fn is_half_of_pair(connection: &mut MySqlConnection) -> sqlx::Result<bool>
 /// Returns one column of a SHOW statement. It is empty if the server lacks or refuses either.
 async fn status_column(
     connection: &mut MySqlConnection,
-    show: &str,
+    show: &'static str,
     column: &str,
 ) -> sqlx::Result<Vec<String>> {
     let rows = unless_refused(connection.fetch_all(show).await)?;

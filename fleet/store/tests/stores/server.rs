@@ -6,7 +6,7 @@ use std::process::Command;
 use reqwest::Method;
 use serde_json::json;
 use sqlx::any::install_default_drivers;
-use sqlx::{AnyConnection, Connection, Executor};
+use sqlx::{AnyConnection, AssertSqlSafe, Connection, Executor};
 use tempfile::TempDir;
 
 pub(crate) struct Server {
@@ -143,7 +143,7 @@ async fn drop_tables(address: &str, prefix: &str) {
     let mut connection = AnyConnection::connect(address).await.unwrap();
     for table in ["nodes", "namespaces", "sequences"] {
         let sql = format!("DROP TABLE {prefix}_{table}");
-        connection.execute(&*sql).await.unwrap();
+        connection.execute(AssertSqlSafe(sql)).await.unwrap();
     }
 }
 
@@ -153,7 +153,10 @@ pub(crate) fn sql(address: &str, statements: &str) -> Vec<String> {
     install_default_drivers();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let rows = runtime.block_on(async {
-        AnyConnection::connect(address).await?.fetch_all(sqlx::raw_sql(statements)).await
+        AnyConnection::connect(address)
+            .await?
+            .fetch_all(sqlx::raw_sql(AssertSqlSafe(statements)))
+            .await
     });
     let rows = rows.unwrap_or_else(|error| panic!("{statements}: {error}"));
     rows.iter().filter_map(|row| sqlx::Row::try_get(row, 0).ok()).collect()

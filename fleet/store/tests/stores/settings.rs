@@ -13,7 +13,7 @@ use idgen_range::{Options, Sequences};
 use idgen_rig::{MySql, Postgres, wait_until};
 use idgen_store::RemoteStore;
 use sqlx::mysql::MySqlPoolOptions;
-use sqlx::{Connection as _, Executor as _, MySqlConnection, MySqlPool};
+use sqlx::{AssertSqlSafe, Connection as _, Executor as _, MySqlConnection, MySqlPool};
 use tokio::runtime::Runtime;
 
 use crate::server::sql;
@@ -37,7 +37,9 @@ impl Pooled {
 
     fn session_value(&self, name: &str) -> String {
         let query = format!("SELECT CAST(@@{name} AS CHAR)");
-        self.runtime.block_on(sqlx::query_scalar(&query).fetch_one(&self.pool)).unwrap()
+        self.runtime
+            .block_on(sqlx::query_scalar(AssertSqlSafe(query)).fetch_one(&self.pool))
+            .unwrap()
     }
 }
 

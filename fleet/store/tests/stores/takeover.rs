@@ -47,7 +47,12 @@ fn session(url: &str) -> impl FnMut(&str) -> sqlx::Result<Option<i64>> + use<> {
     sqlx::any::install_default_drivers();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let mut connection = runtime.block_on(AnyConnection::connect(url)).unwrap();
-    move |sql| Ok(runtime.block_on(connection.fetch_all(sql))?.first().map(|row| row.get(0)))
+    move |sql| {
+        Ok(runtime
+            .block_on(connection.fetch_all(sqlx::AssertSqlSafe(sql)))?
+            .first()
+            .map(|row| row.get(0)))
+    }
 }
 
 fn sql_client<'a>(url: &str, sql: &'a str) -> impl FnMut() -> Option<i64> + use<'a> {

@@ -8,7 +8,7 @@
 #[cfg(any(feature = "sqlx-mysql", feature = "sqlx-postgres", feature = "sqlx-sqlite"))]
 #[path = "."]
 mod v08 {
-    use ::sqlx;
+    use ::sqlx08 as sqlx;
 
     #[cfg(feature = "sqlx-mysql")]
     mod mysql;
@@ -24,7 +24,7 @@ mod v08 {
 #[cfg(any(feature = "sqlx09-mysql", feature = "sqlx09-postgres", feature = "sqlx09-sqlite"))]
 #[path = "."]
 mod v09 {
-    use ::sqlx09 as sqlx;
+    use ::sqlx;
 
     #[cfg(feature = "sqlx09-mysql")]
     mod mysql;

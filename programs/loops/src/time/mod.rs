@@ -162,7 +162,7 @@ impl Times {
     #[must_use]
     pub fn next_day(&self, time: UnixTime) -> Option<UnixTime> {
         let zone = zone::find(self.rules.zone.as_deref().unwrap_or("UTC"))?;
-        let day = Timestamp::from_nanosecond(time.as_nanos()).ok()?.to_zoned(zone);
+        let day = Timestamp::from_nanosecond(time.as_nanos()).ok()?.to_zoned_datetime(zone);
         let next = day.tomorrow().ok()?.start_of_day().ok()?;
         Some(UnixTime::from_nanos(next.timestamp().as_nanosecond()))
     }
@@ -337,7 +337,8 @@ impl Times {
 
         let name = self.rules.zone.as_deref().unwrap_or("UTC");
         let zone = zone::find(name).ok_or_else(|| unknown_zone(name))?;
-        let now = Timestamp::from_nanosecond(self.now.as_nanos()).map(|now| now.to_zoned(zone));
+        let now =
+            Timestamp::from_nanosecond(self.now.as_nanos()).map(|now| now.to_zoned_datetime(zone));
         let time = now.and_then(|now| match words {
             "now" => Ok(now),
             "today" => now.start_of_day(),

@@ -52,7 +52,7 @@ fn model_what_jiff_writes_is_read_back() {
             let time =
                 Timestamp::new(seconds, [0, 123_000_000, 1][usize::try_from(seconds % 3).unwrap()])
                     .unwrap();
-            let zoned = time.to_zoned(zone.clone());
+            let zoned = time.to_zoned_datetime(zone.clone());
             let earlier = zone.to_ambiguous_timestamp(zoned.datetime()).earlier().unwrap();
             for pattern in patterns {
                 let text = zoned.strftime(pattern).to_string();

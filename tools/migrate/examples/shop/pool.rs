@@ -5,7 +5,7 @@ use std::str::FromStr as _;
 use std::time::Duration;
 
 use sqlx::sqlite::SqliteConnectOptions;
-use sqlx::{PgPool, Row as _, SqlitePool};
+use sqlx::{AssertSqlSafe, PgPool, Row as _, SqlitePool};
 
 /// A connection pool for PostgreSQL or SQLite.
 pub(crate) enum Pool {
@@ -45,6 +45,8 @@ impl Pool {
     /// Runs a statement and returns how many rows it changed. All parameters are passed as text, so
     /// the statement must cast them to the right types.
     pub(crate) async fn execute(&self, sql: &str, parameters: &[String]) -> sqlx::Result<u64> {
+        // Callers put only constants into the statement, and bind every value.
+        let sql = AssertSqlSafe(sql);
         Ok(match self {
             Self::Postgres(pool) => {
                 let query =
@@ -65,6 +67,8 @@ impl Pool {
         sql: &str,
         parameter: &str,
     ) -> sqlx::Result<Option<[Option<String>; N]>> {
+        // Callers put only constants into the statement, and bind every value.
+        let sql = AssertSqlSafe(sql);
         Ok(match self {
             Self::Postgres(pool) => {
                 let row = sqlx::query(sql).bind(parameter).fetch_optional(pool).await?;

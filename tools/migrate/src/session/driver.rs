@@ -137,7 +137,9 @@ macro_rules! driver {
                 // sqlx does not prepare SQL that has no parameters, so `sql` can contain several
                 // statements.
                 Box::pin(async move {
-                    sqlx::Executor::execute(&mut self.connection, &*as_sent(sql)).await.map(drop)
+                    let sent = as_sent(sql);
+                    let sql = sqlx::AssertSqlSafe(&*sent);
+                    sqlx::Executor::execute(&mut self.connection, sql).await.map(drop)
                 })
             }
 
@@ -164,7 +166,7 @@ macro_rules! driver {
                     let connection = &mut self.connection;
                     let sent = as_sent(sql);
                     let Some(parameters) = parameters else {
-                        let rows = sqlx::raw_sql(&sent).fetch(connection);
+                        let rows = sqlx::raw_sql(sqlx::AssertSqlSafe(&*sent)).fetch(connection);
                         return drain(sql, rows, value_or_hex, each).await;
                     };
 
@@ -235,12 +237,12 @@ macro_rules! driver {
         }
 
         /// Returns the query with its parameters bound.
-        fn bound<'q>(
-            sql: &'q str,
+        fn bound(
+            sql: &str,
             parameters: &[Value],
-        ) -> sqlx::query::Query<'q, $database, <$database as sqlx::Database>::Arguments<'q>> {
+        ) -> sqlx::query::Query<'static, $database, <$database as sqlx::Database>::Arguments> {
             // The schema changes during a session, so a cached statement could be out of date.
-            let query = sqlx::query(sql).persistent(false);
+            let query = sqlx::query(sqlx::AssertSqlSafe(sql)).persistent(false);
             parameters.iter().fold(query, |query, value| match value {
                 Value::Null => query.bind(None::<String>),
                 Value::Integer(number) => query.bind(*number),

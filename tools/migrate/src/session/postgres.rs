@@ -7,7 +7,7 @@ use idgen_connect::Address;
 use idgen_connect::postgres::{Connector, set_search_path};
 use sqlx::error::DatabaseError;
 use sqlx::postgres::{PgConnection, PgDatabaseError, PgRow};
-use sqlx::{Executor as _, Postgres, Row as _};
+use sqlx::{AssertSqlSafe, Executor as _, Postgres, Row as _};
 
 use super::driver::{Codes, Connection, Driver, Facts, driver, take_lock};
 use super::primary::{COMMENT, connect_unbalanced};
@@ -98,7 +98,7 @@ fn settings(set: &str) -> String {
 async fn open_connection(connector: &Connector, address: &Address) -> sqlx::Result<PgConnection> {
     let mut connection = connect_unbalanced(connector).await?;
     let settings = format!("{}; {}", settings("SET"), set_search_path(address, false));
-    connection.execute(settings.as_str()).await?;
+    connection.execute(AssertSqlSafe(settings)).await?;
 
     // Keep an idle session alive, because the operator's lock would be lost with it. Turn off the
     // server's timeouts, and send keepalive packets so that routers do not drop the connection.

@@ -10,7 +10,7 @@
 use std::time::Duration;
 
 use idgen_connect::postgres::Connector;
-use sqlx::{Connection as _, Executor as _, PgConnection, Row as _};
+use sqlx::{AssertSqlSafe, Connection as _, Executor as _, PgConnection, Row as _};
 use tokio::time::Instant;
 
 use super::pooler::connect_alone;
@@ -55,7 +55,7 @@ pub(super) async fn connect_unbalanced(connector: &Connector) -> sqlx::Result<Pg
 /// Whether a single statement reaches another server than a message of several.
 async fn is_balanced(connection: &mut PgConnection) -> sqlx::Result<bool> {
     let several = format!("SELECT {SERVER}; SELECT 1");
-    let rows = match connection.fetch_all(several.as_str()).await {
+    let rows = match connection.fetch_all(AssertSqlSafe(several)).await {
         // An administrator can revoke the function. `COMMENT` alone must then do.
         Err(sqlx::Error::Database(error)) if error.code().as_deref() == Some(NO_PRIVILEGE) => {
             return Ok(false);
@@ -67,7 +67,8 @@ async fn is_balanced(connection: &mut PgConnection) -> sqlx::Result<bool> {
     let single = format!("{COMMENT}SELECT {SERVER}");
     let begun = Instant::now();
     for _ in 0..TRIES {
-        if connection.fetch_one(single.as_str()).await?.try_get::<&str, _>(0)? != primary {
+        let row = connection.fetch_one(AssertSqlSafe(&*single)).await?;
+        if row.try_get::<&str, _>(0)? != primary {
             return Ok(true);
         }
         if begun.elapsed() >= PROBE_TIME {

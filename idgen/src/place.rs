@@ -1,20 +1,24 @@
 //! `Place`: the folder or server that stores the records of node ids and sequences.
+//!
+//! Each kind of place implements `Backend` in its own file, with the methods of `Place` that only
+//! it needs.
 
 mod address;
+mod folder;
 mod leases;
 #[cfg(feature = "store-idgen")]
 mod lender;
-mod moves;
-mod stores;
-
-use std::fmt;
-use std::time::Duration;
-
-use idgen_lease::{FileStore, StoreError};
 #[cfg(feature = "store")]
-use idgen_store::{Following, RemoteStore};
+mod moving;
+#[cfg(feature = "store")]
+mod server;
 
-use crate::OpenError;
+use std::any::Any;
+use std::fmt;
+use std::sync::Arc;
+
+use idgen_lease::fleet::Records;
+use idgen_lease::{FileStore, Store, StoreError};
 
 pub use address::{STORE_VARIABLE, THIS_MACHINE, check_absolute, check_state_folder};
 
@@ -33,33 +37,78 @@ pub use address::{STORE_VARIABLE, THIS_MACHINE, check_absolute, check_state_fold
 /// ```
 #[derive(Clone, Debug)]
 pub struct Place {
-    initial: InitialStore,
-    /// `initial` with the store of `IDGEN_NEXT_STORE`.
-    #[cfg(feature = "store")]
-    following: Option<Following>,
+    backend: Arc<dyn Backend>,
     #[cfg(feature = "gossip")]
     gossip: Option<idgen_gossip::Gossip>,
 }
 
-/// The store that the process starts with.
-#[derive(Clone, Debug)]
-enum InitialStore {
-    Folder(FileStore),
+/// One kind of place. The methods of `Place` with the same names describe these.
+trait Backend: Any + fmt::Debug + Send + Sync {
+    fn node_store(&self) -> Arc<dyn Store>;
+
+    #[cfg(feature = "sequence")]
+    fn sequence_store(&self) -> Arc<dyn idgen_range::SequenceStore>;
+
+    fn records(&self) -> &dyn Records;
+
     #[cfg(feature = "store")]
-    Server(RemoteStore),
-    #[cfg(feature = "store-idgen")]
-    Lender(idgen_client::Lender, std::sync::Arc<lender::RefusingStore>),
+    fn present(&self) -> idgen_store::Source;
+
+    fn folder(&self) -> Option<&FileStore> {
+        None
+    }
+
+    #[cfg(feature = "store")]
+    fn remote(&self) -> Option<&idgen_store::RemoteStore> {
+        None
+    }
+
+    fn is_lender(&self) -> bool {
+        false
+    }
+
+    /// Returns the path, or the address without its password.
+    fn name(&self) -> String {
+        self.records().place()
+    }
+
+    fn labels(&self) -> Vec<String> {
+        self.records().labels()
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        Vec::new()
+    }
 }
 
 impl Place {
+    /// Returns the store to use for a [`Lease`](idgen_lease::Lease).
+    #[must_use]
+    pub fn node_store(&self) -> Arc<dyn Store> {
+        self.backend.node_store()
+    }
+
+    /// Returns the store to use for [`Sequences`](idgen_range::Sequences).
+    #[cfg(feature = "sequence")]
+    #[must_use]
+    pub fn sequence_store(&self) -> Arc<dyn idgen_range::SequenceStore> {
+        self.backend.sequence_store()
+    }
+
+    /// Returns the records of the fleet and its namespaces.
+    ///
+    /// For a [lender](Self::is_lender), every request on the result fails. To detect that early,
+    /// call [`real_store`](Self::real_store).
+    #[must_use]
+    pub fn records(&self) -> &dyn Records {
+        self.backend.records()
+    }
+
     /// Returns `true` if this is a *lender*: an `idgen serve` process that leases node ids on
     /// behalf of its clients. A lender does not expose its [records](Self::records).
     #[must_use]
-    pub const fn is_lender(&self) -> bool {
-        #[cfg(feature = "store-idgen")]
-        return self.lender().is_some();
-        #[cfg(not(feature = "store-idgen"))]
-        false
+    pub fn is_lender(&self) -> bool {
+        self.backend.is_lender()
     }
 
     /// Returns this place if it exposes its [records](Self::records), which administrative tools
@@ -75,29 +124,19 @@ impl Place {
         }
     }
 
-    /// Sets the folder's [longest window](FileStore::longest_window). Call this before
-    /// [`following`](Self::following).
+    /// Configures this place to switch to the server in `IDGEN_NEXT_STORE` when an operator runs
+    /// `idgen store move`.
+    ///
+    /// This does nothing if the variable is not set, or no `store-*` feature is enabled. A lender
+    /// follows a move by itself.
     ///
     /// # Errors
-    /// Returns an error if the place is not a folder. For a server, add `window=` to its address
-    /// instead.
-    pub fn with_window(self, window: Duration) -> Result<Self, OpenError> {
-        if self.is_lender() {
-            let why = "cannot set the window of a lender; add window= to the address of its store";
-            return Err(OpenError::Setting(why.into()));
-        }
-        let folder = self.folder().ok_or_else(|| {
-            OpenError::Setting(
-                "cannot set the window of a server this way; add window= to its address".into(),
-            )
-        })?;
-
-        let initial = InitialStore::Folder(folder.clone().longest_window(window));
-        let mut place = self;
-        place.initial = initial;
+    /// Returns an error if the variable's address is invalid.
+    pub fn following(self) -> Result<Self, StoreError> {
         #[cfg(feature = "store")]
-        place.following.take();
-        Ok(place)
+        return moving::follow(self);
+        #[cfg(not(feature = "store"))]
+        Ok(self)
     }
 
     /// Returns the place's [label](idgen_lease::fleet::Records::label), followed by the labels of
@@ -105,60 +144,40 @@ impl Place {
     #[doc(hidden)]
     #[must_use]
     pub fn labels(&self) -> Vec<String> {
-        #[cfg(feature = "store-idgen")]
-        if let Some(lender) = self.lender() {
-            // This cannot fail, because the place was made from the same address.
-            return RemoteStore::labels_of_lender(&lender.to_string()).unwrap_or_default();
-        }
-        self.records().labels()
+        self.backend.labels()
     }
 
     /// Returns warnings for the operator about the server and its address. This may block for a few
     /// seconds while it queries the server.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        #[cfg(feature = "store")]
-        if let Some(store) = self.remote() {
-            return store.warnings();
-        }
-        #[cfg(feature = "store-idgen")]
-        if let Some(lender) = self.lender() {
-            return lender.warnings();
-        }
-        Vec::new()
+        self.backend.warnings()
     }
 
-    fn of(initial: InitialStore) -> Self {
+    fn of(backend: impl Backend) -> Self {
         Self {
-            initial,
-            #[cfg(feature = "store")]
-            following: None,
+            backend: Arc::new(backend),
             #[cfg(feature = "gossip")]
             gossip: None,
         }
     }
-}
 
-impl From<FileStore> for Place {
-    fn from(store: FileStore) -> Self {
-        Self::of(InitialStore::Folder(store))
+    /// Returns this place with another backend, and the same gossip.
+    fn with_backend(mut self, backend: impl Backend) -> Self {
+        self.backend = Arc::new(backend);
+        self
     }
-}
 
-#[cfg(feature = "store")]
-impl From<RemoteStore> for Place {
-    fn from(store: RemoteStore) -> Self {
-        Self::of(InitialStore::Server(store))
+    /// Returns the backend if it is of this kind.
+    #[cfg(feature = "store")]
+    fn backend<B: Backend>(&self) -> Option<&B> {
+        (&*self.backend as &dyn Any).downcast_ref()
     }
 }
 
 /// Displays the folder's path, or the server's address without its password.
 impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        #[cfg(feature = "store-idgen")]
-        if let Some(lender) = self.lender() {
-            return lender.fmt(f);
-        }
-        f.write_str(&self.records().place())
+        f.write_str(&self.backend.name())
     }
 }

@@ -72,7 +72,7 @@ impl Home {
 
     /// Returns whether the handle can get a block of node ids. `IDGEN_NODE` selects a single one,
     /// and a lender lends only one.
-    pub(crate) const fn may_grant_block(&self) -> bool {
+    pub(crate) fn may_grant_block(&self) -> bool {
         self.assigned.is_none() && !self.place.is_lender()
     }
 

@@ -108,7 +108,7 @@ from_guide() {
 }
 
 check_proxies() {
-    local folder=$scratch/proxies server frozen port check
+    local folder=$scratch/proxies server frozen port bare check
     need_debian nginx /usr/sbin/nginx
     need_debian haproxy /usr/sbin/haproxy
     server_folder "$folder"
@@ -122,12 +122,14 @@ check_proxies() {
     wait_for frozen answers 200 "127.0.0.1:$frozen/health/ready"
 
     port=$(free_port)
+    bare=$(free_port)
     cat >"$scratch/nginx.conf" <<TEXT
 daemon off; pid nginx.pid; events {}
 http {
     access_log off; client_body_temp_path .; proxy_temp_path .;
     fastcgi_temp_path .; uwsgi_temp_path .; scgi_temp_path .;
     $(from_guide nginx "$port" "$server" | sed "/max_fails/{h; s/$server/$frozen/; G}")
+    server { listen 127.0.0.1:$bare; location / { proxy_pass http://127.0.0.1:$server; } }
 }
 TEXT
     start nginx "${as_server[@]}" /usr/sbin/nginx -e stderr -p "$folder" -c "$scratch/nginx.conf"
@@ -135,6 +137,8 @@ TEXT
     kill -STOP "${started[-2]}"
     expect_status 200 --max-time 30 --header 'Host: ids.example.com' "127.0.0.1:$port/v1/ids"
     kill -CONT "${started[-2]}"
+    expect_status 200 "127.0.0.1:$bare/v1/ids"
+    cannot_administer "127.0.0.1:$bare"
     through_proxy nginx "$port"
 
     # The guide's check, and HAProxy's default one.
@@ -154,10 +158,19 @@ through_proxy() {
     wait_for "$1" answers 200 "${host[@]}" "$url/v1/ids"
     expect_status 200 "${host[@]}" "$url/v1/status"
     expect_status 200 "${host[@]}" --header 'Origin: http://ids.example.com:8080' -X POST "$url/v1/ids"
-    expect_status 403 "${host[@]}" -X PUT "$url/v1/sequences/orders?next=1000"
-    expect_status 403 -X PUT "$url/v1/sequences/orders?next=1000"
+    cannot_administer "$url" "${host[@]}"
+    cannot_administer "$url"
     expect_status 403 --header 'Host: other.example' "$url/v1/ids"
     stop "${started[-1]}"
+}
+
+# cannot_administer ADDRESS [CURL_FLAG...]: each route that needs `admin` refuses a client without a token.
+cannot_administer() {
+    local route
+    expect_status 403 "${@:2}" -X PUT "$1/v1/sequences/orders?next=1000"
+    for route in reload 'resume?nothing_was_lost=true' 'confirm?none_missing=true'; do
+        expect_status 403 "${@:2}" -X POST "$1/v1/$route"
+    done
 }
 
 # Prepares a store for the generator of docs/guides/server.md with that page's commands.

@@ -19,21 +19,18 @@ pub(crate) struct Access {
     pub(crate) anonymous: Option<Anonymous>,
 }
 
-/// The permissions of clients without a token, for each [`Source`] that is not refused. All three
+/// The permissions of clients without a token, for each [`Source`] that is not refused. Both
 /// share one rate limit.
 pub(crate) struct Anonymous {
     direct: Arc<Caller>,
-    proxy: Arc<Caller>,
     unknown_host: Arc<Caller>,
 }
 
 /// Where a request comes from, as far as its headers show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Source {
-    /// Nothing suggests a proxy, or a web page of another origin.
+    /// Nothing suggests a web page of another origin.
     Direct,
-    /// A proxy has added a forwarding header.
-    Proxy,
     /// The server listens on loopback, and a browser names another host. A proxy may have passed
     /// that name on, or a web page may have made its own name resolve to loopback (DNS rebinding).
     UnknownHost,
@@ -61,7 +58,7 @@ pub(crate) struct Caller {
     pub(crate) is_admin: bool,
     /// `None` if the caller may not borrow node ids.
     pub(crate) lease: Option<LeaseRight>,
-    /// Why the caller lacks a permission that other clients without a token have.
+    /// Why the caller lacks a permission, on a server without tokens.
     pub(crate) restriction: Option<&'static str>,
     /// A copy of `limits.max-range`, so that an `INCR` need not load the configuration.
     pub(crate) max_range: u64,
@@ -118,31 +115,29 @@ impl Access {
 }
 
 impl Anonymous {
-    /// Permissions that the operator has configured. They apply behind a proxy too.
+    /// Permissions that the operator has configured. They apply under any host name.
     pub(crate) fn explicit(caller: Caller) -> Self {
         let direct = Arc::new(caller);
-        Self { proxy: Arc::clone(&direct), unknown_host: Arc::clone(&direct), direct }
+        Self { unknown_host: Arc::clone(&direct), direct }
     }
 
-    /// The default permissions of a server without tokens. A request through a proxy loses the
-    /// admin permission, and one with an unknown host name also loses the monitor permission.
+    /// The default permissions of a server without tokens. A request with an unknown host name
+    /// loses the monitor permission.
     pub(crate) fn implicit(caller: Caller) -> Self {
-        let restriction = caller.is_admin.then_some(
-            "the request came through a proxy; send it directly to the server, or configure a \
-                 token",
-        );
-        let proxy = Caller { is_admin: false, restriction, ..caller.clone() };
+        let unlisted = "the name in the Host header is not listed in --allow-host";
+        let unknown_host =
+            Caller { may_monitor: false, restriction: Some(unlisted), ..caller.clone() };
 
-        let restriction = Some("the name in the Host header is not listed in --allow-host");
-        let unknown_host = Caller { may_monitor: false, restriction, ..proxy.clone() };
+        let no_tokens = "a proxy can make any client look local; start the server with a secret \
+                         in IDGEN_TOKEN, and send that secret";
+        let direct = Caller { restriction: Some(no_tokens), ..caller };
 
-        Self { direct: caller.into(), proxy: proxy.into(), unknown_host: unknown_host.into() }
+        Self { direct: direct.into(), unknown_host: unknown_host.into() }
     }
 
     fn caller(&self, source: Source) -> Result<&Arc<Caller>, Refusal> {
         match source {
             Source::Direct => Ok(&self.direct),
-            Source::Proxy => Ok(&self.proxy),
             Source::UnknownHost => Ok(&self.unknown_host),
             Source::RefusedHost => Err(Reason::Forbidden
                 .because("the name in the Host header is not listed in --allow-host")),
@@ -251,8 +246,8 @@ impl Caller {
     }
 
     /// Adds the store's error to a refusal, if the caller has a token with the admin or monitor
-    /// permission. A client without a token never sees it, even if it has those permissions by
-    /// default: behind a proxy that we did not detect, every client would have them.
+    /// permission. A client without a token never sees it, even if `[anonymous]` has those
+    /// permissions, because every client of a proxy would then see it.
     pub(crate) fn tell(&self, refusal: Refusal) -> Refusal {
         refusal.told(self.has_token && self.may_see_store())
     }

@@ -100,15 +100,14 @@ impl Context<'_> {
         has_tokens: bool,
     ) -> Result<Option<Anonymous>, Error> {
         // An `[anonymous]` table always applies. Without one, a server that has tokens refuses
-        // clients without a token. A server that has none gives them all permissions, but admin
-        // only if it listens on loopback alone.
-        let public = self.arguments.public_address();
+        // clients without a token. A server that has none gives them all permissions except
+        // admin. That holds on loopback too, where a proxy's clients look like local ones.
         let (rights, finish): (_, fn(_) -> _) = match table {
             Some(rights) => (rights, Anonymous::explicit),
             None if has_tokens => return Ok(None),
-            None => (Rights { admin: public.is_none(), ..Rights::all() }, Anonymous::implicit),
+            None => (Rights { admin: false, ..Rights::all() }, Anonymous::implicit),
         };
-        if let Some(address) = public
+        if let Some(address) = self.arguments.public_address()
             && !self.arguments.allow_anonymous
         {
             return Err(Error::usage(format!(

@@ -39,7 +39,7 @@ pub(super) fn json(value: &Value) -> Response {
 
 /// Builds a response with `buffer` as its body. The buffer counts towards the server's memory limit
 /// until the client has read the response.
-pub(super) fn from_buffer((content_type, buffer): (HeaderValue, Buffer)) -> Response {
+pub(super) fn from_buffer(content_type: HeaderValue, buffer: Buffer) -> Response {
     with_type(content_type, Bytes::from_owner(buffer))
 }
 
@@ -49,26 +49,18 @@ impl IntoResponse for Refusal {
     }
 }
 
-/// Serialises a refusal as a complete HTTP response. `connection` is the value of the `Connection`
-/// header.
-pub(super) fn raw(refusal: &Refusal, connection: &str) -> Vec<u8> {
+/// Serialises a refusal as the last response of a connection, on which hyper has read no request.
+pub(super) fn closing(refusal: &Refusal) -> Vec<u8> {
     let (head, body) = refused(refusal).into_parts();
-    let mut text = format!("HTTP/1.1 {}\r\nconnection: {connection}\r\n", head.status);
+    let mut text = format!("HTTP/1.1 {}\r\nconnection: close\r\n", head.status);
     for (name, value) in &head.headers {
         text += &format!("{name}: {}\r\n", value.to_str().unwrap_or_default());
     }
-    let date = http_date(unix_second());
+
+    let since_1970 =
+        Duration::from_nanos(u64::try_from(SystemClock.wall().as_nanos()).unwrap_or(0));
+    let date = httpdate::fmt_http_date(UNIX_EPOCH + since_1970);
     format!("{text}date: {date}\r\ncontent-length: {}\r\n\r\n{body}", body.len()).into()
-}
-
-/// Returns the current Unix time in seconds.
-pub(super) fn unix_second() -> u64 {
-    u64::try_from(SystemClock.wall().as_nanos()).unwrap_or(0) / 1_000_000_000
-}
-
-/// Formats a time for the `Date` header.
-pub(super) fn http_date(unix_second: u64) -> String {
-    httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_secs(unix_second))
 }
 
 /// Returns the HTTP equivalent of the command that a message suggests, for callers without a shell.

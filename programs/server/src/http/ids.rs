@@ -1,6 +1,5 @@
 //! The routes `/v1/ids` and `/v1/generators`.
 
-use axum::http::HeaderValue;
 use idgen::clock::{Clock, SystemClock};
 use idgen::text::Form;
 use idgen::{Recipe, Scheme};
@@ -10,15 +9,14 @@ use super::answer::{self, Answer};
 use super::call::{self, Call, Format, Name};
 use crate::config::MAX_ID_BYTES;
 use crate::data::{self, USUAL_PARAMETERS};
-use crate::memory::Buffer;
-use crate::refusal::{Reason, Refusal};
+use crate::refusal::Reason;
 
 pub(super) async fn by_default(call: Call) -> Answer {
-    batch(&call, call.service.generators.default_namespace()).await.map(answer::from_buffer)
+    batch(&call, call.service.generators.default_namespace()).await
 }
 
 pub(super) async fn by_name(Name(namespace): Name, call: Call) -> Answer {
-    batch(&call, &namespace).await.map(answer::from_buffer)
+    batch(&call, &namespace).await
 }
 
 pub(super) async fn list(call: Call) -> Answer {
@@ -39,8 +37,8 @@ pub(super) async fn describe(Name(namespace): Name, call: Call) -> Answer {
     Ok(answer::json(&description(&call.service.generators.present(namespace)?)))
 }
 
-/// Generates the ids that a request asks for, and returns the content type and the body.
-pub(super) async fn batch(call: &Call, namespace: &str) -> Result<(HeaderValue, Buffer), Refusal> {
+/// Generates the ids that a request asks for.
+async fn batch(call: &Call, namespace: &str) -> Answer {
     let caller = call.caller()?;
 
     let mut data = Vec::new();
@@ -78,7 +76,7 @@ pub(super) async fn batch(call: &Call, namespace: &str) -> Result<(HeaderValue, 
         Format::Text => answer::TEXT,
         Format::Binary => answer::BINARY,
     };
-    Ok((content_type, buffer))
+    Ok(answer::from_buffer(content_type, buffer))
 }
 
 /// Writes a batch of ids into a response body. No JSON escaping is needed, because ids and scheme

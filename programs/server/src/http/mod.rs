@@ -10,7 +10,6 @@ mod monitoring;
 mod operation;
 mod recovery;
 mod sequences;
-mod shortcut;
 mod source;
 mod tinyid;
 
@@ -165,7 +164,7 @@ impl Http {
         (Ok(Request::from_parts(head, body)), caller.ok().map(|caller| caller.name.clone()))
     }
 
-    async fn serve_with_hyper(
+    async fn serve_requests(
         &self,
         stream: &mut Timed,
         keeps_alive: bool,
@@ -198,22 +197,15 @@ impl Http {
 
 impl Protocol for Http {
     async fn converse(self, mut stream: Timed, stop: CancellationToken) {
-        // The fast path cannot write the access log, so skip it if that log is on.
-        let needs_hyper = self.service.arguments.access_log
-            || shortcut::converse(&self.service, &self.requests, &mut stream, &stop)
-                .await
-                .unwrap_or(false);
-        if needs_hyper {
-            self.serve_with_hyper(&mut stream, true, &stop).await;
-        }
+        self.serve_requests(&mut stream, true, &stop).await;
 
-        let last = stream.overdue().map(|refusal| answer::raw(&refusal, "close"));
+        let last = stream.overdue().map(|refusal| answer::closing(&refusal));
         stream.close_with(&last.unwrap_or_default()).await;
     }
 
     fn refuse(&self, refusal: &Refusal) -> Vec<u8> {
         self.requests.record(refusal.reason.outcome(), Duration::ZERO);
-        answer::raw(refusal, "close")
+        answer::closing(refusal)
     }
 
     async fn exemption(&self, stream: &mut Timed) -> Option<Exemption> {
@@ -230,7 +222,7 @@ impl Protocol for Http {
     }
 
     async fn answer_once(&self, mut stream: Timed) {
-        self.serve_with_hyper(&mut stream, false, &CancellationToken::new()).await;
+        self.serve_requests(&mut stream, false, &CancellationToken::new()).await;
         stream.close_with(b"").await;
     }
 }

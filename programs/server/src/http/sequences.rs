@@ -51,7 +51,7 @@ pub(super) async fn take(Name(name): Name, call: Call) -> Answer {
         Some(run) => buffer.bytes.extend(run.numbers().flat_map(u64::to_be_bytes)),
         None => {}
     }
-    Ok(answer::from_buffer((content_type, buffer)))
+    Ok(answer::from_buffer(content_type, buffer))
 }
 
 /// Takes numbers of any kind of sequence, and lists each as the text that the caller should use.
@@ -73,14 +73,14 @@ pub(super) async fn next(Name(name): Name, call: Call) -> Answer {
     let out = &mut buffer.bytes;
     if format == Format::Text {
         texts.iter().for_each(|text| out.extend(text.bytes().chain(*b"\n")));
-        return Ok(answer::from_buffer((answer::TEXT, buffer)));
+        return Ok(answer::from_buffer(answer::TEXT, buffer));
     }
 
     out.extend_from_slice(b"{\"values\":[");
     texts.iter().for_each(|text| out.extend(Value::from(text).to_string().bytes().chain(*b",")));
     out.pop(); // the comma after the last text
     out.extend_from_slice(b"]}\n");
-    Ok(answer::from_buffer((answer::JSON, buffer)))
+    Ok(answer::from_buffer(answer::JSON, buffer))
 }
 
 pub(super) async fn list(call: Call) -> Answer {
@@ -95,7 +95,7 @@ pub(super) async fn list(call: Call) -> Answer {
 
     let mut buffer = call.service.buffer(1, text.len())?;
     buffer.bytes.extend_from_slice(text.as_bytes());
-    Ok(answer::from_buffer((answer::JSON, buffer)))
+    Ok(answer::from_buffer(answer::JSON, buffer))
 }
 
 pub(super) async fn show(Name(name): Name, call: Call) -> Answer {

@@ -1,4 +1,4 @@
-//! Reads from a request's headers whether it comes from a web page, or through a proxy.
+//! Reads from a request's headers whether it comes from a web page.
 //!
 //! Browsers send `Sec-Fetch-Site` only over HTTPS and to localhost. Elsewhere they send `Origin`
 //! with a POST, and `Referer` unless the page forbids it. A GET without all three looks like any
@@ -22,7 +22,6 @@ struct Seen<'a> {
     fetch_mode: Option<&'a str>,
     language: Option<&'a str>,
     agent: Option<&'a str>,
-    is_forwarded: bool,
 }
 
 pub(super) fn of(headers: &HeaderMap, arguments: &Arguments) -> Source {
@@ -46,7 +45,6 @@ pub(super) fn of(headers: &HeaderMap, arguments: &Arguments) -> Source {
         {
             Source::UnknownHost
         }
-        _ if seen.is_forwarded => Source::Proxy,
         _ => Source::Direct,
     }
 }
@@ -55,11 +53,7 @@ impl<'a> Seen<'a> {
     fn read(headers: &'a HeaderMap) -> Self {
         let mut seen = Self::default();
         for (name, value) in headers {
-            let name = name.as_str();
-            seen.is_forwarded |= matches!(name, "forwarded" | "via" | "x-real-ip")
-                || name.starts_with("x-forwarded-");
-
-            let place = match name {
+            let place = match name.as_str() {
                 "host" => &mut seen.host,
                 "x-forwarded-host" => &mut seen.forwarded_host,
                 "sec-fetch-site" => &mut seen.fetch_site,

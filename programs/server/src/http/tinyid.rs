@@ -56,7 +56,7 @@ async fn numbers(call: Call, style: Style) -> Answer {
     write_numbers(&run, b',', &mut buffer.bytes);
     buffer.bytes.pop(); // the comma after the last number
     buffer.bytes.extend_from_slice(after.as_bytes());
-    Ok(answer::from_buffer((content_type, buffer)))
+    Ok(answer::from_buffer(content_type, buffer))
 }
 
 /// Reserves a segment, which is a range of numbers that the client hands out by itself.

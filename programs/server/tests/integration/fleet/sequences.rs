@@ -19,8 +19,12 @@ fn a_replica_stays_ready_while_it_has_numbers_and_resumes_over_http() {
     let realm = Realm::of(Scheme::of::<Snowflake>());
     wait_until("the store is set up", || remote.declare_unused(&realm).is_ok());
     Sequences::new(std::sync::Arc::new(remote), Options::new()).confirm().unwrap();
-    let flags: [&[&str]; 2] = [&[], &["--generator", "snowflake"]];
-    let replicas = flags.map(|more| Server::replica(&[&["--store", &address], more].concat()));
+
+    let config = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&config, "[anonymous]\nnamespaces = ['*']\nadmin = true").unwrap();
+    let config = config.path().to_str().unwrap();
+    let flags = [["--config", config], ["--generator", "snowflake"]];
+    let replicas = flags.map(|more| Server::replica(&[["--store", &address], more].concat()));
     let [wire, with_ids] = replicas.each_ref().map(Wire::to);
     wait_until("both are ready", || wire.is_ready() && with_ids.is_ready());
     let last = *wire.numbers(1).unwrap().end().max(with_ids.numbers(1).unwrap().end());

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use super::limits::{LARGE, ONE_LARGE};
 use super::peer::Peer;
-use super::running::{Server, command};
+use super::running::{ALL_ARE_ADMINS, Server, command};
 
 #[test]
 fn a_startup_error_names_the_cause_and_hides_secrets() {
@@ -125,7 +125,7 @@ fn a_clean_stop_leaves_no_gap_and_a_crash_repeats_nothing() {
 
 #[test]
 fn a_stopped_sequence_degrades_the_server_until_it_is_set() {
-    let server = Server::start("");
+    let server = Server::start(ALL_ARE_ADMINS);
     eventually(|| server.get("/health").status == 200);
     server.get("/v1/sequences/a/numbers");
     let store = idgen_range::FileSequences::new(server.folder.path().join("state"));

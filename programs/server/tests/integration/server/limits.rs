@@ -8,7 +8,7 @@ use idgen_testkit::eventually;
 use rustix::process::Signal;
 
 use super::peer::Peer;
-use super::running::Server;
+use super::running::{ALL_ARE_ADMINS, Server};
 
 /// A configuration with enough memory for one answer to [`LARGE`], but not for two.
 pub(crate) const ONE_LARGE: &str = "max-batch = 300000\nanswer-memory-mib = 13\n";
@@ -68,7 +68,7 @@ fn a_token_goes_into_debt_for_a_large_request() {
 
 #[test]
 fn a_reload_forgives_no_debt() {
-    let server = Server::start("rate = 10");
+    let server = Server::start(&format!("rate = 10\n{ALL_ARE_ADMINS}"));
     assert_eq!(server.get("/v1/ids/ulid?count=600").status, 200);
     assert_eq!(server.request("POST /v1/reload", "", "").status, 200);
     assert_eq!(server.get("/v1/ids/ulid").status, 429);
@@ -122,16 +122,12 @@ fn unread_answers_are_limited_and_leave_room_for_single_ids() {
 #[test]
 fn the_memory_of_an_unread_answer_is_freed_after_the_timeout() {
     let server = Server::start(&format!("{ONE_LARGE}client-timeout = '3s'"));
-    // Cover both code paths: the HTTP/1.1 request takes the server's fast path, and the HTTP/1.0
-    // request goes through hyper.
-    for request in [LARGE, &LARGE.replace("1.1", "1.0")] {
-        let mut stuck = Peer::connect(&server.http);
-        eventually(|| {
-            stuck = Peer::connect(&server.http);
-            stuck.send(request).head().status == 200
-        });
-        eventually(|| server.get("/v1/ids/uuid-v4?count=50000").status == 200);
-    }
+    let mut stuck = Peer::connect(&server.http);
+    eventually(|| {
+        stuck = Peer::connect(&server.http);
+        stuck.send(LARGE).head().status == 200
+    });
+    eventually(|| server.get("/v1/ids/uuid-v4?count=50000").status == 200);
 }
 
 #[test]

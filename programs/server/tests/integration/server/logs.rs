@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::peer::Peer;
-use super::running::Server;
+use super::running::{ALL_ARE_ADMINS, Server};
 
 const SHOP: &str = "[tokens.shop]\nsecret = 'hunter2-shop'\nnamespaces = ['*']\nadmin = true";
 const AS_SHOP: &str = "authorization: Bearer hunter2-shop\r\n";
@@ -17,7 +17,7 @@ fn start(config: &str, flags: &str) -> Server {
 #[test]
 fn a_level_hides_the_less_important_lines() {
     let levels = |level: &str| {
-        let server = start("", &format!("--log-level {level}"));
+        let server = start(ALL_ARE_ADMINS, &format!("--log-level {level}"));
         server.get("/v1/ids");
         Peer::connect(&server.redis).command("EXPIRE a 1");
         server.configure("wrong");

@@ -11,7 +11,7 @@ use idgen_testkit::eventually;
 use tempfile::TempDir;
 
 use super::peer::Peer;
-use super::running::Server;
+use super::running::{ALL_ARE_ADMINS, Server};
 
 #[test]
 fn leaf_s_route_spreads_rare_ids_over_shards() {
@@ -25,7 +25,7 @@ fn leaf_s_route_spreads_rare_ids_over_shards() {
 
 #[test]
 fn an_operator_gets_into_a_full_server_and_sees_why_it_is_full() {
-    let server = Server::start("max-connections = 1");
+    let server = Server::start(&format!("max-connections = 1\n{ALL_ARE_ADMINS}"));
     let mut first = Peer::connect(&server.redis);
     assert_eq!(first.command("PING"), "+PONG");
     server.get("/v1/ids/ulid").assert_refused(503, "too many connections");
@@ -45,7 +45,7 @@ fn an_operator_gets_into_a_full_server_and_sees_why_it_is_full() {
     });
     assert_eq!(server.log().matches("limits.max-connections").count(), 1);
 
-    server.configure("max-connections = 10");
+    server.configure(&format!("max-connections = 10\n{ALL_ARE_ADMINS}"));
     eventually(|| server.request("POST /v1/reload", "", "").status == 200);
     assert_eq!(server.get("/v1/ids/ulid").status, 200);
     assert_eq!(first.command("PING"), "+PONG");
@@ -69,20 +69,17 @@ fn sonyflakes(server: &Server) -> u64 {
 fn the_work_for_a_client_that_has_left_stops() {
     let config = "max-batch = 1000000";
     let server = Server::start_in(TempDir::new().unwrap(), config, &["--generator", "sonyflake"]);
-    // The first request takes the fast path, and the second goes through hyper.
-    for version in ["1.1", "1.0"] {
+    let before = sonyflakes(&server);
+    let mut client = Peer::connect(&server.http);
+    client.send("GET /v1/ids?count=1000000 HTTP/1.1\r\n\r\n");
+    eventually(|| sonyflakes(&server) > before);
+    drop(client);
+    // A batch that went on would take its turns beside this one.
+    eventually(|| {
         let before = sonyflakes(&server);
-        let mut client = Peer::connect(&server.http);
-        client.send(format!("GET /v1/ids?count=1000000 HTTP/{version}\r\n\r\n"));
-        eventually(|| sonyflakes(&server) > before);
-        drop(client);
-        // A batch that went on would take its turns beside this one.
-        eventually(|| {
-            let before = sonyflakes(&server);
-            assert!(before < 900_000, "the batch has gone on");
-            server.get("/v1/ids?count=3000").status == 200 && sonyflakes(&server) == before + 3_000
-        });
-    }
+        assert!(before < 900_000, "the batch has gone on");
+        server.get("/v1/ids?count=3000").status == 200 && sonyflakes(&server) == before + 3_000
+    });
 }
 
 #[test]
@@ -103,7 +100,7 @@ fn a_client_that_has_only_finished_sending_gets_its_answer() {
 
 #[test]
 fn head_takes_no_number_and_creates_no_sequence() {
-    let server = Server::start("");
+    let server = Server::start(ALL_ARE_ADMINS);
     assert_eq!(server.request("PUT /v1/sequences/bills?ordered=true", "", "").status, 200);
     let head = |path: &str| {
         Peer::connect(&server.http).send(format!("HEAD {path} HTTP/1.1\r\n\r\n")).head().status
@@ -161,7 +158,8 @@ fn an_expired_certificate_does_not_replace_a_good_one() {
     let request = "touch index; openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
         -subj /CN=test -keyout key.pem -out request";
     run(folder.path(), &format!("{request}; {}; cp cert.pem good.pem", sign("2099")));
-    let server = Server::start_in(folder, "[tls]\ncertificate = 'cert.pem'\nkey = 'key.pem'", &[]);
+    let config = format!("{ALL_ARE_ADMINS}[tls]\ncertificate = 'cert.pem'\nkey = 'key.pem'");
+    let server = Server::start_in(folder, &config, &[]);
 
     let reload = format!(
         "curl -s --noproxy '*' --cacert good.pem -X POST https://{}/v1/reload",

@@ -3,11 +3,11 @@
 use idgen_testkit::eventually;
 use serde_json::Value;
 
-use super::running::Server;
+use super::running::{ALL_ARE_ADMINS, Server};
 
 #[test]
 fn every_described_operation_answers_as_described() {
-    let server = Server::start("");
+    let server = Server::start(ALL_ARE_ADMINS);
     eventually(|| server.get("/health").status == 200);
     server.get("/v1/sequences/orders/numbers");
     let document = server.get("/openapi.json").json();
@@ -31,7 +31,7 @@ fn every_described_operation_answers_as_described() {
 
 #[test]
 fn the_defaults_of_generated_clients_are_accepted() {
-    let server = Server::start("");
+    let server = Server::start(ALL_ARE_ADMINS);
     let defaults = "confirm_leap=false&change_stride=false&ordered=false";
     let create = format!("PUT /v1/sequences/orders?next=5&only_new=true&{defaults}");
     assert_eq!(server.request(&create, "", "").status, 200);

@@ -3,7 +3,7 @@
 
 use tempfile::TempDir;
 
-use super::running::{Server, command};
+use super::running::{ALL_ARE_ADMINS, Server, command};
 
 const BROWSER: &str = "user-agent: Mozilla/5.0";
 
@@ -59,7 +59,7 @@ fn a_foreign_host_gets_only_ids_and_numbers() {
         assert_eq!(rights(&server, &format!("host: {host}, {BROWSER}")), [200, 403, 403], "{host}");
     }
     for host in ["LOCALHOST:7474", "ids.localhost", "localhost.", "127.0.0.1", "[::1]:7474"] {
-        assert_eq!(rights(&server, &format!("host: {host}, {BROWSER}")), [200; 3], "{host}");
+        assert_eq!(rights(&server, &format!("host: {host}, {BROWSER}")), [200, 200, 403], "{host}");
     }
     let page = format!("host: ids\r\n{BROWSER}\r\n");
     server.request("GET /metrics", &page, "").assert_refused(403, "--allow-host");
@@ -77,7 +77,7 @@ fn a_foreign_host_costs_only_a_browser_its_rights() {
     ] {
         assert_eq!(
             rights(&server, &format!("host: myhost, {headers}")),
-            [200, status, status],
+            [200, status, 403],
             "{headers}"
         );
     }
@@ -87,8 +87,8 @@ fn a_foreign_host_costs_only_a_browser_its_rights() {
 fn once_hosts_are_named_any_other_gets_nothing() {
     let flags = ["--allow-host", "ids.example,shop.example:8080"];
     let server = Server::start_in(TempDir::new().unwrap(), "", &flags);
-    assert_eq!(rights(&server, "host: IDS.example:7474"), [200; 3]);
-    assert_eq!(rights(&server, "host: 127.0.0.1:7474"), [200; 3]);
+    assert_eq!(rights(&server, "host: IDS.example:7474"), [200, 200, 403]);
+    assert_eq!(rights(&server, "host: 127.0.0.1:7474"), [200, 200, 403]);
     assert_eq!(rights(&server, "host: other.example"), [403; 3]);
     assert_eq!(rights(&server, "host: 127.0.0.1, origin: http://shop.example:8080")[0], 200);
     assert_eq!(rights(&server, "host: 127.0.0.1, origin: http://shop.example:9090")[0], 403);
@@ -106,21 +106,28 @@ fn a_public_server_keeps_its_metrics_open_under_any_name() {
 }
 
 #[test]
-fn a_forwarded_request_has_only_the_admin_right_that_is_written_down() {
+fn a_local_client_has_only_the_admin_right_that_is_written_down() {
     let implicit = Server::start("");
-    let explicit = Server::start("[anonymous]\nnamespaces = ['*']\nadmin = true");
-    for header in ["x-forwarded-for", "X-Forwarded-Proto", "forwarded", "x-real-ip", "via"] {
-        assert_eq!(rights(&implicit, &format!("{header}: a")), [200, 200, 403], "{header}");
-        assert_eq!(rights(&explicit, &format!("{header}: a")), [200; 3], "{header}");
+    let explicit = Server::start(ALL_ARE_ADMINS);
+
+    // A bare `proxy_pass` of nginx adds no header, and replaces the host.
+    for headers in ["host: 127.0.0.1:7474", "x-forwarded-for: 192.0.2.1"] {
+        assert_eq!(rights(&implicit, headers), [200, 200, 403], "{headers}");
+        assert_eq!(rights(&explicit, headers), [200; 3], "{headers}");
     }
-    implicit
-        .request("PUT /v1/sequences/a?next=9999", "via: a\r\n", "")
-        .assert_refused(403, "proxy");
+
+    for line in [
+        "PUT /v1/sequences/a?next=9000000000000000000",
+        "POST /v1/confirm?none_missing=true",
+        "POST /v1/resume?nothing_was_lost=true",
+    ] {
+        implicit.request(line, "", "").assert_refused(403, "IDGEN_TOKEN");
+    }
 }
 
 #[test]
 fn a_leap_over_most_of_a_sequence_needs_a_confirmation() {
-    let server = Server::start("");
+    let server = Server::start(ALL_ARE_ADMINS);
     let set =
         |name, query: &str| server.request(&format!("PUT /v1/sequences/{name}?{query}"), "", "");
     assert_eq!(set("old", "next=1000000000000000000").status, 200);

@@ -4,7 +4,7 @@ use std::fs;
 
 use idgen_testkit::eventually;
 
-use super::running::Server;
+use super::running::{ALL_ARE_ADMINS, Server};
 
 #[cfg(feature = "stores")]
 #[test]
@@ -26,8 +26,7 @@ fn only_operators_learn_the_address_of_a_failing_store() {
     for path in paths.into_iter().chain(reports) {
         eventually(|| is_told(&server, path, "authorization: Bearer for-the-operator\r\n"));
         assert!(!is_told(&server, path, "authorization: Bearer for-the-app\r\n"), "{path}");
-        assert!(!is_told(&server, path, "") && !is_told(&open, path, "via: proxy\r\n"), "{path}");
-        assert_eq!(is_told(&open, path, ""), reports.contains(&path), "{path}");
+        assert!(!is_told(&server, path, "") && !is_told(&open, path, ""), "{path}");
     }
     open.get("/v1/ids").assert_refused(503, "log has the cause");
     let reply = super::peer::Peer::connect(&open.redis).command("INCR a");
@@ -82,8 +81,8 @@ fn an_operator_confirms_over_http_that_no_sequence_is_missing() {
 fn a_script_that_creates_its_sequences_again_repeats_no_number() {
     let create =
         |server: &Server| server.request("PUT /v1/sequences/b?next=7&only_new=true", "", "");
-    create(&after_a_loss("")).assert_refused(409, "stopped");
-    let server = Server::start("");
+    create(&after_a_loss(ALL_ARE_ADMINS)).assert_refused(409, "stopped");
+    let server = Server::start(ALL_ARE_ADMINS);
     for first in ["7", "8"] {
         assert_eq!(create(&server).status, 200);
         assert_eq!(server.get("/v1/sequences/b/numbers").json()["first"], first);
@@ -92,7 +91,7 @@ fn a_script_that_creates_its_sequences_again_repeats_no_number() {
 
 #[test]
 fn resuming_over_http_cannot_undo_a_proven_loss() {
-    let server = after_a_loss("");
+    let server = after_a_loss(ALL_ARE_ADMINS);
     server.request("POST /v1/resume?nothing_was_lost=true", "", "").assert_refused(409, "stopped");
     server.get("/v1/sequences/a/numbers").assert_refused(409, "stopped");
 }
@@ -101,7 +100,7 @@ fn resuming_over_http_cannot_undo_a_proven_loss() {
 fn a_leap_is_not_judged_while_the_record_cannot_be_read() {
     use idgen_range::{FileSequences, Options, Sequences};
 
-    let server = Server::start("");
+    let server = Server::start(ALL_ARE_ADMINS);
     let store = FileSequences::new(server.folder.path().join("state"));
     let folder = store.folder().to_owned();
     let sequences = Sequences::new(std::sync::Arc::new(store), Options::new().limit(2_147_483_647));

@@ -8,7 +8,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use super::peer::Peer;
-use super::running::Server;
+use super::running::{ALL_ARE_ADMINS, Server};
 
 #[test]
 fn the_three_formats_continue_one_increasing_series() {
@@ -193,7 +193,7 @@ fn all_protocols_count_in_one_sequence() {
 
 #[test]
 fn an_operator_creates_a_sequence_and_moves_it_only_forward() {
-    let server = Server::start("[sequences]\ncreate = false");
+    let server = Server::start(&format!("[sequences]\ncreate = false\n{ALL_ARE_ADMINS}"));
     server.get("/v1/sequences/a/numbers").assert_refused(404, "no sequence 'a'");
     server.request("PUT /v1/sequences/a", "", r#"{"next":"9007199254740993"}"#);
     assert_eq!(server.get("/v1/sequences/a/numbers").json()["first"], "9007199254740993");
@@ -241,22 +241,11 @@ fn a_list_continues_after_a_name() {
 }
 
 #[test]
-fn plain_requests_and_other_requests_get_the_same_answers_on_one_connection() {
+fn requests_in_one_packet_get_their_own_answers() {
     let server = Server::start("");
     let mut client = Peer::connect(&server.http);
-    let ask = |client: &mut Peer| {
-        ["", "", "?count=2", "?count=0", "?count=5000&format=binary"].map(|query| {
-            let reply = client.request(&format!("GET /v1/ids/ulid{query}"), "", "");
-            let headers = ["content-type", "cache-control"].map(|name| reply.header(name).unwrap());
-            (reply.status, headers.join(", "), reply.body.len())
-        })
-    };
-    let plain = ask(&mut client);
-    // Send two requests in one packet. The server's fast path cannot handle that, so hyper takes
-    // over the connection. Its answers must match those of the fast path.
     client.send("GET /v1/ids/ulid HTTP/1.1\r\n\r\n".repeat(2));
     assert_ne!(client.reply().json()["ids"], client.reply().json()["ids"]);
-    assert_eq!(ask(&mut client), plain);
 }
 
 #[test]

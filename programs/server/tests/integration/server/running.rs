@@ -11,6 +11,9 @@ use tempfile::TempDir;
 
 use super::peer::{Peer, Reply};
 
+/// A configuration that lets clients without a token do everything, including what needs `admin`.
+pub(crate) const ALL_ARE_ADMINS: &str = "[anonymous]\nnamespaces = ['*']\nadmin = true\n";
+
 pub(crate) struct Server {
     process: Child,
     pub(crate) folder: TempDir,

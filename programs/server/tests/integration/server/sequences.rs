@@ -10,7 +10,7 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 
 use super::peer::Peer;
-use super::running::Server;
+use super::running::{ALL_ARE_ADMINS, Server};
 
 const TOKENS: &str = "[tokens.operator]\nsecret = 'operator'\nnamespaces = ['*']\nadmin = true\n\
                       [anonymous]\nnamespaces = ['*']";
@@ -74,7 +74,8 @@ fn a_sequence_of_the_folder_does_not_begin_again_in_a_new_store() {
 #[test]
 fn a_configured_stride_does_not_take_the_numbers_of_another_site() {
     let odd = machine(Options::new().stride(Stride::ODD));
-    let server = Server::start_in(odd, "[sequences]\nstep = 3\noffset = 1", &[]);
+    let server =
+        Server::start_in(odd, &format!("[sequences]\nstep = 3\noffset = 1\n{ALL_ARE_ADMINS}"), &[]);
     let set = |query| server.request(&format!("PUT /v1/sequences/orders?{query}"), "", "");
     set("next=2001").assert_refused(409, "every site");
     assert_eq!(set("next=9000&change_stride=true").json()["next"], "9001");
@@ -82,7 +83,7 @@ fn a_configured_stride_does_not_take_the_numbers_of_another_site() {
 
 #[test]
 fn a_cycle_is_served_only_where_clients_use_numbers_at_once() {
-    let server = Server::start("");
+    let server = Server::start(ALL_ARE_ADMINS);
     let put = |query| server.request(&format!("PUT /v1/sequences/codes?{query}"), "", "");
     for _ in 0..2 {
         assert_eq!(put("cycle=1..3&reuse_after=1h").json()["kind"], "cycle 1..3, reuse after 1h");
@@ -106,7 +107,7 @@ fn a_cycle_is_served_only_where_clients_use_numbers_at_once() {
 
 #[test]
 fn a_dated_sequence_gives_texts_and_never_a_bare_count() {
-    let server = Server::start("");
+    let server = Server::start(ALL_ARE_ADMINS);
     server.get("/v1/sequences/bills/next").assert_refused(404, "no sequence");
     let body = r#"{"format": "<b>\"\\{date}-{n:02}", "per": "year", "zone": "ZONE"}"#;
     let body = body.replace("ZONE", &idgen_rig::zone_at_noon());
@@ -129,7 +130,7 @@ fn a_dated_sequence_gives_texts_and_never_a_bare_count() {
 
 #[test]
 fn an_ordered_sequence_increases_over_the_server_and_another_process() {
-    let server = Server::start("");
+    let server = Server::start(ALL_ARE_ADMINS);
     server.request("PUT /v1/sequences/turns?ordered=true", "", "");
     let store = Arc::new(FileSequences::new(server.folder.path().join("state")));
     let (other, mut redis) = (Sequences::new(store, Options::new()), Peer::connect(&server.redis));

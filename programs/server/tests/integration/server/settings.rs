@@ -7,7 +7,7 @@ use idgen_testkit::eventually;
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-use super::running::{Server, command};
+use super::running::{ALL_ARE_ADMINS, Server, command};
 
 #[cfg(unix)] // sends SIGHUP
 #[test]
@@ -65,14 +65,16 @@ fn without_a_store_a_server_that_needs_a_node_id_does_not_start() {
 fn without_a_store_a_server_serves_only_its_generators_and_no_sequence() {
     for (flags, snowflakes) in [(["--generator", "ulid"], 404), (["--node", "7"], 200)] {
         let folder = TempDir::new().unwrap();
-        let command = without_store(&folder, &flags);
+        let mut command = without_store(&folder, &flags);
+        command.env("IDGEN_TOKEN", "for-the-operator");
         let server = Server::run(folder, command);
         eventually(|| server.get("/health/ready").status == 200);
 
-        assert_eq!(server.get("/v1/ids").status, 200);
-        assert_eq!(server.get("/v1/ids/snowflake").status, snowflakes);
+        let operator = "authorization: Bearer for-the-operator\r\n";
+        assert_eq!(server.request("GET /v1/ids", operator, "").status, 200);
+        assert_eq!(server.request("GET /v1/ids/snowflake", operator, "").status, snowflakes);
         for line in ["POST /v1/sequences/orders/numbers", "PUT /v1/sequences/orders?next=5"] {
-            server.request(line, "", "").assert_refused(404, "has no store");
+            server.request(line, operator, "").assert_refused(404, "has no store");
         }
     }
 }
@@ -104,7 +106,7 @@ fn a_wrong_variable_opens_nothing() {
 
 #[test]
 fn a_value_of_the_wrong_type_is_named_by_its_key() {
-    let server = Server::start("");
+    let server = Server::start(ALL_ARE_ADMINS);
     for (config, words) in [
         ("rate = \"1000\"", "line 3, key limits.rate: expected a whole number"),
         ("[tokens]\nshop = { secret = 'a=b', rate = '1' }", "key tokens.shop.rate"),

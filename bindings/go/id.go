@@ -61,13 +61,9 @@ func (id *ID) UnmarshalText(text []byte) error {
 	return err
 }
 
-// UnmarshalJSON reads a string or a number. Null leaves the id unchanged.
-func (id *ID) UnmarshalJSON(data []byte) error {
-	if string(data) == "null" {
-		return nil
-	}
-	return id.UnmarshalText(unquote(data))
-}
+// UnmarshalJSON reads a string, or a number below 2^53. The sender may have rounded a larger number,
+// so only [TextOrNumber] reads those. Null leaves the id unchanged.
+func (id *ID) UnmarshalJSON(data []byte) error { return readJSONID(data, id.UnmarshalText) }
 
 // Value returns the id as an int64, for database/sql.
 func (id ID) Value() (driver.Value, error) { return int64(id), nil }
@@ -123,13 +119,8 @@ func (id *AnyID) UnmarshalText(text []byte) error {
 	return err
 }
 
-// UnmarshalJSON reads a string or a number. Null leaves the id unchanged.
-func (id *AnyID) UnmarshalJSON(data []byte) error {
-	if string(data) == "null" {
-		return nil
-	}
-	return id.UnmarshalText(unquote(data))
-}
+// UnmarshalJSON reads the same values as [ID.UnmarshalJSON].
+func (id *AnyID) UnmarshalJSON(data []byte) error { return readJSONID(data, id.UnmarshalText) }
 
 // Value returns the id as an int64, for database/sql. An id of 2^63 or more becomes a decimal
 // string, which an unsigned or numeric column accepts. SQLite would round it, so use a TEXT column
@@ -176,11 +167,4 @@ func scanDecimal(source any, most uint64, target string) (uint64, error) {
 		return 0, invalidColumn(source, target)
 	}
 	return 0, fmt.Errorf("%w: %d is out of range for idgen.%s, which is from 0 to %d", ErrInvalid, source, target, most)
-}
-
-func unquote(data []byte) []byte {
-	if len(data) >= 2 && data[0] == '"' && data[len(data)-1] == '"' {
-		return data[1 : len(data)-1]
-	}
-	return data
 }

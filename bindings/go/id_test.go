@@ -57,13 +57,34 @@ func TestPropEachFormReadsBack(t *testing.T) {
 	}
 }
 
-func TestJSONMayHaveANumberOrNull(t *testing.T) {
-	id := decode[ID](t, []byte("794354201395228673"))
+func TestJSONMayHaveASmallNumberOrNull(t *testing.T) {
+	id := decode[ID](t, []byte("9007199254740991"))
 	equal(t, json.Unmarshal([]byte("null"), &id), nil)
 	for _, text := range []string{`-1`, `1.5`, `1e3`, `""`, `"+1"`, `"null"`, `true`, `[1]`, `9223372036854775808`} {
 		wraps(t, json.Unmarshal([]byte(text), &id), ErrInvalid)
 	}
-	equal(t, id, 794354201395228673)
+	equal(t, id, 9007199254740991)
+}
+
+func TestJSONRefusesANumberThatMayBeRounded(t *testing.T) {
+	for _, target := range []any{new(ID), new(AnyID)} {
+		for _, text := range []string{`9007199254740992`, `925803180261056500`} {
+			wraps(t, json.Unmarshal([]byte(text), target), ErrInvalid)
+		}
+	}
+}
+
+func TestTextOrNumberReadsExactNumbers(t *testing.T) {
+	for _, text := range []string{`794354201395228673`, `"794354201395228673"`} {
+		stored := decode[TextOrNumber[ID]](t, []byte(text))
+		equal(t, json.Unmarshal([]byte("null"), &stored), nil)
+		equal(t, string(encode(stored)), `"794354201395228673"`)
+	}
+	equal(t, decode[TextOrNumber[AnyID]](t, []byte(`18446744073709551615`)).ID, 1<<64-1)
+
+	for _, text := range []string{`-1`, `1.5`, `9.25e17`, `9223372036854775808`} {
+		wraps(t, json.Unmarshal([]byte(text), new(TextOrNumber[ID])), ErrInvalid)
+	}
 }
 
 func TestScanRefusesWhatIsNoID(t *testing.T) {

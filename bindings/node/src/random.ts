@@ -64,10 +64,6 @@ function generator(scheme: string): Generate {
 
 /** Returns no id if the arguments name no time. */
 function atTime(scheme: string, first: unknown, second: unknown): string | undefined {
-  const time = givenTime(first, second, warn);
+  const time = givenTime(first, second);
   return time === undefined ? undefined : named(scheme).at(time);
-}
-
-function warn(message: string): void {
-  process.emitWarning(message, "IdgenWarning");
 }

@@ -6,33 +6,28 @@ import { invalid, isDate, isUint8Array } from "./arguments.js";
 /** A `Date`, or milliseconds since 1970. */
 export type Time = Date | number;
 
-/** Milliseconds from 2001 on. Smaller numbers in a list are more likely counts than times. */
-const RECENT = 1e12;
-
 /** A smaller number is an index, as from lodash's `times`, and no time on the first day of 1970. */
 const INDEXES = 86_400_000;
 
-/** @internal Returns nothing if the arguments name no time, as when `map` or a model calls us back. */
-export function givenTime(
-  first: unknown,
-  second: unknown,
-  warn: (message: string) => void,
-): Time | undefined {
-  if (typeof second === "number") {
-    if (isDate(first) || (typeof first === "number" && first >= RECENT)) {
-      warnOfTime(warn);
-    }
-    return undefined;
-  }
+/**
+ * @internal Returns nothing if the arguments name no time, as when a model calls us back with its row.
+ * Throws if they name a time in a form that we do not read.
+ */
+export function givenTime(first: unknown, second: unknown): Time | undefined {
   refuseBytes(first, second);
   if (isIndex(first)) {
     return undefined;
   }
-  const time = typeof first === "number" || isDate(first) ? first : Object(first).msecs;
-  if (time === undefined && looksLikeTime(first)) {
-    warnOfTime(warn);
+  if (typeof first === "number" || isDate(first)) {
+    return first;
   }
-  return time;
+
+  if (looksLikeTime(first)) {
+    throw invalid(
+      "the time must be a Date or a number of milliseconds; for the present time, pass no argument",
+    );
+  }
+  return Object(first).msecs;
 }
 
 /** @internal The package `uuid` takes random bytes and a buffer to fill. Ignoring either gives a wrong id. */
@@ -60,17 +55,13 @@ function isIndex(value: unknown): boolean {
 }
 
 function looksLikeTime(value: unknown): boolean {
-  return typeof value === "bigint" || typeof value === "string" || "timestamp" in Object(value);
-}
-
-let hasWarned = false;
-
-/** This is no error, because the caller may be a framework that passes its own arguments. */
-function warnOfTime(warn: (message: string) => void): void {
-  if (!hasWarned) {
-    hasWarned = true;
-    warn(
-      "idgen ignores this argument; to generate an id for a given time, pass only a Date or a number",
-    );
+  if (typeof value === "bigint" || typeof value === "string") {
+    return true;
   }
+
+  const object = Object(value);
+  // A row may have a timestamp too, but then has other keys.
+  const isOption = "timestamp" in object && Object.keys(object).join() === "timestamp";
+  // Temporal has the first. Day.js, Luxon and Moment have the second.
+  return isOption || "epochMilliseconds" in object || typeof object.valueOf?.() === "number";
 }

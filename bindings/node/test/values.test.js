@@ -44,11 +44,29 @@ test("conversions can be passed as callbacks", () => {
   assert.deepEqual([v1, v1].map(toBytes).map(fromBytes), [v1, v1]);
 });
 
-test("a buffer is refused, and a time in another form gets a warning", (context) => {
+test("each time of a list gets its own id", () => {
+  globalThis.crypto ??= webcrypto;
+  const times = [time, new Date("1999-01-01")];
+  for (const make of [uuid7, ulid, web.uuid7, web.ulid]) {
+    assert.deepEqual(times.map(make).map(timeOf), times);
+    assert.deepEqual(times.map(Number).map(make).map(timeOf), times);
+  }
+});
+
+test("a time in another form is refused, but a row with a timestamp is no time", () => {
+  globalThis.crypto ??= webcrypto;
+  const others = ["2020-01-01", 5n, { timestamp: 5 }, { epochMilliseconds: 5 }, Object(5)];
+  for (const make of [uuid7, ulid, web.uuid7, web.ulid]) {
+    for (const other of others) {
+      assert.throws(() => make(other), code("INVALID"));
+      assert.throws(() => [other].map(make), code("INVALID"));
+    }
+    assert.ok(timeOf(make({ timestamp: time, item: "pen" })) > time);
+  }
+});
+
+test("a buffer is refused", () => {
   assert.throws(() => idgen.uuid4(undefined, Buffer.alloc(16)), code("INVALID"));
-  const { mock } = context.mock.method(process, "emitWarning", () => {});
-  assert.ok([uuid7("2024-03-01"), ulid(5n)].map(timeOf).every((made) => made > time));
-  assert.equal(mock.callCount(), 1);
 });
 
 test("times, versions, validity and bytes", () => {

@@ -16,7 +16,7 @@ class Counter {
 
   /** Returns the time, followed by `bits` other bits. */
   next(bits: number, given: unknown[]): bigint {
-    const time = given.length > 0 ? givenTime(given[0], given[1], console.warn) : undefined;
+    const time = given.length > 0 ? givenTime(given[0], given[1]) : undefined;
     const random = randomBits();
     if (time !== undefined) {
       return join(checked(time), random, bits);

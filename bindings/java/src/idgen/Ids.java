@@ -316,7 +316,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         private boolean measured = Settings.isMeasuredByDefault();
         private boolean reserve = true;
         private int blockBits;
-        private Boolean sendPassword;
+        private boolean sendPassword;
 
         private Builder(String scheme) {
             this.scheme = Objects.requireNonNull(scheme, "scheme");
@@ -383,8 +383,8 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         }
 
         /**
-         * Sets whether the serialised handle includes the store's password. By default it includes one passed to
-         * {@link #store}, but not one from the environment. A copy without it needs its own {@code IDGEN_STORE}.
+         * Sets whether the serialised handle includes the store's password. By default it does not, so a copy
+         * in another process needs its own {@code IDGEN_STORE}.
          */
         public Builder sendPassword(boolean sendPassword) {
             this.sendPassword = sendPassword;
@@ -403,8 +403,8 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         }
 
         private Settings settings() {
-            boolean sends = Objects.requireNonNullElse(sendPassword, store != null);
-            return new Settings(scheme, store, node, maxWaitNanos, spread, measured, !reserve, blockBits, sends, null);
+            return new Settings(
+                scheme, store, node, maxWaitNanos, spread, measured, !reserve, blockBits, sendPassword, null);
         }
     }
 }

@@ -197,7 +197,7 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
         private final String name;
         private String store;
         private long createAt = -1;
-        private Boolean sendPassword;
+        private boolean sendPassword;
 
         private Builder(String name) {
             this.name = Objects.requireNonNull(name, "name");
@@ -229,8 +229,7 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
 
         /** Opens the handle. */
         public Sequence open() {
-            boolean sends = Objects.requireNonNullElse(sendPassword, store != null);
-            return new Sequence(name, Native.openSequence(name, store, createAt), sends, null);
+            return new Sequence(name, Native.openSequence(name, store, createAt), sendPassword, null);
         }
     }
 }

@@ -77,9 +77,10 @@ class TravelTest {
         assertMatches("3\\d\\d", traveller(store, sent.get(0)));
         assertMatches("3\\d\\d", traveller(null, sent.get(1)));
         try (Ids given = Ids.builder("snowflake").store(store).open();
-             Ids withheld = Ids.builder("snowflake").store(store).sendPassword(false).open()) {
-            assertTrue(hasPassword(write(given)));
-            assertFalse(hasPassword(write(withheld)));
+             Ids requested = Ids.builder("snowflake").store(store).sendPassword(true).open()) {
+            assertFalse(hasPassword(write(given)));
+            assertMatches("3\\d\\d", traveller(store, write(given)));
+            assertTrue(hasPassword(write(requested)));
         }
     }
 

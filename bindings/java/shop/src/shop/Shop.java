@@ -33,7 +33,7 @@ import org.springframework.web.bind.annotation.RestController;
 public class Shop {
     @Entity(name = "orders")
     public static class Order {
-        @Id @GeneratedId public Long id;
+        @Id @GeneratedId(allowAssigned = true) public Long id;
         public long cents = 7;
     }
 

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -61,8 +62,8 @@ class DifferencesTest {
             String calls = cells[1].split(" of ")[0];
             String entity = cells[1].substring(calls.length());
 
-            // One column stands for entities without a version, and for those with a primitive one.
-            List<String> differences = List.of(cells[2], cells[2], cells[3]);
+            // The difference is the same with any kind of version, and without one.
+            List<String> differences = Collections.nCopies(Rows.IDENTITY_PAIRS.size(), cells[2]);
             for (String call : calls.split(", ")) {
                 listed.add(call + entity + ": " + differences);
             }

@@ -2,6 +2,8 @@ package inserts;
 
 import idgen.hibernate.GeneratedId;
 import jakarta.persistence.CascadeType;
+import jakarta.persistence.Embeddable;
+import jakarta.persistence.EmbeddedId;
 import jakarta.persistence.Entity;
 import jakarta.persistence.GeneratedValue;
 import jakarta.persistence.GenerationType;
@@ -25,6 +27,7 @@ final class Rows {
 
     static final List<Pair> PAIRS = List.of(
         new Pair(OurLong.class, TheirLong.class),
+        new Pair(OurAssigned.class, TheirLong.class),
         new Pair(OurPrimitive.class, TheirPrimitive.class),
         new Pair(OurUuid.class, TheirUuid.class),
         new Pair(OurText.class, TheirText.class),
@@ -66,6 +69,17 @@ final class Rows {
     @Entity(name = "OurLong")
     static class OurLong extends Row<OurLong> {
         @Id @GeneratedId Long id;
+    }
+
+    @Entity(name = "OurAssigned")
+    static class OurAssigned extends Row<OurAssigned> {
+        @Id @GeneratedId(allowAssigned = true) Long id;
+    }
+
+    @Entity(name = "OurAssignedVersioned")
+    static class OurAssignedVersioned extends Row<OurAssignedVersioned> {
+        @Id @GeneratedId(allowAssigned = true) Long id;
+        @Version Long version;
     }
 
     @Entity(name = "TheirLong")
@@ -170,6 +184,17 @@ final class Rows {
     static class OurPart extends Row<OurPart> {
         @Id @GeneratedId Long id;
         @Id Long tenant = 7L;
+    }
+
+    @Embeddable
+    static class EmbeddedKey implements Serializable {
+        Long tenant = 7L;
+        @GeneratedId Long serial;
+    }
+
+    @Entity(name = "OurEmbedded")
+    static class OurEmbedded extends Row<OurEmbedded> {
+        @EmbeddedId EmbeddedKey id = new EmbeddedKey();
     }
 
     @Entity(name = "TheirPart")

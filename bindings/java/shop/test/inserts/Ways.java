@@ -161,7 +161,7 @@ record Ways(SessionFactory factory, Class<? extends Row<?>> type) {
         factory.inStatelessTransaction(work);
     }
 
-    private Row<?> row(String name) {
+    Row<?> row(String name) {
         Row<?> row = BeanUtils.instantiateClass(type);
         row.name = name;
         return row;

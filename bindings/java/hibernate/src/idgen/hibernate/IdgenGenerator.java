@@ -11,16 +11,18 @@ import org.hibernate.generator.AnnotationBasedGenerator;
 import org.hibernate.generator.BeforeExecutionGenerator;
 import org.hibernate.generator.EventType;
 import org.hibernate.generator.GeneratorCreationContext;
+import org.hibernate.id.IdentifierGenerationException;
 import org.hibernate.mapping.Property;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.type.CompositeType;
 
 /** Implements {@link GeneratedId}. It holds no handle, so a restart of the application leaves none behind. */
 public class IdgenGenerator implements BeforeExecutionGenerator, AnnotationBasedGenerator<GeneratedId> {
-    private static final long serialVersionUID = 2;
+    private static final long serialVersionUID = 3;
 
     private IdSource source;
     private String name;
+    private boolean allowsAssigned;
 
     @Override
     public void initialize(GeneratedId annotation, Member member, GeneratorCreationContext context) {
@@ -30,6 +32,7 @@ public class IdgenGenerator implements BeforeExecutionGenerator, AnnotationBased
             : member instanceof Field field ? field.getType() : ((Method) member).getReturnType();
         source = new IdSource(annotation.value(), annotation.sequence(), type);
         name = member instanceof Field ? member.getName() : member.getName().replaceFirst("^get", "");
+        allowsAssigned = annotation.allowAssigned();
         if (!source.fits()) {
             throw new MappingException(member + " cannot hold these ids; make it a Long or a String");
         }
@@ -41,8 +44,15 @@ public class IdgenGenerator implements BeforeExecutionGenerator, AnnotationBased
         Object preset = entity == null ? null : preset(session, entity, value);
         // A primitive id that was never set is 0.
         if (preset != null && !preset.equals(0L)) {
+            // Hibernate itself refuses most entities that have a key, but not those with a composite one.
+            if (!allowAssignedIdentifiers()) {
+                throw new IdentifierGenerationException("this " + entity.getClass().getName() + " already has the "
+                    + name + " " + preset + ", so it may be a copy of a deleted row; to insert it as a new row,"
+                    + " clear the field, or if the application assigns keys, use @GeneratedId(allowAssigned = true)");
+            }
             return preset;
         }
+
         Object setting = session.getFactory().getProperties().get(Handles.SETTING);
         if (setting instanceof Handles handles) {
             return source.next(handles);
@@ -61,7 +71,7 @@ public class IdgenGenerator implements BeforeExecutionGenerator, AnnotationBased
 
     @Override
     public boolean allowAssignedIdentifiers() {
-        return true;
+        return allowsAssigned;
     }
 
     /** Reads the key, or this member's part of it. Hibernate passes no value for a key. */
@@ -86,6 +96,11 @@ public class IdgenGenerator implements BeforeExecutionGenerator, AnnotationBased
 
         /** Without this, Hibernate 7 would leave the column out of updates. Version 6.6 lacks the method. */
         public boolean allowMutation() {
+            return true;
+        }
+
+        @Override
+        public boolean allowAssignedIdentifiers() {
             return true;
         }
 

@@ -54,7 +54,7 @@ class JpaTest {
     @IdClass(Key.class)
     static class Account {
         @Id Long tenant = 7L;
-        @Id @GeneratedId Long id;
+        @Id @GeneratedId(allowAssigned = true) Long id;
     }
 
     @Embeddable

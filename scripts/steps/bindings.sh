@@ -45,6 +45,7 @@ python_page() {
 step_python() {
     need_debian redis-tools redis-check-rdb
     start_postgres
+    start_mariadb
     enter_python
     python_page python
     build_with_tests

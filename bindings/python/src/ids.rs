@@ -28,7 +28,7 @@ type Any<'py> = Bound<'py, PyAny>;
 /// - `spread`: distribute `id % n` evenly even at low rates, for sharding.
 /// - `reserve`: pass `False` in batch jobs, to take no node id from the store's outage reserve.
 /// - `block_bits`: lease 2^`block_bits` node ids, for a higher rate.
-/// - `pickle_password`: include the password from IDGEN_STORE when this handle is pickled.
+/// - `pickle_password`: include the store's password when this handle is pickled.
 #[pyclass(frozen, generic, weakref, module = "idgen")]
 pub(crate) struct Ids {
     pub(crate) ids: shared::Ids,
@@ -389,9 +389,7 @@ impl Ids {
 
         let origin = match self.source {
             Source::Pickle | Source::ForTest => options.origin.clone(),
-            Source::Opened { pickle_password } => {
-                wait(py, self.ids.origin(pickle_password || options.store.is_some()))?
-            }
+            Source::Opened { pickle_password } => wait(py, self.ids.origin(pickle_password))?,
         };
 
         let Options { node, spread, declines_reserve, block_bits, .. } = *options;

@@ -1,5 +1,4 @@
-//! Searches a parsed JSON body. Every request of a Django REST framework app pays for this search,
-//! and in Python it would take longer than the parsing.
+//! Searches a parsed JSON body. In Python, this search would take longer than the parsing.
 
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyInt, PyList};

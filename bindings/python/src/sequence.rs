@@ -19,8 +19,7 @@ type Any<'py> = Bound<'py, PyAny>;
 #[pyclass(frozen, weakref, module = "idgen")]
 pub(crate) struct Sequence {
     sequence: shared::Sequence,
-    /// Whether a pickle may include the password: the program passed the address itself, or asked
-    /// for it.
+    /// Whether a pickle may include the password.
     pickle_password: bool,
     /// The origin in the pickle that this handle was loaded from.
     origin: Option<String>,
@@ -38,7 +37,6 @@ fn opening(
     pickle_password: bool,
 ) -> Result<Pending<Sequence>> {
     let create_at = create_at.map(|first| natural("create_at", first)).transpose()?;
-    let pickle_password = pickle_password || store.is_some();
     let opening = shared::Sequence::open(name, store, create_at).within(process::prepare(py)?);
     Ok(Pending::new(async move {
         Ok(Sequence { sequence: opening.await?, pickle_password, origin: None })

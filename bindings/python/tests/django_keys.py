@@ -15,6 +15,7 @@ import django
 import guide
 import idgen
 import pytest
+import tablib
 from django import forms
 from django.conf import settings
 from django.core import serializers
@@ -199,7 +200,7 @@ def run_recipe(heading: str) -> dict[str, Any]:
 
 def check_spreadsheets() -> None:
     from import_export.formats.base_formats import XLSX
-    from import_export.resources import ModelResource, modelresource_factory
+    from import_export.resources import modelresource_factory
 
     Product = new_model(
         "recipes",
@@ -207,6 +208,7 @@ def check_spreadsheets() -> None:
         id=IdField(primary_key=True),
         name=models.TextField(),
         parent=models.ForeignKey("self", models.CASCADE, null=True),
+        similar=models.ManyToManyField("self", blank=True),
     )
     products = Product.objects.order_by("id")
 
@@ -214,17 +216,30 @@ def check_spreadsheets() -> None:
     first = 925 * 10**15
     rows = [(first, "pen", None), (first + 1, "cup", first), (first + 2, "hat", first + 1)]
     products.bulk_create(Product(*row) for row in rows)
+    products[0].similar.add(first + 2)
 
-    def round_trip(base: type) -> list[Any]:
-        resource = modelresource_factory(Product, resource_class=base)()
-        # The admin site passes this option for spreadsheets.
-        file = XLSX().export_data(resource.export(products.all(), force_native_type=True))
-        result = resource.import_data(XLSX().create_dataset(file), raise_errors=True)
-        assert result.totals["update"] == len(rows)
-        return list(products.values_list())
+    resource = modelresource_factory(Product)()
 
-    assert round_trip(run_recipe("Spreadsheets")["ExactResource"]) == rows
-    assert [name for _, name, _ in round_trip(ModelResource)] == ["hat", "cup", "hat"]
+    def import_xlsx(dataset: tablib.Dataset) -> Any:
+        return resource.import_data(XLSX().create_dataset(XLSX().export_data(dataset)))
+
+    # The admin site passes this option for spreadsheets.
+    exported = resource.export(products.all(), force_native_type=True)
+    assert import_xlsx(exported).totals["update"] == len(rows)
+    assert list(products.values_list()) == rows
+    assert [product.id for product in products[0].similar.all()] == [first + 2]
+
+    # A spreadsheet from an earlier release, and one that someone has saved as CSV.
+    for column in ("id", "parent", "similar"):
+        for cell in (first + 1, "9.25E+17"):
+            row = {"id": str(first + 2), "name": "wrong", "parent": "", "similar": "", column: cell}
+            result = import_xlsx(tablib.Dataset([*row.values()], headers=[*row]))
+            assert result.has_errors() or result.has_validation_errors(), (column, cell)
+            assert "wrong" not in products.values_list("name", flat=True), (column, cell)
+
+    # Other numbers stay numbers.
+    Stock = new_model("recipes", "Stock", id=models.BigAutoField(primary_key=True), count=models.BigIntegerField())
+    assert modelresource_factory(Stock)().export([Stock(7, first)], force_native_type=True)[0] == (7, first)
 
 
 def check_generic_relations() -> None:

@@ -87,11 +87,9 @@ def operations(session: orm.Session, Order: Any) -> dict[str, Callable[[Any], An
         session.bulk_insert_mappings(Order, rows, **options)
         return describe(rows[0].get("id"))
 
-    def from_select(count: int) -> None:
-        run(insert(Order).from_select(["name"], select(func.concat(func.generate_series(1, count)))))
-
     in_order = insert(Order).returning(Order.name, sort_by_parameter_order=True)
     in_cte = select(insert(table).values(name="a").returning(table.c.id).cte())
+    from_select = insert(Order).from_select(["name"], select(func.concat(func.generate_series(1, 2))))
     return {
         "`Order()`": lambda _: describe(Order().id),
         "`add`": lambda _: add(Order()),
@@ -118,8 +116,9 @@ def operations(session: orm.Session, Order: Any) -> dict[str, Callable[[Any], An
         "`insert` of several `values`": lambda _: run(insert(Order).values(two())),
         "`insert` with `returning`": lambda _: str(session.scalars(in_order, two()).all()),
         "`insert` in a CTE": lambda _: describe(session.scalar(in_cte)),
-        "`from_select` of one row": lambda _: from_select(1),
-        "`from_select` of two rows": lambda _: from_select(2),
+        "`from_select` without an id": lambda _: run(from_select),
+        "the same in a CTE": lambda _: run(select(from_select.returning(Order.id).cte())),
+        "the same in `add_cte`": lambda _: run(select(1).add_cte(from_select.cte())),
         "`inserted_primary_key` after `on_conflict_do_nothing`": lambda _: inserted_key(
             conflicting.on_conflict_do_nothing()
         ),
@@ -172,8 +171,7 @@ def test_sqlalchemy_behaves_as_the_guide_says(postgres: str) -> None:
 
     with idgen.Ids.for_test("snowflake") as ids:
         idgen.install(ids)
-        with pytest.warns(RuntimeWarning, match="from_select"):
-            ours = outcomes(engine, id_column())
+        ours = outcomes(engine, id_column())
 
     engine.dispose()
     guide.check_differences("Differences from an auto-increment column", automatic, ours)

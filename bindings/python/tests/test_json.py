@@ -62,8 +62,8 @@ PROJECT = {
     """,
     "to_field.py": """
         import idgen
-        from unittest import TestCase
         from django.db import connection
+        from django.test import override_settings
         from rest_framework import serializers, test
         from shop.models import Parcel, Scan, User
         from shop.views import Scans
@@ -77,14 +77,15 @@ PROJECT = {
             return Scans.as_view({"post": "create"})(request).data["parcel"]
 
         idgen.install(idgen.Ids.for_test("snowflake"))
-        with TestCase().assertNoLogs("idgen"):
-            for code in (2**62, 2**62 + 5, 7, -7):
-                Parcel.objects.create(code=code)
-                assert post(code) == post(str(code)) == str(code)
-        assert "as a string" in post(float(2**62 + 5))[0]
-        assert [post(wrong)[0].code for wrong in (7.5, [7], 2**70)] == ["invalid", "invalid", "max_value"]
-        with TestCase().assertLogs("idgen", "WARNING"):
-            assert post(4611686018427388000)[0].code == "does_not_exist"  # 2^62 + 5 from JavaScript
+        for code in (2**62, 2**62 + 5, 7, -7):
+            Parcel.objects.create(code=code)
+            assert post(str(code)) == str(code)
+        assert post(7) == "7"
+        for number in (2**62, float(2**62 + 5)):
+            assert "as a string" in post(number)[0]
+        assert [post(wrong)[0].code for wrong in (7.5, [7], str(2**70))] == ["invalid", "invalid", "max_value"]
+        with override_settings(IDGEN_JSON_NUMBERS=True):
+            assert post(2**62 + 5) == 2**62 + 5
 
         class Related(serializers.PrimaryKeyRelatedField):
             pass
@@ -99,13 +100,12 @@ PROJECT = {
             return Scans.as_view({"post": "create"}, serializer_class=WithSubclass)(request).data["user"]
 
         key = User.objects.create(id=2**62 + 5).id
-        with TestCase().assertNoLogs("idgen"):
-            assert post_user(key) == post_user(str(key)) == str(key)
-        with TestCase().assertLogs("idgen", "WARNING"):
-            assert post_user(4611686018427388000)[0].code == "does_not_exist"
+        assert post_user(str(key)) == str(key)
+        assert "as a string" in post_user(key)[0]
     """,
     "unrelated.py": """
         import sys
+        from unittest import mock
         from django.contrib.auth.models import Permission
         from rest_framework import parsers, request, serializers, test
 
@@ -125,6 +125,19 @@ PROJECT = {
             assert len(request.Request(post, parsers=[parsers.JSONParser()]).data) == size
 
         assert our_lines(lambda: parse(1000)) == our_lines(lambda: parse(1)) > 0
+
+        def is_searched(text, encoding="utf-8"):
+            content_type = f"application/json; charset={encoding}"
+            post = test.APIRequestFactory().generic("POST", "/", text.encode(encoding), content_type)
+            with mock.patch("idgen._native.integers_above", return_value=[]) as search:
+                request.Request(post, parsers=[parsers.JSONParser()]).data
+            return search.called
+
+        large = 2**53
+        assert not is_searched(f'{{"id": "{large}", "count": 999999999999999, "share": 0.{large}}}')
+        for text in (f"{large}", f"[{large}]", f"[1,{large}]", f'{{"id":{large}}}', f"[\\n\\t{large}]"):
+            assert is_searched(text), text
+        assert is_searched(f"[{large}]", "utf-16")
 
         class Permissions(serializers.ModelSerializer):
             class Meta:
@@ -244,6 +257,21 @@ PROJECT = {
         with override_settings(IDGEN_JSON_NUMBERS=True):
             assert pydantic.TypeAdapter(Id64).validate_json("1234567890123456789") == 1234567890123456789
     """,
+    "graph.py": """
+        import graphene
+        from graphene_django import DjangoObjectType
+        from shop.models import Order
+
+        class OrderType(DjangoObjectType):
+            class Meta:
+                model, fields = Order, ["id", "count"]
+
+        class Query(graphene.ObjectType):
+            order = graphene.Field(OrderType, resolver=lambda *_: Order(id=2**60 + 1, short=1))
+
+        found = graphene.Schema(Query).execute("{ order { id count } }").data
+        assert found == {"order": {"id": str(2**60 + 1), "count": 3}}, found
+    """,
     "api.py": """
         import ninja.testing
         from idgen.pydantic import Id64
@@ -308,7 +336,7 @@ def test_the_rest_framework_writes_ids_and_references_as_strings(tmp_path):
     manage(tmp_path, "shell", "--command", "import use")
 
 
-def test_a_to_field_key_reads_an_exact_number(tmp_path):
+def test_each_kind_of_key_refuses_a_number_that_may_be_rounded(tmp_path):
     write(tmp_path, PROJECT)
     manage(tmp_path, "shell", "--command", "import to_field")
 
@@ -330,6 +358,11 @@ def test_each_relation_behaves_as_with_a_plain_bigint(tmp_path):
 def test_django_ninja_reads_and_writes_ids_as_strings(tmp_path):
     write(tmp_path, PROJECT)
     manage(tmp_path, "shell", "--command", "import api")
+
+
+def test_graphene_writes_ids_as_strings(tmp_path):
+    write(tmp_path, PROJECT)
+    manage(tmp_path, "shell", "--command", "import graph")
 
 
 def test_pydantic_refuses_a_json_number_that_may_be_rounded():

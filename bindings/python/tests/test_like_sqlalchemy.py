@@ -112,18 +112,15 @@ def test_one_id_for_the_rows_of_a_select_is_refused():
     engine = sqlalchemy.create_engine("sqlite://")
     tables.create_all(engine)
     copy = insert(events).from_select(["n"], select(events.c.n))
-    with idgen.Ids.for_test("snowflake") as ids:
+
+    with idgen.Ids.for_test("snowflake") as ids, engine.begin() as connection:
         idgen.install(ids)
-        with engine.begin() as connection:
-            connection.execute(insert(events).values(n=1))
-            with pytest.warns(RuntimeWarning, match="same id"):
-                connection.execute(copy)  # one row
-            connection.execute(insert(events), [{"n": 2}, {"n": 3}])
-        refused = pytest.raises(idgen.InvalidError, match="insert them as a list")
-        with pytest.warns(RuntimeWarning), refused, engine.begin() as connection:
+        connection.execute(insert(events), [{"n": 1}, {"n": 2}])
+        with pytest.raises(sqlalchemy.exc.StatementError, match="insert them as a list"):
             connection.execute(copy)
-        assert default()() > 0
-    with engine.connect() as connection:
+
+        one_row = select(sqlalchemy.literal(default()()), events.c.n).limit(1)
+        connection.execute(insert(events).from_select(["id", "n"], one_row))
         stored = connection.scalars(select(events.c.id)).all()
-    assert len(stored) == len(set(stored)) == 4
+    assert len(stored) == len(set(stored)) == 3
     engine.dispose()

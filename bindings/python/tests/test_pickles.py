@@ -1,7 +1,9 @@
 """Handles that travel to workers."""
 
+import os
 import pickle
 import shutil
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
@@ -80,18 +82,28 @@ def test_a_copy_refuses_another_server_at_a_loopback_address(worker, tmp_path):
         assert "not the same store" in worker(pickled)
 
 
-def test_a_password_from_the_environment_travels_only_on_request(worker, monkeypatch, tmp_path):
+@pytest.mark.parametrize("is_argument", [False, True])
+def test_a_password_travels_only_on_request(is_argument, worker, monkeypatch, tmp_path):
     with own_redis(tmp_path / "redis", "--requirepass", "sesame") as server:
         address = server.address.replace("//", "//:sesame@")
-        monkeypatch.setenv("IDGEN_STORE", address)
-        with idgen.Ids("snowflake") as ids:
+        store = address if is_argument else None
+        if not is_argument:
+            monkeypatch.setenv("IDGEN_STORE", address)
+
+        with idgen.Ids("snowflake", store) as ids:
             pickled = pickle.dumps(ids)
         assert b"sesame" not in pickled
         assert "Error" in worker(pickled) and not (tmp_path / "own").exists()
         assert worker(pickled, f"IDGEN_STORE={address}").isdigit()
-        for arguments in {"pickle_password": True}, {"store": address}:
-            with idgen.Ids("snowflake", **arguments) as ids:
-                assert worker(pickle.dumps(ids)).isdigit()
+
+        with idgen.Ids("snowflake", store, pickle_password=True) as ids:
+            assert worker(pickle.dumps(ids)).isdigit()
+
+        for arguments in ["confirm", "--none-missing"], ["create", "n"]:
+            subprocess.run([os.environ["IDGEN_TEST_COMMAND"], "sequence", *arguments, "--store", address], check=True)
+        for is_requested in False, True:
+            with idgen.Sequence("n", store, pickle_password=is_requested) as numbers:
+                assert (b"sesame" in pickle.dumps(numbers)) == is_requested
 
 
 def test_equal_pickles_share_a_lease_until_the_last_is_closed(redis):

@@ -199,6 +199,26 @@ def test_an_outage_stays_visible_while_workers_are_recycled(tmp_path):
         store.process.wait()
 
 
+def test_each_metric_can_be_scraped_by_its_name(python, redis, tmp_path):
+    program = """
+        import os, sys, idgen, idgen.prometheus
+        from prometheus_client import REGISTRY
+
+        def names(registry):
+            return {sample.name for family in registry.collect() for sample in family.samples}
+
+        os.environ["IDGEN_METRICS"] = "1"
+        idgen.prometheus.register()
+        with idgen.Ids("snowflake", sys.argv[1]) as ids, idgen.Sequence("n", sys.argv[2], create_at=1) as numbers:
+            ids.generate(), numbers.next()
+            ours = {name for name in names(REGISTRY) if name.startswith("idgen_")}
+            assert {"idgen_lease_healthy", "idgen_sequence_ready"} <= ours
+            for name in ours:
+                assert names(REGISTRY.restricted_registry([name])) == {name}, name
+    """
+    python(program, f"{redis.address}&idgen=by_name", tmp_path / "numbers")
+
+
 def test_without_a_directory_or_fcntl_only_this_process_is_exported(python, tmp_path):
     text = """
         sys.modules["fcntl"] = None

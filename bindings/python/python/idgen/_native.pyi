@@ -90,7 +90,7 @@ class Ids(Generic[_T]):
     - `spread`: distribute `id % n` evenly even at low rates, for sharding.
     - `reserve`: pass `False` in batch jobs, to take no node id from the store's outage reserve.
     - `block_bits`: lease 2^`block_bits` node ids, for a higher rate.
-    - `pickle_password`: include the password from IDGEN_STORE when this handle is pickled.
+    - `pickle_password`: include the store's password when this handle is pickled.
     """
 
     @overload

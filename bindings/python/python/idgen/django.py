@@ -3,6 +3,7 @@
 import sys
 import traceback
 from collections.abc import Sequence
+from importlib import import_module
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
 
@@ -120,8 +121,11 @@ class IdField(Base):
 
     def contribute_to_class(self, cls: type[models.Model], name: str, private_only: bool = False) -> None:
         super().contribute_to_class(cls, name, private_only)
-        if find_spec("rest_framework"):
-            import idgen.rest_framework  # noqa: F401 - it changes the framework
+
+        # Each of our modules adapts the package of the same name.
+        for package in ("rest_framework", "import_export", "graphene_django"):
+            if find_spec(package):
+                import_module(f"idgen.{package}")
 
     def deconstruct(self) -> tuple[str, str, Sequence[Any], dict[str, Any]]:
         name, path, args, kwargs = super().deconstruct()

@@ -21,6 +21,30 @@ __all__ = ["register"]
 
 _LABEL = re.compile(r'(\w+)="([^"]*)"')
 
+# All families that a process can export, by type. Most appear only once a handle is open.
+_FAMILIES = {
+    "counter": ["ids", "generation_errors", "sequence_overflows", "collisions_detected", "sequence_numbers"],
+    "histogram": ["generation_latency_seconds", "clock_skew_seconds"],
+    "gauge": [
+        "generation_rate",
+        "id_space_used_ratio",
+        "layout_end_timestamp_seconds",
+        "lease_remaining_seconds",
+        "lease_healthy",
+        "store_clock_offset_seconds",
+        "configuration_unsettled",
+        "reserve_outage_seconds",
+        "reserve_remaining_seconds",
+        "reserve_in_use",
+        "sequence_ready",
+        "sequence_buffered_numbers",
+        "sequence_remaining_numbers",
+        "sequence_reuses_numbers",
+        "sequence_runway_seconds",
+        "sequences_open",
+    ],
+}
+
 _registries: WeakSet[CollectorRegistry] = WeakSet()
 _publisher: "Publisher | None" = None
 
@@ -50,6 +74,10 @@ def register(registry: CollectorRegistry = REGISTRY, directory: str | os.PathLik
 
 
 class _Collector:
+    def describe(self) -> Iterable[Metric]:
+        """The registry calls this once, and answers a scrape with `name[]` only for these names."""
+        return [Metric(f"idgen_{name}", "", kind) for kind, names in _FAMILIES.items() for name in names]
+
     def collect(self) -> Iterable[Metric]:
         families: dict[str, Metric] = {}
         if _publisher:

@@ -1,10 +1,7 @@
 """Makes Django REST framework serialise 64-bit ids as strings. A model with an `IdField` imports this module."""
 
-import logging
 import sys
-from collections.abc import Iterator
 from contextvars import ContextVar
-from decimal import Decimal
 from functools import lru_cache
 from importlib.util import find_spec
 from typing import Any
@@ -23,6 +20,8 @@ LARGEST = (1 << 63) - 1
 # The classes that the framework chooses for an id. Earlier versions have no BigIntegerField.
 USUAL = (serializers.IntegerField, serializers.ReadOnlyField, getattr(serializers, "BigIntegerField", None))
 HAS_SPECTACULAR = find_spec("drf_spectacular") is not None
+# Turns each digit into 0, and each character that can precede a JSON number into a space.
+SHAPES = bytes.maketrans(b"123456789[,:\t\r\n", b"000000000      ")
 
 # The large numbers in the last JSON body, by their identity: an equal number from Python is exact.
 sent: ContextVar[dict[int, int]] = ContextVar("sent")
@@ -36,32 +35,20 @@ class IdField(serializers.CharField):
         self.number = serializers.IntegerField(min_value=0, max_value=LARGEST)
 
     def to_internal_value(self, data: Any) -> Any:
-        is_sent = id(data) in sent.get({}) and not allows_json_numbers()
-        if is_sent or (isinstance(data, float) and data > SAFE_INTEGER):
-            raise serializers.ValidationError(ROUNDED)
+        refuse_if_rounded(data)
         return self.number.run_validation(data)
 
 
-class LenientKeyField(serializers.CharField):
-    """The `pk_field` of an application's relation class. It writes a string, and leaves input to that class."""
-
-    def to_internal_value(self, data: Any) -> Any:
-        warn_if_rounded(self.field_name, data)
-        return data
-
-
 class IdSlugField(serializers.SlugRelatedField):  # type: ignore[type-arg]
-    """A foreign key whose `to_field` is an id. Unlike `IdField`, it also reads a large JSON integer."""
+    """A foreign key whose `to_field` is an id."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         describe(self, str)
 
     def to_internal_value(self, data: Any) -> Any:
-        if isinstance(data, float) and abs(data) > SAFE_INTEGER:
-            raise serializers.ValidationError(ROUNDED)
+        refuse_if_rounded(data)
         number: Any = serializers.IntegerField(min_value=-LARGEST - 1, max_value=LARGEST).run_validation(data)
-        warn_if_rounded(self.field_name, data)
         return super().to_internal_value(number)
 
     def to_representation(self, value: Any) -> Any:
@@ -83,10 +70,10 @@ class IdChoiceField(serializers.ChoiceField):
 OURS: dict[type, Any] = {serializers.SlugRelatedField: IdSlugField, serializers.ChoiceField: IdChoiceField}
 
 
-def warn_if_rounded(field_name: str | None, data: Any) -> None:
-    # JavaScript writes the shortest digits of the nearest float. A few exact ids look the same.
-    if id(data) in sent.get({}) and data <= LARGEST and Decimal(repr(float(data))) == data:
-        logging.getLogger("idgen").warning("the field %s received %d: %s", field_name, data, ROUNDED)
+def refuse_if_rounded(data: Any) -> None:
+    is_sent = id(data) in sent.get({}) and not allows_json_numbers()
+    if is_sent or (isinstance(data, float) and abs(data) > SAFE_INTEGER):
+        raise serializers.ValidationError(ROUNDED)
 
 
 def is_plain_relation(field: Any) -> bool:
@@ -138,8 +125,7 @@ def get_fields(self: Any) -> Any:
             continue
         single: Any = getattr(field, "child_relation", field)
         if is_plain_relation(single):
-            is_subclass = type(single) is not serializers.PrimaryKeyRelatedField
-            single.pk_field = LenientKeyField() if is_subclass else IdField()
+            single.pk_field = IdField()
             single.pk_field.bind(name, self)
         elif type(field) in USUAL:
             fields[name] = as_text(field)
@@ -170,14 +156,21 @@ def as_text(field: Any) -> IdField:
     return text
 
 
-def large_numbers(body: object) -> Iterator[int]:
-    return iter(_native.integers_above(SAFE_INTEGER, body))
+def may_have_large_numbers(text: bytes) -> bool:
+    """Looks for 16 digits that do not begin a string. This is much faster than a search of the parsed body."""
+    # Zero bytes mean UTF-16 or compression.
+    if not text or b"\0" in text:
+        return True
+    return b" " + b"0" * 16 in (b" " + text).translate(SHAPES)
 
 
 def parse(request: Request) -> Any:
     body, files = usual_parse(request)
     if "json" in (request.content_type or ""):
-        sent.set({id(number): number for number in large_numbers(body)})
+        # Django keeps the bytes for the framework's own parser. Other parsers may read a stream.
+        text = getattr(request._request, "_body", b"")
+        numbers = _native.integers_above(SAFE_INTEGER, body) if may_have_large_numbers(text) else []
+        sent.set({id(number): number for number in numbers})
     return body, files
 
 

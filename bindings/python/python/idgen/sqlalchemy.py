@@ -2,28 +2,24 @@
 
 import sys
 import uuid
-import warnings
 from collections.abc import Callable
 from typing import Any
-from weakref import WeakSet
 
-from sqlalchemy import BigInteger, ColumnDefault, String, Uuid, event
+from sqlalchemy import BigInteger, ColumnDefault, String, Uuid
 from sqlalchemy.orm import MappedColumn, mapped_column
 from sqlalchemy.types import TypeEngine
 
 import idgen
+from idgen._collations import SCHEME
 
 __all__ = ["default", "id_column"]
 
 # The longest text of an id: 128 bits in decimal.
 LONGEST_TEXT = 39
 ONE_ID = (
-    "SQLAlchemy computes a default only once for insert().from_select(), so all its rows get the same id; "
-    "fetch the rows and insert them as a list, or let the database generate the ids (see `idgen sql`)"
+    "SQLAlchemy computes a default only once for insert().from_select(), so all its rows would get the same id; "
+    "select the id too, or fetch the rows and insert them as a list"
 )
-
-# The executions of INSERT ... SELECT that have taken an id.
-selects: WeakSet[Any] = WeakSet()
 
 
 def default(scheme: str = "snowflake") -> Callable[[], Any]:
@@ -34,25 +30,22 @@ def default(scheme: str = "snowflake") -> Callable[[], Any]:
         # SQLAlchemy passes its context only to a function that cannot be called without one.
         caller = sys._getframe(1)
         if caller.f_globals.get("__name__") == "sqlalchemy.sql.schema":
-            watch_select(caller.f_locals.get("ctx"))
+            refuse_select(caller.f_locals.get("ctx"))
         return idgen.shared(scheme).generate()
 
     return generate
 
 
-def watch_select(context: Any) -> None:
-    """Warns of an INSERT ... SELECT. It is right for one row, so it fails only once it has had more."""
-    statement = getattr(getattr(context, "compiled", None), "statement", None)
-    if getattr(statement, "is_insert", False) and getattr(statement, "select", None) is not None:
-        warnings.warn(ONE_ID, RuntimeWarning, stacklevel=1)
-        selects.add(context)
-        if not event.contains(context.root_connection, "after_cursor_execute", refuse_many_rows):
-            event.listen(context.root_connection, "after_cursor_execute", refuse_many_rows, named=True)
+def refuse_select(context: Any) -> None:
+    """Raises if the id is for an INSERT ... SELECT, which is the statement itself or one of its CTEs."""
+    compiled = getattr(context, "compiled", None)
+    if compiled is None:
+        return
 
-
-def refuse_many_rows(*, cursor: Any, context: Any, **_others: object) -> None:
-    if context in selects and cursor.rowcount > 1:
-        raise idgen.InvalidError(f"{ONE_ID}. Roll back the {cursor.rowcount} rows of this statement")
+    for statement in (compiled.statement, *(cte.element for cte in compiled.ctes or ())):
+        is_from_select = getattr(statement, "is_insert", False) and statement.select is not None
+        if is_from_select and statement.table.corresponding_column(context.current_column) is not None:
+            raise idgen.InvalidError(ONE_ID)
 
 
 def id_column(scheme: str = "snowflake", **kwargs: Any) -> MappedColumn[Any]:
@@ -62,4 +55,5 @@ def id_column(scheme: str = "snowflake", **kwargs: Any) -> MappedColumn[Any]:
     has_own = "insert_default" in kwargs or kwargs.get("default") is not None
     ours = [] if has_own else [ColumnDefault(default(scheme))]
     usual: dict[str, Any] = {"primary_key": True, "autoincrement": False}
-    return mapped_column(types[idgen.Scheme(scheme).id_type], *ours, **(usual | kwargs))
+    info = {**(kwargs.pop("info", None) or {}), SCHEME: scheme}
+    return mapped_column(types[idgen.Scheme(scheme).id_type], *ours, info=info, **(usual | kwargs))

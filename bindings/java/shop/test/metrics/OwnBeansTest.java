@@ -156,14 +156,14 @@ class OwnBeansTest {
     /** Starts an application that binds the meters early, as Actuator may. */
     private ConfigurableApplicationContext start(Consumer<GenericApplicationContext> beans, String... properties) {
         return new SpringApplicationBuilder(IdgenAutoConfiguration.class).web(WebApplicationType.NONE)
-            .properties("spring.config.name=none", "idgen.scheme=uuid-v7", "idgen.store=" + folder)
+            .properties("spring.config.name=none", "idgen.scheme=uuid-v7")
             .properties(properties)
             .initializers((GenericApplicationContext context) -> {
                 context.registerBean("binding", InitializingBean.class,
                     () -> () -> context.getBean(MeterBinder.class).bindTo(registry));
                 beans.accept(context);
             })
-            .run();
+            .run("--idgen.store=" + folder); // an argument overrides IDGEN_STORE, and a default property does not
     }
 
     private List<String> labels(String name) {

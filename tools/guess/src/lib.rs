@@ -50,20 +50,24 @@ mod time_reader;
 mod uuid;
 mod verdict;
 
-pub use codec::{Codec, is_usual_uuid};
+pub use codec::Codec;
 pub use decoded::Value;
-#[doc(hidden)]
-pub use dominant::CertainTime;
 pub use fit::{Dated, Fit, fit};
 pub use format::Format;
-#[doc(hidden)]
-pub use guesser::Guess;
-pub use guesser::{Guesser, put_layout_first};
+pub use guesser::Guesser;
 pub use known::{find, formats, own_name};
-pub use presets::PRESETS;
-pub use reading::{Reading, doubt_about_form, read};
+pub use reading::{Reading, read};
 pub use spelling::{Spelling, Text};
-#[doc(hidden)]
-pub use time_reader::TimeReader;
-pub use uuid::{Swap, uuid_kind};
+pub use uuid::Swap;
 pub use verdict::{Certainty, Verdict};
+
+// Only idgen's own programs use these.
+#[doc(hidden)]
+pub use {
+    codec::is_usual_uuid,
+    dominant::CertainTime,
+    guesser::{Guess, put_layout_first},
+    presets::PRESETS,
+    reading::doubt_about_form,
+    time_reader::TimeReader,
+};

@@ -136,7 +136,7 @@ impl Swap {
 
 /// Names the kind of a UUID: `version 4`, `nil`, `max`, `Microsoft variant` and so on.
 #[must_use]
-pub fn uuid_kind(word: u128) -> &'static str {
+pub(crate) fn uuid_kind(word: u128) -> &'static str {
     match (word, version(word), variant(word)) {
         (0, ..) => "nil",
         (u128::MAX, ..) => "max",

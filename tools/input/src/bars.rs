@@ -6,6 +6,8 @@
 
 use std::borrow::Cow;
 
+use unicode_width::UnicodeWidthChar;
+
 /// Replaces a bar inside a cell while a row is split. It is the ASCII unit separator.
 pub(crate) const INNER_BAR: u8 = 0x1F;
 
@@ -99,18 +101,7 @@ pub(crate) fn width(text: &str) -> usize {
     text.chars().map(columns).sum()
 }
 
-/// The width of a character in a terminal. Only the large blocks of wide characters count as wide.
-/// A row with other wide characters and an inner bar is reported as invalid.
+/// The width of a character in a terminal. Clients add these up, and do not join an emoji's parts.
 fn columns(character: char) -> usize {
-    match character {
-        '\u{300}'..='\u{36f}' | '\u{200b}'..='\u{200f}' | '\u{fe00}'..='\u{fe0f}' => 0,
-        '\u{1100}'..='\u{115f}'
-        | '\u{2e80}'..='\u{a4cf}'
-        | '\u{ac00}'..='\u{d7a3}'
-        | '\u{f900}'..='\u{faff}'
-        | '\u{ff00}'..='\u{ff60}'
-        | '\u{1f300}'..='\u{1faff}'
-        | '\u{20000}'..='\u{3fffd}' => 2,
-        _ => 1,
-    }
+    character.width().unwrap_or(1)
 }

@@ -5,32 +5,31 @@
 
 use std::io::{self, BufRead, BufReader, Chain, Cursor, Read};
 
+use idgen_support::memory::FreeMemory;
 use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
-use crate::memory::Room;
-
-type Source<'a> = Box<dyn Read + 'a>;
+type ByteStream<'a> = Box<dyn Read + 'a>;
 
 /// The largest decompression window, in KiB. It is the Zstandard decoder's limit, and twice what
 /// `xz -9` uses.
 const MAX_WINDOW_KIB: u32 = 128 << 10;
 
 /// The first bytes of each format. `None` stands for any byte.
-const MAGIC: [(Format, &[Option<u8>]); 5] = [
-    (Format::Gzip, &[Some(0x1F), Some(0x8B)]),
-    (Format::Zstandard, &[Some(0x28), Some(0xB5), Some(0x2F), Some(0xFD)]),
+const MAGIC: [(Compression, &[Option<u8>]); 5] = [
+    (Compression::Gzip, &[Some(0x1F), Some(0x8B)]),
+    (Compression::Zstandard, &[Some(0x28), Some(0xB5), Some(0x2F), Some(0xFD)]),
     // A skippable frame, which pzstd writes first.
-    (Format::Zstandard, &[Some(0x50), Some(0x2A), Some(0x4D), Some(0x18)]),
-    (Format::Xz, &[Some(0xFD), Some(b'7'), Some(b'z'), Some(b'X'), Some(b'Z')]),
+    (Compression::Zstandard, &[Some(0x50), Some(0x2A), Some(0x4D), Some(0x18)]),
+    (Compression::Xz, &[Some(0xFD), Some(b'7'), Some(b'z'), Some(b'X'), Some(b'Z')]),
     (
-        Format::Bzip2,
+        Compression::Bzip2,
         &[Some(b'B'), Some(b'Z'), Some(b'h'), None, Some(b'1'), Some(b'A'), Some(b'Y')],
     ),
 ];
 
 #[derive(Clone, Copy, Debug)]
-enum Format {
+enum Compression {
     Gzip,
     Zstandard,
     Xz,
@@ -38,7 +37,7 @@ enum Format {
 }
 
 /// Returns the source's bytes, decompressed if they are compressed.
-pub(crate) fn decompressed(mut source: Source<'_>) -> io::Result<Source<'_>> {
+pub(crate) fn decompressed(mut source: ByteStream<'_>) -> io::Result<ByteStream<'_>> {
     // Read no more than is needed to decide, because a pipe may send nothing more for a long time.
     let mut start = Vec::new();
     let format = loop {
@@ -61,13 +60,15 @@ pub(crate) fn decompressed(mut source: Source<'_>) -> io::Result<Source<'_>> {
     let source = BufReader::with_capacity(1 << 16, Cursor::new(start).chain(source));
 
     let window_kib = greatest_window_kib();
-    let (name, decoder): (_, Source<'_>) = match format {
-        Format::Gzip => ("gzip", Box::new(flate2::bufread::MultiGzDecoder::new(source))),
-        Format::Zstandard => ("Zstandard", Box::new(Frames { source, frame: None, window_kib })),
-        Format::Xz => {
+    let (name, decoder): (_, ByteStream<'_>) = match format {
+        Compression::Gzip => ("gzip", Box::new(flate2::bufread::MultiGzDecoder::new(source))),
+        Compression::Zstandard => {
+            ("Zstandard", Box::new(Frames { source, frame: None, window_kib }))
+        }
+        Compression::Xz => {
             ("xz", Box::new(lzma_rust2::XzReader::new_mem_limit(source, true, window_kib)))
         }
-        Format::Bzip2 => ("bzip2", Box::new(bzip2::bufread::MultiBzDecoder::new(source))),
+        Compression::Bzip2 => ("bzip2", Box::new(bzip2::bufread::MultiBzDecoder::new(source))),
     };
     Ok(Box::new(Named { name, decoder, window_kib }))
 }
@@ -76,7 +77,7 @@ pub(crate) fn decompressed(mut source: Source<'_>) -> io::Result<Source<'_>> {
 /// an allocation fails. The caller may use half of the remaining memory, and a growing window needs
 /// 1.5 times its size in address space.
 fn greatest_window_kib() -> u32 {
-    let Room { group, addresses, .. } = Room::below("/".as_ref());
+    let FreeMemory { group, addresses, .. } = FreeMemory::below("/".as_ref());
     let bytes = [group.map(|room| room / 2), addresses.map(|room| room / 3)].into_iter().flatten();
     bytes.filter_map(|bytes| u32::try_from(bytes >> 10).ok()).fold(MAX_WINDOW_KIB, u32::min)
 }
@@ -84,14 +85,14 @@ fn greatest_window_kib() -> u32 {
 /// Names the format in the errors of its decoder.
 struct Named<'a> {
     name: &'static str,
-    decoder: Source<'a>,
+    decoder: ByteStream<'a>,
     window_kib: u32,
 }
 
 impl Read for Named<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.decoder.read(buffer).map_err(|error| {
-            let (name, why) = (self.name, crate::escape::excerpt(&error.to_string()));
+            let (name, why) = (self.name, idgen_support::escape::excerpt(&error.to_string()));
             let message = match error.kind() {
                 io::ErrorKind::OutOfMemory => format!(
                     "its {name} window is above the memory limit of {} MiB; decompress it first",
@@ -107,7 +108,7 @@ impl Read for Named<'_> {
 /// Decodes all frames of a Zstandard file. The library's own reader stops after the first, and does
 /// not compare checksums.
 struct Frames<'a> {
-    source: BufReader<Chain<Cursor<Vec<u8>>, Source<'a>>>,
+    source: BufReader<Chain<Cursor<Vec<u8>>, ByteStream<'a>>>,
     frame: Option<FrameDecoder>,
     window_kib: u32,
 }

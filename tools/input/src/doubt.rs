@@ -4,7 +4,7 @@
 //! damage. The reader never repairs such a name, because a name must keep its UUID. It refuses the
 //! name, unless the caller [declares it exact](crate::Options::exact).
 
-use crate::escape::is_hidden;
+use idgen_support::escape::is_hidden;
 
 /// Why a name may differ from the value that was exported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

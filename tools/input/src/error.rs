@@ -2,8 +2,9 @@
 
 use std::io;
 
+use idgen_support::escape::excerpt;
+
 use crate::doubt::Doubt;
-use crate::escape::excerpt;
 use crate::name::is_same_name;
 
 /// Greatest length of an id in bytes, without the quotes and blanks around it.

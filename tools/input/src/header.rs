@@ -3,10 +3,11 @@
 //! A row that is mistaken for a header is lost. So if a line may be either, the search fails with
 //! [`Error::Header`], and the caller must say which it is.
 
+use idgen_support::escape::excerpt;
+
 use crate::cells::{Quotes, Separator};
 use crate::column::{Column, Header};
 use crate::error::Error;
-use crate::escape::excerpt;
 use crate::head::Line;
 use crate::name::is_same_name;
 use crate::number::decimal;

@@ -44,25 +44,18 @@ mod doubt;
 mod duckdb;
 mod encoding;
 mod error;
-mod escape;
 mod head;
 mod header;
-#[doc(hidden)]
-pub mod html;
 mod json;
 mod lines;
 mod link;
 mod log;
-#[doc(hidden)]
-pub mod memory;
 mod multiline;
 mod name;
 mod number;
 mod options;
 mod path;
 mod prefix;
-#[doc(hidden)]
-pub mod prose;
 mod reader;
 mod record;
 mod skip;
@@ -79,7 +72,8 @@ mod wrapper;
 pub use doubt::Doubt;
 pub use encoding::Encoding;
 pub use error::{Error, Fault, MAX_ID_BYTES, MAX_LINE_BYTES};
-pub use escape::{escaped, excerpt};
+#[doc(hidden)]
+pub use idgen_support::escape::{escaped, excerpt};
 pub use number::decimal;
 pub use options::Options;
 pub use prefix::prefixed;
@@ -87,4 +81,6 @@ pub use reader::Reader;
 pub use record::{Invalid, Record, Sink, Value};
 pub use skip::{Skip, Skipped};
 pub use text::read_text;
-pub use wrapper::{Bare, bare, is_plain};
+#[doc(hidden)]
+pub use wrapper::is_plain;
+pub use wrapper::{Bare, bare};

@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 
 use idgen_core::text::Form;
+use idgen_support::escape::{EXCERPT_CHARS, excerpt, is_hidden};
 
 use crate::doubt::Doubt;
 use crate::error::{Fault, MAX_ID_BYTES, MAX_LINE_BYTES};
-use crate::escape::{EXCERPT_CHARS, excerpt, is_hidden};
 use crate::number::is_scientific;
 use crate::options::Content;
 use crate::skip::Skip;

@@ -4,7 +4,7 @@
 
 use std::fmt;
 
-use crate::prose::grouped;
+use idgen_support::prose::grouped;
 
 /// Why a line gives no record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

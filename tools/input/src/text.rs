@@ -4,11 +4,11 @@ use std::cell::Cell;
 use std::io::{self, Cursor, Read};
 use std::rc::Rc;
 
+use idgen_support::escape::excerpt;
 use memchr::memchr;
 
 use crate::encoding::{Encoding, MARK, check_is_text, decoded};
 use crate::error::{Error, MAX_LINE_BYTES};
-use crate::escape::excerpt;
 
 /// Number of bytes that are read at once. It is small enough for the CPU cache.
 const PIECE_BYTES: usize = 1 << 17;

@@ -20,7 +20,7 @@ pub(crate) enum Token {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum State {
+enum TokenizerMode {
     #[default]
     Between,
     /// In a word, inside this many parentheses.
@@ -36,7 +36,7 @@ enum State {
 
 #[derive(Debug, Default)]
 pub(crate) struct Tokens {
-    state: State,
+    state: TokenizerMode,
     /// The text of the last scalar. At most `MAX_LINE_BYTES + 1` bytes are kept; the extra byte
     /// shows that the scalar is too long.
     pub(crate) text: Vec<u8>,
@@ -49,11 +49,11 @@ impl Tokens {
     pub(crate) fn next(&mut self, input: &mut &[u8]) -> Option<Token> {
         loop {
             match self.state {
-                State::Quoted(quote) => {
+                TokenizerMode::Quoted(quote) => {
                     let len = memchr::memchr3(quote, b'\\', b'\n', input).unwrap_or(input.len());
                     self.keep(input, len);
                 }
-                State::Word(_) => {
+                TokenizerMode::Word(_) => {
                     let len = input.iter().take_while(|byte| byte.is_ascii_alphanumeric()).count();
                     self.keep(input, len);
                 }
@@ -69,21 +69,21 @@ impl Tokens {
     fn step(&mut self, byte: u8, input: &mut &[u8]) -> Option<Token> {
         let ends_word = || byte.is_ascii_whitespace() || b"{}[]),:;".contains(&byte);
         self.state = match (self.state, byte) {
-            (State::Between, _) => return self.begin(byte, input),
-            (State::Comment, b'\n') => return self.finish(None),
-            (State::Comment, _) => State::Comment,
-            (State::Word(0), b'/' | b'`') if self.text == [byte] => State::Comment,
-            (State::Word(0), _) if self.text == MARK => return self.finish(None),
-            (State::Word(0), _) if ends_word() => {
+            (TokenizerMode::Between, _) => return self.begin(byte, input),
+            (TokenizerMode::Comment, b'\n') => return self.finish(None),
+            (TokenizerMode::Comment, _) => TokenizerMode::Comment,
+            (TokenizerMode::Word(0), b'/' | b'`') if self.text == [byte] => TokenizerMode::Comment,
+            (TokenizerMode::Word(0), _) if self.text == MARK => return self.finish(None),
+            (TokenizerMode::Word(0), _) if ends_word() => {
                 return self.finish(Some(Token::Scalar { is_quoted: false }));
             }
             (_, b'\n') => return self.finish(Some(Token::Unclosed)),
-            (State::Word(depth), b'(') => State::Word(depth + 1),
-            (State::Word(depth), b')') => State::Word(depth - 1),
-            (State::Word(depth), _) => State::Word(depth),
-            (State::Quoted(quote), b'\\') => State::Escape(quote),
-            (State::Escape(quote), _) => State::Quoted(quote),
-            (State::Quoted(_), _) => {
+            (TokenizerMode::Word(depth), b'(') => TokenizerMode::Word(depth + 1),
+            (TokenizerMode::Word(depth), b')') => TokenizerMode::Word(depth - 1),
+            (TokenizerMode::Word(depth), _) => TokenizerMode::Word(depth),
+            (TokenizerMode::Quoted(quote), b'\\') => TokenizerMode::Escape(quote),
+            (TokenizerMode::Escape(quote), _) => TokenizerMode::Quoted(quote),
+            (TokenizerMode::Quoted(_), _) => {
                 *input = &input[1..];
                 if self.text.len() <= MAX_LINE_BYTES && self.text.contains(&b'\\') {
                     self.text = unescaped(&self.text);
@@ -103,23 +103,23 @@ impl Tokens {
             }
             b';' => return Some(Token::Sign(b',')),
             b'\n' => self.lines += 1,
-            b'#' => self.state = State::Comment,
+            b'#' => self.state = TokenizerMode::Comment,
             b' ' | b'\t' | b'\x0c' | b'\x1a' | b'\x1e' => {}
             b'"' | b'\'' => {
                 self.text.clear();
-                self.state = State::Quoted(byte);
+                self.state = TokenizerMode::Quoted(byte);
             }
             _ => {
                 self.text.clear();
                 self.text.push(byte);
-                self.state = State::Word(0);
+                self.state = TokenizerMode::Word(0);
             }
         }
         None
     }
 
     fn finish(&mut self, token: Option<Token>) -> Option<Token> {
-        self.state = State::Between;
+        self.state = TokenizerMode::Between;
         token
     }
 

@@ -1,9 +1,9 @@
 //! Removes what programs print around an id.
 
 use idgen_core::text::Form;
+use idgen_support::escape::is_invisible;
 
 use crate::error::MAX_ID_BYTES;
-use crate::escape::is_invisible;
 use crate::link;
 use crate::number::is_digits;
 use crate::words::is_id_name;

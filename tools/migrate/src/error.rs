@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use idgen_input::escaped;
+use idgen_support::escape::escaped;
 #[cfg(feature = "mysql")]
 use sqlx::mysql::MySqlDatabaseError;
 

@@ -89,6 +89,6 @@ pub use pace::Pace;
 pub use rehearsal::{Difference, Rehearsal};
 pub use runner::Done;
 pub use status::{Filling, Progress, Status, Unasked};
-pub use store::{Chunk, Entry, Instance, State};
+pub use store::{Chunk, Entry, Instance, MigrationState};
 pub use verify::{Digest, Makers, Referring, Report};
 pub use views::Views;

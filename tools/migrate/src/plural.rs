@@ -1,6 +1,6 @@
 //! Chooses the singular or the plural for counts in messages.
 
-pub(crate) use idgen_input::prose::counted_as;
+pub(crate) use idgen_support::prose::counted_as;
 
 /// Formats a number of rows: "1 row", "2 rows".
 pub(crate) fn rows(count: i64) -> String {

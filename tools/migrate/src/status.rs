@@ -7,7 +7,7 @@ use crate::check::Check;
 use crate::gate;
 use crate::options::Options;
 use crate::session::Session;
-use crate::store::{self, Chunk, Entry, Instance, State};
+use crate::store::{self, Chunk, Entry, Instance, MigrationState};
 use crate::{Error, Phase};
 
 /// The state of a migration.
@@ -130,7 +130,7 @@ fn rate(chunks: &[Chunk], now_millis: i64) -> Option<f64> {
 /// Estimates the remaining work. `all` has the chunks of each pass.
 async fn estimate_remaining_work(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     all: &[Vec<Chunk>],
 ) -> Result<Filling, Error> {
     let plan = &state.plan;
@@ -153,7 +153,7 @@ async fn estimate_remaining_work(
 /// before the next phase.
 pub(crate) async fn read(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     options: &Options,
 ) -> Result<Status, Error> {
     let name = &state.plan.name;

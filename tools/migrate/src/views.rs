@@ -10,7 +10,7 @@ use crate::engine::viewing::{Contents, Scope, Viewing};
 use crate::options::Options;
 use crate::schema::{Catalog, Table};
 use crate::session::Session;
-use crate::store::{self, Note, State};
+use crate::store::{self, MigrationState, Note};
 use crate::survey::text_references;
 use crate::{Done, Error, Phase, gate, runner};
 
@@ -223,7 +223,7 @@ impl Views {
 
         let mut migrations = Vec::new();
         let mut warnings = Vec::new();
-        for State { plan, .. } in store::states(&mut session).await? {
+        for MigrationState { plan, .. } in store::states(&mut session).await? {
             if !contents.shows(&plan) {
                 continue;
             }
@@ -377,8 +377,8 @@ async fn lock_migration(session: &mut Session, name: &str) -> Result<(), Error> 
 }
 
 /// Checks that apps may see the new ids of this migration.
-fn check_phase(state: &State) -> Result<(), Error> {
-    let State { plan, phase, .. } = state;
+fn check_phase(state: &MigrationState) -> Result<(), Error> {
+    let MigrationState { plan, phase, .. } = state;
     let name = &plan.name;
     if plan.widens() {
         return Err(Error::Schema(format!("{name} keeps its ids and names, so it needs no views")));

@@ -54,15 +54,24 @@ pub use capacity::{Burst, Capacity, Room};
 pub use collisions::{Collisions, birthday, draws_until};
 pub use cost::{Cost, KeyCost, Term};
 pub use fleet::Fleet;
-pub use load::{Architecture, Database, Load, LoadError, Prices, YEAR_SECONDS};
+pub use load::{Architecture, Database, Load, LoadError, Prices};
 pub use planner::{Plan, Planner};
-pub use quantity::{parse_count, parse_number, parse_rate, parse_years};
+pub use quantity::parse_rate;
 pub use report::Report;
 pub use setup::Setup;
 pub use storage::{Key, Size};
-pub use successor::{Change, successor_name};
-pub use successor_plan::{Extent, SuccessorPlan, successor_configuration};
+pub use successor::Change;
+pub use successor_plan::{Extent, SuccessorPlan};
 pub use wish::Wish;
+
+// Only idgen's own programs use these.
+#[doc(hidden)]
+pub use {
+    load::YEAR_SECONDS,
+    quantity::{parse_count, parse_number, parse_years},
+    successor::successor_name,
+    successor_plan::successor_configuration,
+};
 
 /// The example of the README, as a test.
 #[cfg(doctest)]

@@ -1,7 +1,7 @@
 //! Formats numbers, rates, prices and dates for reports.
 
 use idgen_core::UnixTime;
-use idgen_input::prose;
+use idgen_support::prose;
 
 /// Formats a number with three significant digits, such as `1.23` or `45.6 million`. Numbers from
 /// 100 up to 10 million are instead rounded to an integer and shown in full, such as `123,457`.

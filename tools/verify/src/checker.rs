@@ -15,7 +15,7 @@ use crate::options::{Options, Progress};
 use crate::others::add_duplicates;
 use crate::report::Report;
 use crate::sample::Sample;
-use crate::source::{Copying, Reread, Source};
+use crate::source::{Copying, Reread, SavedInput};
 use crate::work::{Typed, Work};
 
 /// Finds duplicates and other faults across files of ids of one scheme. See [the crate](crate).
@@ -37,7 +37,7 @@ pub struct Checker {
     scheme: Scheme,
     options: Options,
     work: Box<dyn Work>,
-    sources: Vec<Source>,
+    sources: Vec<SavedInput>,
     watch: Box<dyn FnMut(Progress) + Send>,
 }
 
@@ -99,7 +99,7 @@ impl Checker {
         }
 
         self.read(&mut file, &name, format)?;
-        self.sources.push(Source { name, format, reread: Reread::Open(path.to_owned()) });
+        self.sources.push(SavedInput { name, format, reread: Reread::Open(path.to_owned()) });
         Ok(())
     }
 
@@ -120,7 +120,7 @@ impl Checker {
         let folder = || self.options.folder.display().to_string();
         let copy =
             copying.into_copy().map_err(|source| Error::Temporary { folder: folder(), source })?;
-        self.sources.push(Source { name: name.into(), format, reread: Reread::Copy(copy) });
+        self.sources.push(SavedInput { name: name.into(), format, reread: Reread::Copy(copy) });
         Ok(())
     }
 

@@ -14,9 +14,9 @@ use crate::error::Error;
 use crate::format::Format;
 use crate::options::{Options, Progress};
 use crate::read::{self, Expected, Refused, Visitor};
-use crate::report::{Place, Report, Span};
+use crate::report::{Location, Report, Span};
 use crate::sample::Sample;
-use crate::source::Source;
+use crate::source::SavedInput;
 use crate::tally::Reading;
 use crate::work::{Typed, Watch, Work};
 
@@ -95,7 +95,7 @@ impl Work for Layouts {
         split.readings.into_iter().try_for_each(|reading| reading.end(summary.clone()))
     }
 
-    fn sample(&self, sources: &[Source]) -> Sample {
+    fn sample(&self, sources: &[SavedInput]) -> Sample {
         let mut all = Sample::default();
         for sample in self.checks.iter().map(|check| check.sample(sources)) {
             all.ids.extend(sample.ids.into_iter().step_by(self.checks.len()));
@@ -106,7 +106,11 @@ impl Work for Layouts {
         all
     }
 
-    fn finish(self: Box<Self>, sources: &mut [Source], watch: Watch<'_>) -> Result<Report, Error> {
+    fn finish(
+        self: Box<Self>,
+        sources: &mut [SavedInput],
+        watch: Watch<'_>,
+    ) -> Result<Report, Error> {
         let reports = self.checks.into_iter().map(|check| Box::new(check).finish(sources, watch));
         let layouts = reports.collect::<Result<Vec<_>, _>>()?;
 
@@ -114,7 +118,7 @@ impl Work for Layouts {
         layouts[1..].iter().for_each(|report| add(&mut total, report));
         total.duplicates.first.truncate(self.listed);
 
-        let index = |place: &Place| sources.iter().position(|source| source.name == place.file);
+        let index = |place: &Location| sources.iter().position(|source| source.name == place.file);
         total
             .order
             .first

@@ -76,7 +76,7 @@ pub use notation::{AnyText, Notation};
 pub use options::{Options, Progress};
 pub use profile::{Event, EventKind, Moment, NodeColumns, Profile};
 pub use report::{
-    Bad, BadRecord, Disorder, Duplicate, Duplicates, FileReport, Gap, Inversion, NodeReport, Place,
-    Report, Rounded, Rounding, Span, VersionReport,
+    Bad, BadRecord, Disorder, Duplicate, Duplicates, FileReport, Gap, Inversion, Location,
+    NodeReport, Report, Rounded, Rounding, Span, VersionReport,
 };
 pub use sample::Sample;

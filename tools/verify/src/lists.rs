@@ -2,7 +2,7 @@
 
 use crate::locate::MAX_PLACES;
 use crate::options::Options;
-use crate::source::Source;
+use crate::source::SavedInput;
 
 /// Upper estimates of the bytes that an example needs in the report and in its printed form.
 const ENTRY_BYTES: usize = 400;
@@ -45,7 +45,7 @@ impl Lists {
         duplicates: &mut Vec<(W, u64)>,
         steps: &mut Vec<S>,
         bad: &mut Vec<B>,
-        sources: &[Source],
+        sources: &[SavedInput],
     ) {
         let longest_name = sources.iter().map(|source| source.name.len()).max().unwrap_or(0);
         let place = PLACE_BYTES + 3 * longest_name;

@@ -8,7 +8,7 @@ use crate::error::Error;
 use crate::options::Progress;
 use crate::order::Record;
 use crate::read::{self, Expected, Quote, Refused, Visitor};
-use crate::source::Source;
+use crate::source::SavedInput;
 
 /// The maximum number of places that the report lists for one id.
 pub(crate) const MAX_PLACES: usize = 16;
@@ -88,7 +88,7 @@ impl<W: Record> Found<W> {
 /// Reads all `sources` again, and finds the occurrences of `words`.
 pub(crate) fn locate<W: Record>(
     mut words: Vec<W>,
-    sources: &mut [Source],
+    sources: &mut [SavedInput],
     expected: &Expected<W>,
     watch: &mut dyn FnMut(Progress),
 ) -> Result<Found<W>, Error> {

@@ -4,7 +4,7 @@ use std::env;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use idgen_input::memory::Room;
+use idgen_support::memory::FreeMemory;
 
 use crate::notation::Notation;
 
@@ -49,7 +49,7 @@ impl Options {
     /// it stays within half of what `ulimit` and the process's control groups still allow. Also sets
     /// [`list_bytes`](Self::list_bytes).
     pub fn fit_memory(&mut self, wanted: Option<usize>) {
-        let Room { machine, group, addresses } = Room::below(Path::new("/"));
+        let FreeMemory { machine, group, addresses } = FreeMemory::below(Path::new("/"));
         let half = |room: usize| (room.saturating_sub(BUFFER_BYTES) / 2).max(MIN_FITTED_BYTES);
         let wanted = wanted.or(machine.map(half)).unwrap_or(self.memory_bytes);
         self.memory_bytes =

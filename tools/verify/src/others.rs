@@ -9,7 +9,7 @@ use crate::format::Format;
 use crate::notation::AnyText;
 use crate::options::Options;
 use crate::report::Report;
-use crate::source::Source;
+use crate::source::SavedInput;
 use crate::work::{Typed, Watch, Work};
 
 /// Adds the duplicates among the invalid records to `report`.
@@ -17,7 +17,7 @@ pub(crate) fn add_duplicates(
     report: &mut Report,
     scheme: Scheme,
     mut options: Options,
-    mut sources: Vec<Source>,
+    mut sources: Vec<SavedInput>,
     watch: Watch<'_>,
 ) -> Result<(), Error> {
     // Only text files with invalid records need to be read again.

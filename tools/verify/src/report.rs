@@ -101,13 +101,13 @@ pub struct Duplicate {
     /// Number of records with the id.
     pub times: u64,
     /// Where the id occurs, sorted by file and then by record. At most 16 places are listed.
-    pub places: Vec<Place>,
+    pub places: Vec<Location>,
 }
 
 /// Where a record is: its file, and its position in that file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
-pub struct Place {
+pub struct Location {
     /// The name of the file, as it was given.
     pub file: String,
     /// The position of the record in the file, counted from 1. Depending on the file's format, a
@@ -131,7 +131,7 @@ pub struct Bad {
 pub struct BadRecord {
     /// The place of the record.
     #[serde(flatten)]
-    pub place: Place,
+    pub place: Location,
     /// The start of the record: its text, or its bytes in hexadecimal if the file is binary.
     pub found: String,
     /// The reason why the record is not an id.
@@ -163,7 +163,7 @@ pub struct Disorder {
 pub struct Inversion {
     /// The place of the id.
     #[serde(flatten)]
-    pub place: Place,
+    pub place: Location,
     /// The id.
     pub id: String,
     /// The previous id of the node.
@@ -258,7 +258,7 @@ pub struct VersionReport {
     /// Number of ids that occur more than once.
     pub duplicates: u64,
     /// The place of the first id.
-    pub first: Place,
+    pub first: Location,
     /// The earliest time in the ids. `None` if the version has no time.
     #[serde(serialize_with = "time")]
     pub from: Option<UnixTime>,

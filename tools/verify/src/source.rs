@@ -9,7 +9,7 @@ use crate::format::Format;
 
 /// A file, or the copy of piped input.
 #[derive(Debug)]
-pub(crate) struct Source {
+pub(crate) struct SavedInput {
     pub(crate) name: String,
     pub(crate) format: Format,
     pub(crate) reread: Reread,
@@ -22,7 +22,7 @@ pub(crate) enum Reread {
     Copy(File),
 }
 
-impl Source {
+impl SavedInput {
     /// Opens the source again at its start.
     pub(crate) fn reopen(&mut self) -> Result<Box<dyn Read + '_>, Error> {
         let failed = |source| Error::Read { name: self.name.clone(), source };

@@ -4,7 +4,7 @@ use idgen_core::Scheme;
 use idgen_core::layout::Undressing;
 use idgen_uuid::{AnyUuid, UuidV1, UuidV6, UuidV7};
 
-use crate::report::{Place, VersionReport};
+use crate::report::{Location, VersionReport};
 
 /// The kinds of UUIDs in RFC 9562. Versions 1 to 8 are at the indices 1 to 8.
 const KINDS: [&str; 14] = [
@@ -75,7 +75,7 @@ impl Versions {
         Some(self.0[6..=7].iter().max_by_key(|counts| counts.ids)?.timed?.0)
     }
 
-    pub(crate) fn report(&self, place: &dyn Fn(u32, u64) -> Place) -> Vec<VersionReport> {
+    pub(crate) fn report(&self, place: &dyn Fn(u32, u64) -> Location) -> Vec<VersionReport> {
         let report = |(counts, version): (&Counts, _)| {
             let (file, record) = counts.first?;
             let time = |tick: Option<u64>| Some(counts.timed?.0.timebase?.time_of(tick?));

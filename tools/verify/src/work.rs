@@ -18,7 +18,7 @@ use crate::rounding::Evidence;
 use crate::sample::{Sample, Sampler};
 use crate::scan::{Repeated, Scan};
 use crate::sorter::Sorter;
-use crate::source::Source;
+use crate::source::SavedInput;
 use crate::tally::{Reading, Tally};
 use crate::versions::Versions;
 use crate::writing::Writing;
@@ -39,10 +39,14 @@ pub(crate) trait Work: Send {
     ) -> Result<(), Error>;
 
     /// A sample of the records so far.
-    fn sample(&self, sources: &[Source]) -> Sample;
+    fn sample(&self, sources: &[SavedInput]) -> Sample;
 
     /// Merges the ids and returns the results.
-    fn finish(self: Box<Self>, sources: &mut [Source], watch: Watch<'_>) -> Result<Report, Error>;
+    fn finish(
+        self: Box<Self>,
+        sources: &mut [SavedInput],
+        watch: Watch<'_>,
+    ) -> Result<Report, Error>;
 }
 
 /// A check of ids that are stored as the integer type `W`.
@@ -119,7 +123,7 @@ impl<W: Record> Work for Typed<W> {
         reading.end(summary)
     }
 
-    fn sample(&self, sources: &[Source]) -> Sample {
+    fn sample(&self, sources: &[SavedInput]) -> Sample {
         let write = Writing { scheme: &self.expected.scheme, notation: None, sources };
         let Tally { sample, others, .. } = &self.tally;
         let text = |&(word, file): &(W, u32)| {
@@ -135,7 +139,11 @@ impl<W: Record> Work for Typed<W> {
         }
     }
 
-    fn finish(self: Box<Self>, sources: &mut [Source], watch: Watch<'_>) -> Result<Report, Error> {
+    fn finish(
+        self: Box<Self>,
+        sources: &mut [SavedInput],
+        watch: Watch<'_>,
+    ) -> Result<Report, Error> {
         let mut profiler = self.profiler();
         let Self { expected, mut tally, mut sorter, .. } = *self;
         let listed = tally.lists.max_words();

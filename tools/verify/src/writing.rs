@@ -12,11 +12,11 @@ use crate::order::Record;
 use crate::profile::Profile;
 use crate::read::Refused;
 use crate::report::{
-    Bad, BadRecord, Disorder, Duplicate, FileReport, Gap, Inversion, NodeReport, Place, Rounded,
+    Bad, BadRecord, Disorder, Duplicate, FileReport, Gap, Inversion, Location, NodeReport, Rounded,
     Span, VersionReport,
 };
 use crate::rounding::{Evidence, rounded};
-use crate::source::Source;
+use crate::source::SavedInput;
 use crate::tally::{Counts, Refusal, Step, Tally};
 use crate::versions::Versions;
 
@@ -24,11 +24,11 @@ use crate::versions::Versions;
 pub(crate) struct Writing<'a> {
     pub(crate) scheme: &'a Scheme,
     pub(crate) notation: Option<&'a dyn Notation>,
-    pub(crate) sources: &'a [Source],
+    pub(crate) sources: &'a [SavedInput],
 }
 
 impl Writing<'_> {
-    fn source(&self, file: u32) -> Option<&Source> {
+    fn source(&self, file: u32) -> Option<&SavedInput> {
         self.sources.get(usize::try_from(file).ok()?.checked_sub(1)?)
     }
 
@@ -59,9 +59,9 @@ impl Writing<'_> {
         if words.is_empty() { None } else { rounded(words, duplicates) }
     }
 
-    fn place(&self, file: u32, record: u64) -> Place {
+    fn place(&self, file: u32, record: u64) -> Location {
         let file = self.source(file).map(|source| source.name.clone()).unwrap_or_default();
-        Place { file, record }
+        Location { file, record }
     }
 
     /// The text of an id; `None` if the word is only its hash.
@@ -170,7 +170,7 @@ impl Writing<'_> {
         files.map(|(source, counts)| self.file(source, counts)).collect()
     }
 
-    fn file(&self, source: &Source, counts: &Counts) -> FileReport {
+    fn file(&self, source: &SavedInput, counts: &Counts) -> FileReport {
         let format = match self.notation {
             Some(notation) => notation.name().into(),
             None => source.format.to_string(),

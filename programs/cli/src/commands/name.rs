@@ -53,7 +53,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "FORM", default_value = "native", value_parser = form_names())]
     pub(crate) form: String,
     #[command(flatten)]
-    pub(crate) source: input::Source,
+    pub(crate) source: input::InputFlags,
     #[command(flatten)]
     pub(crate) new_column: NewColumn,
     /// Declare that each name is as it is written, even if it looks like a null, a row or a file

@@ -12,7 +12,7 @@ use crate::exit::Failure;
 use crate::input::rounding::Watch;
 use crate::input::rows::{NewColumn, Rows};
 use crate::input::spelling::{Unread, word_of};
-use crate::input::{self, Source};
+use crate::input::{self, InputFlags};
 use crate::output::stdout;
 use crate::scheme::arguments::{Custom, scheme_or_other};
 use crate::scheme::choice;
@@ -61,7 +61,7 @@ struct Conversion {
     #[command(flatten)]
     custom: Custom,
     #[command(flatten)]
-    source: Source,
+    source: InputFlags,
     #[command(flatten)]
     new_column: NewColumn,
     /// Declare that the ids are intact, even if they look rounded

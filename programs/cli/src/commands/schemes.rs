@@ -9,7 +9,7 @@ use idgen::catalog::Entry;
 use idgen::layout::Capacity;
 use idgen::{Recipe, Scheme};
 use idgen_guess::Format;
-use idgen_input::prose::wrapped;
+use idgen_support::prose::wrapped;
 use serde_json::{Value, json};
 
 use crate::exit::Failure;

@@ -29,7 +29,7 @@ const UTF_16_TIP: &str = "if the input is UTF-16, pass --encoding utf-16le or --
 
 /// Flags that say where to find the values in the input.
 #[derive(Args, Clone, Debug, Default)]
-pub(crate) struct Source {
+pub(crate) struct InputFlags {
     /// Read this file instead of standard input. Repeat the flag for several files
     #[arg(long, value_name = "FILE")]
     input: Vec<PathBuf>,
@@ -67,7 +67,7 @@ enum EncodingName {
     Latin1,
 }
 
-impl Source {
+impl InputFlags {
     /// Returns the files that were passed with `--input`.
     pub(crate) fn files(&self) -> &[PathBuf] {
         &self.input
@@ -149,7 +149,10 @@ impl Source {
 }
 
 /// Extracts the ids from an argument, which may be a single id, a list, or pasted JSON.
-pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, Invalid>>, Failure> {
+pub(crate) fn ids_in(
+    argument: &str,
+    source: &InputFlags,
+) -> Result<Vec<Result<Id, Invalid>>, Failure> {
     if argument.contains(['.', '/']) && Path::new(argument).is_file() {
         let file = escaped(argument);
         return Err(Failure::data(format!("'{file}' is a file, but other arguments are not"))

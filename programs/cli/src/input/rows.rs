@@ -16,7 +16,7 @@ use idgen_loops::{Backlog, Batch, Quick, QuickTimes, Row};
 use crate::exit::{Failure, note};
 use crate::input::errors::RowErrors;
 use crate::input::plausible::looks_like_file;
-use crate::input::{Source, ids_in, refusal, unreadable};
+use crate::input::{InputFlags, ids_in, refusal, unreadable};
 use crate::output::stdout;
 use crate::text::count::grouped;
 
@@ -107,7 +107,7 @@ impl Rows<'_> {
     pub(crate) fn each_id(
         &self,
         given: &[String],
-        source: &Source,
+        source: &InputFlags,
         mut handle: impl FnMut(&[&Value]) -> Vec<Result<String, String>>,
     ) -> Result<(), Failure> {
         let mut handle =
@@ -127,7 +127,7 @@ impl Rows<'_> {
     fn each_argument(
         &self,
         given: &[String],
-        source: &Source,
+        source: &InputFlags,
         handle: Handle<'_>,
     ) -> Result<(), Failure> {
         let mut rows = Vec::new();
@@ -149,7 +149,7 @@ impl Rows<'_> {
     /// [`Options::names`], `handle` gets each cell as it is.
     pub(crate) fn each_row(
         &self,
-        source: &Source,
+        source: &InputFlags,
         options: Options,
         handle: Handle<'_>,
     ) -> Result<(), Failure> {
@@ -179,7 +179,7 @@ impl Rows<'_> {
     /// Prints the answers for one file, or for standard input if `file` is `None`.
     fn each_row_of(
         &self,
-        source: &Source,
+        source: &InputFlags,
         file: Option<&str>,
         bytes: Box<dyn Read>,
         mut options: Options,
@@ -318,7 +318,7 @@ impl Feed<'_> {
 /// Prints answers and errors in the order of the rows, and counts the rows without an answer.
 struct Printer<'a> {
     rules: &'a Rows<'a>,
-    source: &'a Source,
+    source: &'a InputFlags,
     output: Output<'a>,
     /// The input's name, unless it is standard input.
     file: Option<&'a str>,
@@ -338,7 +338,7 @@ struct Printer<'a> {
 impl<'a> Printer<'a> {
     fn new(
         rules: &'a Rows<'a>,
-        source: &'a Source,
+        source: &'a InputFlags,
         file: Option<&'a str>,
         unit: Option<&'static str>,
     ) -> Self {

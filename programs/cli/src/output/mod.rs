@@ -3,5 +3,5 @@
 pub(crate) mod file;
 pub(crate) mod progress;
 pub(crate) mod stdout;
-#[cfg(feature = "stores")]
+#[cfg(any(feature = "migrate", feature = "stores"))]
 pub(crate) mod terminal;

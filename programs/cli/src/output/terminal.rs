@@ -6,6 +6,7 @@ use idgen::input::escaped;
 
 use crate::exit::Failure;
 
+#[cfg(feature = "stores")]
 pub(crate) fn has_terminal() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }
@@ -20,6 +21,21 @@ pub(crate) fn ask(question: &str) -> Result<String, Failure> {
     }
 }
 
+/// Asks the operator to confirm `what` by typing `name`, before a step that cannot be undone. Without
+/// a terminal, fails with `tip`.
+#[cfg(feature = "migrate")]
+pub(crate) fn confirm_by_name(name: &str, what: &str, tip: &str) -> Result<(), Failure> {
+    // Standard error may go through `tee`, because operators keep a log of a migration.
+    if !io::stdin().is_terminal() {
+        return Err(Failure::usage(escaped(what)).tip(tip));
+    }
+    if ask(&format!("note: {what}. Type {name} to continue:"))? != name {
+        return Err(Failure::Data("nothing has changed".into()));
+    }
+    Ok(())
+}
+
+#[cfg(feature = "stores")]
 pub(crate) fn agrees(question: &str) -> Result<bool, Failure> {
     Ok(["y", "yes"].contains(&&*ask(&format!("{question} [y/N]"))?.to_lowercase()))
 }

@@ -1,7 +1,7 @@
 //! Formats counts for people to read, such as `1 id` or `4,096 ids`.
 
-use idgen_input::prose;
-pub(crate) use idgen_input::prose::grouped;
+use idgen_support::prose;
+pub(crate) use idgen_support::prose::grouped;
 
 /// Formats a number with thousands separators, followed by its noun.
 pub(crate) fn counted(number: impl Into<u128>, noun: &str) -> String {

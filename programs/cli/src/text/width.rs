@@ -2,7 +2,7 @@
 
 use std::io;
 
-use idgen_input::prose::wrapped;
+use idgen_support::prose::wrapped;
 use terminal_size::{Height, Width};
 
 /// The width to use if there is no terminal and `$COLUMNS` is not set.

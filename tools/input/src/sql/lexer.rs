@@ -37,7 +37,7 @@ enum Escapes {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum State {
+enum LexerMode {
     #[default]
     Between,
     Word,
@@ -62,7 +62,7 @@ enum State {
 
 #[derive(Debug, Default)]
 pub(super) struct Lexer {
-    state: State,
+    state: LexerMode,
     pub(super) dialect: Dialect,
     /// The content of the last token, without quotes and escapes. It is cut after
     /// `MAX_LINE_BYTES + 1` bytes.
@@ -84,7 +84,7 @@ pub(super) struct Lexer {
 
 impl Lexer {
     pub(super) fn is_between_tokens(&self) -> bool {
-        self.state == State::Between
+        self.state == LexerMode::Between
     }
 
     /// Whether the last token is this keyword.
@@ -97,62 +97,65 @@ impl Lexer {
     pub(super) fn step(&mut self, byte: u8) -> (Option<Token>, bool) {
         let is_word = byte.is_ascii_alphanumeric() || byte == b'_' || byte >= 0x80;
         self.state = match (self.state, byte) {
-            (State::Between, _) => return (self.begin(byte, is_word), true),
+            (LexerMode::Between, _) => return (self.begin(byte, is_word), true),
             // The prefix of a string literal: PostgreSQL's `E'…'`, or `N'…'`.
-            (State::Word, b'\'') if self.is("e") || self.is("n") => {
+            (LexerMode::Word, b'\'') if self.is("e") || self.is("n") => {
                 self.escapes = if self.is("e") { Escapes::On } else { self.escapes_of_dialect() };
                 self.text.clear();
-                State::Quoted(byte)
+                LexerMode::Quoted(byte)
             }
             // A no-break space, as in SQL that was copied from a page.
-            (State::Word, 0xA0) if self.text.pop_if(|last| *last == 0xC2).is_some() => {
-                self.state = State::Between;
+            (LexerMode::Word, 0xA0) if self.text.pop_if(|last| *last == 0xC2).is_some() => {
+                self.state = LexerMode::Between;
                 return ((!self.text.is_empty()).then_some(Token::Word), true);
             }
-            (State::Word, _) if is_word || byte == b'$' => self.keep(byte, State::Word),
-            (State::Word, _) => return self.end(Token::Word, false),
-            (State::Opener(b'-'), b'-') => State::LineComment,
-            (State::Opener(b'/'), b'*') => State::BlockComment { is_after_star: false },
-            (State::Opener(first), _) => return self.end(Token::Symbol(first), false),
-            (State::LineComment, b'\n') | (State::BlockComment { is_after_star: true }, b'/') => {
-                self.end_comment()
+            (LexerMode::Word, _) if is_word || byte == b'$' => self.keep(byte, LexerMode::Word),
+            (LexerMode::Word, _) => return self.end(Token::Word, false),
+            (LexerMode::Opener(b'-'), b'-') => LexerMode::LineComment,
+            (LexerMode::Opener(b'/'), b'*') => LexerMode::BlockComment { is_after_star: false },
+            (LexerMode::Opener(first), _) => return self.end(Token::Symbol(first), false),
+            (LexerMode::LineComment, b'\n')
+            | (LexerMode::BlockComment { is_after_star: true }, b'/') => self.end_comment(),
+            (LexerMode::LineComment, _) => self.keep(byte, LexerMode::LineComment),
+            (LexerMode::BlockComment { .. }, _) => {
+                self.keep(byte, LexerMode::BlockComment { is_after_star: byte == b'*' })
             }
-            (State::LineComment, _) => self.keep(byte, State::LineComment),
-            (State::BlockComment { .. }, _) => {
-                self.keep(byte, State::BlockComment { is_after_star: byte == b'*' })
+            (LexerMode::Quoted(quote), _) if byte == quote => LexerMode::AfterQuote(quote),
+            (LexerMode::Quoted(quote), b'\\') if self.escapes != Escapes::Off => {
+                LexerMode::AfterBackslash(quote)
             }
-            (State::Quoted(quote), _) if byte == quote => State::AfterQuote(quote),
-            (State::Quoted(quote), b'\\') if self.escapes != Escapes::Off => {
-                State::AfterBackslash(quote)
+            (LexerMode::Quoted(_), _) => self.keep(byte, self.state),
+            (LexerMode::AfterBackslash(b'\''), b'\'') if self.dialect == Dialect::Unknown => {
+                LexerMode::AfterAmbiguousQuote
             }
-            (State::Quoted(_), _) => self.keep(byte, self.state),
-            (State::AfterBackslash(b'\''), b'\'') if self.dialect == Dialect::Unknown => {
-                State::AfterAmbiguousQuote
+            (LexerMode::AfterBackslash(quote), _) => {
+                self.keep_escaped(byte, LexerMode::Quoted(quote))
             }
-            (State::AfterBackslash(quote), _) => self.keep_escaped(byte, State::Quoted(quote)),
-            (State::AfterQuote(quote), _) if byte == quote => self.keep(byte, State::Quoted(quote)),
-            (State::AfterQuote(b'\''), _) => return self.end(Token::Text, false),
-            (State::AfterQuote(_), _) => return self.end(Token::Name, false),
-            (State::AfterAmbiguousQuote, b',' | b')') => {
-                self.keep(b'\\', State::Between);
+            (LexerMode::AfterQuote(quote), _) if byte == quote => {
+                self.keep(byte, LexerMode::Quoted(quote))
+            }
+            (LexerMode::AfterQuote(b'\''), _) => return self.end(Token::Text, false),
+            (LexerMode::AfterQuote(_), _) => return self.end(Token::Name, false),
+            (LexerMode::AfterAmbiguousQuote, b',' | b')') => {
+                self.keep(b'\\', LexerMode::Between);
                 return self.end(Token::Text, false);
             }
-            (State::AfterAmbiguousQuote, _) => {
-                self.state = self.keep(b'\'', State::Quoted(b'\''));
+            (LexerMode::AfterAmbiguousQuote, _) => {
+                self.state = self.keep(b'\'', LexerMode::Quoted(b'\''));
                 return (None, false);
             }
-            (State::Tag, _) if byte == b'$' || (is_word && self.tag.len() < 64) => {
+            (LexerMode::Tag, _) if byte == b'$' || (is_word && self.tag.len() < 64) => {
                 self.tag.push(byte);
-                if byte == b'$' { State::Tagged(0) } else { State::Tag }
+                if byte == b'$' { LexerMode::Tagged(0) } else { LexerMode::Tag }
             }
-            (State::Tag, _) => return self.end(Token::Symbol(b'$'), false),
-            (State::Tagged(seen), _) if byte != self.tag[seen] => {
-                self.keep(byte, State::Tagged((byte == b'$').into()))
+            (LexerMode::Tag, _) => return self.end(Token::Symbol(b'$'), false),
+            (LexerMode::Tagged(seen), _) if byte != self.tag[seen] => {
+                self.keep(byte, LexerMode::Tagged((byte == b'$').into()))
             }
-            (State::Tagged(seen), _) if seen + 1 < self.tag.len() => {
-                self.keep(byte, State::Tagged(seen + 1))
+            (LexerMode::Tagged(seen), _) if seen + 1 < self.tag.len() => {
+                self.keep(byte, LexerMode::Tagged(seen + 1))
             }
-            (State::Tagged(seen), _) => {
+            (LexerMode::Tagged(seen), _) => {
                 if self.text.len() <= MAX_LINE_BYTES {
                     self.text.truncate(self.text.len() - seen);
                 }
@@ -166,22 +169,22 @@ impl Lexer {
         self.text.clear();
         self.has_unclear_backslash = false;
         self.state = match byte {
-            _ if is_word => self.keep(byte, State::Word),
-            _ if byte.is_ascii_whitespace() || byte == 0x1A => State::Between,
-            b'-' | b'/' => State::Opener(byte),
+            _ if is_word => self.keep(byte, LexerMode::Word),
+            _ if byte.is_ascii_whitespace() || byte == 0x1A => LexerMode::Between,
+            b'-' | b'/' => LexerMode::Opener(byte),
             // A backslash begins a psql command.
-            b'\\' => self.keep(byte, State::LineComment),
-            b'#' if self.dialect == Dialect::MySql => State::LineComment,
+            b'\\' => self.keep(byte, LexerMode::LineComment),
+            b'#' if self.dialect == Dialect::MySql => LexerMode::LineComment,
             b'\'' | b'"' | b'`' => {
                 if byte == b'`' {
                     self.learn(Dialect::MySql);
                 }
                 self.escapes = if byte == b'`' { Escapes::Off } else { self.escapes_of_dialect() };
-                State::Quoted(byte)
+                LexerMode::Quoted(byte)
             }
             b'$' if self.dialect != Dialect::MySql => {
                 self.tag = vec![byte];
-                State::Tag
+                LexerMode::Tag
             }
             _ => return Some(Token::Symbol(byte)),
         };
@@ -204,7 +207,7 @@ impl Lexer {
     }
 
     /// Ends a comment or a psql command, which may reveal the dialect or select a database.
-    fn end_comment(&mut self) -> State {
+    fn end_comment(&mut self) -> LexerMode {
         if self.text.starts_with(b" PostgreSQL database") {
             self.learn(Dialect::Standard);
         } else if self.text.starts_with(b"!") {
@@ -220,11 +223,11 @@ impl Lexer {
             let name = rest.split_once("dbname=").map_or(&*rest, |(_, name)| name);
             self.database = name.trim_matches([' ', '"', '\'', ';']).into();
         }
-        State::Between
+        LexerMode::Between
     }
 
     /// Appends a byte to the token's text, unless that is too long already. Returns `next`.
-    fn keep(&mut self, byte: u8, next: State) -> State {
+    fn keep(&mut self, byte: u8, next: LexerMode) -> LexerMode {
         if self.text.len() <= MAX_LINE_BYTES {
             self.text.push(byte);
         }
@@ -232,7 +235,7 @@ impl Lexer {
     }
 
     /// Appends what a backslash and this byte stand for. Returns `next`.
-    fn keep_escaped(&mut self, byte: u8, next: State) -> State {
+    fn keep_escaped(&mut self, byte: u8, next: LexerMode) -> LexerMode {
         if self.escapes != Escapes::Guessed {
             return self.keep(unescaped(byte), next);
         }
@@ -253,7 +256,7 @@ impl Lexer {
             self.has_foreign_names = false;
         }
 
-        self.state = State::Between;
+        self.state = LexerMode::Between;
         (Some(token), is_used)
     }
 }

@@ -3,6 +3,9 @@
 //! The values come from `INSERT … VALUES` and from `COPY … FROM stdin`. `CREATE TABLE` gives the
 //! names of the columns if an `INSERT` has none. `kinds` lists the statements that are skipped, and any
 //! other statement is invalid.
+//!
+//! The `sqlparser` crate cannot be used, because it needs the whole text in memory, and a dump may have
+//! any size.
 
 mod definition;
 mod delimiter;

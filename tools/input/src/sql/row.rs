@@ -14,7 +14,7 @@ use crate::record::{MIN_ROW_COLUMNS, Record, Sink, deliver};
 
 /// The position of the selected column in the rows of one statement.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Place {
+pub(super) struct ColumnPosition {
     /// The index of the selected column, from 0.
     pub(super) index: usize,
     /// The number of columns. `None` until a column list or the first row has determined it.
@@ -27,7 +27,7 @@ pub(super) struct Place {
 #[derive(Debug, Default)]
 pub(super) struct Row {
     /// `None` if the statement is about another table.
-    pub(super) place: Option<Place>,
+    pub(super) place: Option<ColumnPosition>,
     /// The line in which the row begins.
     number: u64,
     /// The index of the current cell.

@@ -2,9 +2,10 @@
 
 use std::collections::HashMap;
 
-use super::row::Place;
+use idgen_support::escape::excerpt;
+
+use super::row::ColumnPosition;
 use crate::error::{Error, listed};
-use crate::escape::excerpt;
 use crate::name::is_same_name;
 
 /// The columns of this many tables are listed in an error.
@@ -111,7 +112,7 @@ impl Selection {
         table: &str,
         written: &str,
         columns: &[String],
-    ) -> Result<Option<Place>, Error> {
+    ) -> Result<Option<ColumnPosition>, Error> {
         let created = if columns.is_empty() { self.columns_of(table, written) } else { None };
         let may_be_short = created.is_some_and(|created| !created.has_generated);
         let (by_name, count, names) = match created {
@@ -152,7 +153,7 @@ impl Selection {
             }
             self.namesake.get_or_insert_with(|| table.into());
         }
-        Ok(Some(Place { index, count, may_be_short }))
+        Ok(Some(ColumnPosition { index, count, may_be_short }))
     }
 
     fn columns_of(&self, table: &str, written: &str) -> Option<&Columns> {

@@ -43,7 +43,7 @@ enum Statement {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum State {
+enum Stage {
     Start,
     /// In a statement without rows. Where semicolons are optional, an `INSERT INTO` may follow.
     Skipped {
@@ -101,7 +101,7 @@ const FIRST_WORDS: [&str; 11] = [
     "go",
 ];
 
-const SKIPPED: State = State::Skipped { is_after_verb: false };
+const SKIPPED: Stage = Stage::Skipped { is_after_verb: false };
 
 const UNKNOWN: &str = "this statement may hold rows, but only INSERT with VALUES and COPY from stdin \
     are read";
@@ -112,7 +112,7 @@ pub(crate) struct Dump {
     options: Options,
     selection: Selection,
     lexer: Lexer,
-    state: State,
+    state: Stage,
     row: Row,
     table: String,
     columns: Vec<String>,
@@ -142,7 +142,7 @@ impl Dump {
             options: options.clone(),
             selection: Selection::new(selection),
             lexer: Lexer::default(),
-            state: State::Start,
+            state: Stage::Start,
             row: Row::default(),
             table: String::new(),
             columns: Vec::new(),
@@ -164,15 +164,15 @@ impl Dump {
     pub(crate) fn feed(&mut self, bytes: &[u8], sink: &mut dyn Sink) -> Result<(), Error> {
         for &byte in bytes {
             match (self.state, byte) {
-                (State::CopyRows, b'\n') if self.row.ends_copy() => self.state = State::Start,
-                (State::CopyStart | State::CopyRows, b'\n') => {
-                    if mem::replace(&mut self.state, State::CopyRows) == State::CopyRows {
+                (Stage::CopyRows, b'\n') if self.row.ends_copy() => self.state = Stage::Start,
+                (Stage::CopyStart | Stage::CopyRows, b'\n') => {
+                    if mem::replace(&mut self.state, Stage::CopyRows) == Stage::CopyRows {
                         self.row.end(self.line, &self.options, sink);
                     }
                     self.row.begin(self.line + 1);
                 }
-                (State::CopyRows, _) => self.row.copied(byte),
-                (State::CopyStart, _) => {}
+                (Stage::CopyRows, _) => self.row.copied(byte),
+                (Stage::CopyStart, _) => {}
                 _ => self.lex(byte, sink)?,
             }
             self.is_after_line = byte == b'\n';
@@ -186,25 +186,25 @@ impl Dump {
     pub(crate) fn end(&mut self, sink: &mut dyn Sink) -> Result<(), Error> {
         // The last line of `COPY` may be a truncated row.
         let is_partial_row =
-            self.state == State::CopyRows && !self.is_after_line && !self.row.ends_copy();
+            self.state == Stage::CopyRows && !self.is_after_line && !self.row.ends_copy();
         if !self.is_after_line && !is_partial_row {
             self.feed(b"\n", sink)?;
         }
 
         let is_cut = match self.state {
-            State::Row | State::Head(Statement::Insert) | State::Columns { .. } => true,
-            State::Body { .. } | State::CopyHead => true,
-            State::Rows => self.last_token != Some(Token::Symbol(b')')),
+            Stage::Row | Stage::Head(Statement::Insert) | Stage::Columns { .. } => true,
+            Stage::Body { .. } | Stage::CopyHead => true,
+            Stage::Rows => self.last_token != Some(Token::Symbol(b')')),
             // Rows that were pasted from a dump often lack the end marker. They then also lack the
             // dump's header, so the dialect is unknown.
-            State::CopyRows => is_partial_row || self.lexer.dialect == Dialect::Standard,
+            Stage::CopyRows => is_partial_row || self.lexer.dialect == Dialect::Standard,
             _ => false,
         };
         if is_cut || !self.lexer.is_between_tokens() {
             self.row
                 .refuse(Fault::Sql("it is cut off inside a statement, a quote or a comment"), sink);
         }
-        if self.state == State::Unknown {
+        if self.state == Stage::Unknown {
             self.refuse_statement(UNKNOWN, sink);
         }
         self.selection.end()
@@ -243,7 +243,7 @@ impl Dump {
 
     /// Reports a part in another encoding, whose statements would be skipped as unknown ones.
     fn check_encoding(&mut self, token: Token, sink: &mut dyn Sink) {
-        let is_foreign = self.state == State::Start
+        let is_foreign = self.state == Stage::Start
             && token == Token::Word
             && !self.delimiter.is_changed()
             && !self.lexer.text.is_ascii();
@@ -257,8 +257,8 @@ impl Dump {
     }
 
     /// Returns the state after a token.
-    fn after(&mut self, token: Token, sink: &mut dyn Sink) -> Result<State, Error> {
-        if self.state == State::Row {
+    fn after(&mut self, token: Token, sink: &mut dyn Sink) -> Result<Stage, Error> {
+        if self.state == Stage::Row {
             return Ok(self.in_row(token, sink));
         }
         if let Some(state) = self.under_delimiter(token, sink) {
@@ -275,73 +275,73 @@ impl Dump {
         // The order of the arms matters. Routine bodies treat a semicolon specially, so they come
         // before the general `is_end` arm.
         Ok(match self.state {
-            State::Start | State::Delimiter => self.begin(token),
-            State::Unknown => self.in_unknown(token, sink),
-            State::Routine | State::Body { .. } if begins && is("go") => State::Start,
-            State::Skipped { .. } | State::Definition | State::Dynamic | State::Create
+            Stage::Start | Stage::Delimiter => self.begin(token),
+            Stage::Unknown => self.in_unknown(token, sink),
+            Stage::Routine | Stage::Body { .. } if begins && is("go") => Stage::Start,
+            Stage::Skipped { .. } | Stage::Definition | Stage::Dynamic | Stage::Create
                 if begins =>
             {
                 self.begin(token)
             }
-            State::Body { is_after_semicolon } if is("end") => {
+            Stage::Body { is_after_semicolon } if is("end") => {
                 if is_after_semicolon || self.begins_line { SKIPPED } else { self.state }
             }
-            State::Body { .. } => State::Body { is_after_semicolon: is_end },
-            State::CopyHead if is_end => State::CopyStart,
-            State::Head(Statement::Insert) if is_end => {
+            Stage::Body { .. } => Stage::Body { is_after_semicolon: is_end },
+            Stage::CopyHead if is_end => Stage::CopyStart,
+            Stage::Head(Statement::Insert) if is_end => {
                 self.refuse_rows(sink);
-                State::Start
+                Stage::Start
             }
-            _ if is_end => State::Start,
-            State::Skipped { is_after_verb: true } if is("into") => self.begin_insert(),
-            State::Skipped { .. } => State::Skipped {
+            _ if is_end => Stage::Start,
+            Stage::Skipped { is_after_verb: true } if is("into") => self.begin_insert(),
+            Stage::Skipped { .. } => Stage::Skipped {
                 is_after_verb: ["insert", "replace", "upsert"].into_iter().any(is),
             },
-            State::Create if is("insert") => State::Skipped { is_after_verb: true },
-            State::Definition | State::Create if self.begins_line && is("replace") => {
-                State::Skipped { is_after_verb: true }
+            Stage::Create if is("insert") => Stage::Skipped { is_after_verb: true },
+            Stage::Definition | Stage::Create if self.begins_line && is("replace") => {
+                Stage::Skipped { is_after_verb: true }
             }
-            State::Dynamic if token == Token::Text && has_insert(&self.lexer.text) => {
+            Stage::Dynamic if token == Token::Text && has_insert(&self.lexer.text) => {
                 self.refuse_statement(UNKNOWN, sink)
             }
-            State::Use if !matches!(token, Token::Symbol(_)) => {
+            Stage::Use if !matches!(token, Token::Symbol(_)) => {
                 self.lexer.database = self.name();
                 SKIPPED
             }
-            State::Create if is("table") => State::Head(Statement::Create),
-            State::Create if ["trigger", "function", "procedure", "proc"].into_iter().any(is) => {
-                State::Routine
+            Stage::Create if is("table") => Stage::Head(Statement::Create),
+            Stage::Create if ["trigger", "function", "procedure", "proc"].into_iter().any(is) => {
+                Stage::Routine
             }
-            State::Create if is("rule") || is("event") => State::Definition,
-            State::Create if is("as") || is("on") => SKIPPED,
-            State::Routine if is("begin") => State::Body { is_after_semicolon: false },
-            State::Head(statement) => self.in_head(statement, token, sink)?,
-            State::Columns { .. } if self.columns.len() > MAX_COLUMNS => {
+            Stage::Create if is("rule") || is("event") => Stage::Definition,
+            Stage::Create if is("as") || is("on") => SKIPPED,
+            Stage::Routine if is("begin") => Stage::Body { is_after_semicolon: false },
+            Stage::Head(statement) => self.in_head(statement, token, sink)?,
+            Stage::Columns { .. } if self.columns.len() > MAX_COLUMNS => {
                 self.refuse_statement("the table has more than the limit of 32,768 columns", sink)
             }
-            State::Columns { of, is_at_name } => self.in_columns(of, is_at_name, token),
-            State::Rows if token == Token::Symbol(b'(') => {
+            Stage::Columns { of, is_at_name } => self.in_columns(of, is_at_name, token),
+            Stage::Rows if token == Token::Symbol(b'(') => {
                 self.row.begin(self.line);
                 self.depth = 1;
-                State::Row
+                Stage::Row
             }
-            State::Rows if token == Token::Symbol(b',') || is("row") => State::Rows,
+            Stage::Rows if token == Token::Symbol(b',') || is("row") => Stage::Rows,
             // pg_dump writes OVERRIDING SYSTEM VALUE VALUES.
-            State::Rows if is("values") && self.last_token == Some(Token::Word) => State::Rows,
+            Stage::Rows if is("values") && self.last_token == Some(Token::Word) => Stage::Rows,
             // Such as ON CONFLICT.
-            State::Rows if is("on") || is("as") || is("returning") => SKIPPED,
-            State::Rows if token == Token::Word => self.begin(token),
-            State::Rows => self.fail("something other than a row follows VALUES", sink),
+            Stage::Rows if is("on") || is("as") || is("returning") => SKIPPED,
+            Stage::Rows if token == Token::Word => self.begin(token),
+            Stage::Rows => self.fail("something other than a row follows VALUES", sink),
             state => state,
         })
     }
 
     /// Handles a token of MySQL's `DELIMITER`, or of the routines that follow it. Returns `None` for
     /// any other token.
-    fn under_delimiter(&mut self, token: Token, sink: &mut dyn Sink) -> Option<State> {
-        if self.state == State::Delimiter && !self.begins_line {
+    fn under_delimiter(&mut self, token: Token, sink: &mut dyn Sink) -> Option<Stage> {
+        if self.state == Stage::Delimiter && !self.begins_line {
             self.delimiter.define(token, &self.lexer);
-            return Some(State::Delimiter);
+            return Some(Stage::Delimiter);
         }
         if !self.delimiter.is_changed() {
             return None;
@@ -350,8 +350,8 @@ impl Dump {
         let is_first = self.delimiter.pass(token, &self.lexer);
         if token == Token::Word && (is_first || (self.begins_line && self.lexer.is("delimiter"))) {
             match self.begin(token) {
-                State::Delimiter => return Some(State::Delimiter),
-                State::Head(_) | State::Unknown => {
+                Stage::Delimiter => return Some(Stage::Delimiter),
+                Stage::Head(_) | Stage::Unknown => {
                     self.refuse_statement(
                         "rows are read only if the DELIMITER is a semicolon",
                         sink,
@@ -360,11 +360,11 @@ impl Dump {
                 _ => {}
             }
         }
-        Some(State::Start)
+        Some(Stage::Start)
     }
 
     /// Returns the state after the first token of a statement.
-    fn begin(&mut self, token: Token) -> State {
+    fn begin(&mut self, token: Token) -> Stage {
         let insert = self.begin_insert();
         self.first_word.clone_from(&self.lexer.text);
 
@@ -378,49 +378,49 @@ impl Dump {
         };
         match kind {
             Kind::Insert => insert,
-            Kind::Copy => State::Head(Statement::Copy),
-            Kind::Create => State::Create,
+            Kind::Copy => Stage::Head(Statement::Copy),
+            Kind::Create => Stage::Create,
             Kind::Delimiter => {
                 self.lexer.dialect = Dialect::MySql;
                 self.delimiter = Delimiter::default();
-                State::Delimiter
+                Stage::Delimiter
             }
-            Kind::Use => State::Use,
+            Kind::Use => Stage::Use,
             Kind::Pragma => {
                 self.is_sqlite = true;
                 self.lexer.learn(Dialect::Standard);
                 SKIPPED
             }
-            Kind::Separator => State::Start,
-            Kind::Dynamic => State::Dynamic,
-            Kind::Definition => State::Definition,
+            Kind::Separator => Stage::Start,
+            Kind::Dynamic => Stage::Dynamic,
+            Kind::Definition => Stage::Definition,
             Kind::WithoutRows => SKIPPED,
-            Kind::Unknown => State::Unknown,
+            Kind::Unknown => Stage::Unknown,
         }
     }
 
     /// Forgets the last statement, and returns the state before the table's name in an `INSERT`.
-    fn begin_insert(&mut self) -> State {
+    fn begin_insert(&mut self) -> Stage {
         self.table.clear();
         self.columns.clear();
         self.definition = Definition::default();
         self.has_generated = false;
         self.first_line = self.line;
-        State::Head(Statement::Insert)
+        Stage::Head(Statement::Insert)
     }
 
     /// Handles a token of an unknown statement. It is invalid, unless it is a prompt such as `mysql>`.
-    fn in_unknown(&mut self, token: Token, sink: &mut dyn Sink) -> State {
+    fn in_unknown(&mut self, token: Token, sink: &mut dyn Sink) -> Stage {
         match token {
             _ if self.line > self.first_line && self.begins_line => {
                 self.refuse_statement(UNKNOWN, sink);
                 let next = self.begin(token);
-                if next == State::Unknown { SKIPPED } else { next }
+                if next == Stage::Unknown { SKIPPED } else { next }
             }
-            Token::Symbol(b'>' | b'#') => State::Start,
+            Token::Symbol(b'>' | b'#') => Stage::Start,
             Token::Symbol(b';') => {
                 self.refuse_statement(UNKNOWN, sink);
-                State::Start
+                Stage::Start
             }
             Token::Symbol(b',') => self.refuse_statement(UNKNOWN, sink),
             Token::Word
@@ -428,7 +428,7 @@ impl Dump {
             {
                 self.refuse_statement(UNKNOWN, sink)
             }
-            _ => State::Unknown,
+            _ => Stage::Unknown,
         }
     }
 
@@ -438,7 +438,7 @@ impl Dump {
         of: Statement,
         token: Token,
         sink: &mut dyn Sink,
-    ) -> Result<State, Error> {
+    ) -> Result<Stage, Error> {
         let expects_name = self.table.is_empty() || self.table.ends_with('.');
 
         // Backticks also give a `Name`, but they have settled the dialect.
@@ -465,7 +465,7 @@ impl Dump {
             Token::Symbol(b'.') => self.table.push('.'),
             Token::Symbol(b'(') => {
                 self.depth = 1;
-                return Ok(State::Columns { of, is_at_name: true });
+                return Ok(Stage::Columns { of, is_at_name: true });
             }
             _ if of == Statement::Create && is("as") => return Ok(self.refuse_rows(sink)),
             _ if of == Statement::Insert && (is("select") || is("set") || is("default")) => {
@@ -484,15 +484,15 @@ impl Dump {
                         && self.lexer.dialect != Dialect::MySql;
                 }
                 self.row.begin(self.line);
-                return Ok(if of == Statement::Copy { State::CopyHead } else { State::Rows });
+                return Ok(if of == Statement::Copy { Stage::CopyHead } else { Stage::Rows });
             }
             _ => {}
         }
-        Ok(State::Head(of))
+        Ok(Stage::Head(of))
     }
 
     /// Handles a token of a column list, and collects the column names.
-    fn in_columns(&mut self, of: Statement, is_at_name: bool, token: Token) -> State {
+    fn in_columns(&mut self, of: Statement, is_at_name: bool, token: Token) -> Stage {
         if self.depth == 1 && matches!(token, Token::Symbol(b',' | b')')) {
             let item = mem::take(&mut self.definition);
             self.has_generated |= item.is_generated;
@@ -514,13 +514,13 @@ impl Dump {
                 );
                 return SKIPPED;
             }
-            Token::Symbol(b')') => return State::Head(of),
-            Token::Symbol(b',') => return State::Columns { of, is_at_name: self.depth == 1 },
+            Token::Symbol(b')') => return Stage::Head(of),
+            Token::Symbol(b',') => return Stage::Columns { of, is_at_name: self.depth == 1 },
             Token::Symbol(_) => return self.state,
             _ if is_at_name => self.columns.push(self.name()),
             _ => {}
         }
-        State::Columns { of, is_at_name: false }
+        Stage::Columns { of, is_at_name: false }
     }
 
     /// Returns the table's name, qualified with its database if that is known.
@@ -532,26 +532,26 @@ impl Dump {
         }
     }
 
-    fn in_row(&mut self, token: Token, sink: &mut dyn Sink) -> State {
+    fn in_row(&mut self, token: Token, sink: &mut dyn Sink) -> Stage {
         match token {
             Token::Symbol(b';') => {
                 self.fail("a row is not closed", sink);
-                return State::Start;
+                return Stage::Start;
             }
             Token::Symbol(b')') if self.depth == 1 => {
                 self.row.end(self.line, &self.options, sink);
-                return State::Rows;
+                return Stage::Rows;
             }
             Token::Symbol(b',') if self.depth == 1 => {
                 self.row.next_cell();
-                return State::Row;
+                return Stage::Row;
             }
             Token::Symbol(b'(' | b'[') => self.depth += 1,
             Token::Symbol(b')' | b']') if self.depth > 1 => self.depth -= 1,
             _ => {}
         }
         self.row.token(token, &self.lexer);
-        State::Row
+        Stage::Row
     }
 
     /// The last token as a name.
@@ -561,20 +561,20 @@ impl Dump {
     }
 
     /// Reports a fault of a row, even in another table, because it may hide the rows that follow.
-    fn fail(&self, reason: &'static str, sink: &mut dyn Sink) -> State {
+    fn fail(&self, reason: &'static str, sink: &mut dyn Sink) -> Stage {
         self.row.refuse(Fault::Sql(reason), sink);
         SKIPPED
     }
 
     /// Reports a statement whose rows are not in the dump, unless the caller selects another table.
-    fn refuse_rows(&self, sink: &mut dyn Sink) -> State {
+    fn refuse_rows(&self, sink: &mut dyn Sink) -> Stage {
         if self.selection.allows(&self.whole_name(), &self.table) {
             self.refuse_statement(UNKNOWN, sink);
         }
         SKIPPED
     }
 
-    fn refuse_statement(&self, reason: &'static str, sink: &mut dyn Sink) -> State {
+    fn refuse_statement(&self, reason: &'static str, sink: &mut dyn Sink) -> Stage {
         sink.record(Record::invalid(self.first_line, &self.first_word, Fault::Sql(reason)));
         SKIPPED
     }

@@ -37,7 +37,7 @@ use crate::plural;
 use crate::schema::keys::UNPLANNED_ROWS;
 use crate::schema::{KEY, Plan};
 use crate::session::{Address, Session};
-use crate::store::{self, Chunk, State};
+use crate::store::{self, Chunk, MigrationState};
 use crate::survey::HISTORY_ADVICE;
 use crate::target::Lanes;
 use crate::{Error, fnv, runner};
@@ -78,7 +78,7 @@ impl Pass {
     /// chunks.
     fn new(
         address: &str,
-        state: &State,
+        state: &MigrationState,
         number: usize,
         options: &Options,
         chunks: Vec<Chunk>,
@@ -127,7 +127,7 @@ impl Pass {
 pub(crate) async fn fill(
     session: &mut Session,
     address: &str,
-    state: &State,
+    state: &MigrationState,
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
     let plan = &state.plan;
@@ -234,7 +234,7 @@ pub(crate) fn describe_unfilled(plan: &Plan, number: usize, missing: i64) -> Str
 async fn run_pass(
     session: &mut Session,
     address: &str,
-    state: &State,
+    state: &MigrationState,
     number: usize,
     options: &Options,
 ) -> Result<(), Error> {
@@ -278,7 +278,7 @@ fn worker_failed(error: tokio::task::JoinError) -> Error {
 async fn sweep(
     session: &mut Session,
     address: &str,
-    state: &State,
+    state: &MigrationState,
     number: usize,
     options: &Options,
 ) -> Result<i64, Error> {

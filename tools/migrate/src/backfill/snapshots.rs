@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::Error;
 use crate::options::Options;
 use crate::session::{Session, Value};
-use crate::store::{self, State};
+use crate::store::{self, MigrationState};
 
 /// The event in the audit trail after `idgen migrate adopt` has repaired the copies of a widening.
 // Stored text: `wait_for_exchange` searches the audit trail for it.
@@ -27,7 +27,7 @@ pub(super) async fn wait_for_open(session: &mut Session, options: &Options) -> R
 /// exchange, they would read the copies as they were then.
 pub(crate) async fn wait_for_exchange(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     options: &Options,
 ) -> Result<(), Error> {
     let Some(copies) = state.plan.table_copies() else { return Ok(()) };

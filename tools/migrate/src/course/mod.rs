@@ -17,7 +17,7 @@ pub(crate) use work::work;
 
 use std::fmt;
 
-use idgen_input::escaped;
+use idgen_support::escape::escaped;
 use serde::Serialize;
 
 use risk::hazard;

@@ -111,7 +111,7 @@ fn text(svg: &mut String, (x, y): (usize, usize), style: &str, text: &str) {
 fn escaped(text: &str) -> String {
     // XML forbids most control characters, even as entities. So first replace them with visible
     // escapes such as `\u{1b}`.
-    idgen_input::html::escaped(&idgen_input::escaped(text))
+    idgen_support::html::escaped(&idgen_support::escape::escaped(text))
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use super::reader::Answer;
 use crate::Error;
-use crate::schema::{Column, Counter, Source, Table};
+use crate::schema::{Column, CountedKey, Counter, Table};
 use crate::session::Session;
 
 /// The numbers that a key runs through.
@@ -63,18 +63,18 @@ pub(crate) trait Numbers {
     /// Depending on the engine, each result row holds either one number, or the first and last
     /// number of a range. In the stage `planned`, segments are not enabled yet, so the result is
     /// empty.
-    fn take(&self, source: &Source, grant: &Grant) -> Result<(String, &'static str), Error>;
+    fn take(&self, source: &CountedKey, grant: &Grant) -> Result<(String, &'static str), Error>;
 
     /// Returns a query that reads the counter's last value. The second result is how many numbers
     /// the query uses up, such as 1 if it calls `nextval`.
     ///
     /// # Errors
     /// If this engine has no such counter.
-    fn position(&self, source: &Source) -> Result<(String, i64), Error>;
+    fn position(&self, source: &CountedKey) -> Result<(String, i64), Error>;
 
     /// Returns SQL to read and set the counter's cache size. Returns `None` if sessions do not
     /// cache numbers.
-    fn cache(&self, _source: &Source) -> Option<Cache> {
+    fn cache(&self, _source: &CountedKey) -> Option<Cache> {
         None
     }
 
@@ -119,7 +119,7 @@ pub(super) fn check_increment(name: &str, step: i64, cycles: bool) -> Result<(),
 }
 
 /// Returns the error for a kind of counter that this engine does not have.
-pub(super) fn unsupported_counter(source: &Source) -> Error {
+pub(super) fn unsupported_counter(source: &CountedKey) -> Error {
     Error::Kept(format!(
         "the numbers of {} come from {:?}, which {:?} does not have",
         source.name, source.counter, source.engine

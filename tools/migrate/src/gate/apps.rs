@@ -7,13 +7,13 @@ use idgen_core::UnixTime;
 use crate::check::{Check, FENCE, INSTANCES};
 use crate::options::Options;
 use crate::session::Session;
-use crate::store::{self, Instance, State};
+use crate::store::{self, Instance, MigrationState};
 use crate::{Error, millis, plural};
 
 /// Whether every instance follows the current phase.
 pub(super) async fn instances_follow_phase(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     options: &Options,
 ) -> Result<Check, Error> {
     let here = reporting_instances(session, state, options).await?;
@@ -47,7 +47,7 @@ pub(super) async fn instances_follow_phase(
 /// clock and the clock of every app instance must have reached the fence.
 pub(super) async fn clocks_reached_fence(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     options: &Options,
 ) -> Result<Check, Error> {
     let base = state.plan.target.lanes()?.timebase();
@@ -84,7 +84,7 @@ pub(super) fn opens_in(millis: i64) -> String {
 /// this record, so the check fails while any instance still uses the migration.
 pub(crate) async fn no_instance_remains(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     options: &Options,
 ) -> Result<Check, Error> {
     let here = reporting_instances(session, state, options).await?;
@@ -98,7 +98,7 @@ pub(crate) async fn no_instance_remains(
 ///
 /// Time during which the migration ran its steps does not count. The steps take locks that can keep
 /// a healthy instance from reporting, which would make the instance look gone.
-fn silent_millis(state: &State, instance: &Instance, now: i64) -> i64 {
+fn silent_millis(state: &MigrationState, instance: &Instance, now: i64) -> i64 {
     let (began, ended) = state.steps_millis;
     let ended = if state.is_idle() { ended } else { now };
     let blocked = ended.saturating_sub(began.max(instance.seen_millis)).max(0);
@@ -108,7 +108,7 @@ fn silent_millis(state: &State, instance: &Instance, now: i64) -> i64 {
 /// The instances that still report.
 async fn reporting_instances(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     options: &Options,
 ) -> Result<Vec<Instance>, Error> {
     // All these times are by the database's clock.
@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn time_blocked_by_steps_does_not_count_as_silence() {
-        let state = |under_way, steps_millis| State {
+        let state = |under_way, steps_millis| MigrationState {
             phase: Phase::Swapped,
             version: 1,
             paused: false,
@@ -143,7 +143,7 @@ mod tests {
             compared: 0,
             mismatches: 0,
         };
-        let silent = |state: &State, seen| silent_millis(state, &instance(seen), 100_000);
+        let silent = |state: &MigrationState, seen| silent_millis(state, &instance(seen), 100_000);
         let none = state(None, (0, 0));
         assert_eq!(silent(&none, 95_000), 5_000);
         // It is now 100 s, and the migration ran steps from 40 s to 98 s. That time is not counted,

@@ -7,7 +7,7 @@ use crate::engine::{dialect, made_by_trigger};
 use crate::schema::keys::VIEW_SCHEMA;
 use crate::schema::{Kind, Plan, ROOT};
 use crate::session::Session;
-use crate::store::State;
+use crate::store::MigrationState;
 use crate::survey::{conflict, sharing};
 use crate::target::Target;
 use crate::{Error, Phase, plural};
@@ -88,7 +88,7 @@ pub(super) async fn conflicting_migration(
     plan: &Plan,
 ) -> Result<Option<Check>, Error> {
     let mut others = sharing::other_migrations(session, &plan.name).await?;
-    others.retain(State::has_begun);
+    others.retain(MigrationState::has_begun);
     let conflict = conflict::over_copies(plan, &others);
     Ok(conflict.map(|(_, error)| Check::new(DEPENDENTS, false, error.to_string())))
 }

@@ -5,10 +5,13 @@ use crate::engine::dialect;
 use crate::schema::{
     Catalog, FoundIndex, FoundReference, Index, Plan, TableId, index_fact, reference_fact,
 };
-use crate::store::State;
+use crate::store::MigrationState;
 
 /// Names these objects, and says how to move them to the old columns.
-pub(super) fn advice(State { plan, phase, .. }: &State, catalog: &Catalog) -> Option<String> {
+pub(super) fn advice(
+    MigrationState { plan, phase, .. }: &MigrationState,
+    catalog: &Catalog,
+) -> Option<String> {
     let facts = dialect(plan.engine).facts();
     let has_new_ids =
         |table: TableId, columns: &[String]| plan.holds_new_ids(&catalog.tables[table], columns);

@@ -7,12 +7,12 @@ use crate::options::Options;
 use crate::schema::keys::NEEDS_LOCK;
 use crate::schema::{Finding, Plan};
 use crate::session::Session;
-use crate::store::State;
+use crate::store::MigrationState;
 use crate::{Error, Phase};
 
 /// Lists the tables that are rebuilt, or gain or lose columns, when the migration enters or leaves
 /// `phase`. If an earlier attempt has failed, any table may be the cause.
-pub(crate) fn altered_tables(state: &State, phase: Phase) -> Vec<usize> {
+pub(crate) fn altered_tables(state: &MigrationState, phase: Phase) -> Vec<usize> {
     let plan = &state.plan;
     let is_altered = |table: &usize| match phase {
         Phase::Expanded | Phase::Contracted => true,

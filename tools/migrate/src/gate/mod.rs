@@ -35,14 +35,14 @@ use crate::options::Options;
 use crate::schema::keys::VIEW_SCHEMA;
 use crate::schema::{Carrier, KEY, Plan, ROOT};
 use crate::session::Session;
-use crate::store::{self, Activity, State};
+use crate::store::{self, Activity, MigrationState};
 use crate::{Error, Phase, millis, plural, survey, verify};
 
 /// Runs the checks that must pass before the migration enters the phase `to`. The slow checks that
 /// read every table are left to `run_row_checks`.
 pub(crate) async fn checks_for_advance(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     to: Phase,
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
@@ -88,7 +88,7 @@ pub(crate) fn append_checks(
 /// The checks of `checks_for_advance`, apart from `schema`.
 async fn other_checks_for_advance(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     to: Phase,
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
@@ -144,7 +144,7 @@ async fn other_checks_for_advance(
 /// The checks that only the phase `contracted` needs, because it drops the old ids.
 async fn before_last_phase(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
     let plan = &state.plan;
@@ -170,7 +170,10 @@ async fn before_last_phase(
 /// Whether the interrupted last phase of a widening has already given the old names to the wide
 /// columns. Objects that use these names then depend on the wide columns, and must not be reported.
 /// That includes our own foreign keys that are not validated yet.
-async fn has_replaced_columns(session: &mut Session, state: &State) -> Result<bool, Error> {
+async fn has_replaced_columns(
+    session: &mut Session,
+    state: &MigrationState,
+) -> Result<bool, Error> {
     match state.plan.method().has_dropped_nothing(&state.plan) {
         Some(query) if state.plan.widens() && state.is_contracting() => {
             let has_dropped_nothing = session.number(&query, &[]).await? != 0;
@@ -182,7 +185,7 @@ async fn has_replaced_columns(session: &mut Session, state: &State) -> Result<bo
 
 /// Returns the names of the checks that must read every table for this phase change. These checks
 /// are slow, so `status` does not run them.
-pub(crate) fn row_check_names(state: &State, from: Phase, to: Phase) -> Vec<&'static str> {
+pub(crate) fn row_check_names(state: &MigrationState, from: Phase, to: Phase) -> Vec<&'static str> {
     let mut names = row_checks_of_all_engines(state, from, to).to_vec();
     let may_overlap = names.contains(&MISSING) && survey::overlap::can_overlap(&state.plan);
     if to > from && may_overlap && state.is_idle() {
@@ -199,7 +202,11 @@ pub(crate) fn row_check_names(state: &State, from: Phase, to: Phase) -> Vec<&'st
     names
 }
 
-fn row_checks_of_all_engines(state: &State, from: Phase, to: Phase) -> &'static [&'static str] {
+fn row_checks_of_all_engines(
+    state: &MigrationState,
+    from: Phase,
+    to: Phase,
+) -> &'static [&'static str] {
     // The phase `constrained` repairs the copies of tables, so only the last gate compares them.
     if state.plan.table_copies().is_some() {
         let begins_last_phase = to == Phase::Contracted && !state.is_contracting();
@@ -234,7 +241,7 @@ fn row_checks_of_all_engines(state: &State, from: Phase, to: Phase) -> &'static 
 /// - `CONVERSION` and `STORAGE`: SQLite's flexible typing has damaged no id.
 pub(crate) async fn run_row_checks(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     asked: &[&str],
 ) -> Result<Vec<Check>, Error> {
     let mut checks = Vec::new();
@@ -322,7 +329,11 @@ async fn unchecked_ids_without_row(
 }
 
 /// Checks that the old and the new id in each row of a referring column mean the same row.
-async fn ids_agree(session: &mut Session, state: &State, number: usize) -> Result<Check, Error> {
+async fn ids_agree(
+    session: &mut Session,
+    state: &MigrationState,
+    number: usize,
+) -> Result<Check, Error> {
     let plan = &state.plan;
     let counts = verify::compare_reference(session, plan, number).await?;
     let mismatched = counts.mismatched();
@@ -384,7 +395,7 @@ pub(crate) async fn backfill_fires_no_trigger(
 /// to `run_row_checks`.
 pub(crate) async fn checks_for_rollback(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
     if let Some(check) = check_adoption_finished(session, &state.plan).await? {
@@ -398,7 +409,7 @@ pub(crate) async fn checks_for_rollback(
 /// The checks of `checks_for_rollback`, apart from `schema`.
 async fn other_checks_for_rollback(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
     let mut checks = Vec::new();
@@ -445,7 +456,7 @@ async fn check_adoption_finished(
 /// Checks that a column has a new id in every row. The advice depends on how rows came to lack one.
 async fn rows_have_new_ids(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     number: usize,
 ) -> Result<Check, Error> {
     let missing = count_unfilled(session, &state.plan, number).await?;
@@ -484,7 +495,7 @@ async fn rows_have_new_ids(
 }
 
 /// Checks that apps have looked up rows by both ids, and have always found the same row.
-async fn shadow_reads(session: &mut Session, state: &State) -> Result<Check, Error> {
+async fn shadow_reads(session: &mut Session, state: &MigrationState) -> Result<Check, Error> {
     let all = store::instances(session, &state.plan.name).await?;
     let compared: i64 = all.iter().map(|instance| instance.compared).sum();
     let mismatches: i64 = all.iter().map(|instance| instance.mismatches).sum();
@@ -510,7 +521,7 @@ async fn shadow_reads(session: &mut Session, state: &State) -> Result<Check, Err
 ///   write by advancing the id counter to the current tick.
 async fn old_writers(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     options: &Options,
 ) -> Result<Check, Error> {
     let plan = &state.plan;

@@ -4,7 +4,7 @@
 use crate::Phase;
 use crate::engine::dialect;
 use crate::schema::{self, Catalog, Plan, ROOT, full_name};
-use crate::store::State;
+use crate::store::MigrationState;
 
 const RECREATE_ADVICE: &str = "create it again as it was, or give it its name back; if a table is \
     no longer needed, an empty one is enough until the migration ends";
@@ -12,7 +12,7 @@ const RECREATE_ADVICE: &str = "create it again as it was, or give it its name ba
 /// Lists the missing objects that the steps to the phase `to` need, with advice for the operator.
 /// `to` is `None` for an adoption.
 pub(super) fn dropped_objects(
-    state: &State,
+    state: &MigrationState,
     catalog: &Catalog,
     to: Option<Phase>,
 ) -> Option<(Vec<String>, String)> {
@@ -60,7 +60,7 @@ pub(super) fn advice_on_renames(plan: &Plan) -> String {
 }
 
 /// The columns that the steps name, each with its table.
-fn needed_columns(state: &State, to: Option<Phase>) -> Vec<(usize, String)> {
+fn needed_columns(state: &MigrationState, to: Option<Phase>) -> Vec<(usize, String)> {
     let plan = &state.plan;
     let mut columns = Vec::new();
     if state.is_contracting() {

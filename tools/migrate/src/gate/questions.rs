@@ -6,14 +6,14 @@
 use crate::check::{Check, ORM, REUSE, ROWID, Rule, SUBSCRIBERS, ZONE};
 use crate::schema::Plan;
 use crate::session::Session;
-use crate::store::State;
+use crate::store::MigrationState;
 use crate::survey::{frameworks, reuse, zone};
 use crate::{Error, Phase};
 
 /// Returns a failed check for each question that must be answered before the phase `to`.
 pub(super) async fn unanswered(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     to: Phase,
 ) -> Result<Vec<Check>, Error> {
     // The phase `backfilled` resumes a backfill, whose earlier run may have been interrupted.

@@ -7,7 +7,7 @@ use super::{leftovers, needed};
 use crate::check::{Check, SCHEMA};
 use crate::schema::{self, Catalog, Edit, Plan};
 use crate::session::Session;
-use crate::store::State;
+use crate::store::MigrationState;
 use crate::survey::{self, Difference, Remedy, sharing};
 use crate::{Error, Phase};
 
@@ -30,7 +30,7 @@ pub(crate) async fn as_planned(session: &mut Session, plan: &Plan) -> Result<Che
 /// differences too, unless something is missing that later steps need.
 pub(crate) async fn check_for_advance(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     to: Phase,
 ) -> Result<(Check, Vec<Difference>), Error> {
     let catalog = session.sql().catalog(session).await?;
@@ -46,7 +46,7 @@ pub(crate) async fn check_for_advance(
 /// or bring back what the app has replaced. In an unfinished phase, every difference only warns.
 pub(super) async fn check_for_rollback(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
 ) -> Result<Check, Error> {
     let catalog = session.sql().catalog(session).await?;
     let to = state.way_back().map_or(state.phase, |(_, to)| to);
@@ -82,7 +82,7 @@ pub(super) async fn check_for_rollback(
 
 /// Builds the check for entering the phase `to` with these differences. If none of them blocks that
 /// phase, the check passes, and its text warns of them.
-pub(crate) fn verdict(state: &State, to: Phase, differences: &[Difference]) -> Check {
+pub(crate) fn verdict(state: &MigrationState, to: Phase, differences: &[Difference]) -> Check {
     let is_open = !differences.iter().any(|difference| blocks(difference, to));
     let found = advice_before(state, to, differences).unwrap_or_else(|| MATCHES.into());
     Check::new(SCHEMA, is_open, found)
@@ -91,7 +91,7 @@ pub(crate) fn verdict(state: &State, to: Phase, differences: &[Difference]) -> C
 /// Lists the differences that block the phase `to` with their advice, or all differences if none
 /// blocks it. Returns `None` if the operator has nothing to do.
 pub(crate) fn advice_before(
-    state: &State,
+    state: &MigrationState,
     to: Phase,
     differences: &[Difference],
 ) -> Option<String> {
@@ -116,7 +116,7 @@ struct ChangeGroup {
 
 /// Lists the differences with their advice, or returns `None` if the operator has nothing to do.
 fn with_advice<'a>(
-    state: &State,
+    state: &MigrationState,
     differences: impl Iterator<Item = &'a Difference>,
 ) -> Option<String> {
     let mut by_advice = BTreeMap::<_, ChangeGroup>::new();
@@ -155,7 +155,7 @@ pub(super) fn adopt_command(plan: &Plan) -> String {
 }
 
 /// Returns what the operator should do, or `None` if there is nothing to do.
-fn advice(state: &State, difference: &Difference) -> Option<String> {
+fn advice(state: &MigrationState, difference: &Difference) -> Option<String> {
     if difference.remedy == Remedy::Automatic {
         return None;
     }
@@ -216,7 +216,7 @@ fn advice(state: &State, difference: &Difference) -> Option<String> {
 /// Returns a failed check if something has been dropped that the steps to the phase `to` need. `to`
 /// is `None` for an adoption.
 pub(crate) fn check_dropped_objects(
-    state: &State,
+    state: &MigrationState,
     catalog: &Catalog,
     to: Option<Phase>,
 ) -> Option<Check> {

@@ -11,13 +11,13 @@ use crate::options::Options;
 use crate::schema::Plan;
 use crate::schema::keys::EXCHANGING;
 use crate::session::Session;
-use crate::store::State;
+use crate::store::MigrationState;
 use crate::{Error, survey};
 
 /// Returns a check that cannot be accepted, if accepting `schema` would hide a missing trigger.
 pub(super) async fn none_missing_before_last_phase(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     options: &Options,
 ) -> Result<Option<Check>, Error> {
     if !options.accepted.iter().any(|name| name == SCHEMA) {

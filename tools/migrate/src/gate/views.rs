@@ -6,7 +6,7 @@ use crate::check::{Check, DEPENDENTS, VIEWS};
 use crate::engine::viewing::{Comparison, Contents, Hazard, Running, Scope};
 use crate::schema::keys::VIEW_SCHEMA;
 use crate::session::Session;
-use crate::store::{self, State};
+use crate::store::{self, MigrationState};
 use crate::{Error, Phase};
 
 /// Combines a view schema's stored record with the current state of all migrations.
@@ -15,15 +15,21 @@ pub(crate) async fn scope(
     schema: &str,
     contents: Contents,
 ) -> Result<Scope, Error> {
-    let running =
-        |State { plan, phase, .. }| Running { is_shown: contents.shows(&plan), plan, phase };
+    let running = |MigrationState { plan, phase, .. }| Running {
+        is_shown: contents.shows(&plan),
+        plan,
+        phase,
+    };
     let migrations = store::states(session).await?.into_iter().map(running).collect();
     Ok(Scope { schema: schema.into(), contents, migrations, further: Vec::new() })
 }
 
 /// Returns a check for each schema that shows the migration's new ids, plus a passing check for
 /// each warning.
-pub(crate) async fn checks(session: &mut Session, state: &State) -> Result<Vec<Check>, Error> {
+pub(crate) async fn checks(
+    session: &mut Session,
+    state: &MigrationState,
+) -> Result<Vec<Check>, Error> {
     // No refresh is possible during the last phase, so nothing may keep that phase from ending.
     let is_asked =
         state.plan.has(VIEW_SCHEMA) && state.phase >= Phase::Verified && !state.is_contracting();

@@ -14,7 +14,7 @@ use crate::schema::{
     ADOPTING, Catalog, Extent, Finding, Index, KEY, Plan, REPAIRS, Repair, Repairs,
 };
 use crate::session::Session;
-use crate::store::{self, State};
+use crate::store::{self, MigrationState};
 use crate::survey::{self, Difference, Links, Remedy, sharing};
 use crate::target::Lanes;
 use crate::{Error, Phase, backfill, gate, runner};
@@ -232,7 +232,7 @@ impl Migration {
     fn adoption_steps(&self) -> Result<Option<&'static dyn Adopting>, Error> {
         self.state.check_idle()?;
 
-        let State { plan, phase, .. } = &self.state;
+        let MigrationState { plan, phase, .. } = &self.state;
         let name = &plan.name;
         let why = match phase {
             Phase::Planned => "has changed nothing yet: forget it, and start again",
@@ -349,7 +349,7 @@ impl Migration {
     /// Returns the steps that build the twins that another migration's change of phase has made
     /// necessary, or has dropped. They also build the missing indexes that a primary key needs to move.
     pub(super) async fn steps_for_missing_twins(&mut self) -> Result<Vec<Step>, Error> {
-        let State { plan, phase, .. } = &self.state;
+        let MigrationState { plan, phase, .. } = &self.state;
         let has_twins = *phase >= Phase::Constrained && !self.state.is_contracting();
         let may_share_indexes = plan.keeps_index_names();
         let moves_primary_key_next = *phase == Phase::ReadingNew;

@@ -1,7 +1,7 @@
 //! What an operator declares while a migration runs: the roles of columns outside it, and the zone of
 //! its creation times.
 
-use idgen_input::escaped;
+use idgen_support::escape::escaped;
 
 use super::Migration;
 use crate::Error;

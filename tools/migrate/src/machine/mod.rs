@@ -24,7 +24,7 @@ use crate::schema::keys::{TRIGGER_DIGEST, UNPLANNED_ROWS};
 use crate::schema::{KEY, Plan, check_name};
 use crate::session::{Address, Session, without_password};
 use crate::status::{self, Status};
-use crate::store::{self, Note, State, Transition};
+use crate::store::{self, MigrationState, Note, Transition};
 use crate::survey::{self, conflict, reuse, sharing};
 use crate::verify::{self, Report};
 use crate::{Error, Phase, runner};
@@ -52,7 +52,7 @@ struct Differences {
 pub struct Migration {
     address: Address,
     session: Session,
-    state: State,
+    state: MigrationState,
     options: Options,
     /// Whether the operator has accepted `unlinked` for a rollback.
     skips_search_for_new_ids: bool,
@@ -420,7 +420,7 @@ impl Migration {
 
 /// Rereads the facts that may change during a migration, such as server settings and replication,
 /// and updates the plan with them.
-async fn refresh(session: &mut Session, state: &mut State) -> Result<(), Error> {
+async fn refresh(session: &mut Session, state: &mut MigrationState) -> Result<(), Error> {
     if state.is_contracting() {
         // The last phase was interrupted: record which tables have lost their old ids already.
         state.plan.record_dropped_old_ids(&session.sql().catalog(session).await?);

@@ -96,5 +96,5 @@ pub(crate) use revision::{Edit, PlannedIndex, REPAIRS, Repair, Repairs};
 pub(crate) use role::ROLE;
 pub use role::Role;
 pub(crate) use setting::{Setting, Settings};
-pub use source::{Counter, Source};
+pub use source::{CountedKey, Counter};
 pub use table::{Carrier, Column, Definition, Index, Kind, Made, Reference, Table};

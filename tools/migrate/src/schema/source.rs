@@ -6,7 +6,7 @@ use crate::session::Engine;
 
 /// A numeric key column, and the database counter that generates its values.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Source {
+pub struct CountedKey {
     /// The database's kind.
     pub engine: Engine,
     /// The table, as the engine quotes it.

@@ -7,7 +7,7 @@ use idgen_core::restore;
 use idgen_lease::PerProcess;
 use idgen_range::{Buffer, Run};
 
-use super::Source;
+use super::CountedKey;
 use super::change::{self, Kept};
 use crate::Error;
 use crate::session::{ANSWER_WITHIN, Address, Session};
@@ -34,7 +34,7 @@ pub enum Number {
 pub struct Segments {
     address: Address,
     name: String,
-    source: Source,
+    source: CountedKey,
     size: i64,
     buffer: PerProcess<Mutex<Reserved>>,
     /// The task that takes the next segment holds this lock.

@@ -9,7 +9,7 @@
 //! switched off. If the operator's process crashes during the check, the next advance, rollback or
 //! `forget` restores that size.
 
-use super::Source;
+use super::CountedKey;
 use crate::engine::{Step, dialect};
 use crate::options::Options;
 use crate::session::Session;
@@ -25,7 +25,7 @@ const RESTORED: &str = "segments: cache restored";
 pub(super) async fn suspend(
     session: &mut Session,
     name: &str,
-    source: &Source,
+    source: &CountedKey,
     options: &Options,
 ) -> Result<(), Error> {
     let Some(cache) = dialect(source.engine).cache(source) else { return Ok(()) };
@@ -44,7 +44,7 @@ pub(super) async fn suspend(
 pub(super) async fn restore(
     session: &mut Session,
     name: &str,
-    source: &Source,
+    source: &CountedKey,
     options: &Options,
 ) -> Result<(), Error> {
     let Some(cache) = dialect(source.engine).cache(source) else { return Ok(()) };

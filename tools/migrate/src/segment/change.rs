@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::source::CounterPosition;
-use super::{Source, Stage, cache};
+use super::{CountedKey, Stage, cache};
 use crate::check::{ABOVE, Check, OLD_WRITERS};
 use crate::engine::Step;
 use crate::gate;
@@ -36,7 +36,7 @@ pub(super) struct Kept {
     pub(super) size: i64,
     pub(super) granted: i64,
     pub(super) claims: i64,
-    pub(super) source: Source,
+    pub(super) source: CountedKey,
 }
 
 /// The state of a switch to segments. After an advance or a rollback, it includes the checks and
@@ -66,7 +66,7 @@ impl Change {
     pub async fn begin(
         address: &str,
         name: &str,
-        source: &Source,
+        source: &CountedKey,
         size: i64,
         options: Options,
     ) -> Result<Self, Error> {
@@ -130,7 +130,7 @@ impl Change {
 
     /// Where the numbers come from.
     #[must_use]
-    pub fn source(&self) -> &Source {
+    pub fn source(&self) -> &CountedKey {
         &self.kept.source
     }
 
@@ -358,7 +358,7 @@ struct SwitchRow {
     size: i64,
     granted: i64,
     claims: i64,
-    /// The JSON of a [`Source`].
+    /// The JSON of a [`CountedKey`].
     source: String,
 }
 

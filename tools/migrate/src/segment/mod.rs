@@ -36,7 +36,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 
 use crate::UnknownPhase;
-pub use crate::schema::{Counter, Source};
+pub use crate::schema::{CountedKey, Counter};
 
 /// The stages in which a table switches to segments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use crate::Error;
 use crate::engine::{Dialect, Grant, Step, dialect};
-use crate::schema::{Counter, Source};
+use crate::schema::{CountedKey, Counter};
 use crate::session::{Session, Value};
 use crate::survey::locate;
 
@@ -17,7 +17,11 @@ const PAUSE: Duration = Duration::from_millis(20);
 ///
 /// # Errors
 /// If the key has no counter from which ranges can be taken, or the counter's increment is not 1.
-pub async fn find(session: &mut Session, table: &str, key: Option<&str>) -> Result<Source, Error> {
+pub async fn find(
+    session: &mut Session,
+    table: &str,
+    key: Option<&str>,
+) -> Result<CountedKey, Error> {
     let (found, column) = locate(session, table, key).await?;
     let engine = session.engine();
     let sql = dialect(engine);
@@ -31,7 +35,7 @@ pub async fn find(session: &mut Session, table: &str, key: Option<&str>) -> Resu
         ))
     })?;
 
-    Ok(Source {
+    Ok(CountedKey {
         engine,
         table: sql.name_of(&found),
         name: found.name,
@@ -48,7 +52,7 @@ pub(super) struct CounterPosition {
     pub(super) used_by_reading: i64,
 }
 
-impl Source {
+impl CountedKey {
     fn sql(&self) -> &'static dyn Dialect {
         dialect(self.engine)
     }

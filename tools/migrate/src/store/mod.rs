@@ -31,7 +31,7 @@ use crate::{Error, Phase};
 
 /// The state of a migration, as the database keeps it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct State {
+pub struct MigrationState {
     /// The current phase.
     pub phase: Phase,
     /// A number that grows whenever a phase change begins or ends.
@@ -51,7 +51,7 @@ pub struct State {
     pub steps_millis: (i64, i64),
 }
 
-/// What a migration is doing. [`State::under_way`] is its stored form.
+/// What a migration is doing. [`MigrationState::under_way`] is its stored form.
 ///
 /// In all but `Idle`, steps are running, or were interrupted and may be half done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,7 +68,7 @@ pub(crate) enum Activity {
     RollingBack(Phase),
 }
 
-impl State {
+impl MigrationState {
     pub(crate) fn activity(&self) -> Activity {
         match self.under_way {
             None => Activity::Idle,
@@ -256,7 +256,7 @@ pub(crate) async fn all(session: &mut Session) -> Result<Vec<(String, Phase)>, E
 }
 
 /// The states of all migrations in a database.
-pub(crate) async fn states(session: &mut Session) -> Result<Vec<State>, Error> {
+pub(crate) async fn states(session: &mut Session) -> Result<Vec<MigrationState>, Error> {
     let mut states = Vec::new();
     for (name, _) in all(session).await? {
         states.extend(find(session, &name).await?);
@@ -329,7 +329,10 @@ struct StateRow {
 }
 
 /// Reads the state of a migration, if it exists. Unlike `load`, this needs our tables to exist.
-pub(crate) async fn find(session: &mut Session, name: &str) -> Result<Option<State>, Error> {
+pub(crate) async fn find(
+    session: &mut Session,
+    name: &str,
+) -> Result<Option<MigrationState>, Error> {
     let state = session.sql().own_name("state");
     let query = format!(
         "SELECT phase, version, paused, plan, under_way, steps_began, steps_ended FROM {state} WHERE name = ?"
@@ -338,7 +341,7 @@ pub(crate) async fn find(session: &mut Session, name: &str) -> Result<Option<Sta
         return Ok(None);
     };
 
-    Ok(Some(State {
+    Ok(Some(MigrationState {
         phase: phase(&row.phase)?,
         version: row.version,
         paused: row.paused,
@@ -348,7 +351,7 @@ pub(crate) async fn find(session: &mut Session, name: &str) -> Result<Option<Sta
     }))
 }
 
-pub(crate) async fn load(session: &mut Session, name: &str) -> Result<State, Error> {
+pub(crate) async fn load(session: &mut Session, name: &str) -> Result<MigrationState, Error> {
     if !is_prepared(session).await? {
         return Err(Error::Unknown { name: name.into() });
     }
@@ -359,10 +362,10 @@ pub(crate) async fn load(session: &mut Session, name: &str) -> Result<State, Err
 /// Writes the reason into the audit trail.
 pub(crate) async fn apply_transition(
     session: &mut Session,
-    seen: &State,
+    seen: &MigrationState,
     to: &Transition<'_>,
     why: &Note,
-) -> Result<State, Error> {
+) -> Result<MigrationState, Error> {
     let Transition { phase, under_way, plan, resets_shadow_reads } = *to;
     let state = session.sql().own_name("state");
     let now = session.sql().facts().now;
@@ -388,7 +391,13 @@ pub(crate) async fn apply_transition(
     };
     session.commit_or_roll_back(done).await?;
 
-    Ok(State { phase, under_way, version: seen.version + 1, plan: plan.clone(), ..seen.clone() })
+    Ok(MigrationState {
+        phase,
+        under_way,
+        version: seen.version + 1,
+        plan: plan.clone(),
+        ..seen.clone()
+    })
 }
 
 /// Runs the update `set` on the record `name`, provided that the stored version still equals

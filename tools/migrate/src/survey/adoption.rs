@@ -17,7 +17,7 @@ use crate::schema::{
     ADOPTING, Backlog, Carrier, Catalog, Extent, Plan, REPAIRS, ROOT, Repair, Repairs, TableId,
 };
 use crate::session::Session;
-use crate::store::State;
+use crate::store::MigrationState;
 use crate::{Error, Phase, plural};
 
 /// Returns the plan that follows these differences and has the declared columns. The new findings
@@ -27,7 +27,7 @@ use crate::{Error, Phase, plural};
 /// If an added reference cannot be migrated. Nothing has been changed then.
 pub(crate) async fn revise_plan(
     session: &mut Session,
-    State { plan: earlier_plan, phase, .. }: &State,
+    MigrationState { plan: earlier_plan, phase, .. }: &MigrationState,
     catalog: &Catalog,
     differences: &[Difference],
     links: &Links,

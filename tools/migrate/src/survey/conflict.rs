@@ -2,11 +2,11 @@
 
 use super::sharing::may_share;
 use crate::schema::{Carrier, Plan};
-use crate::store::State;
+use crate::store::MigrationState;
 use crate::{Error, Phase};
 
 /// Checks that `plan` conflicts with none of the other migrations.
-pub(crate) fn check(plan: &Plan, others: &[State]) -> Result<(), Error> {
+pub(crate) fn check(plan: &Plan, others: &[MigrationState]) -> Result<(), Error> {
     for other in others {
         if let Some(what) = contested_object(plan, other) {
             return Err(Error::Shared { what, name: other.plan.name.clone(), phase: other.phase });
@@ -22,7 +22,10 @@ pub(crate) fn check(plan: &Plan, others: &[State]) -> Result<(), Error> {
 ///
 /// A copy would lack the other migration's columns and triggers. If both copy tables, a foreign key
 /// between them is enough, because each would miss the foreign keys of the other's copies.
-pub(crate) fn over_copies<'a>(plan: &Plan, others: &'a [State]) -> Option<(&'a State, Error)> {
+pub(crate) fn over_copies<'a>(
+    plan: &Plan,
+    others: &'a [MigrationState],
+) -> Option<(&'a MigrationState, Error)> {
     let mut others = others
         .iter()
         .filter(|other| other.phase != Phase::Contracted && other.plan.name != plan.name);
@@ -53,7 +56,7 @@ pub(crate) fn over_copies<'a>(plan: &Plan, others: &'a [State]) -> Option<(&'a S
 ///
 /// Two migrations conflict if both change the same column or foreign key, or an index that they
 /// cannot share. They also conflict if one of them rebuilds a table that the other uses.
-fn contested_object(plan: &Plan, other: &State) -> Option<String> {
+fn contested_object(plan: &Plan, other: &MigrationState) -> Option<String> {
     let other_plan = &other.plan;
     if other.phase == Phase::Contracted || other_plan.name == plan.name {
         return None;

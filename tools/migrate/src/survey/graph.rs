@@ -18,12 +18,12 @@ use crate::schema::{
     LONGEST_SUFFIX, Order, Plan, PlannedIndex, ROOT, Table, TableId, outside_partitioned, suffixed,
 };
 use crate::session::Engine;
-use crate::store::State;
+use crate::store::MigrationState;
 
 /// Builds the part of the plan that follows from the schema, without reading any rows.
 pub(super) fn graph(
     catalog: &Catalog,
-    others: &[State],
+    others: &[MigrationState],
     (root, key): (TableId, &Column),
     declared: Vec<(TableId, String)>,
     engine: Engine,
@@ -80,7 +80,7 @@ pub(super) fn graph(
 /// that refers to them. Returns the catalog without the twins of other migrations.
 pub(super) fn extend(
     catalog: &Catalog,
-    others: &[State],
+    others: &[MigrationState],
     additions: &[Addition],
     declared: Vec<(TableId, String)>,
     plan: &mut Plan,
@@ -154,7 +154,7 @@ impl Graph {
     /// foreign keys. The `declared` columns refer to the key without a foreign key.
     fn new(
         catalog: &Catalog,
-        others: &[State],
+        others: &[MigrationState],
         mut found: Vec<(TableId, String)>,
         declared: Vec<(TableId, String)>,
     ) -> Self {

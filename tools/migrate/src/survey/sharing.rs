@@ -20,14 +20,14 @@ use crate::engine::{Twin, dialect};
 use crate::schema::keys::{KEPT_NAME, MARK, SHAPE, TWIN_NAME, VARIANT};
 use crate::schema::{Carrier, Catalog, FoundIndex, Index, KEPT, Plan, Table, TableId, suffixed};
 use crate::session::Session;
-use crate::store::{self, State};
+use crate::store::{self, MigrationState};
 use crate::{Error, Phase};
 
 /// Returns the unfinished migrations, apart from the one with this name.
 pub(crate) async fn other_migrations(
     session: &mut Session,
     name: &str,
-) -> Result<Vec<State>, Error> {
+) -> Result<Vec<MigrationState>, Error> {
     let mut all = Vec::new();
     for (other, phase) in store::all(session).await? {
         if other != name && phase < Phase::Contracted {
@@ -60,14 +60,14 @@ pub(super) fn may_share(plan: &Plan, table: usize) -> bool {
 /// Another migration that has a certain index in its plan.
 #[derive(Clone, Copy)]
 struct Sharer<'a> {
-    state: &'a State,
+    state: &'a MigrationState,
     /// The number of the index's table in that migration's plan.
     table: usize,
 }
 
 impl<'a> Sharer<'a> {
     /// Returns `None` unless the migration has this index in its plan, and may share it.
-    fn of(state: &'a State, table: &Table, index: &str) -> Option<Self> {
+    fn of(state: &'a MigrationState, table: &Table, index: &str) -> Option<Self> {
         let plan = &state.plan;
         let table = plan.table_number(table).filter(|table| may_share(plan, *table))?;
         let has_index = plan.indexes.iter().any(|own| own.table == table && own.name == index);
@@ -95,12 +95,12 @@ impl<'a> Sharer<'a> {
 }
 
 /// The migrations among `others` that have this index in their plans, and may share it.
-fn sharers<'a>(others: &'a [State], table: &Table, index: &str) -> Vec<Sharer<'a>> {
+fn sharers<'a>(others: &'a [MigrationState], table: &Table, index: &str) -> Vec<Sharer<'a>> {
     others.iter().filter_map(|state| Sharer::of(state, table, index)).collect()
 }
 
 /// Whether another migration has this index in its plan too.
-pub(super) fn is_shared(others: &[State], table: &Table, index: &str) -> bool {
+pub(super) fn is_shared(others: &[MigrationState], table: &Table, index: &str) -> bool {
     !sharers(others, table, index).is_empty()
 }
 
@@ -139,7 +139,7 @@ fn rename_to_old_columns<'a>(columns: &mut [String], carriers: impl Iterator<Ite
 /// other migrations. `holds_old_ids` says whether columns of a table include one that we migrate.
 pub(super) fn without_variants(
     catalog: &Catalog,
-    others: &[State],
+    others: &[MigrationState],
     holds_old_ids: impl Fn(TableId, &[String]) -> bool,
 ) -> Catalog {
     let mut plain = catalog.clone();
@@ -169,7 +169,7 @@ pub(super) fn without_variants(
 pub(crate) fn catalog_as_app_defined_it(
     catalog: &Catalog,
     plan: &Plan,
-    others: &[State],
+    others: &[MigrationState],
 ) -> Catalog {
     without_variants(catalog, others, |table, columns| {
         let Some(place) = plan.number_of(catalog, table) else { return false };
@@ -180,7 +180,7 @@ pub(crate) fn catalog_as_app_defined_it(
 
 /// Gives the plan a mark that no other migration has, for each index from `first` on. The twin of
 /// such an index must not exist yet.
-pub(crate) fn choose_twin_suffixes(plan: &mut Plan, others: &[State], first: usize) {
+pub(crate) fn choose_twin_suffixes(plan: &mut Plan, others: &[MigrationState], first: usize) {
     for Index { table, name, .. } in plan.indexes.clone().into_iter().skip(first) {
         let sharers = sharers(others, &plan.tables[table], &name);
         let is_taken = |mark: &str| sharers.iter().any(|sharer| sharer.mark(&name) == mark);
@@ -198,7 +198,7 @@ pub(crate) fn choose_twin_suffixes(plan: &mut Plan, others: &[State], first: usi
 pub(super) fn update_shared_indexes(
     plan: &mut Plan,
     catalog: &Catalog,
-    others: &[State],
+    others: &[MigrationState],
 ) -> Vec<(String, Phase)> {
     plan.forget_variants();
     let mut sharing = Vec::new();
@@ -284,7 +284,7 @@ fn add_variants(
         let twin = variant_name(&original.name, original.primary, &subset, Some(&mark));
         let mut columns = original.columns.clone();
         let mut shape = plan.text_of(SHAPE.of(table, &original.name)).map(String::from);
-        for Sharer { state: State { plan: other, .. }, table } in &subset {
+        for Sharer { state: MigrationState { plan: other, .. }, table } in &subset {
             columns = other.twin_columns(*table, &columns);
             shape = shape
                 .map(|shape| Twin::rewrite(dialect(other.engine), other, *table, &shape).shape);

@@ -10,11 +10,14 @@ use crate::engine::text_repair::{Form, Forms, Search};
 use crate::engine::{Side, mapping};
 use crate::schema::{Catalog, Plan, ROOT};
 use crate::session::Session;
-use crate::store::State;
+use crate::store::MigrationState;
 use crate::{Error, Phase};
 
 /// Describes each column or type that holds new ids, or that cannot be read.
-pub(crate) async fn new_ids(session: &mut Session, state: &State) -> Result<Vec<String>, Error> {
+pub(crate) async fn new_ids(
+    session: &mut Session,
+    state: &MigrationState,
+) -> Result<Vec<String>, Error> {
     let plan = &state.plan;
     if plan.widens() || !state.has_new_ids() {
         return Ok(Vec::new());

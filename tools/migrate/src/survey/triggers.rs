@@ -5,18 +5,18 @@ use crate::engine::expected::Expected;
 use crate::engine::missing;
 use crate::schema::Plan;
 use crate::session::Session;
-use crate::store::State;
+use crate::store::MigrationState;
 
 /// Lists what lacks a trigger in the present phase. The steps of the last phase check for themselves.
 pub(crate) async fn missing_in_current_phase(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
 ) -> Result<Vec<Expected>, Error> {
     if !state.has_new_ids() {
         return Ok(Vec::new());
     }
 
-    let State { plan, phase, .. } = state;
+    let MigrationState { plan, phase, .. } = state;
     // Between two phases, the triggers of either one may be in place.
     let (later, earlier) = match state.way_back() {
         Some(phases) if !state.is_idle() => phases,

@@ -5,7 +5,7 @@ use crate::engine::dialect;
 use crate::schema::keys::CREATED_ZONE;
 use crate::schema::{Column, Kind, Order, Plan};
 use crate::session::Session;
-use crate::store::{self, State};
+use crate::store::{self, MigrationState};
 use crate::{Error, Phase};
 
 /// Returns SQL for the Unix milliseconds of `expression`, a value of the time column `column`.
@@ -68,7 +68,10 @@ pub(crate) async fn question(session: &mut Session, plan: &Plan) -> Result<Optio
 }
 
 /// Whether the backfill has chosen the times of the old rows, so that the zone cannot change.
-pub(crate) async fn is_settled(session: &mut Session, state: &State) -> Result<bool, Error> {
+pub(crate) async fn is_settled(
+    session: &mut Session,
+    state: &MigrationState,
+) -> Result<bool, Error> {
     Ok(state.phase >= Phase::Backfilling
         || !store::chunks(session, &state.plan.name, 0).await?.is_empty())
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
-use idgen_migrate::segment::{Change, Counter, Number, Segments, Source, Stage, find};
+use idgen_migrate::segment::{Change, CountedKey, Counter, Number, Segments, Stage, find};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Error, Failpoints, Options};
 use idgen_testkit::Deadline;
@@ -36,7 +36,7 @@ async fn tables(engine: Engine) -> &'static [&'static str] {
     }
 }
 
-async fn people(engine: Engine, table: &str) -> (Database, Session, Source) {
+async fn people(engine: Engine, table: &str) -> (Database, Session, CountedKey) {
     let database = Database::new(engine).await;
     let mut session = database.session().await;
     run(&mut session, table).await;

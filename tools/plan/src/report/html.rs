@@ -1,6 +1,6 @@
 //! Renders a report as a page.
 
-use idgen_input::html::{Page, escaped};
+use idgen_support::html::{Page, escaped};
 
 use super::document::{Block, Role, Section, Span};
 

@@ -1,6 +1,6 @@
 //! Renders a report for a terminal.
 
-use idgen_input::prose::wrapped;
+use idgen_support::prose::wrapped;
 
 use super::document::{Block, Role, Section, Span};
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use idgen_core::Scheme;
 use idgen_core::text::Form;
-use idgen_input::prose::grouped;
+use idgen_support::prose::grouped;
 use serde::Serialize;
 
 pub(crate) use self::runs::Runs;

@@ -10,7 +10,7 @@ use idgen_core::layout::Parts;
 use idgen_core::{Scheme, UnixTime};
 use idgen_snowflake::Snowflake;
 use idgen_uuid::{UuidV1, UuidV4};
-use idgen_verify::{Checker, Format, Options, Place, Report, Span};
+use idgen_verify::{Checker, Format, Location, Options, Report, Span};
 use proptest::prelude::*;
 
 /// The content of a file: ids, and some bad records.
@@ -136,7 +136,7 @@ fn model(scheme: &Scheme, files: &[File]) -> Model {
 /// that the report's totals agree with its details.
 fn reported(scheme: &Scheme, report: &Report) -> Model {
     let at =
-        |place: &Place| (place.file.rsplit('-').next().unwrap().parse().unwrap(), place.record);
+        |place: &Location| (place.file.rsplit('-').next().unwrap().parse().unwrap(), place.record);
     let word = |id: &str| scheme.parse(id).unwrap();
     let duplicates = report.duplicates.first.iter().map(|duplicate| {
         let places: Vec<_> = duplicate.places.iter().map(at).collect();

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use idgen_input::html::escaped;
+use idgen_support::html::escaped;
 
 /// What a bar stands for, which selects its colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use idgen_input::html::{Page, escaped};
+use idgen_support::html::{Page, escaped};
 
 use super::chart::{Bar, Kind, Scale, bars};
 use super::measure::{SchemeResult, THREADS};

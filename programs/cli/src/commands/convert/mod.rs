@@ -25,7 +25,7 @@ use crate::input::plausible::swap_advice;
 use crate::input::rounding::Watch;
 use crate::input::rows::{NewColumn, Rows};
 use crate::input::spelling::{Unread, word_of};
-use crate::input::{self, Id, Source};
+use crate::input::{self, Id, InputFlags};
 use crate::scheme::arguments::{Custom, SchemeNames, form, form_names};
 
 /// The number of ids at the start of the input that are examined to choose an alphabet and to find
@@ -92,7 +92,7 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) custom: Custom,
     #[command(flatten)]
-    pub(crate) source: Source,
+    pub(crate) source: InputFlags,
     #[command(flatten)]
     pub(crate) new_column: NewColumn,
     /// Declare that the ids are intact and written as FROM says, even if they look rounded or swapped

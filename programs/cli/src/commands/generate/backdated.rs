@@ -9,7 +9,7 @@ use idgen_loops::time::Times;
 use idgen_loops::{Backdater, Line};
 
 use crate::exit::Failure;
-use crate::input::Source;
+use crate::input::InputFlags;
 use crate::input::rows::{NewColumn, Rows};
 use crate::input::times::{TimeFlags, at_hint, in_full, of_flag};
 use crate::output::stdout;
@@ -35,7 +35,7 @@ pub(crate) struct Backdated {
     #[command(flatten)]
     flags: TimeFlags,
     #[command(flatten)]
-    source: Source,
+    source: InputFlags,
     #[command(flatten)]
     new_column: NewColumn,
 }

@@ -15,7 +15,7 @@ use super::Arguments;
 use super::text::{BOLD, percent};
 use crate::exit::Failure;
 use crate::input::times::in_full;
-use crate::input::{self, Id, Source, refusal, unreadable};
+use crate::input::{self, Id, InputFlags, refusal, unreadable};
 use crate::output::stdout;
 use crate::scheme::arguments::form;
 use crate::text::count::counted;
@@ -111,7 +111,11 @@ fn of_arguments(arguments: &Arguments, times: &Times) -> Result<Vec<(Id, Recorde
 }
 
 /// Reads the id column and the time column, and returns a sample of evenly spaced rows.
-fn of_table(source: &Source, name: &str, parser: &Times) -> Result<Vec<(Id, Recorded)>, Failure> {
+fn of_table(
+    source: &InputFlags,
+    name: &str,
+    parser: &Times,
+) -> Result<Vec<(Id, Recorded)>, Failure> {
     let mut inputs = source.open();
     let (Some(input), None) = (inputs.next(), inputs.next()) else {
         return Err(Failure::Usage("--time-column can read only one file".into()));
@@ -151,7 +155,7 @@ fn of_table(source: &Source, name: &str, parser: &Times) -> Result<Vec<(Id, Reco
 /// Returns the records of the id column, and those of the time column `name`.
 fn read_columns(
     input: impl Read,
-    source: &Source,
+    source: &InputFlags,
     name: &str,
 ) -> Result<(VecDeque<Record>, VecDeque<Record>), Error> {
     let mut bytes = Vec::new();
@@ -171,7 +175,11 @@ fn read_columns(
 }
 
 /// Reads the selected column from the first bytes of a table.
-fn read_column(bytes: &[u8], source: &Source, options: Options) -> Result<VecDeque<Record>, Error> {
+fn read_column(
+    bytes: &[u8],
+    source: &InputFlags,
+    options: Options,
+) -> Result<VecDeque<Record>, Error> {
     let is_truncated = bytes.len() as u64 == MAX_BYTES;
     let mut reader = Reader::new(bytes, &source.applied_to(options))?;
 

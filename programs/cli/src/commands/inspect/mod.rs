@@ -25,7 +25,7 @@ use crate::exit::Failure;
 use crate::input::plausible::{damage, swap_advice};
 use crate::input::rows::{NewColumn, Output, Rows};
 use crate::input::times::{self, ONLY_UTC, TimeFlags};
-use crate::input::{Id, Source};
+use crate::input::{Id, InputFlags};
 use crate::scheme::arguments::{Custom, form, form_names, format_names};
 use crate::scheme::choice::with_succession;
 use crate::text::width::columns;
@@ -76,7 +76,7 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) custom: Custom,
     #[command(flatten)]
-    pub(crate) source: Source,
+    pub(crate) source: InputFlags,
     #[command(flatten)]
     pub(crate) new_column: NewColumn,
     /// Declare that the scheme is right, even if an id has a doubtful time, such as one in the future

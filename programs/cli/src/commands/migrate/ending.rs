@@ -6,7 +6,7 @@ use idgen::input::escaped;
 use idgen_migrate::{Check, Migration, Options};
 
 use super::roles::Roles;
-use super::{ask, failure, show, with_operator};
+use super::{confirm, failure, show, with_operator};
 use crate::exit::{self, Failure};
 
 #[derive(Args, Debug)]
@@ -59,7 +59,7 @@ pub(super) async fn rename(address: &str, arguments: &Rename) -> Result<(), Fail
     let what = format!(
         "after {new} is renamed to {old}, every query that uses the new column names will fail"
     );
-    ask::confirm(&arguments.name, &what, arguments.yes)?;
+    confirm(&arguments.name, &what, arguments.yes)?;
 
     migration.rename().await.map_err(failure)?;
     exit::note(&format!(
@@ -89,7 +89,7 @@ pub(super) async fn forget(mut migration: Migration, arguments: &Forget) -> Resu
     if arguments.drop_mapping && mapping.is_some() {
         let what =
             format!("dropping the mapping of {name} makes its old ids lead nowhere, for good");
-        ask::confirm(name, &what, arguments.yes)?;
+        confirm(name, &what, arguments.yes)?;
     }
 
     arguments.roles.declare(&mut migration).await?;

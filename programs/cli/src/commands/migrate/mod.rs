@@ -1,7 +1,6 @@
 //! `idgen migrate`: changes the ids of a live database, phase by phase.
 
 mod adopt;
-mod ask;
 mod ending;
 mod export;
 mod headroom;
@@ -26,6 +25,7 @@ use idgen_migrate::{Check, Error, Migration, Options, Phase};
 use self::roles::Roles;
 use self::watch::Progress;
 use crate::exit::{self, Failure};
+use crate::output::terminal::confirm_by_name;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -351,7 +351,7 @@ async fn advance(address: &str, arguments: &Advance) -> Result<(), Failure> {
         let dropped = if migration.plan().widens() { "narrow columns" } else { "old ids" };
         let what =
             format!("advancing to {last} permanently drops the {dropped} of {}", arguments.name);
-        ask::confirm(&arguments.name, &what, arguments.yes)?;
+        confirm(&arguments.name, &what, arguments.yes)?;
     }
 
     while migration.phase() < last {
@@ -450,7 +450,7 @@ async fn roll_back(address: &str, arguments: &Move) -> Result<(), Failure> {
             "rolling back to {last} drops the new ids of {name}, so links and other systems that \
              hold them will find no row (`idgen migrate export` lists them)"
         );
-        ask::confirm(name, &what, arguments.yes)?;
+        confirm(name, &what, arguments.yes)?;
     }
 
     while migration.phase() > last || migration.under_way().is_some() {
@@ -459,4 +459,10 @@ async fn roll_back(address: &str, arguments: &Move) -> Result<(), Failure> {
         show::evidence(&evidence, arguments.json)?;
     }
     Ok(())
+}
+
+/// Asks the operator to confirm `what` by typing the migration's name, unless `--yes` was passed.
+/// Call this before changing anything.
+fn confirm(name: &str, what: &str, yes: bool) -> Result<(), Failure> {
+    if yes { Ok(()) } else { confirm_by_name(name, what, "use --yes to confirm") }
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use idgen::input::escaped;
-use idgen_input::prose::counted;
 use idgen_migrate::Phase;
 use idgen_migrate::plan::{Estimate, Finding, Leg, Order, Plan, Risk, Timeline, room, span};
+use idgen_support::prose::counted;
 
 /// How many entries of one list the short plan shows.
 const FEW: usize = 4;

@@ -6,12 +6,13 @@ use std::sync::Arc;
 
 use clap::Args;
 use idgen::input::escaped;
-use idgen_input::prose::counted;
 use idgen_migrate::{Options, Rehearsal};
+use idgen_support::prose::counted;
 
 use super::watch::Progress;
-use super::{ask, failure, overview, plan, show, with_operator};
+use super::{failure, overview, plan, show, with_operator};
 use crate::exit::Failure;
+use crate::output::terminal::confirm_by_name;
 
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
@@ -75,7 +76,7 @@ async fn confirm(arguments: &Arguments) -> Result<(), Failure> {
         Some(confirmed) if *confirmed == name => Ok(()),
         Some(confirmed) => Err(Failure::usage(escaped(&format!("{what}, and not {confirmed}")))
             .tip("--on takes the copy, and --database the real database")),
-        None => ask::for_name(&name, &what, "if that is the copy, pass its name with --confirm"),
+        None => confirm_by_name(&name, &what, "if that is the copy, pass its name with --confirm"),
     }
 }
 

@@ -6,10 +6,10 @@ use std::time::Duration;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use idgen::input::escaped;
-use idgen_input::prose::counted;
-use idgen_migrate::segment::{Change, Counter, Found, Source, Stage, find};
+use idgen_migrate::segment::{Change, CountedKey, Counter, Found, Stage, find};
 use idgen_migrate::session::Session;
 use idgen_migrate::{Check, Options, Step};
+use idgen_support::prose::counted;
 
 use super::{failure, show, with_operator};
 use crate::exit::{self, Failure};
@@ -81,7 +81,7 @@ pub(super) struct Move {
     accept: Vec<String>,
 }
 
-async fn source(address: &str, table: &Table) -> Result<Source, Failure> {
+async fn source(address: &str, table: &Table) -> Result<CountedKey, Failure> {
     let mut session = Session::connect(address).await.map_err(failure)?;
     find(&mut session, &table.table, table.key.as_deref()).await.map_err(failure)
 }
@@ -137,7 +137,7 @@ pub(super) async fn act(address: &str, action: &Action) -> Result<(), Failure> {
     }
 }
 
-fn described(source: &Source) -> String {
+fn described(source: &CountedKey) -> String {
     let counter = match &source.counter {
         Counter::Sequence { name, .. } => format!("the sequence {name}, in its default"),
         Counter::Identity { name, .. } => format!("the sequence {name} of an identity column"),

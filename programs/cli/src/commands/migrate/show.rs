@@ -4,9 +4,9 @@ use std::fmt::Write as _;
 
 use idgen::input::escaped;
 use idgen::lease::shell::quoted;
-use idgen_input::prose::counted;
 use idgen_migrate::plan::span;
 use idgen_migrate::{Check, Evidence, Filling, Lag, Lock, Phase, Report, Status, Step};
+use idgen_support::prose::counted;
 use serde::Serialize;
 use serde_json::json;
 

@@ -4,7 +4,7 @@ use clap::Args;
 use clap::builder::PossibleValuesParser;
 use idgen_migrate::{Check, Options, Views};
 
-use super::{ask, failure, show, with_operator};
+use super::{confirm, failure, show, with_operator};
 use crate::exit::{self, Failure};
 
 const ROLE_COMMENT: &str = "\
@@ -68,7 +68,7 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
     }
 
     if arguments.drop && !arguments.dry_run && !views.warnings().is_empty() {
-        ask::confirm(schema, &views.warnings().join("; "), arguments.yes)?;
+        confirm(schema, &views.warnings().join("; "), arguments.yes)?;
     } else {
         views.warnings().iter().for_each(|warning| exit::note(warning));
     }

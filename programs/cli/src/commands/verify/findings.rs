@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use idgen::input::{Skipped, escaped};
 use idgen_verify::{
-    Bad, Cause, Disorder, Duplicates, Event, NodeReport, Place, Report, Span, VersionReport,
+    Bad, Cause, Disorder, Duplicates, Event, Location, NodeReport, Report, Span, VersionReport,
 };
 
 use super::outcome::{Declarations, Outcome, when};
@@ -188,7 +188,7 @@ impl<'a> Text<'a> {
         self.rows.push((label.into(), text.into()));
     }
 
-    fn place(&self, place: &Place) -> String {
+    fn place(&self, place: &Location) -> String {
         self.outcome.place(place)
     }
 

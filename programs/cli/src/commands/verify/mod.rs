@@ -25,7 +25,7 @@ use self::notation::Written;
 use self::outcome::{Declarations, Outcome};
 use self::scheme::Guess;
 use crate::exit::{Failure, note};
-use crate::input::{PrintableJson, Source, unreadable};
+use crate::input::{InputFlags, PrintableJson, unreadable};
 use crate::output::file::{Whole, cannot_write};
 use crate::output::stdout;
 use crate::scheme::arguments::{Custom, SchemeNames, codec_names, form, form_names, names};
@@ -69,7 +69,7 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) custom: Custom,
     #[command(flatten)]
-    pub(crate) source: Source,
+    pub(crate) source: InputFlags,
     /// Text form of the ids. With 'native', the form is detected from the first lines of each file
     #[arg(long, value_name = "FORM", default_value = "native", value_parser = form_names())]
     pub(crate) form: String,

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use idgen::Scheme;
 use idgen::layout::{Field, Kind};
 use idgen_guess::Format;
-use idgen_verify::{AnyText, Cause, Event, EventKind, Moment, Place, Report, Rounded, Sample};
+use idgen_verify::{AnyText, Cause, Event, EventKind, Location, Moment, Report, Rounded, Sample};
 use serde::Serialize;
 
 use super::scheme::{Guess, swapped_part};
@@ -181,7 +181,7 @@ impl Outcome {
         }
     }
 
-    pub(super) fn place(&self, place: &Place) -> String {
+    pub(super) fn place(&self, place: &Location) -> String {
         let file = self.report.files.iter().find(|file| file.name == place.file);
         format!("{} {} {}", place.file, file.map_or("line", |file| file.unit), place.record)
     }

@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
-use idgen_input::escaped;
-use idgen_input::html::{self, Page};
+use idgen_support::escape::escaped;
+use idgen_support::html::{self, Page};
 use idgen_verify::{Moment, Profile};
 
 use super::charts::{bars, strips, timeline};

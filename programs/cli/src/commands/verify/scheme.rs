@@ -17,7 +17,7 @@ use super::notation::Written;
 use crate::exit::Failure;
 use crate::input::plausible::{SetGuess, damage, guess_set};
 use crate::input::times::in_full;
-use crate::input::{Source, refusal};
+use crate::input::{InputFlags, refusal};
 
 /// Greatest number of ids from which a guess is made.
 const GUESS_IDS: usize = 1_000;
@@ -168,7 +168,7 @@ pub(super) fn notation(name: &str, inputs: &[Input]) -> Option<Written> {
 /// Guesses from the first records of all files.
 pub(super) fn first_guess(
     inputs: &[Input],
-    source: &Source,
+    source: &InputFlags,
     form: Option<Form>,
 ) -> Result<Guess, Failure> {
     let ids: Vec<_> = values(inputs).map(without_prefix).collect();
@@ -191,7 +191,7 @@ fn without_prefix(value: &Value) -> Text {
 }
 
 /// Builds the error for input whose first records are neither ids nor codes.
-fn why_no_scheme_fits(inputs: &[Input], source: &Source) -> Failure {
+fn why_no_scheme_fits(inputs: &[Input], source: &InputFlags) -> Failure {
     // An empty cell explains a failure only if there is no other record.
     let records =
         inputs.iter().flat_map(|input| input.first.iter().map(|record| (&input.name, record)));

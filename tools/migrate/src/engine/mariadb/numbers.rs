@@ -7,7 +7,7 @@ use super::{Dialect, MariaDb};
 use crate::check::ROOM;
 use crate::engine::numbers::{Grant, Numbers, check_increment, unsupported_counter};
 use crate::engine::reader::Answer;
-use crate::schema::{Column, Counter, Finding, Plan, Source, Table};
+use crate::schema::{Column, CountedKey, Counter, Finding, Plan, Table};
 use crate::session::Session;
 use crate::{Error, plural};
 
@@ -73,7 +73,7 @@ impl Numbers for MariaDb {
     }
 
     /// Returns the SQL that reserves a range, and the SQL that cleans up if it fails.
-    fn take(&self, source: &Source, grant: &Grant) -> Result<(String, &'static str), Error> {
+    fn take(&self, source: &CountedKey, grant: &Grant) -> Result<(String, &'static str), Error> {
         let Grant { size, record, granting, table: grants } = grant;
         match &source.counter {
             Counter::Sequence { name, .. } => {
@@ -105,7 +105,7 @@ impl Numbers for MariaDb {
     }
 
     /// Returns a query for the counter's last value, and how many numbers that query uses up.
-    fn position(&self, source: &Source) -> Result<(String, i64), Error> {
+    fn position(&self, source: &CountedKey) -> Result<(String, i64), Error> {
         match &source.counter {
             Counter::Sequence { name, .. } => Ok((format!("SELECT NEXTVAL({name})"), 1)),
             Counter::AutoIncrement => Ok((

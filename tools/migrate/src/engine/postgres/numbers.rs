@@ -8,7 +8,7 @@ use crate::engine::numbers::{
     Cache, Grant, KeyRange, Numbers, check_increment, unsupported_counter,
 };
 use crate::engine::reader::Answer;
-use crate::schema::{Column, Counter, Source, Table};
+use crate::schema::{Column, CountedKey, Counter, Table};
 use crate::session::Session;
 
 /// Finds the sequence that generates a column's values. Unless the column is an identity column,
@@ -171,7 +171,7 @@ impl Numbers for Postgres {
 
     /// Returns the SQL that reserves the numbers. It is one statement, so the SQL that cleans up
     /// after a failure is empty.
-    fn take(&self, source: &Source, grant: &Grant) -> Result<(String, &'static str), Error> {
+    fn take(&self, source: &CountedKey, grant: &Grant) -> Result<(String, &'static str), Error> {
         let query = format!(
             "WITH kept AS ({record} RETURNING {DURABLE}) SELECT nextval({sequence}::regclass) FROM kept, generate_series(1, {size})",
             record = grant.record,
@@ -182,7 +182,7 @@ impl Numbers for Postgres {
     }
 
     /// Returns a query for the counter's last value, and how many numbers that query uses up.
-    fn position(&self, source: &Source) -> Result<(String, i64), Error> {
+    fn position(&self, source: &CountedKey) -> Result<(String, i64), Error> {
         // Also read the sequence's last value, because `nextval` may return a much older number
         // from this session's cache.
         let sequence = self.literal(sequence(source)?);
@@ -193,7 +193,7 @@ impl Numbers for Postgres {
         Ok((query, 1))
     }
 
-    fn cache(&self, source: &Source) -> Option<Cache> {
+    fn cache(&self, source: &CountedKey) -> Option<Cache> {
         // Only a sequence has a cache. `take` and `position` report any other kind of counter.
         let name = sequence(source).ok()?;
         let literal = self.literal(name);
@@ -205,7 +205,7 @@ impl Numbers for Postgres {
 }
 
 /// The name of the sequence.
-fn sequence(source: &Source) -> Result<&str, Error> {
+fn sequence(source: &CountedKey) -> Result<&str, Error> {
     match &source.counter {
         Counter::Sequence { name, .. } | Counter::Identity { name, .. } => Ok(name),
         Counter::AutoIncrement | Counter::Rowid => Err(unsupported_counter(source)),

@@ -9,7 +9,7 @@ use super::{Dialect, Sqlite};
 use crate::Error;
 use crate::engine::numbers::{Grant, Numbers, unsupported_counter};
 use crate::engine::reader::Answer;
-use crate::schema::{Column, Counter, Source, Table};
+use crate::schema::{Column, CountedKey, Counter, Table};
 use crate::session::Session;
 
 impl Numbers for Sqlite {
@@ -28,7 +28,7 @@ impl Numbers for Sqlite {
         })
     }
 
-    fn take(&self, source: &Source, grant: &Grant) -> Result<(String, &'static str), Error> {
+    fn take(&self, source: &CountedKey, grant: &Grant) -> Result<(String, &'static str), Error> {
         let table = counted_table(source)?;
         let Grant { size, record, granting, .. } = grant;
         // `sqlite_sequence` has no entry for a table until its first row, so insert the entry if
@@ -42,14 +42,14 @@ impl Numbers for Sqlite {
         Ok((batch, "ROLLBACK"))
     }
 
-    fn position(&self, source: &Source) -> Result<(String, i64), Error> {
+    fn position(&self, source: &CountedKey) -> Result<(String, i64), Error> {
         let table = counted_table(source)?;
         Ok((format!("SELECT seq FROM sqlite_sequence WHERE name = {table}"), 0))
     }
 }
 
 /// The name of the table, as a literal.
-fn counted_table(source: &Source) -> Result<String, Error> {
+fn counted_table(source: &CountedKey) -> Result<String, Error> {
     match source.counter {
         Counter::Rowid => Ok(Sqlite.literal(&source.name)),
         _ => Err(unsupported_counter(source)),

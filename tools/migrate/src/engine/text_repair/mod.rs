@@ -16,7 +16,7 @@ mod search;
 pub(crate) use forms::{Form, Forms};
 pub(crate) use search::Search;
 
-use idgen_input::escaped;
+use idgen_support::escape::escaped;
 
 use super::repairing::Update;
 use super::{Dialect, Side, dialect, type_constant};

@@ -4,12 +4,12 @@
 use super::{Difference, Remedy};
 use crate::Error;
 use crate::session::Session;
-use crate::store::State;
+use crate::store::MigrationState;
 use crate::survey::{conflict, sharing, triggers};
 
 pub(super) async fn differences(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
 ) -> Result<Vec<Difference>, Error> {
     let plan = &state.plan;
     let Some(copies) = plan.table_copies() else { return Ok(Vec::new()) };
@@ -20,8 +20,9 @@ pub(super) async fn differences(
     // migration.
     if !changes.is_empty() {
         let mut others = sharing::other_migrations(session, &plan.name).await?;
-        others.retain(State::has_begun);
-        if let Some((State { plan: other, .. }, _)) = conflict::over_copies(plan, &others) {
+        others.retain(MigrationState::has_begun);
+        if let Some((MigrationState { plan: other, .. }, _)) = conflict::over_copies(plan, &others)
+        {
             let subject = format!("the migration {}", other.name);
             let advice = "roll one of the two back to planned, and finish the other one first";
             return Ok(vec![Difference::advised(subject, "changed these tables", advice.into())]);

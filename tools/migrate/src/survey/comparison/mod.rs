@@ -38,7 +38,7 @@ use crate::check::LOST;
 use crate::schema::keys::WHOLE_DEFINITIONS;
 use crate::schema::{Backlog, Catalog, Edit, Finding, Plan, Repairs, TableId, index_fact};
 use crate::session::Session;
-use crate::store::{Activity, State};
+use crate::store::{Activity, MigrationState};
 use crate::{Error, Phase};
 
 /// A change of the schema since the plan was made, and what the migration does about it.
@@ -143,7 +143,7 @@ impl Difference {
 /// old columns are left to [`crate::schema::gone`].
 pub(crate) async fn differences(
     session: &mut Session,
-    state: &State,
+    state: &MigrationState,
     catalog: &Catalog,
 ) -> Result<Vec<Difference>, Error> {
     let plan = &state.plan;
@@ -192,11 +192,11 @@ enum Presence {
 }
 
 struct Comparison<'a> {
-    state: &'a State,
+    state: &'a MigrationState,
     plan: &'a Plan,
     catalog: &'a Catalog,
     /// The other migrations in this database.
-    others: &'a [State],
+    others: &'a [MigrationState],
     /// The new columns that the app may have dropped, with their indexes and foreign keys. The
     /// server drops twins with their column, so their absence does not mean that the originals
     /// should go.

@@ -6,7 +6,7 @@ use crate::schema::{
     Catalog, Column, Fingerprint, FoundIndex, FoundReference, Index, Table, TableId, example,
 };
 use crate::session::Engine;
-use crate::store::State;
+use crate::store::MigrationState;
 use crate::survey::comparison::{Comparison, Difference};
 
 /// The position of `orders.customer_id` in `plan.carriers`.
@@ -15,7 +15,7 @@ const CUSTOMER_ID: usize = 1;
 /// The migration of `customers.id`. The column `orders.customer_id` refers to it, and has NOT NULL,
 /// the foreign key `fk` and the index `ix`. The names of new columns and twins end in `_new`.
 pub(super) struct Shop {
-    pub(super) state: State,
+    pub(super) state: MigrationState,
     pub(super) catalog: Catalog,
     customers: TableId,
     orders: TableId,
@@ -64,7 +64,7 @@ impl Shop {
         catalog.columns.push((customers, plan.key().column.clone()));
         catalog.columns.push((orders, plan.carriers[CUSTOMER_ID].column.clone()));
 
-        let state = State {
+        let state = MigrationState {
             phase: Phase::Planned,
             version: 1,
             paused: false,

@@ -1,4 +1,4 @@
-//! Writes the HTML pages of reports. Only idgen's own crates use this module.
+//! Writes the HTML pages of reports.
 
 /// Escapes a string for HTML or SVG, as the content of an element or of an attribute in double
 /// quotes.
@@ -11,7 +11,7 @@ pub fn escaped(text: &str) -> String {
 ///
 /// Its Content Security Policy allows the page's own style sheet. A browser runs no script in the
 /// page and loads nothing for it, even if some text in it was not escaped.
-#[cfg(feature = "page")]
+#[cfg(feature = "report")]
 #[derive(Clone, Copy, Debug)]
 pub struct Page<'a> {
     /// The title, as plain text.
@@ -24,7 +24,7 @@ pub struct Page<'a> {
     pub has_style_attributes: bool,
 }
 
-#[cfg(feature = "page")]
+#[cfg(feature = "report")]
 impl Page<'_> {
     /// The whole document.
     #[must_use]
@@ -51,7 +51,7 @@ impl Page<'_> {
     }
 }
 
-#[cfg(all(test, feature = "page"))]
+#[cfg(all(test, feature = "report"))]
 mod tests {
     use super::*;
 

@@ -1,4 +1,4 @@
-//! Writes counts and paragraphs for people to read. Only idgen's own crates use this module.
+//! Writes counts and paragraphs for people to read.
 
 use std::fmt::Display;
 
@@ -29,24 +29,20 @@ pub fn counted_as(count: impl Display, one: &str, many: &str) -> String {
     format!("{count} {}", if count == "1" { one } else { many })
 }
 
-/// Breaks the text between words, into lines of at most `width` characters. A longer word gets a
-/// line of its own.
+/// Breaks the text at spaces, into lines of at most `width` columns. A longer word gets a line of its
+/// own, so that an id, a flag or a path can still be copied.
+#[cfg(feature = "report")]
 #[must_use]
 pub fn wrapped(text: &str, width: usize) -> Vec<String> {
-    let mut lines = vec![String::new()];
-    for word in text.split(' ') {
-        let last = lines.len() - 1;
-        let line = &mut lines[last];
-        if line.is_empty() {
-            line.push_str(word);
-        } else if line.chars().count() + 1 + word.chars().count() <= width {
-            *line += " ";
-            *line += word;
-        } else {
-            lines.push(word.into());
-        }
-    }
-    lines
+    use textwrap::{Options, WordSeparator, WordSplitter, WrapAlgorithm};
+
+    // textwrap's defaults depend on the features that other crates enable.
+    let options = Options::new(width)
+        .break_words(false)
+        .word_separator(WordSeparator::AsciiSpace)
+        .word_splitter(WordSplitter::NoHyphenation)
+        .wrap_algorithm(WrapAlgorithm::FirstFit);
+    textwrap::wrap(text, options).into_iter().map(String::from).collect()
 }
 
 #[cfg(test)]
@@ -65,9 +61,11 @@ mod tests {
     }
 
     #[test]
+    #[cfg(feature = "report")]
     fn lines_break_between_words() {
         assert_eq!(wrapped("a µs of so-and-so many", 5), ["a µs", "of", "so-and-so", "many"]);
         assert_eq!(wrapped("a µs", 4), ["a µs"]);
+        assert_eq!(wrapped("注文 顧客", 5), ["注文", "顧客"]);
         assert_eq!(wrapped("", 4), [""]);
     }
 }

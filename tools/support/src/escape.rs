@@ -3,14 +3,14 @@
 use std::borrow::Cow;
 
 /// Number of characters in an excerpt.
-pub(crate) const EXCERPT_CHARS: usize = 80;
+pub const EXCERPT_CHARS: usize = 80;
 
 /// The text with escapes for control characters, and for characters that are invisible or reorder
 /// the text around them.
 ///
 /// # Example
 /// ```
-/// assert_eq!(idgen_input::escaped("é\x1b[2J\n"), r"é\u{1b}[2J\n");
+/// assert_eq!(idgen_support::escape::escaped("é\x1b[2J\n"), r"é\u{1b}[2J\n");
 /// ```
 #[must_use]
 pub fn escaped(text: &str) -> Cow<'_, str> {
@@ -37,13 +37,18 @@ pub fn excerpt(text: &str) -> String {
     }
 }
 
-pub(crate) fn is_hidden(character: char) -> bool {
+/// Whether [`escaped`] replaces the character.
+#[inline]
+#[must_use]
+pub fn is_hidden(character: char) -> bool {
     character.is_control() || is_invisible(character)
 }
 
 /// Whether the character is a byte-order mark, a space without width, or a mark of the writing
 /// direction.
-pub(crate) fn is_invisible(character: char) -> bool {
+#[inline]
+#[must_use]
+pub fn is_invisible(character: char) -> bool {
     matches!(
         character,
         '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{feff}'

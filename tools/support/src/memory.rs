@@ -1,12 +1,11 @@
-//! Finds out how much memory the process may still use. Only Linux reports that. Only idgen's own
-//! crates use this module.
+//! Finds out how much memory the process may still use. Only Linux reports that.
 
 use std::fs;
 use std::path::Path;
 
 /// The bytes that the process can still take, by each kind of limit. `None` means no known limit.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Room {
+pub struct FreeMemory {
     /// The machine's free memory.
     pub machine: Option<usize>,
     /// The tightest limit of the process's control group, or of a group above it.
@@ -22,7 +21,7 @@ const GROUP_FILES: [[&str; 3]; 2] = [
     ["memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file"],
 ];
 
-impl Room {
+impl FreeMemory {
     /// Reads `proc` and `sys` below this folder.
     pub fn below(root: &Path) -> Self {
         let free = number(&read(root, "proc/meminfo"), "MemAvailable:");
@@ -87,14 +86,14 @@ fn number(text: &str, name: &str) -> Option<usize> {
 mod tests {
     use super::*;
 
-    fn room(files: &[(&str, &str)]) -> Room {
+    fn room(files: &[(&str, &str)]) -> FreeMemory {
         let root = tempfile::tempdir().unwrap();
         for (name, text) in files {
             let path = root.path().join(name);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, text).unwrap();
         }
-        Room::below(root.path())
+        FreeMemory::below(root.path())
     }
 
     #[test]
@@ -108,7 +107,7 @@ mod tests {
             ("sys/fs/cgroup/pod/memory.stat", "anon 1000\ninactive_file 2000\n"),
             ("sys/fs/cgroup/memory.max", "7000\n"),
         ]);
-        assert_eq!(found, Room { machine: Some(8_192), group: Some(4_000), addresses: None });
+        assert_eq!(found, FreeMemory { machine: Some(8_192), group: Some(4_000), addresses: None });
     }
 
     #[test]
@@ -123,6 +122,6 @@ mod tests {
             ),
             ("proc/self/status", "VmSize:\t 1 kB\n"),
         ]);
-        assert_eq!(found, Room { machine: None, group: Some(4_000), addresses: Some(3_072) });
+        assert_eq!(found, FreeMemory { machine: None, group: Some(4_000), addresses: Some(3_072) });
     }
 }

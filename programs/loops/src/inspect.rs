@@ -153,9 +153,12 @@ impl Json<'_> {
     }
 
     /// Appends the last `N` digits of a number.
-    fn digits<const N: usize>(&mut self, number: u64) -> &mut Self {
+    fn digits<const N: usize>(&mut self, mut number: u64) -> &mut Self {
         let mut digits = [0; N];
-        timestamp::write_digits(number, &mut digits);
+        for digit in digits.iter_mut().rev() {
+            *digit = b'0' + (number % 10) as u8;
+            number /= 10;
+        }
         self.0.extend_from_slice(&digits);
         self
     }

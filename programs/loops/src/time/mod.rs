@@ -4,7 +4,6 @@
 //! changes how another row is parsed.
 
 mod order;
-mod pattern;
 mod scanner;
 mod unit;
 mod written;
@@ -18,7 +17,6 @@ use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};
 use jiff::tz::Offset;
 
-use self::pattern::Pattern;
 pub use self::unit::Unit;
 use self::written::Written;
 use self::zone::{Offsets, Zones};
@@ -105,8 +103,6 @@ impl Reading {
 #[derive(Debug)]
 pub struct Times {
     rules: Rules,
-    /// The rules' `strftime` pattern, if the fast path supports it.
-    pattern: Option<Pattern>,
     now: UnixTime,
     zones: RefCell<Zones>,
     /// The last local time that was in a repeated hour, as seconds and nanoseconds.
@@ -119,13 +115,8 @@ impl Times {
     /// Creates a parser. Relative times such as `yesterday` and `7 days ago` count from `now`.
     #[must_use]
     pub fn new(rules: Rules, now: UnixTime) -> Self {
-        let pattern = match &rules.format {
-            Format::Pattern(pattern) => Pattern::new(pattern),
-            _ => None,
-        };
         Self {
             rules,
-            pattern,
             now,
             zones: RefCell::default(),
             last_repeated: Cell::new(None),
@@ -175,17 +166,8 @@ impl Times {
     }
 
     fn reading(&self, text: &str) -> Result<Reading, Refusal> {
-        if let Some(written) = self.pattern.as_ref().and_then(|pattern| pattern.read(text)) {
-            return self.placed(&written);
-        }
-
         if let Format::Pattern(pattern) = &self.rules.format {
             return self.placed(&Written::by_pattern(text, pattern)?);
-        }
-
-        // Without a pattern, try the cheapest parsers first.
-        if let Some(written) = scanner::in_utc(text) {
-            return self.placed(&written);
         }
 
         if let Some(number) = unit::Number::parse(text) {

@@ -1,7 +1,7 @@
-//! A fast scanner for common timestamp formats.
+//! Recognises a time in any common format, without a pattern.
 //!
-//! jiff would have to try hundreds of patterns one by one, and `cargo idgen` builds it unoptimised.
-//! The tests compare this scanner with jiff.
+//! jiff parses only a format that the caller names, so it would have to try hundreds of patterns one by
+//! one. The tests compare this scanner with jiff.
 
 use jiff::civil::Date;
 
@@ -29,89 +29,8 @@ pub(super) fn scan<'a>(text: &'a str, format: &Format) -> Option<Result<Written<
     scanner.scan().map(|()| scanner.written(format))
 }
 
-/// Parses `2024-01-02T09:30:00Z` and HTTP's `Tue, 02 Jan 2024 09:30:00 GMT`, whose fields have
-/// fixed positions. This is only an optimisation.
-pub(super) fn in_utc(text: &str) -> Option<Written<'static>> {
-    let bytes = text.as_bytes();
-    let fields = FixedFields(bytes);
-
-    // `clock` is the position at which the time of day starts.
-    let (day, clock) = match bytes {
-        [_, _, _, _, b'-', _, _, b'-', _, _, b'T', clock @ .., b'Z'] if clock.len() == 8 => {
-            (fields.iso_day()?, 11)
-        }
-        [_, _, _, b',', b' ', _, _, b' ', _, _, _, b' ', _, _, _, _, b' ', rest @ ..]
-            if rest.len() == 12 && rest.ends_with(b" GMT") =>
-        {
-            (fields.http_day()?, 17)
-        }
-        _ => return None,
-    };
-
-    Some(Written {
-        seconds: day + fields.time_of_day(clock)?,
-        step_seconds: 1,
-        offset: Some(0),
-        is_utc: true,
-        ..Written::default()
-    })
-}
-
-/// A time whose fields have fixed positions. The caller has checked its length, and inlining lets
-/// the compiler use that check.
-struct FixedFields<'a>(&'a [u8]);
-
-impl FixedFields<'_> {
-    /// Reads `2024-01-02`, as seconds since 1970.
-    #[inline(always)]
-    fn iso_day(&self) -> Option<i64> {
-        Some(seconds_of(date([self.year(0)?, self.two_digits(5)?, self.two_digits(8)?])?))
-    }
-
-    /// Reads `Tue, 02 Jan 2024`, as seconds since 1970.
-    #[inline(always)]
-    fn http_day(&self) -> Option<i64> {
-        let month = short_month(self.key(8))?;
-        let day = seconds_of(date([self.year(12)?, month, self.two_digits(5)?])?);
-        (DAY_KEYS[weekday(day)] == self.key(0)).then_some(day)
-    }
-
-    /// Reads `09:30:00`, as seconds since midnight.
-    #[inline(always)]
-    fn time_of_day(&self, at: usize) -> Option<i64> {
-        if self.0[at + 2] != b':' || self.0[at + 5] != b':' {
-            return None;
-        }
-        of_day(self.two_digits(at)?, self.two_digits(at + 3)?, self.two_digits(at + 6)?)
-    }
-
-    #[inline(always)]
-    fn year(&self, at: usize) -> Option<u32> {
-        Some(100 * self.two_digits(at)? + self.two_digits(at + 2)?)
-    }
-
-    #[inline(always)]
-    fn two_digits(&self, at: usize) -> Option<u32> {
-        let tens = self.0[at].wrapping_sub(b'0');
-        let ones = self.0[at + 1].wrapping_sub(b'0');
-        (tens < 10 && ones < 10).then(|| u32::from(10 * tens + ones))
-    }
-
-    /// Returns the three letters of a name such as `Jan`, with the first in lower case.
-    #[inline(always)]
-    fn key(&self, at: usize) -> [u8; 3] {
-        [self.0[at].to_ascii_lowercase(), self.0[at + 1], self.0[at + 2]]
-    }
-}
-
-/// Returns the number of the month that begins with these three lower-case letters.
-#[inline(always)]
-pub(super) fn short_month(key: [u8; 3]) -> Option<u32> {
-    (1..).zip(MONTH_KEYS).find_map(|(month, known)| (known == key).then_some(month))
-}
-
 /// Expands a two-digit year, as POSIX does.
-pub(super) fn full_year(short: u32) -> u32 {
+fn full_year(short: u32) -> u32 {
     short + if short < 69 { 2_000 } else { 1_900 }
 }
 

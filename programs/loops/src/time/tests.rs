@@ -64,22 +64,6 @@ fn model_what_jiff_writes_is_read_back() {
 }
 
 #[test]
-fn model_fixed_places_give_what_the_scanner_gives() {
-    for text in ["2024-02-29T19:30:59Z", "Thu, 29 Feb 2024 19:30:59 GMT"] {
-        assert!(scanner::in_utc(text).is_some(), "{text}");
-        for (at, new) in
-            (0..text.len()).flat_map(|at| "0136 :-aT".chars().map(move |new| (at, new)))
-        {
-            let text = format!("{}{new}{}", &text[..at], &text[at + 1..]);
-            if let Some(quick) = scanner::in_utc(&text) {
-                let scanned = scanner::scan(&text, &Format::Any).unwrap().unwrap();
-                assert_eq!(format!("{quick:?}"), format!("{scanned:?}"), "{text}");
-            }
-        }
-    }
-}
-
-#[test]
 fn usual_spellings_need_no_flag() {
     let times = times("", Rules::default());
     for text in [

@@ -104,9 +104,15 @@ impl Written<'_> {
     }
 
     fn of(date: Date, time: Option<Time>) -> Self {
-        let in_day = time.map_or(0, |time| time.duration_since(Time::midnight()).as_nanos());
         let step_seconds = time.map_or(DAY_SECONDS, |_| 1);
-        Self::local(i128::from(seconds_of(date)) * SECOND + in_day, step_seconds)
+        let in_day = time.unwrap_or_default().duration_since(Time::midnight());
+        let nanos = in_day.subsec_nanos().unsigned_abs();
+        Self {
+            seconds: seconds_of(date) + in_day.as_secs(),
+            nanos,
+            step_seconds,
+            ..Self::default()
+        }
     }
 }
 
@@ -116,14 +122,7 @@ pub(super) fn date([year, month, day]: [u32; 3]) -> Option<Date> {
 
 /// Returns the seconds from 1970 to the start of a day.
 pub(super) fn seconds_of(date: Date) -> i64 {
-    // Count from March, so that a leap day ends its year.
-    let year = i64::from(date.year());
-    let month = i64::from(date.month());
-    let (year, month) = if month <= 2 { (year - 1, month + 9) } else { (year, month - 3) };
-
-    let leap_days = year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400);
-    let days = 365 * year + leap_days + (153 * month + 2) / 5 + i64::from(date.day()) - 719_469;
-    days * i64::from(DAY_SECONDS)
+    date.duration_since(Date::constant(1970, 1, 1)).as_secs()
 }
 
 /// Returns the seconds since midnight. A leap second counts as the second before it.

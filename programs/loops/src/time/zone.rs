@@ -1,13 +1,8 @@
-//! Looks up the UTC offsets of local times, and caches them.
-//!
-//! `cargo idgen` builds jiff unoptimised, so one lookup takes as long as dozens of rows. Each
-//! period between two clock changes is therefore looked up only once.
-
-use std::ops::Range;
+//! Finds time zones by their names, and looks up the UTC offsets of local times.
 
 use jiff::Timestamp;
 use jiff::fmt::temporal::DateTimeParser;
-use jiff::tz::{AmbiguousOffset, TimeZone};
+use jiff::tz::{AmbiguousOffset, TimeZone, TimeZoneOffsetInfo};
 
 use super::{Refusal, civil, refusal, shown_offset, unknown_zone};
 
@@ -38,23 +33,7 @@ pub(super) enum Offsets {
 
 /// The zones that were asked for, by their names. An unknown name has no zone.
 #[derive(Debug, Default)]
-pub(super) struct Zones(Vec<(String, Option<Zone>)>);
-
-#[derive(Debug)]
-struct Zone {
-    rules: TimeZone,
-    /// The periods that have been looked up so far, sorted by time.
-    stretches: Vec<Stretch>,
-}
-
-/// A period of local time between two clock changes. It excludes skipped and repeated times, so
-/// each of its seconds occurs once, and all have the same UTC offset.
-#[derive(Debug)]
-struct Stretch {
-    seconds: Range<i64>,
-    offset: i32,
-    abbreviation: String,
-}
+pub(super) struct Zones(Vec<(String, Option<TimeZone>)>);
 
 /// Returns the zone with this name or offset.
 pub(super) fn find(name: &str) -> Option<TimeZone> {
@@ -113,11 +92,7 @@ impl Zones {
     /// Returns the offsets of a local time, given in seconds since 1970, or `None` if the zone is
     /// unknown.
     pub(super) fn offsets(&mut self, name: &str, seconds: i64) -> Option<Offsets> {
-        Some(
-            self.get(name)?
-                .stretch(seconds)
-                .map_or_else(|offsets| offsets, |stretch| Offsets::One(stretch.offset)),
-        )
+        Some(offsets_in(self.get(name)?, seconds))
     }
 
     /// Returns the offset for an abbreviation such as `CST`. If the user's zone uses that
@@ -128,7 +103,7 @@ impl Zones {
         zone: Option<&str>,
         seconds: i64,
     ) -> Result<i32, Refusal> {
-        if let Some(offset) = zone.and_then(|name| self.get(name)?.offset_called(short, seconds)) {
+        if let Some(offset) = zone.and_then(|name| offset_called(self.get(name)?, short, seconds)) {
             return Ok(offset);
         }
 
@@ -148,8 +123,12 @@ impl Zones {
             return Err(refusal(&why, advice));
         };
         let zone = self.get(name).ok_or_else(|| unknown_zone(name))?;
-        let why = match zone.stretch(seconds) {
-            Ok(Stretch { abbreviation, .. }) if abbreviation != name => {
+        let actual = match offsets_in(zone, seconds) {
+            Offsets::One(offset) => info(zone, seconds, offset),
+            _ => None,
+        };
+        let why = match actual.as_ref().map(TimeZoneOffsetInfo::abbreviation) {
+            Some(abbreviation) if abbreviation != name => {
                 format!("{why}, but {name} has {abbreviation} on that date")
             }
             _ => format!("{why}, which does not match {name}"),
@@ -157,73 +136,41 @@ impl Zones {
         Err(refusal(&why, "remove the abbreviation, or replace it with an offset such as -08:00"))
     }
 
-    fn get(&mut self, name: &str) -> Option<&mut Zone> {
+    fn get(&mut self, name: &str) -> Option<&TimeZone> {
         let at = self.0.iter().position(|(known, _)| known == name).unwrap_or_else(|| {
             self.0.truncate(MAX_ZONES - 1);
-            let zone = find(name).map(|rules| Zone { rules, stretches: Vec::new() });
-            self.0.push((name.into(), zone));
+            self.0.push((name.into(), find(name)));
             self.0.len() - 1
         });
-        self.0[at].1.as_mut()
+        self.0[at].1.as_ref()
     }
 }
 
-impl Zone {
-    /// Returns the stretch that contains this local time. If the time is skipped or repeated,
-    /// returns its offsets as the error.
-    fn stretch(&mut self, seconds: i64) -> Result<&Stretch, Offsets> {
-        let at = self.stretches.partition_point(|stretch| stretch.seconds.end <= seconds);
-        if !self.stretches.get(at).is_some_and(|stretch| stretch.seconds.contains(&seconds)) {
-            let offset = match self.rules.to_ambiguous_timestamp(civil(seconds)).offset() {
-                AmbiguousOffset::Unambiguous { offset } => offset.seconds(),
-                AmbiguousOffset::Gap { before, after } => {
-                    return Err(Offsets::Skipped(before.seconds(), after.seconds()));
-                }
-                AmbiguousOffset::Fold { before, after } => {
-                    return Err(Offsets::Repeated(before.seconds(), after.seconds()));
-                }
-            };
-            let stretch = self.stretch_around(seconds, offset).ok_or(Offsets::One(offset))?;
-            self.stretches.insert(at, stretch);
+fn offsets_in(zone: &TimeZone, seconds: i64) -> Offsets {
+    match zone.to_ambiguous_timestamp(civil(seconds)).offset() {
+        AmbiguousOffset::Unambiguous { offset } => Offsets::One(offset.seconds()),
+        AmbiguousOffset::Gap { before, after } => {
+            Offsets::Skipped(before.seconds(), after.seconds())
         }
-        Ok(&self.stretches[at])
+        AmbiguousOffset::Fold { before, after } => {
+            Offsets::Repeated(before.seconds(), after.seconds())
+        }
     }
+}
 
-    /// Finds the period around a local time that has this UTC offset, from the clock changes before
-    /// and after it.
-    fn stretch_around(&self, seconds: i64, offset: i32) -> Option<Stretch> {
-        let time = |seconds| Timestamp::from_second(seconds).ok();
-        let utc = seconds - i64::from(offset);
+/// Returns the offset at this local time, if the zone uses this abbreviation at that time.
+fn offset_called(zone: &TimeZone, short: &str, seconds: i64) -> Option<i32> {
+    let offsets = match offsets_in(zone, seconds) {
+        Offsets::One(offset) => [offset; 2],
+        Offsets::Repeated(before, after) => [before, after],
+        Offsets::Skipped(..) => return None,
+    };
+    offsets.into_iter().find(|&offset| {
+        info(zone, seconds, offset).is_some_and(|info| info.abbreviation() == short)
+    })
+}
 
-        let start = match self.rules.preceding(time(utc + 1)?).next() {
-            Some(change) => {
-                let at = change.timestamp().as_second();
-                at + i64::from(offset.max(self.rules.to_offset(time(at - 1)?).seconds()))
-            }
-            None => i64::MIN,
-        };
-        let end = self.rules.following(time(utc)?).next().map_or(i64::MAX, |change| {
-            change.timestamp().as_second() + i64::from(offset.min(change.offset().seconds()))
-        });
-
-        let abbreviation = self.rules.to_offset_info(time(utc)?).abbreviation().into();
-        (start..end).contains(&seconds).then_some(Stretch {
-            seconds: start..end,
-            offset,
-            abbreviation,
-        })
-    }
-
-    /// Returns the offset at this local time, if the zone uses this abbreviation at that time.
-    fn offset_called(&mut self, short: &str, seconds: i64) -> Option<i32> {
-        let offsets = match self.stretch(seconds) {
-            Ok(stretch) => return (stretch.abbreviation == short).then_some(stretch.offset),
-            Err(Offsets::Repeated(before, after)) => [before, after],
-            Err(_) => return None,
-        };
-        offsets.into_iter().find(|&offset| {
-            Timestamp::from_second(seconds - i64::from(offset))
-                .is_ok_and(|time| self.rules.to_offset_info(time).abbreviation() == short)
-        })
-    }
+/// Describes the zone at a local time that has this offset.
+fn info(zone: &TimeZone, seconds: i64, offset: i32) -> Option<TimeZoneOffsetInfo<'_>> {
+    Some(zone.to_offset_info(Timestamp::from_second(seconds - i64::from(offset)).ok()?))
 }

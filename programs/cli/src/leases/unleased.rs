@@ -50,7 +50,14 @@ impl Unleased {
         let declare = "only if no store of any region can grant it to a process, add \
                        --never-leased, or ids can repeat";
 
-        for (&node, verdict) in nodes.iter().zip(self.verdicts(Realm::of(*scheme), nodes)?) {
+        // The advice offers the database's own node ids only if enough of them are free.
+        let asked = Vec::from_iter(nodes.iter().copied().chain(own.clone().into_iter().flatten()));
+        let mut verdicts = self.verdicts(Realm::of(*scheme), &asked)?;
+        let of_own = asked[nodes.len()..].iter().zip(verdicts.split_off(nodes.len()));
+        let free = of_own.filter(|(_, verdict)| matches!(verdict, Verdict::Free));
+        let free = Vec::from_iter(free.map(|(node, _)| node.to_string()));
+
+        for (&node, verdict) in nodes.iter().zip(verdicts) {
             let is_own = own.as_ref().is_some_and(|own| own.contains(&node));
             let (cause, way) = match (verdict, &own) {
                 (Verdict::Held(namespace), _) => (
@@ -65,12 +72,15 @@ impl Unleased {
                     format!("the store can grant node id {node}, because its range has no others"),
                     format!("pass {flag} from outside that range; {declare}"),
                 ),
-                (_, Some(own)) => (
+                (_, Some(_)) if free.len() < nodes.len() => {
+                    (format!("a process can lease node id {node} of {name}"), declare.into())
+                }
+                (_, Some(_)) => (
                     format!("a process can lease node id {node} of {name}"),
                     format!(
-                        "use {} or {}, which leases leave to the database; {declare}",
-                        own.start(),
-                        own.end()
+                        "use {}, which leases leave to the database, unless a function or a \
+                         migration of this table does so already; {declare}",
+                        free.join(if nodes.len() == 1 { " or " } else { " and " })
                     ),
                 ),
                 (_, None) => (

@@ -2,6 +2,8 @@
 //!
 //! If the plan has a blocking finding about an object, the operator has accepted it at the start.
 
+use std::collections::BTreeMap;
+
 use crate::check::{COLUMNS, Check, DEPENDENTS, LOST, MISSING, READERS, UNLINKED};
 use crate::engine::{self, OUTDATED, SAFEGUARD, Side, UNREAD, dialect};
 use crate::schema::{self, Plan, reworded};
@@ -127,24 +129,26 @@ pub(super) async fn no_unlinked_references(
     plan: &Plan,
 ) -> Result<Check, Error> {
     let catalog = dialect(plan.engine).catalog(session).await?;
-    let mut closing = Vec::new();
+    // The columns that close the gate, by the advice for them.
+    let mut closing = BTreeMap::<_, Vec<_>>::new();
     let mut others = Vec::new();
     for suspect in survey::suspects(session, &catalog, plan).await? {
         let description = format!("{} {}", suspect.name, suspect.why);
         let is_accepted = plan.has_blocking_finding(UNLINKED, &suspect.name);
         match suspect.likelihood {
-            Likelihood::Likely if !is_accepted => closing.push(description),
+            Likelihood::Likely if !is_accepted => {
+                closing.entry(suspect.late_advice).or_default().push(description)
+            }
             _ => others.push(description),
         }
     }
 
     let mut found = Vec::new();
-    if !closing.is_empty() {
+    for (advice, columns) in closing {
         found.push(format!(
             "{columns}: no foreign key leads to such a column, so it would {harm}; {advice}",
-            columns = closing.join(", "),
-            harm = plan.goal().unlinked_harm,
-            advice = plan.goal().unlinked_advice
+            columns = columns.join(", "),
+            harm = plan.goal().unlinked_harm
         ));
     }
     found.extend(survey::text_search::old_ids_before_last_phase(session, &catalog, plan).await?);

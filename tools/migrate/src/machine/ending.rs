@@ -4,6 +4,7 @@
 use super::Migration;
 use crate::engine::{Step, dialect, lookup, mapping};
 use crate::store::Note;
+use crate::survey::text_search::Occasion;
 use crate::{Done, Error, Phase, gate, runner, store, verify};
 
 /// What becomes of the table of old and new ids when a migration is forgotten.
@@ -159,7 +160,7 @@ impl Migration {
                 gate::no_instance_remains(&mut self.session, &self.state, &self.options).await?;
             gate::enforce_without_accept_hint("forgotten", &[check], &self.options)?;
             if outcome == MappingOutcome::Drop {
-                let unrepaired = self.unrepaired_columns().await?;
+                let unrepaired = self.columns_needing_mapping(Occasion::BeforeForget).await?;
                 if !unrepaired.is_empty() {
                     let reasons = unrepaired.join("; ");
                     return Err(Error::Schema(format!("the mapping is still needed: {reasons}")));

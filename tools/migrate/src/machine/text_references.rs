@@ -1,6 +1,8 @@
 //! What an operator does about ids that the app stores as text: repair them, undo that, and search
 //! for those that were missed.
 
+use idgen_core::shell::quoted;
+
 use super::Migration;
 use crate::check::{Check, UNLINKED};
 use crate::engine::text_repair::Direction;
@@ -10,6 +12,7 @@ use crate::schema::{Plan, Role};
 use crate::session::Session;
 use crate::store::{Forgotten, Note};
 use crate::survey::text_repair::{self, Request};
+use crate::survey::text_search::Occasion;
 use crate::survey::{roles, text_search};
 use crate::{Error, Phase, gate, store};
 
@@ -86,22 +89,36 @@ impl Migration {
 
     /// After the last phase, describes each column that still needs the mapping: the text references
     /// with old ids, and the columns that [keep their old ids](Role::OldIds). This reads all rows of
-    /// the text references.
+    /// the text references. The advice can still be followed after [`forget`](Self::forget).
     ///
     /// # Errors
     /// If the database refuses.
     pub async fn unrepaired_columns(&mut self) -> Result<Vec<String>, Error> {
+        self.columns_needing_mapping(Occasion::AfterForget).await
+    }
+
+    pub(super) async fn columns_needing_mapping(
+        &mut self,
+        occasion: Occasion,
+    ) -> Result<Vec<String>, Error> {
         let Some(pairs) = self.mapping().await? else { return Ok(Vec::new()) };
         let catalog = self.session.sql().catalog(&mut self.session).await?;
         let plan = &self.state.plan;
 
         let searched = roles::text_rows(&catalog, plan);
-        let mut found = text_search::old_ids(&mut self.session, plan, &searched, &pairs).await?;
+        let mut found =
+            text_search::old_ids(&mut self.session, plan, searched, &pairs, occasion).await?;
         for name in roles::keeping_old_ids(&catalog, plan) {
+            let advice = match occasion {
+                Occasion::BeforeForget => {
+                    format!("once nothing needs them, add `--withdraw {}`", quoted(&name))
+                }
+                Occasion::AfterForget => {
+                    "keep the mapping for as long as anything needs them".into()
+                }
+            };
             found.push(format!(
-                "{name} keeps its old ids, which lead to no row without the mapping: drop the \
-                 mapping only once nothing needs them; --drop-mapping then needs `--withdraw {}`",
-                idgen_core::shell::quoted(&name)
+                "{name} keeps its old ids, which lead to no row without the mapping: {advice}"
             ));
         }
         Ok(found)

@@ -16,8 +16,6 @@ pub(crate) struct Goal {
     pub(crate) no_readers: &'static str,
     /// What happens to a reference that the plan does not know.
     pub(crate) unlinked_harm: &'static str,
-    /// The advice if the checks before the last phase find such a reference.
-    pub(crate) unlinked_advice: &'static str,
     /// The advice for a column that holds a list of ids, which cannot be declared as a reference.
     pub(crate) list_advice: &'static str,
     /// What the check `references` counts, in singular and plural, and what is wrong with each.
@@ -34,9 +32,6 @@ pub(super) static NEW_IDS: Goal = Goal {
     reader_advice: "change it to use new ids",
     no_readers: "no view, trigger or routine uses old ids",
     unlinked_harm: "keep the old ids",
-    unlinked_advice: "take it in with `idgen migrate adopt --reference` (not on SQLite), or pass \
-        --text-reference if it holds ids as text, which `idgen migrate repair` replaces, --keep-old-ids \
-        if it is to keep them, or --dismiss if it holds no ids",
     list_advice: "declare it with --keep-old-ids, and replace its ids from the lookup once the old version \
         has stopped",
     mismatch: ["reference", "references", "ids of two different rows"],
@@ -58,7 +53,6 @@ pub(super) static WIDER_KEY: Goal = Goal {
     reader_advice: "make it use bigint for ids and name its columns; an integer that holds no id is harmless",
     no_readers: "no trigger, routine or counter was found to rely on the narrow columns",
     unlinked_harm: "stay too narrow",
-    unlinked_advice: "widen it yourself, or exclude it with --dismiss",
     list_advice: "change its type to bigint[] yourself",
     mismatch: ["row", "rows", "a wide copy that differs"],
     starting_again: "roll back to planned and plan again",

@@ -175,8 +175,11 @@ pub async fn survey_with(
         time_column_findings.extend(findings);
     }
     zone::check_applies(&plan)?;
-    let zone_question = zone::question(session, &plan).await?;
-    time_column_findings.extend(zone_question.map(|what| Finding::stop(ZONE, what)));
+    if let Some(question) = zone::question(session, &plan).await? {
+        // Only a new plan can still choose its order.
+        let what = format!("{question}, or start with --key-order");
+        time_column_findings.push(Finding::stop(ZONE, what));
+    }
 
     // Name the new indexes, some of which other migrations may share.
     sharing::choose_twin_suffixes(&mut plan, &others, 0);

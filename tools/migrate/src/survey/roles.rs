@@ -1,7 +1,7 @@
 //! Records and reads the [`Role`]s of the columns that stay outside a migration.
 //!
-//! A text column is *undecided* if an earlier release has dismissed it, or if the operator has
-//! accepted it as `unlinked`. It may be a text reference, so it is searched like one.
+//! A text column, or one of its types, is *undecided* if an earlier release has dismissed it, or if the
+//! operator has accepted it as `unlinked`. It may be a text reference, so it is searched like one.
 
 use super::column_names::{find_column_and_type, full_name, has_name, shortest_name};
 use super::hint::is_carrier;
@@ -23,6 +23,8 @@ pub(crate) struct TextRows<'a> {
     /// An SQL condition for the rows. Their table has the alias `c`.
     pub(crate) rows: String,
     pub(crate) certainty: Certainty,
+    /// Whether these are the rows that remain once some types of the column are left out.
+    pub(crate) are_other_types: bool,
 }
 
 /// Why the rows of a text column are searched.
@@ -30,8 +32,11 @@ pub(crate) struct TextRows<'a> {
 pub(crate) enum Certainty {
     /// They are a text reference.
     Declared,
-    /// An earlier release has dismissed the column, or the app has dropped its declared type column.
+    /// An earlier release has dismissed them, or the app has dropped their declared type column.
     Undecided,
+    /// An earlier release has dismissed other types of the column, and its rollback searched all types.
+    /// Only a rollback searches these rows, because other tables' ids often equal old ids.
+    BesideUndecided,
     /// The operator has accepted that the column keeps its old ids.
     Accepted,
 }
@@ -96,46 +101,72 @@ pub(crate) fn keeping_old_ids(catalog: &Catalog, plan: &Plan) -> Vec<String> {
 
 /// Lists the text references, and the undecided text columns.
 pub(crate) fn text_rows<'a>(catalog: &'a Catalog, plan: &Plan) -> Vec<TextRows<'a>> {
-    let mut found = Vec::new();
     if plan.widens() {
-        return found;
+        return Vec::new();
     }
 
+    let mut found = Vec::new();
     for (table, column) in catalog.all_columns() {
-        if !is_text(column) || is_carrier(plan, table, column) {
-            continue;
+        if is_text(column) && !is_carrier(plan, table, column) {
+            found.extend(text_rows_of(catalog, plan, table, column));
         }
-        let name = shortest_name(catalog, table, column);
-        let roles = plan.roles_of(&full_name(table, column));
-
-        // Each type has its own role, and the role of the whole column covers the other rows.
-        let mut other_rows = "1 = 1".to_owned();
-        let mut has_lost_type_column = false;
-        for (of_type, role) in roles.iter().filter(|(of_type, _)| !of_type.is_empty()) {
-            let Ok(Some((types, value))) = parse_type(catalog, table, of_type) else {
-                has_lost_type_column |= *role == Role::TextReference;
-                continue;
-            };
-            let rows = type_condition(plan, types, value);
-            other_rows += &format!(" AND ({rows}) IS NOT TRUE");
-            if *role == Role::TextReference {
-                let name = format!("{name}{of_type}");
-                found.push(TextRows { table, column, name, rows, certainty: Certainty::Declared });
-            }
-        }
-
-        let certainty = match roles.iter().find(|(of_type, _)| of_type.is_empty()) {
-            Some((_, Role::TextReference)) => Certainty::Declared,
-            Some(_) => continue,
-            None if !holds_one_string(column) => continue,
-            None if has_lost_type_column || is_dismissed(plan, table, column) => {
-                Certainty::Undecided
-            }
-            None if is_accepted(plan, table, column) => Certainty::Accepted,
-            None => continue,
-        };
-        found.push(TextRows { table, column, name, rows: other_rows, certainty });
     }
+    found
+}
+
+/// Lists the rows to search in one text column. Each type has its own role, and the role of the whole
+/// column covers the other rows.
+fn text_rows_of<'a>(
+    catalog: &'a Catalog,
+    plan: &Plan,
+    table: &'a Table,
+    column: &'a Column,
+) -> Vec<TextRows<'a>> {
+    let name = shortest_name(catalog, table, column);
+    let roles = plan.roles_of(&full_name(table, column));
+    let whole_role = roles.iter().find(|(of_type, _)| of_type.is_empty()).map(|(_, role)| *role);
+    let may_be_undecided = whole_role.is_none() && holds_one_string(column);
+    let dismissed = dismissed_types(plan, table, column);
+
+    // Each type that the operator has named, and why it is searched, if it is.
+    let mut types = Vec::new();
+    for &(of_type, role) in &roles {
+        types.push((of_type, (role == Role::TextReference).then_some(Certainty::Declared)));
+    }
+    for &of_type in &dismissed {
+        if may_be_undecided && roles.iter().all(|(declared, _)| *declared != of_type) {
+            types.push((of_type, Some(Certainty::Undecided)));
+        }
+    }
+    types.retain(|(of_type, _)| !of_type.is_empty());
+
+    let mut found = Vec::new();
+    let mut other_rows = "1 = 1".to_owned();
+    let mut are_other_types = false;
+    let mut has_lost_type_column = false;
+    for (of_type, certainty) in types {
+        let Ok(Some((type_column, value))) = parse_type(catalog, table, of_type) else {
+            has_lost_type_column |= certainty.is_some();
+            continue;
+        };
+        let rows = type_condition(plan, type_column, value);
+        other_rows += &format!(" AND ({rows}) IS NOT TRUE");
+        are_other_types = true;
+        if let Some(certainty) = certainty {
+            let name = format!("{name}{of_type}");
+            found.push(TextRows { table, column, name, rows, certainty, are_other_types: false });
+        }
+    }
+
+    let certainty = match whole_role {
+        Some(Role::TextReference) => Certainty::Declared,
+        _ if !may_be_undecided => return found,
+        _ if has_lost_type_column || dismissed.contains(&"") => Certainty::Undecided,
+        _ if is_accepted(plan, table, column) => Certainty::Accepted,
+        _ if !dismissed.is_empty() => Certainty::BesideUndecided,
+        _ => return found,
+    };
+    found.push(TextRows { table, column, name, rows: other_rows, certainty, are_other_types });
     found
 }
 
@@ -228,8 +259,11 @@ fn holds_one_string(column: &Column) -> bool {
     is_text(column) && !is_list(column)
 }
 
-fn is_dismissed(plan: &Plan, table: &Table, column: &Column) -> bool {
-    DISMISSED.names_in(plan).any(|subject| is_about(subject, table, column))
+/// Lists the types of a column that an earlier release has dismissed, each as `:TYPE_COLUMN=VALUE`. An
+/// empty string stands for the whole column.
+fn dismissed_types<'a>(plan: &'a Plan, table: &Table, column: &Column) -> Vec<&'a str> {
+    let subjects = DISMISSED.names_in(plan).filter(|subject| is_about(subject, table, column));
+    subjects.map(|subject| subject.find(':').map_or("", |colon| &subject[colon..])).collect()
 }
 
 fn is_accepted(plan: &Plan, table: &Table, column: &Column) -> bool {

@@ -49,6 +49,8 @@ pub(crate) struct Suspect {
     pub(crate) why: String,
     /// What the operator can do if it is a reference.
     advice: String,
+    /// What the operator can do about it at the last gate.
+    pub(crate) late_advice: String,
 }
 
 /// What the values of a column show.
@@ -494,7 +496,33 @@ impl Candidate<'_> {
         } else {
             "migrate it with --reference".into()
         };
-        Suspect { name, full_name, likelihood, matches: sample.ids.len(), why, advice }
+        let late_advice = self.late_advice(is_polymorphic, &sample);
+        Suspect { name, full_name, likelihood, matches: sample.ids.len(), why, advice, late_advice }
+    }
+
+    /// Lists only the steps that a running migration accepts for this column.
+    fn late_advice(self, is_polymorphic: bool, sample: &Sample) -> String {
+        let Self { plan, table, column, .. } = self;
+        if plan.widens() {
+            return "widen it yourself, or exclude it with --dismiss".into();
+        }
+
+        let holds_one_id = !is_list(column) && !is_json(column) && !sample.is_in_documents;
+        let can_be_declared = holds_one_id && !is_carrier(plan, table, column);
+        let can_be_adopted = plan.method().adoption_steps().is_some()
+            && !sample.is_respelled
+            && misfit(plan, column, is_polymorphic).is_none();
+
+        let mut advice = String::new();
+        if can_be_declared && can_be_adopted {
+            advice += "take it in with `idgen migrate adopt --reference`, or ";
+        }
+        advice += "pass ";
+        if can_be_declared && is_text(column) {
+            advice +=
+                "--text-reference if it holds ids as text, which `idgen migrate repair` replaces, ";
+        }
+        advice + "--keep-old-ids if it is to keep them, or --dismiss if it holds no ids"
     }
 }
 

@@ -61,8 +61,7 @@ pub(crate) async fn question(session: &mut Session, plan: &Plan) -> Result<Optio
     let Some(zone) = session.sql().local_zone(session, column).await? else { return Ok(None) };
     Ok(Some(format!(
         "{name} has no time zone, and the database uses {zone}, so the times in the new ids could \
-         be off by hours: pass the zone in which the app writes it with --zone, such as --zone UTC, \
-         or start with --key-order",
+         be off by hours: pass the zone in which the app writes it with --zone, such as --zone UTC",
         name = column.name
     )))
 }

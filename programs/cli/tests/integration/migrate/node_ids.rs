@@ -111,6 +111,25 @@ fn any_other_node_id_needs_a_declaration() {
 }
 
 #[test]
+fn the_advice_offers_only_node_ids_that_are_free() {
+    let database = Database::with(TABLE);
+    let plan = format!("migrate {PLAN} --node-ids 700,701 --database {}", database.address);
+    assert!(run("sql snowflake --node 7", 2).contains("use 1022 or 1023"));
+    assert!(run(&plan, 2).contains("use 1022 and 1023"));
+
+    let mut generate = command("generate --node 1022 -n 1000000000000");
+    let mut holder = generate.stdout(Stdio::piped()).spawn().unwrap();
+    holder.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+    let ended = ["sql snowflake --node 7", &plan].map(|line| command(line).run());
+    holder.kill().unwrap();
+    holder.wait().unwrap();
+
+    let [for_function, for_plan] = ended.map(|ended| ended.exits(2).stderr);
+    assert!(for_function.contains("use 1023, which"), "{for_function}");
+    assert!(!for_plan.contains("102") && for_plan.contains("--never-leased"), "{for_plan}");
+}
+
+#[test]
 fn a_node_id_that_a_process_holds_is_refused_despite_a_declaration() {
     let database = Database::with(TABLE);
     for flags in [String::new(), format!(" --store {}", store(&database, "outage=1h"))] {

@@ -94,7 +94,8 @@ fn postgres_a_gate_asks_for_the_zone_only_before_the_backfill() {
     let (database, move_to_tokyo) = postgres_with_local_times();
     database.output("start users --to uuid-v7", 0);
     database.run(&move_to_tokyo);
-    database.assert_output("advance users", 1, &["--zone"]);
+    let refusal = database.assert_output("advance users", 1, &["--zone"]);
+    assert!(!refusal.contains("--key-order"), "{refusal}");
     database.output("advance users --zone Asia/Tokyo", 0);
     assert_backfills_utc(&database);
 

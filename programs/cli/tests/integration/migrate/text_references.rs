@@ -114,17 +114,57 @@ fn only_the_rollback_itself_can_accept_new_ids(new_database: fn() -> Database) {
 fn a_column_that_an_earlier_release_dismissed_is_undecided(new_database: fn() -> Database) {
     let site = Site::new(new_database(), "--to snowflake --dismiss notes.owner_id");
     let database = &site.database;
-    database.run(&format!(
-        "UPDATE {}state SET plan = replace(plan, 'property role ', 'property dismissed ')",
-        own_prefix(database)
-    ));
+    store_as_earlier_release(database);
     site.add(4, "User", &site.new_id("2"));
     database.assert_output(ROLL_BACK, 1, &["notes.owner_id holds new ids", "--text-reference"]);
 
     let refusal = database.assert_output(FINISH, 1, &["notes.owner_id still holds old ids"]);
     assert!(!refusal.contains("repair users"), "{refusal}");
     site.repair(&format!("{USERS} --declare"));
+    database.assert_output(
+        FINISH,
+        1,
+        &["in rows of its other types", "`--dismiss notes.owner_id`"],
+    );
     database.output(&format!("{FINISH} --dismiss notes.owner_id"), 0);
+}
+
+fn a_type_that_an_earlier_release_dismissed_is_undecided_alone(new_database: fn() -> Database) {
+    let site = Site::new(new_database(), &format!("--to snowflake --dismiss {USERS}"));
+    let database = &site.database;
+    store_as_earlier_release(database);
+
+    // That release's rollback searched every type.
+    site.add(4, "Staff", &site.new_id("2"));
+    database.assert_output(ROLL_BACK, 1, &["in rows of its other types, holds new ids"]);
+    database.run("DELETE FROM notes WHERE n = 4");
+
+    // The team's id 2 is a user's too, but needs no declaration.
+    database.assert_output(FINISH, 1, &[&format!("{USERS} still holds old ids")]);
+    site.repair(&format!("{USERS} --declare"));
+    database.output(FINISH, 0);
+    database.output("forget users --drop-mapping --yes", 0);
+}
+
+fn a_rollback_names_each_type_that_holds_new_ids(new_database: fn() -> Database) {
+    let types = ["User", "Guest", "Staff", "Admin"];
+    let flags = types.map(|name| format!("--text-reference notes.owner_id:owner_type={name}"));
+    let site = Site::new(new_database(), &format!("--to snowflake {}", flags.join(" ")));
+    site.add(4, "Guest", &site.new_id("1"));
+    site.add(5, "Staff", "9000000000000000000");
+    site.add(6, "Admin", &site.new_id("1"));
+
+    let parts = ["=Guest holds new ids", "=Admin holds new ids"];
+    let refusal = site.database.assert_output(ROLL_BACK, 1, &parts);
+    assert_eq!(refusal.matches("holds new ids").count(), 2, "{refusal}");
+}
+
+/// Turns each declaration into the dismissal that earlier releases stored.
+fn store_as_earlier_release(database: &Database) {
+    database.run(&format!(
+        "UPDATE {}state SET plan = replace(plan, 'property role ', 'property dismissed ')",
+        own_prefix(database)
+    ));
 }
 
 fn own_prefix(database: &Database) -> &'static str {
@@ -210,7 +250,8 @@ fn a_text_reference_can_be_declared_after_forget(new_database: fn() -> Database)
     let new_id = site.new_id("1");
     database.output(FINISH, 0);
     database.output("rename users --yes", 0);
-    database.assert_output("forget users", 0, &["notes.owner_id keeps its old ids"]);
+    let notes = database.assert_output("forget users", 0, &["notes.owner_id keeps its old ids"]);
+    assert!(!notes.contains("--withdraw"), "{notes}");
 
     // A later migration of the same name does not hide the plan.
     database.output("start teams --to snowflake --name users --accept unlinked --accept lookup", 0);
@@ -251,6 +292,8 @@ on_every_engine!(
     a_rollback_searches_exactly_the_declared_types,
     only_the_rollback_itself_can_accept_new_ids,
     a_column_that_an_earlier_release_dismissed_is_undecided,
+    a_type_that_an_earlier_release_dismissed_is_undecided_alone,
+    a_rollback_names_each_type_that_holds_new_ids,
     a_rollback_searches_beyond_the_first_rows,
     old_uuids_are_no_new_ones,
     old_ids_close_the_last_gate_and_keep_the_mapping,

@@ -62,6 +62,23 @@ fn ids_inside_json_keep_the_mapping(new_database: fn() -> Database) {
     database.output(&format!("{drop_mapping} --yes --withdraw jobs.payload"), 0);
 }
 
+fn the_last_gate_advises_only_what_a_column_accepts(new_database: fn() -> Database) {
+    let database = with_users(new_database, "CREATE TABLE log (user_id INT)");
+    let is_sqlite = database.address.starts_with("sqlite");
+    let json = if database.address.starts_with("postgres") { "jsonb" } else { "JSON" };
+    database.run(&format!("CREATE TABLE jobs (payload {json})"));
+    database.output(START, 0);
+
+    database.run(r#"INSERT INTO jobs VALUES ('{"userId": 3}')"#);
+    let refusal = database.assert_output(FINISH, 1, &["jobs.payload holds", "--keep-old-ids"]);
+    assert!(!refusal.contains("-reference"), "{refusal}");
+
+    database.run("DELETE FROM jobs; INSERT INTO log VALUES (3)");
+    let refusal = database.assert_output(FINISH, 1, &["log.user_id holds"]);
+    assert_eq!(refusal.contains("adopt --reference"), !is_sqlite, "{refusal}");
+    assert!(!refusal.contains("--text-reference"), "{refusal}");
+}
+
 fn an_id_that_a_composite_key_does_not_check_is_not_lost(new_database: fn() -> Database) {
     let database = new_database();
     database.run(
@@ -82,6 +99,7 @@ on_every_engine!(
     a_match_under_the_name_of_a_reference_stops_the_plan,
     a_reference_is_found_behind_those_of_deleted_rows,
     ids_inside_json_keep_the_mapping,
+    the_last_gate_advises_only_what_a_column_accepts,
     an_id_that_a_composite_key_does_not_check_is_not_lost
 );
 

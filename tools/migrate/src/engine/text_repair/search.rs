@@ -41,6 +41,25 @@ impl Search<'_> {
         )
     }
 
+    /// Like `any_match_query`, but yields the position of each of the conditions `parts` that a
+    /// matching row meets. It sorts all pairs, and so is slower.
+    pub(crate) fn matching_parts_query(&self, among: &str, parts: &[&str]) -> String {
+        let id = self.forms.normalized(&self.value());
+        // The origin of a value is negative, and tells its part: -1 is the first.
+        let cases = parts.iter().zip(1..).map(|(rows, n)| format!("WHEN {rows} THEN -{n}"));
+        let origin = format!("CASE {} END", Vec::from_iter(cases).join(" "));
+        let sources = [
+            format!("SELECT {id} AS id, {origin} AS origin FROM {}", self.candidates(among)),
+            self.ids_query(self.side, 1),
+            self.ids_query(self.side.other(), 2),
+        ];
+        format!(
+            "SELECT DISTINCT -1 - origin AS part FROM (SELECT origin, max(origin) OVER (PARTITION BY id) \
+             AS greatest_origin FROM ({}) ids) matched WHERE origin < 0 AND greatest_origin = 1 ORDER BY 1",
+            sources.join(" UNION ALL ")
+        )
+    }
+
     /// Returns the table and the WHERE clause for the values that have the right form.
     fn candidates(&self, among: &str) -> String {
         let table = self.sql().name_of(self.table);

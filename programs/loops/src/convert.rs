@@ -2,9 +2,9 @@
 
 use idgen::text::Form;
 use idgen::uuid::{Carrier, UuidV1, UuidV6};
-use idgen::{Id, Scheme};
+use idgen::{Id, Scheme, Word, typed};
 use idgen_guess::Codec;
-use idgen_input::is_plain;
+use idgen_input::{is_plain, prefixed};
 
 use crate::batch::Quick;
 
@@ -92,9 +92,9 @@ impl Quick for Converter {
         let id = match codec {
             Some(codec) => codec.parse(text).filter(|_| is_plain(text.trim_end_matches('='))),
             None if scheme.layout.width() == 64 => {
-                form.decode::<u64>(text).ok().map(|word| (word.into(), 0))
+                decode::<u64>(text, form).map(|word| (word.into(), 0))
             }
-            None => form.decode::<u128>(text).ok().map(|word| (word, 0)),
+            None => decode::<u128>(text, form).map(|word| (word, 0)),
         };
 
         let is_done = id.is_some_and(|(word, tail)| self.append(word, tail, out).is_ok());
@@ -102,6 +102,25 @@ impl Quick for Converter {
             out.push(b'\n');
         }
         is_done
+    }
+}
+
+/// Decodes an id in this form, which may follow a prefix, or else a TypeID.
+fn decode<W: Word>(text: &str, form: Form) -> Option<W> {
+    // A decoder is slow to explain why it rejects a string, so look at the shape first.
+    let separator = text.len().checked_sub(Form::Base32.max_width::<W>() + 1);
+    if separator.is_some_and(|at| text.as_bytes()[at] == b'_')
+        && let Ok((_, word)) = typed::decode(text)
+    {
+        return Some(word);
+    }
+
+    if text.len() <= form.max_width::<W>() {
+        return form.decode(text).ok();
+    }
+    match prefixed(text) {
+        Some((_, id, own_form)) if own_form == form => form.decode(id).ok(),
+        _ => form.decode(text).ok(),
     }
 }
 

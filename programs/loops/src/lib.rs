@@ -16,6 +16,7 @@ pub mod convert;
 pub mod inspect;
 mod line;
 pub mod name;
+pub mod notation;
 pub mod public;
 pub mod time;
 mod timestamp;

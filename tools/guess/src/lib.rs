@@ -68,6 +68,6 @@ pub use {
     dominant::CertainTime,
     guesser::{Guess, put_layout_first},
     presets::PRESETS,
-    reading::doubt_about_form,
+    reading::{doubt_about_form, is_foreign_id},
     time_reader::TimeReader,
 };

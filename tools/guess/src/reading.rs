@@ -108,6 +108,15 @@ pub fn read<'f>(format: &'f Format, text: Text<'_>, now: UnixTime) -> Option<Rea
     Some(best)
 }
 
+/// Returns whether [`read`] accepts a string in a format that has no layout, such as NanoID. It is much
+/// faster, because it neither tries the text forms of numbers nor rates the id.
+#[must_use]
+pub fn is_foreign_id(format: &Format, id: &str) -> bool {
+    let words = Words::Any(Vec::new());
+    let candidate = Candidate { id, words, form: None, is_decodable: OnceCell::new() };
+    (1..=MAX_ID_BYTES).contains(&id.len()) && candidate.decoded(format).is_some()
+}
+
 /// Returns a warning if a text is valid in this guessed form, but probably is no id of the scheme.
 ///
 /// A scheme such as ULID has no constant bits, so a row number is a valid id in decimal, and an id that

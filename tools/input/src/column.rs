@@ -1,6 +1,7 @@
 //! Describes the selected column of a table, and distinguishes data rows from other lines.
 
-use crate::cells::Separator;
+use crate::cells::{Quotes, Separator};
+use crate::encoding::lossy;
 use crate::words::{is_empty_row, is_only_fence, is_only_row_count, is_rule};
 
 /// Where the values of a table are.
@@ -43,10 +44,21 @@ impl Column {
     /// The selected cell, if the line has `count` cells with its quotes or without them.
     pub(crate) fn cell_among(&self, count: usize, line: &str) -> Option<String> {
         let cell = |line: &str| {
-            let cells = self.separator.cells(line);
-            (cells.len() == count).then(|| cells.into_iter().nth(self.index))?
+            let mut selected = None;
+            let mut found = 0;
+            let quotes = self.separator.split(line.as_bytes(), &mut |cell| {
+                if found == self.index {
+                    selected = Some(lossy(cell).trim().to_owned());
+                }
+                found += 1;
+            });
+            selected.filter(|_| found == count && quotes != Quotes::Open)
         };
-        cell(line).or_else(|| cell(&line.replace('"', "")))
+
+        match cell(line) {
+            None if line.contains('"') => cell(&line.replace('"', "")),
+            found => found,
+        }
     }
 
     /// The selected cell, even if the line is shorter or longer than the table.

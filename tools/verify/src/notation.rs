@@ -1,7 +1,7 @@
 //! Lets the checker read ids that are not written in a text form of their scheme.
 
 use std::fmt;
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::hash::{DefaultHasher, Hasher};
 
 use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
@@ -43,13 +43,14 @@ impl Notation for AnyText {
         "text"
     }
 
+    #[inline]
     fn word(&self, text: &str) -> Option<u128> {
-        let half = |salt: u8| {
-            let mut hasher = DefaultHasher::new();
-            (salt, text).hash(&mut hasher);
-            u128::from(hasher.finish())
-        };
-        Some((half(0) << 64) | half(1))
+        // SipHash has a state of 256 bits, so one more byte gives another 64 without a second pass.
+        let mut hasher = DefaultHasher::new();
+        hasher.write(text.as_bytes());
+        let high = hasher.finish();
+        hasher.write_u8(0xFF);
+        Some((u128::from(high) << 64) | u128::from(hasher.finish()))
     }
 
     fn text(&self, _: u128) -> Option<String> {

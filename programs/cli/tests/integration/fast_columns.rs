@@ -1,9 +1,12 @@
-//! `inspect --add-column` prints the same whether or not the ids take a fast path.
+//! `inspect --add-column` and `convert` print the same whether or not the ids take a fast path.
 //!
 //! With a named scheme, only an id that needs no cleaning can take one. So the expected output comes
 //! from a table with a mark around each id, which the reader removes.
 
 use idgen::layout::Parts;
+use idgen::snowflake::Snowflake;
+use idgen::text::Form;
+use idgen::uuid::UuidV7;
 use idgen::{Scheme, UnixTime};
 use idgen_testkit::SplitMix64;
 
@@ -124,4 +127,31 @@ fn rounded_ids_are_noticed_after_many_nulls() {
 
     let errors = compare(" --scheme twitter", &ids);
     assert!(errors.contains("rounded by a spreadsheet"), "{errors}");
+}
+
+#[test]
+fn convert_reads_ids_with_a_prefix_alike_on_both_paths() {
+    let [uuids, snowflakes] = [Scheme::of::<UuidV7>(), Scheme::of::<Snowflake>()];
+    let mut random = SplitMix64::new(193);
+    for (scheme, prefix, form) in [
+        (uuids, "user_", Form::Base32),
+        (uuids, "User_", Form::Base32),
+        (uuids, "", Form::Base32),
+        (uuids, "req-", Form::Uuid),
+        (snowflakes, "order_", Form::Base32),
+        (snowflakes, "order-", Form::Decimal),
+    ] {
+        let times = (0..ROWS).map(|row| UnixTime::from_millis(START_MILLIS + row * 30_011));
+        let ids = Vec::from_iter(times.map(|time| {
+            let word = scheme.parse(&id_at(&scheme, time, &mut random).unwrap()).unwrap();
+            format!("{prefix}{}", scheme.format_as(word, form).to_lowercase())
+        }));
+
+        let command = format!("convert {} hex --column id", scheme.name);
+        let [fast, slow] =
+            [String::new(), MARK.into()].map(|mark| run(&command, &table(&ids, &mark)));
+        assert_eq!(fast.stdout, slow.stdout, "{prefix} {form}");
+        let is_valid = !["", "User_"].contains(&prefix);
+        assert_eq!(fast.stderr.is_empty(), is_valid, "{prefix} {form}: {}", fast.stderr);
+    }
 }

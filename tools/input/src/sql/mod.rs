@@ -9,6 +9,7 @@
 
 mod definition;
 mod delimiter;
+mod identity;
 mod kinds;
 mod lexer;
 mod row;

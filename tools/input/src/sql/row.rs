@@ -1,11 +1,12 @@
 //! Extracts the selected column's value from one row of an SQL dump.
 //!
 //! A row arrives in pieces: as tokens for `INSERT … VALUES (1, 'a')`, or as tab-separated bytes for
-//! PostgreSQL's `COPY`. Only the selected cell is kept. All cells are hashed, so that the caller
-//! can check whether two rows with the same id are equal.
+//! PostgreSQL's `COPY`. Only the selected cell is kept. All cells count toward the row's identity, so
+//! that the caller can check whether two rows with the same id are equal.
 
-use std::hash::{DefaultHasher, Hasher};
+use memchr::memchr2;
 
+use super::identity::RowIdentity;
 use super::lexer::{Lexer, Token, unescaped};
 use crate::doubt::Doubt;
 use crate::error::{Fault, MAX_LINE_BYTES};
@@ -36,8 +37,7 @@ pub(super) struct Row {
     cell: Vec<u8>,
     /// Whether `cell` holds the content of a string. This distinguishes `'NULL'` from `NULL`.
     is_string: bool,
-    /// A hash of all cells.
-    hash: DefaultHasher,
+    identity: RowIdentity,
     /// For `COPY`: the first two bytes of the line, to recognise the end-of-data marker `\.`.
     start: Vec<u8>,
     /// For `COPY`: whether the previous byte was a backslash that begins an escape sequence.
@@ -54,22 +54,22 @@ impl Row {
         self.is_string = false;
         self.is_escaped = false;
         self.has_unclear_backslash = false;
-        self.hash = DefaultHasher::new();
+        self.identity.clear();
         self.cell.clear();
         self.start.clear();
     }
 
     pub(super) fn next_cell(&mut self) {
         self.index += 1;
-        // Hash a separator, so that the rows `('ab', 'c')` and `('a', 'bc')` differ.
-        self.hash.write_u8(0xFF);
+        // Add a separator, so that the rows `('ab', 'c')` and `('a', 'bc')` differ.
+        self.identity.add(&[0xFF]);
     }
 
     /// Adds the lexer's last token of `INSERT` to the current cell.
     pub(super) fn token(&mut self, token: Token, lexer: &Lexer) {
         let Some(place) = self.place else { return };
         let text = &*lexer.text;
-        self.hash.write(text);
+        self.identity.add(text);
         if place.index != self.index || self.cell.len() > MAX_LINE_BYTES {
             return;
         }
@@ -98,25 +98,36 @@ impl Row {
         }
     }
 
-    /// Adds one byte of a `COPY` data line. The caller handles the newline.
-    pub(super) fn copied(&mut self, byte: u8) {
-        if self.start.len() < 2 {
-            self.start.push(byte);
-        }
+    /// Adds a piece of a `COPY` data line. The caller handles the newline.
+    pub(super) fn copied(&mut self, mut piece: &[u8]) {
+        self.start.extend(piece.iter().take(2 - self.start.len()));
         let Some(place) = self.place else { return };
-        let is_selected = place.index == self.index && self.cell.len() <= MAX_LINE_BYTES;
-        // The first element says whether a backslash precedes this byte. `\N` stands for null.
-        match (std::mem::take(&mut self.is_escaped), byte) {
-            (false, b'\t') => self.next_cell(),
-            (false, b'\\') => self.is_escaped = true,
-            (true, b'N') if is_selected => self.cell.extend_from_slice(b"NULL"),
-            (is_escaped, _) => {
-                self.hash.write_u8(byte);
-                if is_selected {
-                    self.cell.push(if is_escaped { unescaped(byte) } else { byte });
-                    self.is_string = true;
+
+        while let [first, rest @ ..] = piece {
+            let is_selected = place.index == self.index && self.cell.len() <= MAX_LINE_BYTES;
+            // The first element says whether a backslash precedes this byte. `\N` stands for null.
+            match (std::mem::take(&mut self.is_escaped), *first) {
+                (false, b'\t') => self.next_cell(),
+                (false, b'\\') => self.is_escaped = true,
+                (true, b'N') if is_selected => self.cell.extend_from_slice(b"NULL"),
+                (true, byte) => self.add_text(&[unescaped(byte)], is_selected),
+                (false, _) => {
+                    let text;
+                    (text, piece) =
+                        piece.split_at(memchr2(b'\t', b'\\', piece).unwrap_or(piece.len()));
+                    self.add_text(text, is_selected);
+                    continue;
                 }
             }
+            piece = rest;
+        }
+    }
+
+    fn add_text(&mut self, text: &[u8], is_selected: bool) {
+        self.identity.add(text);
+        if is_selected {
+            self.cell.extend_from_slice(text);
+            self.is_string = true;
         }
     }
 
@@ -148,7 +159,7 @@ impl Row {
         }
 
         if found >= MIN_ROW_COLUMNS {
-            sink.row(&self.hash.finish().to_le_bytes());
+            sink.row(self.identity.finish());
         }
 
         // MariaDB dumps BINARY(16) values without the `_binary` prefix. So treat any 16 bytes that

@@ -4,6 +4,8 @@
 
 use std::mem;
 
+use memchr::memchr;
+
 use super::definition::Definition;
 use super::delimiter::Delimiter;
 use super::kinds::Kind;
@@ -161,8 +163,17 @@ impl Dump {
         }
     }
 
-    pub(crate) fn feed(&mut self, bytes: &[u8], sink: &mut dyn Sink) -> Result<(), Error> {
-        for &byte in bytes {
+    pub(crate) fn feed(&mut self, mut bytes: &[u8], sink: &mut dyn Sink) -> Result<(), Error> {
+        while let &[byte, ref rest @ ..] = bytes {
+            if self.state == Stage::CopyRows && byte != b'\n' {
+                let piece;
+                (piece, bytes) = bytes.split_at(memchr(b'\n', bytes).unwrap_or(bytes.len()));
+                self.row.copied(piece);
+                self.is_after_line = false;
+                continue;
+            }
+
+            bytes = rest;
             match (self.state, byte) {
                 (Stage::CopyRows, b'\n') if self.row.ends_copy() => self.state = Stage::Start,
                 (Stage::CopyStart | Stage::CopyRows, b'\n') => {
@@ -171,7 +182,6 @@ impl Dump {
                     }
                     self.row.begin(self.line + 1);
                 }
-                (Stage::CopyRows, _) => self.row.copied(byte),
                 (Stage::CopyStart, _) => {}
                 _ => self.lex(byte, sink)?,
             }

@@ -101,6 +101,10 @@ impl Quoted {
 
 /// Whether a later line of the row is, alone, a full row with a value that the row would hide.
 fn may_be_several(row: &Row<'_>, column: &Column, options: &Options) -> bool {
+    if !has_wide_later_line(row, column) {
+        return false;
+    }
+
     let text = lossy(row.unit.raw);
     let separator = &column.separator;
     let is_full = row.found == column.count;
@@ -133,4 +137,13 @@ fn may_be_several(row: &Row<'_>, column: &Column, options: &Options) -> bool {
     let Some(value) = value_of(last) else { return false };
     let is_own = value.as_bytes() == row.cell.trim_ascii();
     !(may_be_prose && separator.is_spaced(inside)) && (!is_own || value_of(first).is_some())
+}
+
+/// Whether a later line of the row has enough separators to be a row of its own. Few have.
+fn has_wide_later_line(row: &Row<'_>, column: &Column) -> bool {
+    let Some(separator) = column.separator.delimiter() else { return true };
+    let cells = |line: &[u8]| 1 + line.iter().filter(|&&byte| byte == separator).count();
+
+    let mut later_lines = row.unit.raw.split(|&byte| byte == b'\n').skip(1);
+    later_lines.any(|line| cells(line) >= column.count.min(row.found))
 }

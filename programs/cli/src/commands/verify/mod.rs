@@ -3,7 +3,6 @@
 mod charts;
 mod files;
 mod findings;
-mod notation;
 mod outcome;
 mod page;
 mod scheme;
@@ -17,11 +16,11 @@ use clap::Args;
 use idgen::Scheme;
 use idgen::succession::Succession;
 use idgen::text::Form;
+use idgen_loops::notation::Written;
 use idgen_verify::{Checker, Format, Options, Progress, guess_form};
 use indicatif::{ProgressBar, ProgressFinish};
 
 use self::files::Input;
-use self::notation::Written;
 use self::outcome::{Declarations, Outcome};
 use self::scheme::Guess;
 use crate::exit::{Failure, note};

@@ -9,11 +9,11 @@ use idgen::input::{Fault, Value, excerpt};
 use idgen::text::Form;
 use idgen::uuid::AnyUuid;
 use idgen_guess::{Format, Guesser, Spelling};
+use idgen_loops::notation::Written;
 use idgen_verify::{Notation, Sample, id_of_line};
 use serde::Serialize;
 
 use super::files::Input;
-use super::notation::Written;
 use crate::exit::Failure;
 use crate::input::plausible::{SetGuess, damage, guess_set};
 use crate::input::times::in_full;

@@ -5,10 +5,10 @@
 
 use std::borrow::Cow;
 
-use idgen::input::{bare, is_plain};
 use idgen::text::Form;
 use idgen::{Name, Scheme, UnixTime};
-use idgen_guess::{Codec, Format, Spelling, find, read};
+use idgen_guess::{Codec, Format, Spelling, find, is_foreign_id, read};
+use idgen_input::{bare, is_plain};
 use idgen_verify::{AnyText, Notation};
 
 /// A KSUID has 160 bits: a 128-bit word and a 32-bit tail. Multiplying by this odd number spreads
@@ -17,7 +17,8 @@ const SPREAD: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c061;
 
 /// A way to write ids that is not one of idgen's text forms.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Written {
+pub enum Written {
+    /// Ids that a codec decodes, such as KSUIDs.
     Codec(&'static Codec),
     /// Shortcodes, decimal ids, or decimal ids with the id of a user.
     Instagram(&'static Codec, &'static Format),
@@ -31,7 +32,8 @@ pub(super) enum Written {
 
 impl Written {
     /// Returns whether ids with this format name can be read only through a notation.
-    pub(super) fn is_needed(name: &str) -> bool {
+    #[must_use]
+    pub fn is_needed(name: &str) -> bool {
         name == AnyText.name()
             || Codec::find(name).is_some()
             || find(name).is_some_and(|format| format.scheme.is_none())
@@ -39,7 +41,8 @@ impl Written {
 
     /// Chooses the notation for a format, given the `first` ids of the input. Returns `None` if a
     /// text form can read them.
-    pub(super) fn choose(name: &str, first: &[&str], now: UnixTime) -> Option<Self> {
+    #[must_use]
+    pub fn choose(name: &str, first: &[&str], now: UnixTime) -> Option<Self> {
         let shortcode = Codec::find("shortcode")?;
         let instagram = find("instagram")?;
         let has_no_form = |id: &&str| {
@@ -64,7 +67,9 @@ impl Written {
         }
     }
 
-    pub(super) fn scheme(self) -> Scheme {
+    /// Returns the scheme of the words.
+    #[must_use]
+    pub fn scheme(self) -> Scheme {
         match self {
             Self::Codec(codec) | Self::Instagram(codec, _) => codec.scheme,
             Self::Hashed(format) => Scheme { name: Name::new(format.name()), ..AnyText::SCHEME },
@@ -96,11 +101,8 @@ impl Notation for Written {
                 let decimal_spellings = [Spelling::WithUser, Spelling::Form(Form::Decimal)];
                 if decimal_spellings.contains(&reading.spelling) { reading.word } else { None }
             }
-            Self::Hashed(format) => {
-                read(format, text.into(), UnixTime::EPOCH)?;
-                AnyText.word(&canonical(text))
-            }
-            Self::Codes => AnyText.word(&canonical(text)),
+            Self::Hashed(format) if !is_foreign_id(format, text) => None,
+            Self::Hashed(_) | Self::Codes => AnyText.word(&canonical(text)),
             Self::Text => AnyText.word(text),
         }
     }

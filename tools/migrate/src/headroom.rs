@@ -1,12 +1,13 @@
 //! How full the integer keys of a database are, and when they will run out.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::Serialize;
 
 use crate::Error;
 use crate::engine::KeyRange;
-use crate::schema::{Catalog, Column, FoundReference, Kind, Table, TableId};
+use crate::schema::{Catalog, Column, Kind, Table, TableId};
 use crate::session::Session;
 
 /// How full an integer key is, or a reference to one.
@@ -95,17 +96,11 @@ impl Headroom {
 
     /// Sets the rate from a reading that was taken `ago` before this one.
     pub fn compare(&mut self, earlier: &[Self], ago: Duration) {
-        let identity = |entry: &Self| {
-            (
-                entry.schema.clone(),
-                entry.table.clone(),
-                entry.column.clone(),
-                entry.refers_to.clone(),
-            )
+        let is_same = |entry: &&Self| {
+            (&entry.table, &entry.column, &entry.schema, &entry.refers_to)
+                == (&self.table, &self.column, &self.schema, &self.refers_to)
         };
-        let own = identity(self);
-        let before =
-            earlier.iter().find(|entry| identity(entry) == own).and_then(|entry| entry.last);
+        let before = earlier.iter().find(is_same).and_then(|entry| entry.last);
 
         self.per_second = match (self.last, before) {
             (Some(now), Some(before)) if !ago.is_zero() => {
@@ -169,11 +164,10 @@ async fn read_key_range(
     let counter_range = sql.counted(session, table, column).await;
     let counter_range = session.end_reading(counter_range).await?;
 
-    let is_on_column = |reference: &FoundReference| {
-        Some(reference.table) == id && reference.columns == [column.name.as_str()]
-    };
+    let mut references = id.into_iter().flat_map(|id| catalog.references.of(id));
+    let is_reference = references.any(|reference| reference.columns == [column.name.as_str()]);
     // Such a column is a key only if it has a counter of its own.
-    if !is_primary || catalog.references.iter().any(is_on_column) {
+    if !is_primary || is_reference {
         return Ok(counter_range.map(|(last, end)| KeyRange { first: 0, last: Some(last), end }));
     }
 
@@ -204,11 +198,15 @@ fn referring_columns<'a>(
     table: TableId,
     key: &str,
 ) -> Vec<(&'a Table, &'a Column)> {
-    let found = catalog.with_referring(vec![(table, key.to_owned())], &[]);
-    // The first entry of `found` is the key itself.
-    let columns = catalog.columns.iter().filter(|(table, column)| {
-        column.kind == Kind::Integer
-            && found[1..].iter().any(|(id, name)| id == table && *name == column.name)
-    });
+    let mut found = catalog.with_referring(vec![(table, key.to_owned())], &[]);
+    // The first entry is the key itself.
+    found.remove(0);
+    let tables = BTreeSet::from_iter(found.iter().map(|(id, _)| *id));
+    let found = BTreeSet::from_iter(found);
+
+    let columns =
+        tables.into_iter().flat_map(|id| catalog.columns.of(id)).filter(|(id, column)| {
+            column.kind == Kind::Integer && found.contains(&(*id, column.name.clone()))
+        });
     columns.map(|(table, column)| (&catalog.tables[*table], column)).collect()
 }

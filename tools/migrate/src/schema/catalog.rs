@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::per_table::PerTable;
 use super::{
     Column, FoundDefinition, FoundIndex, FoundReference, FoundTables, Made, Settings, Table,
     TableId,
@@ -11,9 +12,9 @@ use super::{
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Catalog {
     pub(crate) tables: FoundTables,
-    pub(crate) columns: Vec<(TableId, Column)>,
-    pub(crate) indexes: Vec<FoundIndex>,
-    pub(crate) references: Vec<FoundReference>,
+    pub(crate) columns: PerTable<(TableId, Column)>,
+    pub(crate) indexes: PerTable<FoundIndex>,
+    pub(crate) references: PerTable<FoundReference>,
     /// The foreign keys that are NOT VALID, by table and name.
     pub(crate) unvalidated: Vec<(TableId, String)>,
     /// The settings of the columns that have any, by table and name.
@@ -21,7 +22,7 @@ pub(crate) struct Catalog {
     pub(crate) definitions: Vec<FoundDefinition>,
     pub(crate) unsupported: Vec<UnsupportedFeature>,
     /// Each partition, with the partitioned table at the top of its tree.
-    pub(crate) partitions: Vec<(TableId, TableId)>,
+    pub(crate) partitions: BTreeMap<TableId, TableId>,
     /// The columns by which such a table is partitioned, at any level.
     pub(crate) partition_keys: Vec<(TableId, String)>,
     /// The columns of the app's tables that cannot be migrated, such as MariaDB's partitioned
@@ -42,25 +43,31 @@ pub(crate) struct UnsupportedFeature {
 
 impl Catalog {
     pub(crate) fn columns_of(&self, table: TableId) -> impl Iterator<Item = &Column> {
-        self.columns.iter().filter(move |(id, _)| *id == table).map(|(_, column)| column)
+        self.columns.of(table).map(|(_, column)| column)
     }
 
     pub(crate) fn column(&self, table: &Table, name: &str) -> Option<&Column> {
-        let mut named = self.columns.iter().filter(|(_, column)| column.name == name);
-        named.find(|(id, _)| self.tables[*id].is_same(table)).map(|(_, column)| column)
+        self.columns_of(self.tables.id_of(table)?).find(|column| column.name == name)
+    }
+
+    /// Returns those of [`all_columns`](Self::all_columns) that belong to this table.
+    pub(crate) fn all_columns_of(&self, table: &Table) -> impl Iterator<Item = &Column> {
+        let id = self.tables.id_of(table).filter(|&id| self.top_level_table(id) == id);
+        let unmigratable = self.unmigratable.iter().filter(|(other, _)| other.is_same(table));
+        let known = id.into_iter().flat_map(|id| self.columns_of(id));
+        known.chain(unmigratable.map(|(_, column)| column))
     }
 
     pub(crate) fn indexes_of(&self, table: &Table) -> impl Iterator<Item = &FoundIndex> {
-        self.indexes.iter().filter(|found| self.tables[found.table].is_same(table))
+        self.tables.id_of(table).into_iter().flat_map(|id| self.indexes.of(id))
     }
 
     pub(crate) fn index(&self, table: &Table, name: &str) -> Option<&FoundIndex> {
-        let mut named = self.indexes.iter().filter(|found| found.name == name);
-        named.find(|found| self.tables[found.table].is_same(table))
+        self.indexes.of(self.tables.id_of(table)?).find(|found| found.name == name)
     }
 
     pub(crate) fn foreign_key(&self, table: &Table, name: &str) -> Option<&FoundReference> {
-        self.references.iter().find(|key| key.name == name && self.tables[key.table].is_same(table))
+        self.references.of(self.tables.id_of(table)?).find(|key| key.name == name)
     }
 
     /// Appends to these columns every column that refers to one of them, directly or through other
@@ -90,7 +97,7 @@ impl Catalog {
 
     /// Returns the partitioned table at the top if `table` is a partition, and otherwise `table`.
     pub(crate) fn top_level_table(&self, table: TableId) -> TableId {
-        self.partitions.iter().find(|(part, _)| *part == table).map_or(table, |(_, whole)| *whole)
+        self.partitions.get(&table).copied().unwrap_or(table)
     }
 
     /// Whether a table is at the top of a tree of partitions.

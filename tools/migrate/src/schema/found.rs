@@ -3,6 +3,7 @@
 //! A plan numbers its few tables in its own order. So these types name a table by a [`TableId`],
 //! which cannot index a plan, and `numbering.rs` converts them to the plan's types.
 
+use std::collections::HashMap;
 use std::ops;
 
 use super::{Made, Table};
@@ -13,25 +14,36 @@ pub(crate) struct TableId(usize);
 
 /// The tables of a catalog, in the order in which they were read.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct FoundTables(Vec<Table>);
+pub(crate) struct FoundTables {
+    all: Vec<Table>,
+    /// The tables of each name, in any schema.
+    by_name: HashMap<String, Vec<TableId>>,
+}
 
 impl FoundTables {
     pub(crate) fn add(&mut self, table: Table) -> TableId {
-        self.0.push(table);
-        TableId(self.0.len() - 1)
+        let id = TableId(self.all.len());
+        self.by_name.entry(table.name.clone()).or_default().push(id);
+        self.all.push(table);
+        id
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Table> {
-        self.0.iter()
+        self.all.iter()
     }
 
     pub(crate) fn with_ids(&self) -> impl Iterator<Item = (TableId, &Table)> {
-        self.0.iter().enumerate().map(|(position, table)| (TableId(position), table))
+        self.all.iter().enumerate().map(|(position, table)| (TableId(position), table))
     }
 
     /// Finds a table of a plan or of another catalog by its name.
     pub(crate) fn id_of(&self, table: &Table) -> Option<TableId> {
-        self.0.iter().position(|found| found.is_same(table)).map(TableId)
+        self.named(&table.name).iter().copied().find(|&id| self[id].is_same(table))
+    }
+
+    /// Returns the tables with this name, in any schema.
+    pub(crate) fn named(&self, name: &str) -> &[TableId] {
+        self.by_name.get(name).map_or(&[], Vec::as_slice)
     }
 
     pub(crate) fn contains(&self, table: &Table) -> bool {
@@ -41,7 +53,11 @@ impl FoundTables {
 
 impl FromIterator<Table> for FoundTables {
     fn from_iter<I: IntoIterator<Item = Table>>(tables: I) -> Self {
-        Self(tables.into_iter().collect())
+        let mut found = Self::default();
+        for table in tables {
+            found.add(table);
+        }
+        found
     }
 }
 
@@ -49,13 +65,14 @@ impl ops::Index<TableId> for FoundTables {
     type Output = Table;
 
     fn index(&self, id: TableId) -> &Table {
-        &self.0[id.0]
+        &self.all[id.0]
     }
 }
 
+/// A table's name must not change, because `by_name` would miss that.
 impl ops::IndexMut<TableId> for FoundTables {
     fn index_mut(&mut self, id: TableId) -> &mut Table {
-        &mut self.0[id.0]
+        &mut self.all[id.0]
     }
 }
 

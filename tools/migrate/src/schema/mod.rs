@@ -65,6 +65,7 @@ mod json;
 pub(crate) mod keys;
 mod name;
 mod numbering;
+mod per_table;
 mod plan;
 pub(crate) mod plan_properties;
 pub(crate) mod property;

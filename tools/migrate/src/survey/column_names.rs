@@ -27,7 +27,7 @@ pub(super) fn full_name(table: &Table, column: &Column) -> String {
 
 /// Returns `table.column`, with the schema only if several tables have this name.
 pub(super) fn shortest_name(catalog: &Catalog, table: &Table, column: &Column) -> String {
-    let is_ambiguous = catalog.tables.iter().filter(|other| other.name == table.name).count() > 1;
+    let is_ambiguous = catalog.tables.named(&table.name).len() > 1;
     if is_ambiguous { full_name(table, column) } else { format!("{}.{}", table.name, column.name) }
 }
 

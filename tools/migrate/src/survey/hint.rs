@@ -4,7 +4,7 @@
 //! The *root* is the migrated table.
 
 use super::naming::{
-    fits_better, is_named_after, is_named_after_noun, is_named_after_user, names_whole_table, role,
+    TablesByName, is_named_after, is_named_after_noun, is_named_after_user, names_whole_table, role,
 };
 use super::polymorphic::type_column;
 use super::sample::is_list;
@@ -41,8 +41,14 @@ impl Hint {
 }
 
 /// Returns the first hint that fits, in the order of their strength.
-pub(super) fn hint(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> Hint {
-    if names_the_root(catalog, plan, table, column) {
+pub(super) fn hint(
+    catalog: &Catalog,
+    tables: &TablesByName<'_>,
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+) -> Hint {
+    if names_the_root(catalog, tables, plan, table, column) {
         return Hint::NamedAfterRoot;
     }
     if numbers_own_rows(catalog, plan, table, column) {
@@ -55,7 +61,7 @@ pub(super) fn hint(catalog: &Catalog, plan: &Plan, table: &Table, column: &Colum
     let words = words_of(&column.name);
     let names_own_parent = words.concat() == "parentid";
     let names_table = |other| names_a_row_of(catalog, plan, other, table, column);
-    if names_own_parent || column.is_counted() || catalog.tables.iter().any(names_table) {
+    if names_own_parent || column.is_counted() || tables.named_by(&column.name).any(names_table) {
         return Hint::IdOfOtherTable;
     }
 
@@ -71,7 +77,13 @@ pub(super) fn hint(catalog: &Catalog, plan: &Plan, table: &Table, column: &Colum
 }
 
 /// Whether a column's name stands for the migrated table, and fits no other table better.
-fn names_the_root(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> bool {
+fn names_the_root(
+    catalog: &Catalog,
+    tables: &TablesByName<'_>,
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+) -> bool {
     let root = plan.root();
     if role(&column.name) == "parent" && table.is_same(root) {
         return true;
@@ -83,11 +95,11 @@ fn names_the_root(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column
         is_list_of_rows || is_named_after(&column.name, &root.name, &plan.key().column.name);
 
     // A table competes for the name only if its key has other ids than the migrated ones.
-    let has_own_key = |other: &Table, key: &Column| {
-        catalog.is_primary_key(other, key) && !is_carrier(plan, other, key)
+    let has_own_key = |other: &Table| {
+        let mut keys = catalog.all_columns_of(other);
+        keys.any(|key| catalog.is_primary_key(other, key) && !is_carrier(plan, other, key))
     };
-    let competes = |(other, key)| fits_better(&column.name, other, root) && has_own_key(other, key);
-    is_named && !catalog.all_columns().any(competes)
+    is_named && !tables.fitting_better(&column.name, root).any(has_own_key)
 }
 
 /// Whether a column is one of the plan's old or new columns.
@@ -108,7 +120,7 @@ fn numbers_own_rows(catalog: &Catalog, plan: &Plan, table: &Table, column: &Colu
     has_own_counter || is_own_key
 }
 
-/// Whether the name of a column of `table` stands for a row of `other`.
+/// Whether a column of `table` that is named after `other` stands for a row of it.
 fn names_a_row_of(
     catalog: &Catalog,
     plan: &Plan,
@@ -116,10 +128,6 @@ fn names_a_row_of(
     table: &Table,
     column: &Column,
 ) -> bool {
-    if !is_named_after(&column.name, &other.name, "id") {
-        return false;
-    }
-
     // `owner_id` resembles `crate_owners`, but if that table only links crates to users, the column
     // means a user. Only the full name, `crate_owner_id`, then means a row of that table.
     let has_full_name = !other.is_same(table) && names_whole_table(&column.name, other);
@@ -133,11 +141,10 @@ fn names_a_row_of(
 /// migrated table shares, as in `shop_order` and `shop_customer`, does not indicate a role.
 fn gives_a_role(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> bool {
     let root = plan.root();
-    let refers = catalog.all_columns().any(|(other, own)| {
-        other.is_same(table)
-            && !other.is_same(root)
-            && (is_carrier(plan, other, own) || is_named_after(&own.name, &root.name, "id"))
-    });
+    let refers = !table.is_same(root)
+        && catalog
+            .all_columns_of(table)
+            .any(|own| is_carrier(plan, table, own) || is_named_after(&own.name, &root.name, "id"));
     let shares_prefix = words_of(&table.name).first() == words_of(&root.name).first();
     refers && (!shares_prefix || is_named_after_user(&column.name, &root.name))
 }
@@ -145,9 +152,8 @@ fn gives_a_role(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) 
 /// Whether a table is named after rows to which it only refers. `crate_owners` has a column
 /// `owner_id` that is not its key, so the owners are in another table.
 fn is_join_table(catalog: &Catalog, table: &Table) -> bool {
-    catalog.all_columns().any(|(other, column)| {
-        other.is_same(table)
-            && is_named_after_noun(&column.name, &table.name)
+    catalog.all_columns_of(table).any(|column| {
+        is_named_after_noun(&column.name, &table.name)
             && !column.is_counted()
             && !catalog.is_primary_key(table, column)
     })

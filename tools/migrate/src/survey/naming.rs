@@ -1,7 +1,55 @@
 //! Heuristics that match the names of columns and ORM classes to the names of tables, as `post_id`
 //! and `Post` match `posts`. They help to find references that have no foreign key.
 
+use std::collections::HashMap;
+
 use crate::schema::{FoundTables, Table, words_of};
+
+/// Finds the tables that a column's name may stand for, without a comparison with every table.
+pub(super) struct TablesByName<'a> {
+    /// The tables under each of their [`reference_names`].
+    by_reference_name: HashMap<String, Vec<&'a Table>>,
+    /// The tables under each singular of each of their [`endings`].
+    by_noun: HashMap<String, Vec<&'a Table>>,
+}
+
+impl<'a> TablesByName<'a> {
+    pub(super) fn new(tables: &'a FoundTables) -> Self {
+        let mut found = Self { by_reference_name: HashMap::new(), by_noun: HashMap::new() };
+        for table in tables.iter() {
+            for name in reference_names(&table.name, "id") {
+                found.by_reference_name.entry(name).or_default().push(table);
+            }
+            for noun in endings(&table.name).iter().flat_map(|ending| singulars(ending)) {
+                found.by_noun.entry(noun).or_default().push(table);
+            }
+        }
+        found
+    }
+
+    /// Returns the tables after whose key `id` a column [is named](is_named_after). Some may repeat.
+    pub(super) fn named_by(&self, column: &str) -> impl Iterator<Item = &'a Table> {
+        let names = names_in(column).into_iter();
+        names.filter_map(|name| self.by_reference_name.get(&name)).flatten().copied()
+    }
+
+    /// Returns the tables whose names have more words in common with a column than `table` has, as
+    /// `work_orders` has with `work_order_id`, compared with `orders`. Some may repeat.
+    pub(super) fn fitting_better(
+        &self,
+        column: &str,
+        table: &Table,
+    ) -> impl Iterator<Item = &'a Table> {
+        let name = without_id(column);
+        let own_length = fit(&name, table).map_or(usize::MAX, |own| own.common_length);
+
+        let longer = endings(&name).into_iter().filter(move |ending| ending.len() > own_length);
+        let others = longer.filter_map(|ending| self.by_noun.get(&ending)).flatten().copied();
+        others.filter(move |other| {
+            fit(&name, other).is_some_and(|fit| fit.common_length > own_length)
+        })
+    }
+}
 
 /// Returns the names that a column would usually have if it referred to this key. The names are in
 /// lower case and have no separators. For example, the table `wp_posts` gives `postid`.
@@ -24,10 +72,15 @@ fn reference_names(table: &str, key: &str) -> Vec<String> {
 /// Whether a column is named like a reference to this key, as `last_post_id` is for `posts.id`.
 pub(super) fn is_named_after(column: &str, table: &str, key: &str) -> bool {
     let names = reference_names(table, key);
-    endings(column).iter().any(|ending| {
-        let singular = ending.strip_suffix('s').unwrap_or(ending);
-        names.iter().any(|name| name == singular || name == ending)
-    })
+    names_in(column).iter().any(|name| names.contains(name))
+}
+
+/// Returns the [`endings`] of a column's name, also without the `s` of a list such as `post_ids`.
+fn names_in(column: &str) -> Vec<String> {
+    let mut names = endings(column);
+    let without_s = names.iter().filter_map(|name| name.strip_suffix('s')).map(String::from);
+    names.extend(Vec::from_iter(without_s));
+    names
 }
 
 /// Whether a column's name is just the table's last word and `id`, as `owner_id` is for
@@ -89,13 +142,6 @@ pub(super) fn role(column: &str) -> String {
 pub(super) fn tables_of_class<'a>(class: &str, tables: &'a FoundTables) -> Vec<&'a Table> {
     let best = tables.iter().filter_map(|table| fit(class, table)).max();
     tables.iter().filter(|table| best.is_some() && fit(class, table) == best).collect()
-}
-
-/// Whether a column's name has more words in common with `other` than with `table`, as
-/// `work_order_id` has with `work_orders` and `orders`.
-pub(super) fn fits_better(column: &str, other: &Table, table: &Table) -> bool {
-    let [other, own] = [other, table].map(|table| fit(&without_id(column), table));
-    other.zip(own).is_some_and(|(other, own)| other.common_length > own.common_length)
 }
 
 /// A column's name without a last word `id` or `ids`.

@@ -52,7 +52,7 @@ pub(super) fn type_column<'a>(
     // Django pairs `object_id` with `content_type_id`, and `target_object_id` with
     // `target_content_type_id`.
     let django = format!("{}contenttypeid", stem.trim_end_matches("object"));
-    columns_of(catalog, table).find(|other| {
+    catalog.all_columns_of(table).find(|other| {
         let other = words_of(&other.name).concat();
         other.strip_suffix("type") == Some(stem) || other == django
     })
@@ -89,7 +89,7 @@ pub(super) async fn guess_type_column<'a>(
         return Ok(None);
     }
 
-    let columns: Vec<_> = columns_of(catalog, table).collect();
+    let columns: Vec<_> = catalog.all_columns_of(table).collect();
     // A type column that belongs to some column by its name is no candidate.
     let taken: Vec<_> =
         columns.iter().filter_map(|other| type_column(catalog, table, other)).collect();
@@ -189,7 +189,7 @@ fn content_type(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) 
 
     let to = &catalog.tables[reference.to];
     let names = ["app_label", "model"];
-    let has_column = |name: &&str| columns_of(catalog, to).any(|other| other.name == *name);
+    let has_column = |name: &&str| catalog.all_columns_of(to).any(|other| other.name == *name);
     if column.kind != Kind::Integer || !names.iter().all(has_column) {
         return None;
     }
@@ -220,9 +220,4 @@ fn meaning(catalog: &Catalog, plan: &Plan, class: &str) -> Meaning {
         (None, Some(table)) => Meaning::Other(table.name.clone()),
         _ => Meaning::Unknown,
     }
-}
-
-/// All columns of a table.
-fn columns_of<'a>(catalog: &'a Catalog, table: &Table) -> impl Iterator<Item = &'a Column> {
-    catalog.all_columns().filter(|(other, _)| other.is_same(table)).map(|(_, column)| column)
 }

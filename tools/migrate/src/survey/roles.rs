@@ -207,8 +207,7 @@ pub(super) fn find_sibling<'a>(
     table: &Table,
     name: &str,
 ) -> Option<&'a Column> {
-    let mut all = catalog.all_columns();
-    all.find(|(other, column)| other.is_same(table) && column.name == name).map(|(_, found)| found)
+    catalog.all_columns_of(table).find(|column| column.name == name)
 }
 
 /// Fails unless a repair can write ids into this column.

@@ -144,7 +144,7 @@ pub(super) fn without_variants(
 ) -> Catalog {
     let mut plain = catalog.clone();
     let mut variants = Vec::new();
-    for index in &mut plain.indexes {
+    for index in plain.indexes.iter_mut() {
         if !holds_old_ids(index.table, &index.columns) {
             continue;
         }

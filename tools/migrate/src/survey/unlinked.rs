@@ -8,13 +8,16 @@
 //! A polymorphic column is judged once for each type, also after some of its types are declared.
 
 use std::cmp::Reverse;
+use std::collections::HashSet;
 
 use idgen_core::shell::quoted;
 
 use super::column_names::{full_name, shortest_name};
 use super::hint::{Hint, hint, is_carrier};
 use super::links::{HISTORY_ADVICE, misfit};
-use super::naming::{is_named_after_user, may_name_a_row, names_a_category, names_a_person};
+use super::naming::{
+    TablesByName, is_named_after_user, may_name_a_row, names_a_category, names_a_person,
+};
 use super::polymorphic::{Meaning, Type, read_types};
 use super::roles::{declared_type_column, is_excluded};
 use super::sample::{
@@ -113,6 +116,9 @@ pub(crate) async fn suspects(
         return Ok(Vec::new());
     }
 
+    let tables = TablesByName::new(&catalog.tables);
+    let foreign_keys = foreign_key_columns(catalog);
+
     let mut suspects = Vec::new();
     for (table, column) in catalog.all_columns() {
         let full_name = full_name(table, column);
@@ -122,13 +128,13 @@ pub(crate) async fn suspects(
 
         let hint = match undeclared_types(plan, table, column) {
             Some(hint) => hint,
-            None if is_candidate(catalog, plan, table, column) => {
+            None if is_candidate(&foreign_keys, plan, table, column) => {
                 match declared_type_column(catalog, plan, table, column) {
                     Some(types) => Hint::Polymorphic {
                         type_column: types.clone(),
                         undeclared_rows: "1 = 1".into(),
                     },
-                    None => hint(catalog, plan, table, column),
+                    None => hint(catalog, &tables, plan, table, column),
                 }
             }
             None => continue,
@@ -190,14 +196,25 @@ fn undeclared_types(plan: &Plan, table: &Table, column: &Column) -> Option<Hint>
 }
 
 /// Whether a column can hold old ids, but is neither in the plan nor in any foreign key.
-fn is_candidate(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> bool {
-    let has_foreign_key = || {
-        catalog.references.iter().any(|key| {
-            key.columns.contains(&column.name)
-                && catalog.tables[catalog.top_level_table(key.table)].is_same(table)
-        })
-    };
-    has_fitting_type(plan, column) && !is_carrier(plan, table, column) && !has_foreign_key()
+fn is_candidate(foreign_keys: &ColumnSet<'_>, plan: &Plan, table: &Table, column: &Column) -> bool {
+    has_fitting_type(plan, column)
+        && !foreign_keys.contains(&(table.schema.as_deref(), &table.name, &column.name))
+        && !is_carrier(plan, table, column)
+}
+
+/// Columns, each with its schema, its table and its name.
+type ColumnSet<'a> = HashSet<(Option<&'a str>, &'a str, &'a str)>;
+
+/// Lists the columns that are in a foreign key. That of a partition counts for its whole table.
+fn foreign_key_columns(catalog: &Catalog) -> ColumnSet<'_> {
+    let mut columns = HashSet::new();
+    for key in &catalog.references {
+        let table = &catalog.tables[catalog.top_level_table(key.table)];
+        for column in &key.columns {
+            columns.insert((table.schema.as_deref(), table.name.as_str(), column.as_str()));
+        }
+    }
+    columns
 }
 
 /// Whether a column's type can hold old ids. In a widening, only narrow types matter.

@@ -456,7 +456,7 @@ async fn read_partitions(
                  keys and foreign keys to {root_name}, and name that table instead"
             );
             refuse_table(catalog, table, what);
-            catalog.partitions.push((table, root));
+            catalog.partitions.insert(table, root);
             catalog.tables[root].rows += catalog.tables[table].rows;
             catalog.tables[root].bytes += catalog.tables[table].bytes;
         }

@@ -36,6 +36,16 @@ pub(super) fn feeding() -> String {
     )
 }
 
+/// Returns a FROM clause with a column `a`, and with each of its sequences as `s`.
+pub(super) fn with_sequences() -> String {
+    // With `s.seqrelid IN (…)`, the server would run the subquery once for each sequence in the database.
+    format!(
+        "pg_attribute a CROSS JOIN LATERAL (SELECT DISTINCT id FROM {} AS objects (id)) feeding \
+         JOIN pg_sequence s ON s.seqrelid = feeding.id",
+        feeding()
+    )
+}
+
 /// Names the sequences that make the old ids, without their schemas.
 pub(super) async fn names(session: &mut Session, plan: &Plan) -> Result<Vec<String>, Error> {
     among(session, plan, &feeding()).await
@@ -51,7 +61,8 @@ pub(super) async fn owned(session: &mut Session, plan: &Plan) -> Result<Vec<Stri
 /// Names the sequences among `objects`, a subquery for object ids that may refer to the key as `a`.
 async fn among(session: &mut Session, plan: &Plan, objects: &str) -> Result<Vec<String>, Error> {
     let query = format!(
-        "SELECT s.relname::text FROM pg_attribute a, pg_class s WHERE {} AND s.relkind = 'S' AND s.oid IN {objects}",
+        "SELECT s.relname::text FROM pg_class s WHERE s.relkind = 'S' AND s.oid IN \
+         (SELECT id FROM pg_attribute a, LATERAL {objects} AS objects (id) WHERE {}) ORDER BY s.oid",
         is_column(plan, KEY)
     );
     session.texts(&query).await
@@ -61,14 +72,14 @@ async fn among(session: &mut Session, plan: &Plan, objects: &str) -> Result<Vec<
 pub(super) fn staying_narrow(plan: &Plan) -> String {
     let each = (0..plan.carriers.len()).map(|carrier| {
         let is_column = is_column(plan, carrier);
-        let feeding = feeding();
+        let with_sequences = with_sequences();
 
         // The widening raises a sequence's maximum only if it is the default for `smallint` or
         // `integer`, and the catalog links the sequence to the column. Report the other narrow
         // sequences.
         let sequences = format!(
             "SELECT '{READERS}' AS kind, format('sequence %s (ends at %s until you run `ALTER SEQUENCE %1$s AS bigint NO MAXVALUE`)', \
-             seqrelid::regclass, seqmax) AS what FROM pg_attribute a, pg_sequence WHERE {is_column} AND seqrelid IN {feeding} \
+             seqrelid::regclass, seqmax) AS what FROM {with_sequences} WHERE {is_column} \
              AND seqincrement > 0 AND seqmax <= 2147483647 AND NOT (seqmax IN (32767, 2147483647) AND seqrelid IN ({RECORDED}))"
         );
         let defaults = format!(

@@ -41,11 +41,16 @@ struct SettingsRow {
     seqcycle: bool,
 }
 
-/// Reads the last and the greatest value of the ascending sequence that fills a column.
-const SEQUENCE_USAGE: &str = "\
-    SELECT coalesce(pg_sequence_last_value(s.seqrelid), 0) AS last_value, s.seqmax FROM pg_attribute a, pg_sequence s \
-    WHERE a.attrelid = to_regclass(?::text) AND a.attname = ?::text AND s.seqincrement > 0 \
-    AND has_sequence_privilege(s.seqrelid, 'SELECT, USAGE') AND s.seqrelid IN";
+/// Reads the last and the greatest value of the ascending sequences that fill a column. The lowest
+/// maximum comes first.
+fn usage_query() -> String {
+    format!(
+        "SELECT coalesce(pg_sequence_last_value(s.seqrelid), 0) AS last_value, s.seqmax FROM {} \
+         WHERE a.attrelid = to_regclass(?::text) AND a.attname = ?::text AND s.seqincrement > 0 \
+         AND has_sequence_privilege(s.seqrelid, 'SELECT, USAGE') ORDER BY 2",
+        counters::with_sequences()
+    )
+}
 
 #[derive(Deserialize)]
 struct UsageRow {
@@ -54,10 +59,14 @@ struct UsageRow {
 }
 
 /// Finds the sequence that fills a column, if it can count down or below zero.
-const SIGNED_SEQUENCE: &str = "\
-    SELECT s.seqrelid::regclass::text AS name, s.seqincrement, s.seqmin, s.seqmax FROM pg_attribute a, pg_sequence s \
-    WHERE a.attrelid = to_regclass(?::text) AND a.attname = ?::text AND s.seqmin < 0 \
-    AND has_sequence_privilege(s.seqrelid, 'SELECT') AND has_table_privilege(a.attrelid, 'SELECT') AND s.seqrelid IN";
+fn signed_sequence_query() -> String {
+    format!(
+        "SELECT s.seqrelid::regclass::text AS name, s.seqincrement, s.seqmin, s.seqmax FROM {} \
+         WHERE a.attrelid = to_regclass(?::text) AND a.attname = ?::text AND s.seqmin < 0 \
+         AND has_sequence_privilege(s.seqrelid, 'SELECT') AND has_table_privilege(a.attrelid, 'SELECT')",
+        counters::with_sequences()
+    )
+}
 
 #[derive(Deserialize)]
 struct SignedSequence {
@@ -82,9 +91,7 @@ impl Numbers for Postgres {
     ) -> Answer<'a, Option<(i128, i128)>> {
         Box::pin(async {
             let table = Self.name_of(table);
-
-            // If several sequences feed the column, take the one with the lowest maximum.
-            let query = format!("{SEQUENCE_USAGE} {} ORDER BY 2", counters::feeding());
+            let query = usage_query();
             let parameters = [table.into(), column.name.as_str().into()];
             let Some(row) = session.row_as::<UsageRow>(&query, &parameters).await? else {
                 return Ok(None);
@@ -103,7 +110,7 @@ impl Numbers for Postgres {
     ) -> Answer<'a, Option<KeyRange>> {
         Box::pin(async {
             let table = Self.name_of(table);
-            let query = format!("{SIGNED_SEQUENCE} {}", counters::feeding());
+            let query = signed_sequence_query();
             let parameters = [table.as_str().into(), column.name.as_str().into()];
             let Some(sequence) = session.row_as::<SignedSequence>(&query, &parameters).await?
             else {

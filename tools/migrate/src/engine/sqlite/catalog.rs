@@ -229,8 +229,8 @@ async fn read_indexes(
 /// SQLite has an index for the key. A rowid never has one.
 fn add_primary_key(catalog: &mut Catalog, table: TableId, columns: Vec<String>, indexed: bool) {
     if let [only] = columns.as_slice() {
-        let of_key = |(id, column): &&mut (TableId, Column)| *id == table && column.name == *only;
-        if let Some((_, column)) = catalog.columns.iter_mut().find(of_key)
+        let of_key = |(_, column): &(TableId, Column)| column.name == *only;
+        if let Some((_, column)) = catalog.columns.find_mut(table, of_key)
             && column.sql_type.eq_ignore_ascii_case("INTEGER")
             && !indexed
         {

@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{BufWriter, Write};
+use std::iter;
 use std::path::Path;
 use std::process::Command;
 
@@ -33,6 +34,9 @@ print(time.process_time() - start)
 enum Ids {
     Snowflakes,
     Uuids,
+    Nano,
+    Stripe,
+    EmailAddresses,
 }
 
 /// What both programs do with a file.
@@ -46,12 +50,15 @@ enum Task {
     Verify,
 }
 
-const JOBS: [(&str, Ids, Task); 5] = [
+const JOBS: [(&str, Ids, Task); 8] = [
     ("`inspect --scheme snowflake`", Ids::Snowflakes, Task::Time(&["--scheme", "snowflake"])),
     ("`inspect --scheme uuid`, UUIDv7s", Ids::Uuids, Task::Time(&["--scheme", "uuid"])),
     ("`inspect`, UUIDv7s", Ids::Uuids, Task::Time(&[])),
     ("`convert uuid hex`", Ids::Uuids, Task::Hex),
     ("`verify`, beside `count(distinct id)`", Ids::Snowflakes, Task::Verify),
+    ("the same for NanoIDs", Ids::Nano, Task::Verify),
+    ("the same for Stripe's ids", Ids::Stripe, Task::Verify),
+    ("the same for e-mail addresses", Ids::EmailAddresses, Task::Verify),
 ];
 
 /// The CPU times of one round of a job, in seconds.
@@ -63,7 +70,7 @@ struct Round {
 pub(crate) fn print_table(program: &str, folder: &Path, rounds: usize) -> Outcome<()> {
     // Both programs run in the folder, so that no query needs to quote a path.
     let program = fs::canonicalize(program)?;
-    for ids in [Ids::Snowflakes, Ids::Uuids] {
+    for ids in [Ids::Snowflakes, Ids::Uuids, Ids::Nano, Ids::Stripe, Ids::EmailAddresses] {
         ids.write_file(folder)?;
     }
 
@@ -104,6 +111,11 @@ impl Ids {
                 let bits = (u128::from(millis) << 80) | (scattered(row) >> 48);
                 Form::Uuid.encode(Scheme::of::<UuidV7>().layout.stamp(bits)).to_string()
             }
+            Self::Nano => characters(row, 21, b"_-"),
+            Self::Stripe => format!("cus_{}", characters(row, 14, b"")),
+            Self::EmailAddresses => {
+                format!("{}.{row}@example.com", characters(row, 8, b"").to_lowercase())
+            }
         }
     }
 
@@ -112,9 +124,19 @@ impl Ids {
         match self {
             Self::Snowflakes => format!("epoch_ms((id >> 22) + {SNOWFLAKE_EPOCH_MILLIS})"),
             // The conversion drops the time zone, with which formatting would be slower.
-            Self::Uuids => "epoch_ms(epoch_ms(uuid_extract_timestamp(id::UUID)))".into(),
+            _ => "epoch_ms(epoch_ms(uuid_extract_timestamp(id::UUID)))".into(),
         }
     }
+}
+
+/// Returns random letters and digits, and characters from `others`.
+fn characters(row: u64, count: usize, others: &[u8]) -> String {
+    let alphabet = (b'0'..=b'z').filter(u8::is_ascii_alphanumeric).chain(others.iter().copied());
+    let alphabet = Vec::from_iter(alphabet);
+    let base = alphabet.len() as u128;
+
+    let digits = iter::successors(Some(scattered(row) >> 2), |rest| Some(rest / base));
+    digits.take(count).map(|rest| char::from(alphabet[(rest % base) as usize])).collect()
 }
 
 fn snowflake(tick: u64, node: u64, sequence: u64) -> String {

@@ -1,10 +1,11 @@
 //! Measures the CPU time per line of `convert`, `name` and `inspect`, and compares it with `verify`
-//! and with the bare hash. Then compares `--add-column` with DuckDB. It needs Linux, and a `python3`
-//! with the `duckdb` package.
+//! and with the bare hash. Then compares `--add-column` and `verify` with DuckDB, and unusual shapes
+//! of input with usual ones. It needs Linux, and a `python3` with the `duckdb` package.
 //!
 //!     cargo run --release -p idgen-loops --example commands -- target/light/idgen [ROUNDS]
 
 mod columns;
+mod shapes;
 
 use std::error::Error;
 use std::fs::{self, File};
@@ -50,7 +51,8 @@ fn main() -> Outcome<()> {
     fs::create_dir(&folder)?;
     let rounds = rounds.max(1);
     let done = print_table(&program, &folder, rounds)
-        .and_then(|()| columns::print_table(&program, &folder, rounds));
+        .and_then(|()| columns::print_table(&program, &folder, rounds))
+        .and_then(|()| shapes::print_table(&program, &folder, rounds));
     fs::remove_dir_all(&folder)?;
     done
 }

@@ -12,10 +12,10 @@ use std::time::Duration;
 use criterion::measurement::WallTime;
 use criterion::{BenchmarkGroup, Criterion, SamplingMode};
 use idgen_128::{Nano128, Ulid};
-use idgen_bench::{Contender, digits, median};
-use idgen_core::blueprint::{Blueprint, Method};
+use idgen_bench::{Contender, Issuer, digits, median};
+use idgen_core::blueprint::{Inlined, Method};
 use idgen_core::catalog::Settings;
-use idgen_core::generator::{AnyGenerator, BuildError, ErasedGenerator, Issuer, Shared};
+use idgen_core::generator::{AnyGenerator, BuildError, ErasedGenerator, Shared};
 use idgen_core::{GenerateError, IdScheme, Scheme, Window};
 use idgen_instagram::{Instagram, Sharded};
 use idgen_lamport::{Hlc, Lamport};
@@ -39,7 +39,7 @@ struct WithData {
 
 impl WithData {
     fn new<S: IdScheme>() -> Result<Self, BuildError> {
-        let generator = Blueprint::of::<S>()?.generator(&Settings::with_node(7))?;
+        let generator = Inlined::<S>::boxed(&Settings::with_node(7))?.into();
         Ok(Self { generator, mask: S::LAYOUT.data_mask(), data: Cell::new(0) })
     }
 }
@@ -78,7 +78,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         measure(&mut group, &Lamport::builder().node(7).window(Window::from_start(0)).shared()?),
         measure(&mut group, &Hlc::clock()?),
         measure(&mut group, &Nano128::builder().node(7).ticked()?),
-        measure(&mut group, &Ulid::generator()?),
+        measure(&mut group, &Ulid::builder().tailed()?),
     ];
     group.finish();
     print_table(&rows.into_iter().flatten().collect::<Vec<_>>());

@@ -1,4 +1,4 @@
-//! Benchmarks of monotonic ULIDs. Their random bits are drawn once a millisecond and then count up.
+//! Benchmarks of monotonic ULIDs. They increase within a millisecond too.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ pub fn cases() -> Vec<Case> {
     vec![
         Case::handle::<Ulid>(
             "ulid/one/monotonic",
-            "like `idgen-shared`, through the handle `Ids`",
+            "like `idgen-generate`, through the handle `Ids`",
             ordered,
         ),
         Case::owned(

@@ -194,7 +194,8 @@ fn v7_and_own_scheme() -> [Case; 3] {
 fn v7_with_metrics(threads: u32) -> [Case; 2] {
     let bare = Ids::<UuidV7>::from_env().expect("a handle");
     let measured = bare.clone().measured(&Metrics::new(), "orders");
-    let carries = "like `idgen-ids`; each call is counted, timed and checked for collisions";
+    let carries =
+        "like `idgen-ids`; each call is counted, and a sample is timed and checked for collisions";
     [
         v7_shared(threads, "idgen-ids", "the handle `Ids`, without metrics", move || {
             bare.generate().expect("an id").into()

@@ -31,8 +31,9 @@
 //!
 //! - [`Nano128`]: like a snowflake, on the node id and its windows, which are the ranges of time in
 //!   which the node id may issue ids. These windows never overlap.
-//! - [`Ulid`]: on random bits from a cryptographically secure source. `Ulid::generate` draws 60
-//!   new bits for each id. The monotonic generator (`Ulid::generator`) draws 80 bits once per
+//! - [`Ulid`]: on random bits from a cryptographically secure source. `Ulid::generate` and
+//!   `idgen::Ids` draw 60 new bits for each id.
+//!   The monotonic generator (`Ulid::generator`) draws 80 bits once per
 //!   millisecond, and then counts up. After a fork, parent and child draw different bits. One
 //!   generator never issues an id twice.
 //!
@@ -55,11 +56,7 @@ pub use nano128::Nano128;
 pub use ulid::Ulid;
 
 #[cfg(feature = "std")]
-use idgen_core::catalog::{Entry, Setting};
-#[cfg(feature = "std")]
-use idgen_core::generator::{Builder, Monotonic};
-#[cfg(feature = "std")]
-use idgen_core::{Id, IdScheme, Name};
+use idgen_core::{Id, blueprint::Inlined, catalog::Entry, generator::Monotonic};
 
 /// The catalog entries for this crate's schemes.
 #[cfg(feature = "std")]
@@ -69,21 +66,13 @@ pub const CATALOG: &[Entry] = &[
         "idgen's own 128-bit layout, with nanosecond timestamps",
         "the node id, and windows of time that never overlap for one node id",
     )
-    .made_by(|settings| Ok(Box::new(Builder::<Nano128>::new().settings(settings).ticked()?))),
+    .made_by(Inlined::<Nano128>::boxed),
     Entry::new::<Ulid>(
         "milliseconds and 80 random bits, as 26 characters that sort by time",
         "github.com/ulid/spec",
-        "80 random bits in each millisecond",
+        "60 random bits, and a counter that starts at a random value in each millisecond",
     )
-    .made_by(|settings| {
-        let absent = [Setting::Node, Setting::Block, Setting::MaxDrift];
-        settings.refuse(Name::new(Ulid::NAME), &absent)?;
-        let ids = Ulid::generator()?;
-        Ok(Box::new(match settings.max_wait {
-            Some(wait) => ids.max_wait(wait),
-            None => ids,
-        }))
-    })
+    .made_by(Inlined::<Ulid>::boxed)
     .followed_by(|word| Some(Monotonic::<Ulid>::successor(Id::from_word(word).ok()?)?.word()))
     .without_node(),
 ];

@@ -3,8 +3,8 @@
 use core::fmt;
 
 use crate::layout::Field;
+use crate::name::{INVALID_NAME, Name};
 use crate::stall::MissingDataAdvice;
-use crate::{Name, NameError};
 
 /// An error for a data field whose value is missing or too large, or whose name is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,7 +71,7 @@ impl fmt::Display for FieldError {
                  and only in a layout with a timestamp and a node id"
             ),
             Mistake::InvalidName(text) => {
-                write!(f, "{scheme} ids take no value for a field '{text}'; {NameError}")
+                write!(f, "{scheme} ids take no value for a field '{text}'; {INVALID_NAME}")
             }
             Mistake::TooGreat { value, last } => {
                 write!(f, "{field} {value} is not in 0..={last} for the {scheme} layout")

@@ -131,6 +131,7 @@ pub mod typed;
 mod ulid;
 #[cfg(feature = "uuid")]
 mod uuid;
+mod value_error;
 mod window;
 mod windowed;
 mod word;
@@ -144,14 +145,15 @@ pub use error_kind::ErrorKind;
 pub use field_error::FieldError;
 pub use id::{Id, Inspection, IntegerError, ReadyScheme};
 pub use line::Line;
-pub use name::{Name, NameError};
+pub use name::Name;
 pub use range::TimeRangeError;
 #[cfg(feature = "std")]
 pub use restore::after_restore;
 pub use scheme::{IdScheme, ParseIdError, Scheme};
 pub use stall::Stall;
 pub use time::{TimeConversionError, UnixTime};
-pub use timebase::{TickError, Timebase, TimebaseError};
+pub use timebase::Timebase;
+pub use value_error::ValueError;
 pub use window::{Window, WindowError};
 pub use windowed::Windowed;
 pub use word::Word;

@@ -2,6 +2,8 @@
 
 use core::fmt;
 
+use crate::ValueError;
+
 /// Longest name, in bytes.
 const MAX_LEN: usize = 23;
 
@@ -22,20 +24,9 @@ pub struct Name {
     len: u8,
 }
 
-/// An error for a string that is not a valid [`Name`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NameError;
-
-impl fmt::Display for NameError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(
-            "a name must start with a letter and have 1 to 23 characters from a-z, 0-9, '-' and \
-             '_'",
-        )
-    }
-}
-
-impl core::error::Error for NameError {}
+pub(crate) const INVALID_NAME: ValueError = ValueError::new(
+    "a name must start with a letter and have 1 to 23 characters from a-z, 0-9, '-' and '_'",
+);
 
 impl Name {
     /// Creates a name. Use this for constants, where an invalid name is a compile error.
@@ -59,10 +50,10 @@ impl Name {
     /// Returns an error if the name is empty or longer than 23 bytes, does not start with a letter,
     /// or has a character other than a-z, 0-9, `-` and `_`.
     #[expect(clippy::cast_possible_truncation, reason = "the length is at most 23")]
-    pub const fn try_new(name: &str) -> Result<Self, NameError> {
+    pub const fn try_new(name: &str) -> Result<Self, ValueError> {
         let source = name.as_bytes();
         if source.is_empty() || source.len() > MAX_LEN || !source[0].is_ascii_lowercase() {
-            return Err(NameError);
+            return Err(INVALID_NAME);
         }
 
         let mut bytes = [0; MAX_LEN];
@@ -70,7 +61,7 @@ impl Name {
         while i < source.len() {
             match source[i] {
                 b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_' => bytes[i] = source[i],
-                _ => return Err(NameError),
+                _ => return Err(INVALID_NAME),
             }
             i += 1;
         }
@@ -116,9 +107,9 @@ impl fmt::Debug for Name {
 }
 
 impl core::str::FromStr for Name {
-    type Err = NameError;
+    type Err = ValueError;
 
-    fn from_str(name: &str) -> Result<Self, NameError> {
+    fn from_str(name: &str) -> Result<Self, ValueError> {
         Self::try_new(name)
     }
 }
@@ -133,7 +124,7 @@ mod tests {
             assert_eq!(Name::try_new(good).unwrap().as_str(), good);
         }
         for bad in ["", "7up", "-a", "Tick", "a b", "é", "abcdefghijklmnopqrstuvwx"] {
-            assert_eq!(Name::try_new(bad), Err(NameError), "{bad:?}");
+            assert_eq!(Name::try_new(bad), Err(INVALID_NAME), "{bad:?}");
         }
     }
 

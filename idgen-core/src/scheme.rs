@@ -42,7 +42,7 @@ use crate::{Name, Timebase, UnixTime, Word};
 /// assert_eq!(id.time().unwrap().to_string(), "2024-01-01T00:00:00.300Z");
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
-pub trait IdScheme: 'static {
+pub trait IdScheme: Sized + 'static {
     /// The integer type that holds an id: `u64` or `u128`, as wide as the layout.
     type Word: Word;
     /// The name of the scheme. It must follow the rules of [`Name`].
@@ -63,7 +63,19 @@ pub trait IdScheme: 'static {
     const TIMEBASE: Option<Timebase>;
     /// The default text form of ids.
     const TEXT: Form;
+
+    /// Set only if the scheme's standard makes the node id optional, and replaces it with random
+    /// bits. The function builds the generator for ids that have a node id, whether given or drawn.
+    #[cfg(feature = "std")]
+    #[doc(hidden)]
+    const OPTIONAL_NODE: Option<BuildShared<Self>> = None;
 }
+
+/// Builds a generator with a node id.
+#[cfg(feature = "std")]
+pub type BuildShared<S> = fn(
+    &crate::generator::settings::Settings,
+) -> Result<crate::generator::Shared<S>, crate::generator::BuildError>;
 
 /// A scheme as a run-time value. Create it from an [`IdScheme`] type, or from your configuration.
 ///

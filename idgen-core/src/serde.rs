@@ -36,7 +36,9 @@
 
 mod adapter;
 
-pub use adapter::{Adaptable, bytes, signed, text, text_or_number};
+#[doc(hidden)]
+pub use adapter::Adaptable;
+pub use adapter::{bytes, signed, text, text_or_number};
 
 use core::fmt;
 use core::marker::PhantomData;

@@ -1,10 +1,10 @@
 //! Converts instants to ticks and back, given an epoch and a tick length.
 
-use core::fmt;
 use core::time::Duration;
 
 use crate::UnixTime;
 use crate::hint::{cold_path, likely};
+use crate::value_error::{Fault, ValueError};
 
 /// Longest tick, in nanoseconds: one day.
 const MAX_TICK_NANOS: u128 = 86_400 * 1_000_000_000;
@@ -52,10 +52,10 @@ impl Timebase {
     pub const fn new(epoch: UnixTime, tick: Duration) -> Self {
         match Self::try_new(epoch, tick) {
             Ok(timebase) => timebase,
-            Err(TimebaseError::Tick { .. }) => {
+            Err(ValueError(Fault::TickLength(_))) => {
                 panic!("the tick length must be between 1 ns and 1 day")
             }
-            Err(TimebaseError::Epoch { .. }) => {
+            Err(_) => {
                 panic!("the epoch must be within 2^63 seconds of 1970")
             }
         }
@@ -67,13 +67,13 @@ impl Timebase {
     /// Returns an error if the tick is shorter than 1 ns or longer than 1 day, or the epoch is more
     /// than 2^63 seconds away from 1970.
     #[expect(clippy::cast_possible_truncation, reason = "a day's nanoseconds fit 64 bits")]
-    pub const fn try_new(epoch: UnixTime, tick: Duration) -> Result<Self, TimebaseError> {
+    pub const fn try_new(epoch: UnixTime, tick: Duration) -> Result<Self, ValueError> {
         let tick_nanos = tick.as_nanos();
         if tick_nanos == 0 || tick_nanos > MAX_TICK_NANOS {
-            return Err(TimebaseError::Tick { tick });
+            return Err(ValueError(Fault::TickLength(tick)));
         }
         if epoch.as_nanos() < -MAX_EPOCH_NANOS || epoch.as_nanos() > MAX_EPOCH_NANOS {
-            return Err(TimebaseError::Epoch { epoch });
+            return Err(ValueError(Fault::Epoch(epoch)));
         }
         Ok(Self { epoch, tick_nanos: tick_nanos as u64 })
     }
@@ -102,8 +102,8 @@ impl Timebase {
     /// Returns an error if the instant is before the epoch, or so late that its tick needs more
     /// than 64 bits.
     #[inline]
-    pub fn tick_at(&self, time: UnixTime) -> Result<u64, TickError> {
-        let error = TickError { time, epoch: self.epoch };
+    pub fn tick_at(&self, time: UnixTime) -> Result<u64, ValueError> {
+        let error = ValueError(Fault::NoTick { time, epoch: self.epoch });
         let since = time.as_nanos().checked_sub(self.epoch.as_nanos()).ok_or(error)?;
 
         if let Ok(nanos) = u64::try_from(since) {
@@ -162,56 +162,6 @@ impl Timebase {
         u64::try_from(duration.as_nanos() / u128::from(self.tick_nanos)).unwrap_or(u64::MAX)
     }
 }
-
-/// An error for an invalid epoch or tick length.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum TimebaseError {
-    /// The tick length is zero or more than a day.
-    Tick {
-        /// The requested tick length.
-        tick: Duration,
-    },
-    /// The epoch is more than 2^63 seconds away from 1970.
-    Epoch {
-        /// The requested epoch.
-        epoch: UnixTime,
-    },
-}
-
-impl fmt::Display for TimebaseError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Tick { tick } => write!(f, "tick length {tick:?} is not in 1ns..=1day"),
-            Self::Epoch { epoch } => {
-                write!(f, "epoch {epoch} is more than 2^63 seconds away from 1970")
-            }
-        }
-    }
-}
-
-impl core::error::Error for TimebaseError {}
-
-/// An error for a time that is before the epoch, or so late that its tick does not fit in 64 bits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct TickError {
-    time: UnixTime,
-    epoch: UnixTime,
-}
-
-impl fmt::Display for TickError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { time, epoch } = self;
-        let why = if time < epoch { "before" } else { "too long after" };
-        write!(
-            f,
-            "{time} has no tick, because it is {why} the epoch {epoch}; check the clock; only if \
-             the scheme has issued no id, choose another epoch, or ids can repeat"
-        )
-    }
-}
-
-impl core::error::Error for TickError {}
 
 #[cfg(test)]
 mod tests {

@@ -13,7 +13,7 @@
 mod convert;
 mod text;
 
-pub use text::{Prefix, PrefixError, TypedIdError, TypedText, decode, encode};
+pub use text::{Prefix, TypedIdError, TypedText, decode, encode};
 
 use core::cmp::Ordering;
 use core::fmt;

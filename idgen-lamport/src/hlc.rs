@@ -9,11 +9,13 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 #[cfg(feature = "std")]
 use idgen_core::Window;
 #[cfg(feature = "std")]
+use idgen_core::blueprint::BuildShared;
+#[cfg(feature = "std")]
 use idgen_core::catalog::Settings;
 #[cfg(feature = "std")]
 use idgen_core::clock::Ticks;
 #[cfg(feature = "std")]
-use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Shared, Start};
+use idgen_core::generator::{BuildError, Builder, Shared, Start};
 #[cfg(feature = "std")]
 use idgen_core::observer::Observer;
 #[cfg(feature = "std")]
@@ -69,6 +71,9 @@ impl IdScheme for Hlc {
     const TIMEBASE: Option<Timebase> =
         Some(Timebase::new(UnixTime::EPOCH, Duration::from_millis(1)));
     const TEXT: Form = Form::Hex;
+
+    #[cfg(feature = "std")]
+    const OPTIONAL_NODE: Option<BuildShared<Self>> = Some(generator);
 }
 
 impl Hlc {
@@ -144,12 +149,12 @@ fn random_node() -> u64 {
 
 /// Builds the catalog's generator, with the given node id or a random one.
 #[cfg(feature = "std")]
-pub(crate) fn generator(settings: &Settings) -> Result<Box<dyn ErasedGenerator>, BuildError> {
+fn generator(settings: &Settings) -> Result<Shared<Hlc>, BuildError> {
     let builder = Hlc::builder().settings(settings);
     if settings.node.is_some() {
         let clock = builder.shared()?;
         Hlc::settle(&clock);
-        return Ok(Box::new(clock));
+        return Ok(clock);
     }
 
     let builder = builder.node(random_node());
@@ -157,5 +162,5 @@ pub(crate) fn generator(settings: &Settings) -> Result<Box<dyn ErasedGenerator>,
         Start::Static => builder.window(Window::from_start(0)),
         _ => builder,
     };
-    Ok(Box::new(builder.shared()?))
+    builder.shared()
 }

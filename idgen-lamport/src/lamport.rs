@@ -7,11 +7,11 @@ use idgen_core::{IdScheme, Timebase};
 #[cfg(feature = "std")]
 use idgen_core::Scheme;
 #[cfg(feature = "std")]
-use idgen_core::catalog::Settings;
-#[cfg(feature = "std")]
 use idgen_core::clock::{SystemClock, Timeless};
 #[cfg(feature = "std")]
 use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Start};
+#[cfg(feature = "std")]
+use idgen_core::{blueprint::Inlined, catalog::Settings};
 
 /// A Lamport clock id: a zero sign bit, a 53-bit counter and a 10-bit node id. Comparing ids as
 /// integers gives Lamport's total order of events.
@@ -96,7 +96,7 @@ impl Lamport {
 #[cfg(feature = "std")]
 pub(crate) fn generator(settings: &Settings) -> Result<Box<dyn ErasedGenerator>, BuildError> {
     if settings.start != Start::Static {
-        return Ok(Box::new(Lamport::builder().settings(settings).shared()?));
+        return Inlined::<Lamport>::boxed(settings);
     }
 
     let timed = Scheme { timebase: Some(Timebase::UNIX_MICROS), ..Scheme::of::<Lamport>() };

@@ -71,7 +71,7 @@ pub use lamport::Lamport;
 pub use observed::Observed;
 
 #[cfg(feature = "std")]
-use idgen_core::catalog::Entry;
+use idgen_core::{blueprint::Inlined, catalog::Entry};
 
 /// The catalog entries for this crate's schemes.
 ///
@@ -92,7 +92,7 @@ pub const CATALOG: &[Entry] = &[
         "Kulkarni et al., Logical Physical Clocks, 2014",
         "a random 64-bit node id per clock; or a given node id, and windows that never overlap",
     )
-    .made_by(hlc::generator)
+    .made_by(Inlined::<Hlc>::boxed)
     .without_node(),
 ];
 

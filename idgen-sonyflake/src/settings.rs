@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use idgen_core::layout::{Field, Kind, Layout, LayoutError};
 use idgen_core::text::Form;
-use idgen_core::{Name, Scheme, Timebase, TimebaseError, UnixTime};
+use idgen_core::{Name, Scheme, Timebase, UnixTime, ValueError};
 
 use crate::sonyflake::{DEFAULT_TICK, V2_START};
 
@@ -174,7 +174,7 @@ pub enum SettingsError {
         tick: Duration,
     },
     /// The tick length is more than 1 day, or the start time is out of range.
-    Timebase(TimebaseError),
+    Timebase(ValueError),
     /// The fields do not form a valid layout.
     Layout(LayoutError),
 }
@@ -202,8 +202,8 @@ impl fmt::Display for SettingsError {
 
 impl core::error::Error for SettingsError {}
 
-impl From<TimebaseError> for SettingsError {
-    fn from(error: TimebaseError) -> Self {
+impl From<ValueError> for SettingsError {
+    fn from(error: ValueError) -> Self {
         Self::Timebase(error)
     }
 }

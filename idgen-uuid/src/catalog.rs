@@ -1,12 +1,9 @@
 //! Describes the schemes of this crate, for programs that list them.
 
-use idgen_core::catalog::Setting::{Block, MaxDrift, MaxWait, Node};
-use idgen_core::catalog::{Entry, Setting, Settings};
-use idgen_core::generator::{BuildError, Builder, ErasedGenerator};
-use idgen_core::layout::{Layout, Parts};
-use idgen_core::{IdScheme, Name, Scheme};
+use idgen_core::blueprint::Inlined;
+use idgen_core::catalog::Entry;
 
-use crate::{UuidV1, UuidV3, UuidV4, UuidV5, UuidV6, UuidV7, UuidV8, gregorian};
+use crate::{UuidV1, UuidV3, UuidV4, UuidV5, UuidV6, UuidV7, UuidV8};
 
 /// The catalog entries for this crate's schemes.
 ///
@@ -19,9 +16,7 @@ pub const CATALOG: &[Entry] = &[
         "RFC 9562, section 5.1",
         "57 random bits in each 100 ns, or a node id and windows of time that never overlap",
     )
-    .made_by(|settings| {
-        gregorian_generator::<UuidV1>(settings, UuidV1::COUNTED, UuidV1::COUNTED_OF_NODE)
-    })
+    .made_by(Inlined::<UuidV1>::boxed)
     .without_node(),
     Entry::new::<UuidV3>(
         "the MD5 of a name; only for compatibility",
@@ -33,10 +28,7 @@ pub const CATALOG: &[Entry] = &[
         "RFC 9562, section 5.4",
         "122 random bits",
     )
-    .made_by(|settings| {
-        refuse::<UuidV4>(settings, &[Node, Block, MaxDrift, MaxWait])?;
-        Ok(Box::new(UuidV4::generator()))
-    })
+    .made_by(Inlined::<UuidV4>::boxed)
     .without_node(),
     Entry::new::<UuidV5>(
         "the SHA-1 of a name",
@@ -48,19 +40,14 @@ pub const CATALOG: &[Entry] = &[
         "RFC 9562, section 5.6",
         "57 random bits in each 100 ns, or a node id and windows of time that never overlap",
     )
-    .made_by(|settings| {
-        gregorian_generator::<UuidV6>(settings, UuidV6::COUNTED, UuidV6::COUNTED_OF_NODE)
-    })
+    .made_by(Inlined::<UuidV6>::boxed)
     .without_node(),
     Entry::new::<UuidV7>(
         "Unix milliseconds, a counter and 54 random bits: recommended",
         "RFC 9562, sections 5.7 and 6.2 (method 1)",
         "54 random bits, and a counter that starts at a random value in each millisecond",
     )
-    .made_by(|settings| {
-        refuse::<UuidV7>(settings, &[Node, Block])?;
-        Ok(Box::new(UuidV7::builder().settings(settings).tailed()?))
-    })
+    .made_by(Inlined::<UuidV7>::boxed)
     .without_node(),
     Entry::new::<UuidV8>(
         "122 custom bits: the SHA-256 of a name, or a 64-bit id",
@@ -68,24 +55,3 @@ pub const CATALOG: &[Entry] = &[
         "the names or the ids, and the namespace",
     ),
 ];
-
-/// A generator of version 1 or 6.
-fn gregorian_generator<S: IdScheme>(
-    settings: &Settings,
-    counted: Layout,
-    counted_of_node: Layout,
-) -> Result<Box<dyn ErasedGenerator>, BuildError> {
-    let builder = Builder::<S>::new().settings(settings);
-    let Some(node) = settings.node else {
-        return Ok(Box::new(builder.refined(counted).tailed()?));
-    };
-
-    Scheme::of::<S>().pack(Parts { node, ..Parts::default() })?;
-    let node = gregorian::with_random_clock(node);
-    Ok(Box::new(builder.refined(counted_of_node).node(node).shared()?))
-}
-
-/// Returns an error if a setting is given that the scheme's generators cannot use.
-fn refuse<S: IdScheme>(settings: &Settings, absent: &[Setting]) -> Result<(), BuildError> {
-    settings.refuse(Name::new(S::NAME), absent)
-}

@@ -9,6 +9,8 @@ use crate::gregorian;
 #[cfg(feature = "std")]
 use idgen_core::Id;
 #[cfg(feature = "std")]
+use idgen_core::blueprint::BuildShared;
+#[cfg(feature = "std")]
 use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
 
 /// A version 1 UUID: a 60-bit timestamp, a 14-bit clock sequence and a 48-bit node.
@@ -53,6 +55,10 @@ impl IdScheme for UuidV1 {
     const LINE: Layout = Self::COUNTED;
     const TIMEBASE: Option<Timebase> = Some(gregorian::TIMEBASE);
     const TEXT: Form = Form::Uuid;
+
+    #[cfg(feature = "std")]
+    const OPTIONAL_NODE: Option<BuildShared<Self>> =
+        Some(|settings| gregorian::with_node(&TIME, settings));
 }
 
 /// The first 66 bits: time, version and variant.

@@ -7,6 +7,8 @@ use idgen_core::{Id, IdScheme, Timebase};
 use crate::{UuidV1, gregorian};
 
 #[cfg(feature = "std")]
+use idgen_core::blueprint::BuildShared;
+#[cfg(feature = "std")]
 use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
 
 /// A version 6 UUID: a sortable 60-bit timestamp, a 14-bit clock sequence and a 48-bit node.
@@ -44,6 +46,10 @@ impl IdScheme for UuidV6 {
     const LINE: Layout = Self::COUNTED;
     const TIMEBASE: Option<Timebase> = Some(gregorian::TIMEBASE);
     const TEXT: Form = Form::Uuid;
+
+    #[cfg(feature = "std")]
+    const OPTIONAL_NODE: Option<BuildShared<Self>> =
+        Some(|settings| gregorian::with_node(&TIME, settings));
 }
 
 /// The first 66 bits: time, version and variant.

@@ -300,10 +300,10 @@ mod warning;
 // Few programs need these, so their pages stay in idgen-core.
 #[doc(no_inline)]
 pub use idgen_core::{
-    ClockSkewError, DatedError, FieldError, IntegerError, LayoutEndedError, Line, Name, NameError,
-    NoShardError, ReadyScheme, SequenceOverflowError, TickError, TimeConversionError,
-    TimeRangeError, TimebaseError, Window, WindowEndedError, WindowError, Windowed, Word, catalog,
-    clock, id, observer, random, restore, succession,
+    ClockSkewError, DatedError, FieldError, IntegerError, LayoutEndedError, Line, Name,
+    NoShardError, ReadyScheme, SequenceOverflowError, TimeConversionError, TimeRangeError,
+    ValueError, Window, WindowEndedError, WindowError, Windowed, Word, catalog, clock, id,
+    observer, random, restore, succession,
 };
 
 #[cfg(feature = "__db")]

@@ -298,8 +298,16 @@ mod typed {
     static INSTALLED: RwLock<Vec<PublicIds<Numbers>>> = RwLock::new(Vec::new());
 
     /// A typed id that serde serialises as its public string. Call [`PublicIds::install`] first.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+    ///
+    /// `{:?}` prints `Public(..)`, so that it cannot reveal the id.
+    #[derive(Clone, Copy, PartialEq, Eq, Hash)]
     pub struct Public<T>(pub T);
+
+    impl<T> std::fmt::Debug for Public<T> {
+        fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+            f.debug_tuple("Public").finish_non_exhaustive()
+        }
+    }
 
     impl<S> PublicIds<S> {
         /// Installs these keys for [`Public`] to use for the entity with this prefix, replacing any

@@ -6,9 +6,9 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use idgen::AnyIds;
 use idgen::clock::{Clock, SystemClock};
-use idgen::lease::PerProcess;
+use idgen::generator::AnyGenerator;
+use idgen::lease::{Leased, PerProcess};
 use idgen::metrics::Meter;
 
 use crate::metrics;
@@ -22,11 +22,12 @@ const REMEMBER_TIMEOUT_FOR: Duration = Duration::from_secs(2);
 /// Each store that has timed out, and the monotonic time until which it counts as unreachable.
 static UNREACHABLE: PerProcess<Mutex<Vec<(String, Duration)>>> = PerProcess::new();
 
-/// Closes the lease when it is dropped. It must be dropped after all other clones of `ids`, because
-/// the last clone would close the lease itself.
+/// Closes the lease when it is dropped. It must be dropped after all handles on that lease, because
+/// the last of them would close the lease itself.
 #[derive(Debug)]
 pub(crate) struct Ending {
-    pub(crate) ids: AnyIds,
+    /// `None` if the scheme needs no store.
+    pub(crate) lease: Option<Leased<AnyGenerator>>,
     /// The folder or the address, without a password. `None` if the scheme needs no store.
     pub(crate) place: Option<String>,
     /// `None` in a handle for tests.
@@ -40,17 +41,17 @@ impl Ending {
         }
 
         let begun = SystemClock.monotonic();
-        let Some(place) = &self.place else { return self.ids.close() };
+        let (Some(lease), Some(place)) = (&self.lease, &self.place) else { return };
 
         // If the store has just timed out, close in the background instead of waiting again.
         if unreachable_stores().iter().any(|(known, until)| known == place && begun < *until) {
-            let ids = self.ids.clone();
-            if idgen_fork::spawn("idgen-close", move || ids.close()).is_ok() {
+            let lease = lease.clone();
+            if idgen_fork::spawn("idgen-close", move || lease.close()).is_ok() {
                 return;
             }
         }
 
-        self.ids.close();
+        lease.close();
 
         let now = SystemClock.monotonic();
         if now - begun >= CLOSE_TIMEOUT {

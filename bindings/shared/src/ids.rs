@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen::generator::ErasedGenerator;
-use idgen::metrics::{Handle as _, Meter, OpenedGenerator};
+use idgen::metrics::{Meter, OpenedGenerator};
 use idgen::{AnyIds, GenerateError, Place, Recipe, lease};
 
 use crate::ending::Ending;
@@ -38,7 +38,7 @@ struct Shared {
     sharers: Arc<Sharers>,
     /// In a handle from `with_field`: the handle that was opened, and that closes the lease.
     owner: Option<Ids>,
-    /// It must be the last field, so that it is dropped after the other clones of `ids`.
+    /// It must be the last field, so that it is dropped after `ids`, which shares its lease.
     ending: Arc<Ending>,
 }
 
@@ -107,9 +107,7 @@ impl Ids {
             });
             let ids = if counts_calls { ids.with_meter(meter.clone()) } else { ids };
 
-            let home = home.transpose()?;
-            let ending = Ending { ids, place: home.as_ref().map(Home::place), meter: Some(meter) };
-            Ok(Self::new(ending, home))
+            Ok(Self::new(ids, home.transpose()?, Some(meter)))
         })
     }
 
@@ -119,12 +117,12 @@ impl Ids {
     /// # Errors
     /// Returns an error if the scheme is unknown.
     pub fn for_test(scheme: &str, seed: u64) -> Result<Self, Error> {
-        let ending = Ending { ids: AnyIds::for_test(scheme, seed)?, place: None, meter: None };
-        Ok(Self::new(ending, None))
+        Ok(Self::new(AnyIds::for_test(scheme, seed)?, None, None))
     }
 
-    fn new(ending: Ending, home: Option<Home>) -> Self {
-        let ids = ending.ids.clone();
+    fn new(ids: AnyIds, home: Option<Home>, meter: Option<Meter>) -> Self {
+        let place = home.as_ref().map(Home::place);
+        let ending = Ending { lease: ids.lease().cloned(), place, meter };
         Self::listed(Shared {
             bits: ids.scheme().layout.width(),
             ids,
@@ -283,14 +281,14 @@ impl Ids {
     /// Whether the handle's calls are counted and timed.
     #[must_use]
     pub fn is_measured(&self) -> bool {
-        self.0.ids.metered().is_some()
+        self.0.ids.meter().is_some()
     }
 
     /// This handle's metrics in the OpenMetrics text format. Empty unless the handle is measured.
     #[must_use]
     pub fn metrics(&self) -> String {
-        let Some(ids) = self.0.ids.metered() else { return String::new() };
-        metrics::of_process().encode_meter(ids.meter())
+        let Some(meter) = self.0.ids.meter() else { return String::new() };
+        metrics::of_process().encode_meter(meter)
     }
 
     /// This handle's `generator` label in [`metrics`](crate::metrics()). `None` for a test handle.

@@ -100,9 +100,12 @@ pub use rules::verdict;
 pub use rules::{choice, grant};
 #[cfg(feature = "conformance")]
 pub use stores::conformance;
+pub use stores::folder::FileStore;
 #[doc(hidden)]
 pub use stores::folder::LockoutCheck;
-pub use stores::folder::{Disk, FileStore, Folder, Lock, SystemDisk};
+#[doc(hidden)]
+pub use stores::folder::{Disk, Folder, Lock, SystemDisk};
+#[doc(hidden)]
 pub use stores::remote;
 #[doc(hidden)]
 pub use text::{folder_name, password, saved, shell, warning::warn};

@@ -8,7 +8,9 @@ use core::fmt;
 use idgen_lease::ReserveHealth;
 use idgen_range::{State, Status};
 use prometheus_client::collector::Collector;
-use prometheus_client::encoding::{DescriptorEncoder, MetricEncoder, NoLabelSet, text};
+use prometheus_client::encoding::{
+    DescriptorEncoder, MetricEncoder, NoLabelSet, prometheus_text, text,
+};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::Registry;
 
@@ -284,37 +286,25 @@ pub(crate) fn sequence_to_text(sequence: Status) -> String {
     })
 }
 
-/// Converts our OpenMetrics text to Prometheus' text format, which has no end marker, and in which
-/// a counter's help and type have the suffix `_total`.
-pub(crate) fn in_prometheus_format(open_metrics: &str) -> String {
-    let counters: Vec<_> = open_metrics
-        .lines()
-        .filter_map(|line| line.strip_prefix("# TYPE ")?.strip_suffix(" counter"))
-        .collect();
-
-    let mut text = String::with_capacity(open_metrics.len());
-    for line in open_metrics.lines() {
-        let mut words = line.splitn(4, ' ');
-        match [words.next(), words.next(), words.next(), words.next()] {
-            [Some("#"), Some("EOF"), ..] => continue,
-            [Some("#"), Some(keyword), Some(name), Some(rest)] if counters.contains(&name) => {
-                text.extend(["# ", keyword, " ", name, "_total ", rest]);
-            }
-            _ => text.push_str(line),
-        }
-        text.push('\n');
-    }
-    text
+pub(crate) fn to_prometheus_text(snapshot: Snapshot) -> String {
+    encoded_by(prometheus_text::encode, move |out| encode(&snapshot, out))
 }
 
 fn text_of(
-    encode: impl Fn(&mut DescriptorEncoder<'_>) -> fmt::Result + Send + Sync + 'static,
+    collect: impl Fn(&mut DescriptorEncoder<'_>) -> fmt::Result + Send + Sync + 'static,
+) -> String {
+    encoded_by(text::encode, collect)
+}
+
+fn encoded_by(
+    encoder: fn(&mut String, &Registry) -> fmt::Result,
+    collect: impl Fn(&mut DescriptorEncoder<'_>) -> fmt::Result + Send + Sync + 'static,
 ) -> String {
     let mut registry = Registry::default();
-    registry.register_collector(Box::new(Scrape(encode)));
+    registry.register_collector(Box::new(Scrape(collect)));
 
     let mut encoded = String::new();
-    let written = text::encode(&mut encoded, &registry);
+    let written = encoder(&mut encoded, &registry);
     debug_assert!(written.is_ok(), "writing to a string cannot fail");
     encoded
 }

@@ -55,10 +55,16 @@ impl Histogram {
 
     #[inline]
     pub(crate) fn record_nanos(&mut self, nanos: u64) {
+        self.record_many(1, nanos);
+    }
+
+    /// Records `count` equal durations.
+    #[inline]
+    pub(crate) fn record_many(&mut self, count: u64, nanos: u64) {
         // Most calls fall into one of the first buckets, so this is faster than a binary search.
         let bucket = BOUNDS_NANOS.iter().take_while(|&&bound| bound < nanos).count();
-        self.counts[bucket] += 1;
-        self.sum_nanos += u128::from(nanos);
+        self.counts[bucket] += count;
+        self.sum_nanos += u128::from(count) * u128::from(nanos);
     }
 
     pub(crate) fn add(&mut self, other: &Self) {

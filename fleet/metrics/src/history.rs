@@ -86,6 +86,11 @@ impl History {
         &mut self.current
     }
 
+    /// Returns the activity of the second that the history has reached.
+    pub(crate) const fn current(&mut self) -> &mut Activity {
+        &mut self.current
+    }
+
     /// Advances the history to the second `now`. The history never moves backwards.
     #[inline]
     pub(crate) fn advance_to(&mut self, now: u64) {

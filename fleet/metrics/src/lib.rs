@@ -28,7 +28,7 @@
 //! |---|---|
 //! | [`Metrics`] | all measurements of a process |
 //! | [`Meter`] | records what the generators of one namespace do |
-//! | [`Metered`] | a generator that reports each call to a meter |
+//! | [`Metered`] | wraps a low-level generator, and reports each call to a meter |
 //! | [`Requests`] | records the requests of one protocol, for servers |
 //! | [`Snapshot`] | a copy of all measurements, for custom reporting |
 //! | [`Alert`] | a rule of [`ALERT_RULES`] that fires in a snapshot |
@@ -74,11 +74,9 @@ pub use histogram::Histogram;
 pub use history::{Activity, History};
 pub use lease::LeaseSnapshot;
 #[doc(hidden)]
-pub use meter::OpenedGenerator;
+pub use meter::{Call, OpenedGenerator};
 pub use meter::{GeneratorSnapshot, Meter};
 pub use metered::Metered;
-#[doc(hidden)]
-pub use metered::handle::Handle;
 pub use metrics::Metrics;
 pub use requests::{Outcome, Requests, RequestsSnapshot};
 #[doc(hidden)]

@@ -11,10 +11,13 @@
 //!   the lease's current state.
 //!
 //! One lock guards all measurements, which is cheaper than an atomic operation for each. Calls that
-//! return a single id are [buffered](pending) first.
+//! return a single id are [buffered](pending) first, and a busy thread times only
+//! [a sample](sampling) of them.
 
+mod call;
 mod pending;
 mod registry;
+mod sampling;
 
 use core::time::Duration;
 use std::collections::VecDeque;
@@ -23,7 +26,7 @@ use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use idgen_core::{Name, Scheme, Stall, UnixTime};
 use idgen_lease::{Event, LeaseProbe, PerProcess, ReserveHealth, Watch};
 
-use crate::clock::{CallStart, CallTime, SampledClock};
+use crate::clock::{CallTime, SampledClock};
 use crate::collisions::{Detector, hash};
 use crate::history::History;
 use crate::inherited::Inherited;
@@ -31,8 +34,10 @@ use crate::labels::Label;
 use crate::lease::{LeaseSetup, LeaseSnapshot, LeaseView};
 use crate::lock::lock;
 
-use pending::{Call, PendingCalls};
+pub use call::Call;
+use pending::{PendingCall, PendingCalls};
 pub(crate) use registry::Meters;
+use sampling::{Slot, Slots};
 
 /// A meter remembers up to `RECENT` recent ids, and takes at most `RECENT_PER_CALL` of them from
 /// any one call.
@@ -41,8 +46,9 @@ const RECENT_PER_CALL: usize = 16;
 
 /// Records what the generators of one namespace do. Clones share their measurements.
 ///
-/// [`Metered`](crate::Metered) calls the recording methods for you. `Ids::measured` also exports
-/// the handle's lease. For a lease that you build yourself, pass a clone of the meter to
+/// [`Metered`](crate::Metered) calls the recording methods for you. So does a handle from
+/// `Ids::measured`, which also exports its lease.
+/// For a lease that you build yourself, pass a clone of the meter to
 /// [`Lease::watch`](idgen_lease::Lease::watch). Each meter can watch only one lease.
 #[derive(Clone, Debug)]
 pub struct Meter(Arc<Inner>);
@@ -61,7 +67,8 @@ pub struct GeneratorSnapshot {
     pub collisions: u64,
     /// The last of the repeated ids.
     pub last_collision: Option<u128>,
-    /// Up to 256 recent ids, newest first. A batch contributes up to 16, spread over the batch.
+    /// Up to 256 recent ids, newest first. A batch contributes up to 16, spread over the batch,
+    /// and a busy thread contributes a sample.
     pub recent: Vec<u128>,
     /// The share of the layout's ticks that have passed, 0 to 1. `None` if ids have no tick.
     pub space_used: Option<f64>,
@@ -123,6 +130,8 @@ struct Inner {
 struct Calls {
     /// Single-id calls that are not yet recorded in `state`.
     pending: PendingCalls,
+    /// Counts the untimed calls of each thread.
+    slots: Slots,
     state: Mutex<State>,
 }
 
@@ -139,7 +148,7 @@ struct State {
     /// The latest tick that was counted as an overflow.
     overflowed: Option<u64>,
     /// Space for sorting the pending calls. It is kept to save an allocation.
-    drained: Vec<Call>,
+    drained: Vec<PendingCall>,
 }
 
 impl State {
@@ -165,6 +174,14 @@ impl State {
             self.recent.truncate(RECENT - 1);
             self.recent.push_front(part[index].into());
         }
+    }
+
+    /// Records a thread's untimed calls, in the latest second that had any activity.
+    fn collect(&mut self, slot: &Slot) {
+        let (calls, nanos) = slot.collect();
+        let activity = self.history.current();
+        activity.count += calls;
+        activity.latency.record_many(calls, nanos);
     }
 }
 
@@ -259,7 +276,7 @@ impl Meter {
         // The state is large, so it is not allocated for a generator that reports no calls.
         if *counts_calls {
             let second = clock.second();
-            let mut state = self.state();
+            let mut state = self.complete_state();
             state.history.advance_to(second);
             snapshot.history = state.history.clone();
             snapshot.collisions = state.collisions;
@@ -292,9 +309,26 @@ impl Meter {
     }
 
     /// Identifies the meter, and is the same for all its clones.
+    #[doc(hidden)]
     #[inline]
-    pub(crate) fn address(&self) -> usize {
+    #[must_use]
+    pub fn address(&self) -> usize {
         Arc::as_ptr(&self.0).addr()
+    }
+
+    /// Counts the id from `attempt` without timing it. `attempt` must never wait. If this returns
+    /// `None`, it has failed or was not called, and the caller makes a timed [`Call`].
+    #[doc(hidden)]
+    #[inline(always)]
+    pub fn untimed<I>(&self, attempt: impl FnOnce() -> Option<I>) -> Option<I> {
+        let slot = self.0.calls.existing()?.slots.own()?;
+        if !slot.has_grant() {
+            return None;
+        }
+
+        let id = attempt()?;
+        slot.count_untimed();
+        Some(id)
     }
 
     /// The label without its suffix.
@@ -316,7 +350,7 @@ impl Meter {
 
     pub(crate) fn rate(&self) -> f64 {
         let second = self.0.clock.second();
-        let history = &mut self.state().history;
+        let history = &mut self.complete_state().history;
         history.advance_to(second);
         history.rate()
     }
@@ -326,21 +360,27 @@ impl Meter {
         self.0.clock.monotonic()
     }
 
-    /// Starts timing a call.
-    #[inline]
-    pub(crate) fn start(&self) -> CallStart {
-        self.0.clock.start()
+    /// Records a timed call that returned one id. If the thread is busy, also grants it untimed calls.
+    fn record_sample(&self, id: u128, time: CallTime, has_waited: bool) {
+        match self.0.calls.here().slots.claim() {
+            Some(slot) if !slot.has_grant() && slot.count_timed(time.second) => {
+                let mut state = self.state();
+                state.record(&[id], time);
+                state.collect(slot);
+                slot.grant(time, has_waited);
+            }
+            _ => self.record_one(id, time),
+        }
     }
 
-    /// Records the ids of a call that began at `start`, and has just ended.
-    pub(crate) fn issued_since<I: Copy + Into<u128>>(&self, ids: &[I], start: CallStart) {
-        let time = self.0.clock.stop(start);
-        self.record(ids, time);
-    }
-
-    /// Like [`issued_since`](Self::issued_since), for a call that returned one id.
-    pub(crate) fn issued_one_since(&self, id: u128, start: CallStart) {
-        self.record_one(id, self.0.clock.stop(start));
+    /// Records a call that failed. If it returned ids, its latency was recorded with them.
+    fn record_failure(&self, time: CallTime, has_no_ids: bool) {
+        let mut state = self.state();
+        let activity = state.history.at(time.second);
+        activity.errors += 1;
+        if has_no_ids {
+            activity.latency.record_nanos(time.nanos);
+        }
     }
 
     fn record<I: Copy + Into<u128>>(&self, ids: &[I], time: CallTime) {
@@ -371,6 +411,15 @@ impl Meter {
             state.record(&[id], time);
         }
         state.drained = drained;
+        state
+    }
+
+    /// Like `state`, but also records the untimed calls of all threads.
+    fn complete_state(&self) -> MutexGuard<'_, State> {
+        let mut state = self.state();
+        for slot in self.0.calls.here().slots.iter() {
+            state.collect(slot);
+        }
         state
     }
 

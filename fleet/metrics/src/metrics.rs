@@ -99,7 +99,7 @@ impl Metrics {
 
     /// Returns the meter of a namespace. The first call creates the meter and sets its scheme.
     ///
-    /// A meter uses up to 450 KiB of memory and is never removed, so do not let clients choose
+    /// A meter uses up to 470 KiB of memory and is never removed, so do not let clients choose
     /// namespaces freely.
     #[must_use]
     pub fn meter(&self, namespace: &str, scheme: &Scheme) -> Meter {
@@ -251,7 +251,7 @@ impl Metrics {
     /// writes. Serve it with [`PROMETHEUS_CONTENT_TYPE`](crate::PROMETHEUS_CONTENT_TYPE).
     #[must_use]
     pub fn encode_prometheus(&self) -> String {
-        exposition::in_prometheus_format(&self.encode())
+        exposition::to_prometheus_text(self.snapshot())
     }
 
     /// Encodes only the clock and this meter, whose label then has no suffix.

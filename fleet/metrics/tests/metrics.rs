@@ -12,7 +12,7 @@ use idgen_core::clock::{Clock, ClockTicks, Disciplined, NtpState, ScriptedClock,
 use idgen_core::generator::{Builder, Generator, Shared};
 use idgen_core::{FillError, GenerateError, Id, Scheme, Stall, UnixTime};
 use idgen_lease::{FileStore, Lease, SystemDisk};
-use idgen_metrics::{Meter, Metered, Metrics, Outcome, WatchedSequence};
+use idgen_metrics::{Call, Meter, Metered, Metrics, Outcome, WatchedSequence};
 use idgen_range::{Entry, Error, FileSequences, Options, SequenceStore, Sequences};
 use idgen_rig::wait_until;
 use idgen_snowflake::Snowflake;
@@ -173,6 +173,48 @@ fn latency_includes_the_wait_for_the_next_tick() {
     assert_eq!(used_buckets, [(3e-9, 1), (1e-4, 1)]);
 }
 
+/// Makes one call as a measured handle does. Returns whether it was timed.
+fn call(process: &Process, id: u64, took: Duration, waits: bool) -> bool {
+    let attempt = || (!waits).then(|| process.clock.advance(took));
+    if process.meter.untimed(attempt).is_some() {
+        return false;
+    }
+
+    let mut call = Call::begin(Some(&process.meter));
+    call.attempt(|| if waits { Err(Stall::NoShard) } else { Ok(()) });
+    process.clock.advance(took);
+    call.end(&Ok(id));
+    true
+}
+
+#[test]
+fn sampling_shows_every_wait_and_keeps_the_shares_of_the_other_calls() {
+    let process = Process::new();
+    let mut timed = 0;
+    for id in 0..400_000 {
+        let (nanos, waits) = match id % 1_000 {
+            999 => (200_000, true),
+            _ if id % 4 == 0 => (200, false),
+            _ => (20, false),
+        };
+        timed += u32::from(call(&process, id, Duration::from_nanos(nanos), waits));
+    }
+    assert!((2_000..6_000).contains(&timed), "{timed}");
+
+    let total = process.meter.snapshot().history.total();
+    let used_buckets = total.latency.buckets().filter(|&(_, count)| count > 0);
+    let counts: Vec<_> = used_buckets.map(|(_, count)| count).collect();
+    let [fast, slow, waited] = counts[..] else { panic!("{counts:?}") };
+    assert_eq!((total.count, fast + slow, waited), (400_000, 399_600, 400));
+    assert!((85_000..115_000).contains(&slow), "{slow}");
+}
+
+#[test]
+fn a_quiet_thread_times_every_call() {
+    let process = Process::new();
+    assert!((0..2_000).all(|id| call(&process, id, SECOND / 200, false)));
+}
+
 #[test]
 fn latency_alerts_when_over_one_call_in_a_hundred_is_slow() {
     for (slow_calls, expected) in [(99, &[][..]), (101, &["IdgenLatencyHigh"])] {
@@ -269,6 +311,7 @@ fn a_lease_runs_out_while_its_folder_is_unusable() {
     process.clock.advance(SECOND);
     assert_eq!(process.scrape("lease_remaining"), 0.0);
     assert_eq!(process.scrape("generation_errors"), 2.0);
+    assert_eq!(process.scrape("generation_latency_seconds_count"), 2.0);
     assert_eq!(process.alerts(), ["IdgenGenerationFailing", "IdgenLeaseFailing"]);
 }
 

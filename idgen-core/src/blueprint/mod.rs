@@ -1,20 +1,26 @@
-//! Chooses and builds the generator for a layout. The handles, the configuration files and the
-//! testkit all use this one decision. The module is internal to idgen: its paths stay, but
-//! signatures and behaviour may change in any release.
+//! Chooses and builds the generator for a layout. The handles, the catalog, the configuration files
+//! and the testkit all use this one decision.
 //!
 //! **Invariant:** the layout and the timebase alone choose the [`Method`], so a type and a file with
 //! the same layout need the same lease.
 
 mod building;
+#[cfg(feature = "random")]
+mod inlined;
 mod method;
 mod risks;
+mod shape;
 mod uuid;
 
+#[cfg(feature = "random")]
+pub use inlined::Inlined;
 pub use method::Method;
+pub use shape::Shape;
+
+pub use crate::scheme::BuildShared;
 
 use self::method::{is_wide, unsupported_field};
-use crate::catalog::Settings;
-use crate::generator::{AnyGenerator, BuildError};
+use crate::generator::BuildError;
 use crate::layout::{Kind, Layout, Shifts};
 use crate::{IdScheme, Scheme};
 
@@ -33,8 +39,6 @@ pub struct Blueprint {
     line: Layout,
     /// Whether the sequence of `line` is the user's choice.
     has_own_sequence: bool,
-    /// For a type, this function has the layout compiled in.
-    build: fn(&Self, &Settings) -> Result<AnyGenerator, BuildError>,
 }
 
 impl Blueprint {
@@ -65,14 +69,19 @@ impl Blueprint {
     /// counter.
     pub fn of<S: IdScheme>() -> Result<Self, BuildError> {
         let scheme = Scheme::of::<S>();
-        let blueprint = Self::with_line(scheme, Method::of(&scheme)?, S::LINE)?;
-        Ok(Self { build: Self::build_typed::<S>, ..blueprint })
+        Self::with_line(scheme, Method::of(&scheme)?, S::LINE)
     }
 
     /// Returns the generation method.
     #[must_use]
     pub const fn method(&self) -> Method {
         self.method
+    }
+
+    /// Returns the kind of generator that the scheme gets.
+    #[must_use]
+    pub const fn shape(&self) -> Shape {
+        Shape::of(self.method, &self.line)
     }
 
     /// Returns the layout that the generator fills in. It may use some of the scheme's random bits
@@ -103,7 +112,7 @@ impl Blueprint {
             _ => layout,
         };
 
-        let blueprint = Self { scheme, method, line, has_own_sequence, build: Self::build_erased };
+        let blueprint = Self { scheme, method, line, has_own_sequence };
         Shifts::for_layout(&blueprint.counted(), 0)?;
         Shifts::for_layout(&line.sequence_alone(), 0)?;
         Ok(blueprint)

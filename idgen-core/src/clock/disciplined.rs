@@ -31,11 +31,12 @@ use core::time::Duration;
 
 use self::track::AtomicTrack;
 use super::discipline::{
-    ClockCounts, ClockEvent, ClockHealth, ClockObserver, ClockState, Discipline, DisciplineError,
+    ClockCounts, ClockEvent, ClockHealth, ClockObserver, ClockState, Discipline,
     DisciplineSettings, Gap, OnAlert, PACE_VALID_NANOS, Pace, Reading, Slew, Track, nanos,
 };
 use super::{Clock, NtpState};
 use crate::UnixTime;
+use crate::ValueError;
 use crate::observer::Silent;
 use crate::sync::{AtomicU64, ForkCell, Ordering};
 
@@ -156,7 +157,7 @@ impl<C: Clock> Disciplined<C> {
     ///
     /// # Errors
     /// Returns an error if the thresholds are invalid: see [`DisciplineSettings::check`].
-    pub fn with(clock: C, settings: DisciplineSettings) -> Result<Self, DisciplineError> {
+    pub fn with(clock: C, settings: DisciplineSettings) -> Result<Self, ValueError> {
         Self::observed(clock, settings, Silent)
     }
 }
@@ -171,7 +172,7 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
         clock: C,
         settings: DisciplineSettings,
         observer: O,
-    ) -> Result<Self, DisciplineError> {
+    ) -> Result<Self, ValueError> {
         settings.check()?;
         Ok(Self::new_unchecked(clock, settings, observer))
     }

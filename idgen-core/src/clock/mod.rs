@@ -31,13 +31,18 @@ mod ticks;
 #[cfg(feature = "counter")]
 pub use counter::CounterClock;
 pub use discipline::{
-    ClockCounts, ClockEvent, ClockEvents, ClockHealth, ClockObserver, ClockState, Discipline,
-    DisciplineError, DisciplineSettings, Gap, OnAlert, Reading,
+    ClockCounts, ClockEvent, ClockHealth, ClockObserver, ClockState, DisciplineSettings, Gap,
+    OnAlert,
 };
+#[doc(hidden)]
+pub use discipline::{ClockEvents, Discipline, Reading};
 pub use disciplined::Disciplined;
 pub use ntp::NtpState;
 #[cfg(feature = "std")]
-pub use process::{LateObserver, ProcessClock};
+#[doc(hidden)]
+pub use process::LateObserver;
+#[cfg(feature = "std")]
+pub use process::ProcessClock;
 pub use scripted::ScriptedClock;
 #[cfg(feature = "std")]
 pub use system::SystemClock;

@@ -5,8 +5,14 @@ use std::boxed::Box;
 
 use once_cell::race::OnceBox;
 
-use super::discipline::{ClockEvent, ClockObserver, DisciplineError, DisciplineSettings};
+use super::discipline::{ClockEvent, ClockObserver, DisciplineSettings};
 use super::{Disciplined, SystemClock};
+
+use crate::ValueError;
+
+const IN_USE: ValueError = ValueError::new(
+    "the process clock is already in use; configure it before creating the first generator",
+);
 
 /// The process-wide clock: the system clock, with large jumps smoothed out by [`Disciplined`].
 /// [`Ticker::global`](super::Ticker::global) follows it, and so does every generator without a
@@ -62,9 +68,9 @@ impl ProcessClock {
     ///
     /// # Errors
     /// Returns an error if the thresholds are invalid, or the clock is already in use.
-    pub fn configure(settings: DisciplineSettings) -> Result<&'static Self, DisciplineError> {
+    pub fn configure(settings: DisciplineSettings) -> Result<&'static Self, ValueError> {
         let clock = Self::observed(SystemClock, settings, LateObserver::default())?;
-        GLOBAL.set(Box::new(clock)).map_err(|_| DisciplineError::InUse)?;
+        GLOBAL.set(Box::new(clock)).map_err(|_| IN_USE)?;
         Ok(Self::global())
     }
 }

@@ -10,8 +10,7 @@ use crate::{Id, IdScheme, IntegerError, Name, Word};
 
 /// An error for a column value that is not a valid id of the scheme.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum ColumnError {
+pub(super) enum ColumnError {
     /// The integer is negative.
     Negative {
         /// The negative value that was read from the column.

@@ -14,7 +14,7 @@
 //! and bytes are in big-endian order.
 //!
 //! **Invariant:** every id that is read is valid for its scheme. Reading any other value returns a
-//! [`ColumnError`] that shows the value. NULL is an error too, unless you read an `Option`. Writing
+//! error that shows the value. NULL is an error too, unless you read an `Option`. Writing
 //! an id of 2^63 or more as a signed integer returns an [`IntegerError`](crate::IntegerError).
 
 mod column;
@@ -28,4 +28,4 @@ mod sqlx;
 #[cfg(feature = "tokio-postgres")]
 mod tokio_postgres;
 
-pub use column::ColumnError;
+use column::ColumnError;

@@ -1,6 +1,5 @@
 //! One concrete type for the generator of any scheme.
 
-use core::any::TypeId;
 use core::fmt;
 use std::boxed::Box;
 
@@ -50,22 +49,6 @@ pub(super) enum Inner {
 }
 
 impl AnyGenerator {
-    /// Takes the generator out of its trait object, if it has the type `G`.
-    #[doc(hidden)]
-    #[expect(clippy::result_large_err, reason = "a handle calls this once for each generator")]
-    pub fn downcast<G: ErasedGenerator + 'static>(self) -> Result<G, Self> {
-        match self.0 {
-            // Dereference the box first: it is a generator too, and would report its own type.
-            Inner::Other(ids) if (*ids).generator_type() == TypeId::of::<G>() => {
-                match ids.into_castable().map(|ids| ids.downcast()) {
-                    Some(Ok(ids)) => Ok(*ids),
-                    _ => unreachable!("a type that a handle asks for implements `into_castable`"),
-                }
-            }
-            _ => Err(self),
-        }
-    }
-
     /// Converts the generator into a boxed trait object.
     #[doc(hidden)]
     #[must_use]

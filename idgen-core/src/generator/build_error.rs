@@ -5,7 +5,7 @@ use core::fmt;
 use crate::layout::{LayoutError, RangeError};
 use crate::stall::{MISSING_SHARD_ADVICE, MissingDataAdvice};
 use crate::wraps::wraps;
-use crate::{Name, TickError, UnixTime, WindowError};
+use crate::{Name, UnixTime, ValueError, WindowError};
 
 /// An error returned when a generator cannot be built from its settings.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub enum BuildError {
     /// The window is not valid for the layout.
     Window(WindowError),
     /// The clock shows a time outside the range of the scheme's ticks.
-    Time(TickError),
+    Time(ValueError),
     /// The clock shows a time after the layout's last tick.
     Ended {
         /// The name of the scheme.
@@ -164,7 +164,7 @@ impl fmt::Display for BuildError {
 
 impl core::error::Error for BuildError {}
 
-wraps!(BuildError: Range(RangeError), Layout(LayoutError), Window(WindowError), Time(TickError));
+wraps!(BuildError: Range(RangeError), Layout(LayoutError), Window(WindowError), Time(ValueError));
 
 impl fmt::Debug for BuildError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

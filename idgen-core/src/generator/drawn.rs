@@ -1,9 +1,7 @@
 //! The generator of schemes that consist of random bits only.
 
-use core::any::Any;
 use core::fmt;
 use core::marker::PhantomData;
-use std::boxed::Box;
 
 use super::{ErasedGenerator, Generator};
 use crate::random::{RandomSource, SystemRandom};
@@ -115,13 +113,6 @@ impl<S: IdScheme, R: RandomSource> Generator for Drawn<S, R> {
 impl<S: IdScheme, R: RandomSource> ErasedGenerator for Drawn<S, R> {
     fn scheme(&self) -> &Scheme {
         const { &Scheme::of::<S>() }
-    }
-
-    fn into_castable(self: Box<Self>) -> Option<Box<dyn Any>>
-    where
-        Self: 'static,
-    {
-        Some(self)
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {

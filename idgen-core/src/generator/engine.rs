@@ -281,7 +281,7 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
 
 /// Wraps an integer that a generator of the scheme has made.
 #[inline]
-pub(super) fn id_of<S: IdScheme>(word: u128) -> Id<S> {
+pub(crate) fn id_of<S: IdScheme>(word: u128) -> Id<S> {
     // The integer is as wide as the layout, so the conversion always succeeds.
     Id::from_word_unchecked(S::Word::from_u128(word).unwrap_or_default())
 }

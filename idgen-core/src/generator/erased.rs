@@ -1,9 +1,5 @@
 //! Type-erased generators, for programs that choose a scheme at run time.
 
-#[cfg(feature = "std")]
-use core::any::Any;
-use core::any::TypeId;
-
 use super::Shared;
 use super::engine::LineShifts;
 use crate::clock::Ticks;
@@ -73,23 +69,10 @@ pub trait ErasedGenerator: Send + Sync {
         None
     }
 
-    /// The type behind a trait object.
+    /// The twin of `Generator::reports_to`.
     #[doc(hidden)]
-    fn generator_type(&self) -> TypeId
-    where
-        Self: 'static,
-    {
-        TypeId::of::<Self>()
-    }
-
-    /// The generator as a value that can be cast back to its type, if a typed handle can inline it.
-    #[cfg(feature = "std")]
-    #[doc(hidden)]
-    fn into_castable(self: Box<Self>) -> Option<Box<dyn Any>>
-    where
-        Self: 'static,
-    {
-        None
+    fn reports_words_to(&self, _meter: usize) -> bool {
+        false
     }
 
     /// Returns the next id as an integer, without waiting. See
@@ -124,14 +107,6 @@ pub trait ErasedGenerator: Send + Sync {
 impl<S: IdScheme, T: Ticks, O: Observer> ErasedGenerator for Shared<S, T, O> {
     fn scheme(&self) -> &Scheme {
         const { &Scheme::of::<S>() }
-    }
-
-    #[cfg(feature = "std")]
-    fn into_castable(self: Box<Self>) -> Option<Box<dyn Any>>
-    where
-        Self: 'static,
-    {
-        Some(self)
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
@@ -220,6 +195,10 @@ impl<G: ErasedGenerator + ?Sized> ErasedGenerator for Box<G> {
 
     fn present_tick(&self) -> Option<u64> {
         (**self).present_tick()
+    }
+
+    fn reports_words_to(&self, meter: usize) -> bool {
+        (**self).reports_words_to(meter)
     }
 
     #[inline]

@@ -16,8 +16,7 @@
 //!
 //! `Tailed`, `Monotonic`, `SharedMonotonic` and `Drawn` need the `random` feature.
 //!
-//! [`Lazy`] holds any generator in a `static` and creates it on first use. `Ready` is a `Tailed`
-//! without settings; `UuidV7::generate()` and similar functions use `Ready`.
+//! [`Lazy`] holds any generator in a `static` and creates it on first use.
 //!
 //! All generators except `Monotonic`, `SharedMonotonic` and `Drawn` are built on a
 //! [`Line`](crate::Line), an atomic counter over tick and sequence. Generators that share a `Line`
@@ -33,9 +32,8 @@ mod custom;
 mod custom_random_tail;
 #[cfg(feature = "random")]
 mod drawn;
-mod engine;
+pub(crate) mod engine;
 mod erased;
-mod issuer;
 mod lane;
 #[cfg(feature = "std")]
 mod laned;
@@ -72,14 +70,13 @@ mod with_random_bits;
 pub use any::AnyGenerator;
 pub use build_error::BuildError;
 pub use builder::{AtRunTime, Builder};
+#[doc(hidden)]
 pub use custom::Custom;
 #[cfg(feature = "random")]
 pub(crate) use drawn::CustomRandom;
 #[cfg(feature = "random")]
 pub use drawn::Drawn;
 pub use erased::ErasedGenerator;
-#[doc(hidden)]
-pub use issuer::Issuer;
 pub use lane::Lane;
 #[cfg(feature = "std")]
 pub use laned::Laned;
@@ -89,6 +86,7 @@ pub use lazy::Lazy;
 pub use monotonic::Monotonic;
 pub use patience::Patience;
 #[cfg(feature = "random")]
+#[doc(hidden)]
 pub use ready::Ready;
 pub use shared::Shared;
 #[cfg(feature = "random")]
@@ -235,6 +233,13 @@ pub trait Generator: Send + Sync {
     fn generate_boxed(&self) -> BoxedGenerate<'_, Self::Scheme> {
         Box::pin(async { self.generate() })
     }
+
+    /// Returns whether this generator reports its calls to the meter with this address. A wrapper
+    /// then does not report them again, which would count as collisions.
+    #[doc(hidden)]
+    fn reports_to(&self, _meter: usize) -> bool {
+        false
+    }
 }
 
 /// Implements `Generator` for a pointer to a generator. `generate_or` keeps its default
@@ -272,6 +277,10 @@ macro_rules! forward {
             #[cfg(feature = "alloc")]
             fn generate_boxed(&self) -> BoxedGenerate<'_, G::Scheme> {
                 G::generate_boxed(self)
+            }
+
+            fn reports_to(&self, meter: usize) -> bool {
+                G::reports_to(self, meter)
             }
         }
     };

@@ -1,10 +1,8 @@
 //! The monotonic generator for all threads.
 
-use core::any::Any;
 use core::fmt;
 use core::marker::PhantomData;
 use core::time::Duration;
-use std::boxed::Box;
 
 use super::engine::id_of;
 use super::monotonic::{Last, Monotonic, Stepper};
@@ -292,13 +290,6 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> ErasedGenerator for SharedMonotonic
 
     fn present_tick(&self) -> Option<u64> {
         Some(self.ticks.read().max(self.after.load(Ordering::Relaxed).saturating_sub(1)))
-    }
-
-    fn into_castable(self: Box<Self>) -> Option<Box<dyn Any>>
-    where
-        Self: 'static,
-    {
-        Some(self)
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {

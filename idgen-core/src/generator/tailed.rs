@@ -1,9 +1,7 @@
 //! The generator of schemes that end in random bits: each id has a tick, a sequence and new random
 //! bits.
 
-use core::any::Any;
 use core::fmt;
-use std::boxed::Box;
 
 use super::engine::{Engine, LineShifts, id_of};
 use super::{DefaultTicks, ErasedGenerator, Generator};
@@ -199,13 +197,6 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> ErasedGenerator for Ta
     fn present_tick(&self) -> Option<u64> {
         let line = &self.engine.line;
         Some(line.ticks().read().max(line.axis().tick_of(line.next())))
-    }
-
-    fn into_castable(self: Box<Self>) -> Option<Box<dyn Any>>
-    where
-        Self: 'static,
-    {
-        Some(self)
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {

@@ -1,8 +1,6 @@
 //! Generates ids for schemes in which the tick and the sequence together exceed 64 bits.
 
 use core::fmt;
-#[cfg(feature = "std")]
-use {core::any::Any, std::boxed::Box};
 
 use super::engine::{Engine, TickShifts, id_of};
 use super::{DefaultTicks, ErasedGenerator, Generator};
@@ -120,14 +118,6 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Ticked<S, T, O> {
 impl<S: IdScheme, T: Ticks, O: Observer> ErasedGenerator for Ticked<S, T, O> {
     fn scheme(&self) -> &Scheme {
         const { &Scheme::of::<S>() }
-    }
-
-    #[cfg(feature = "std")]
-    fn into_castable(self: Box<Self>) -> Option<Box<dyn Any>>
-    where
-        Self: 'static,
-    {
-        Some(self)
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {

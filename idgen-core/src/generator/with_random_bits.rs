@@ -1,8 +1,6 @@
 //! Adds random bits to ids that are unique without them.
 
-use core::any::Any;
 use core::convert::identity;
-use std::boxed::Box;
 
 use super::engine::id_of;
 use super::{ErasedGenerator, Generator};
@@ -71,13 +69,6 @@ impl<G: Generator> Generator for WithRandomBits<G> {
 impl<G: ErasedGenerator> ErasedGenerator for WithRandomBits<G> {
     fn scheme(&self) -> &Scheme {
         self.ids.scheme()
-    }
-
-    fn into_castable(self: Box<Self>) -> Option<Box<dyn Any>>
-    where
-        Self: 'static,
-    {
-        Some(self)
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {

@@ -4,6 +4,7 @@ use core::fmt;
 use core::str::FromStr;
 
 use crate::Name;
+use crate::ValueError;
 
 /// The purpose of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -79,9 +80,9 @@ impl Kind {
 ///
 /// [`Kind::Version`] cannot be parsed from a name, because it also needs a value.
 impl FromStr for Kind {
-    type Err = UnknownKind;
+    type Err = ValueError;
 
-    fn from_str(name: &str) -> Result<Self, UnknownKind> {
+    fn from_str(name: &str) -> Result<Self, ValueError> {
         Ok(match name {
             "unused" | "sign" | "reserved" => Self::Unused,
             "tick" | "time" | "timestamp" => Self::Tick,
@@ -90,22 +91,13 @@ impl FromStr for Kind {
             "sequence" | "counter" => Self::Sequence,
             "random" => Self::Random,
             "data" => Self::Data,
-            _ => return Err(UnknownKind),
+            _ => return Err(UNKNOWN_KIND),
         })
     }
 }
 
-/// An error for a string that is not the name of a [`Kind`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct UnknownKind;
-
-impl fmt::Display for UnknownKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("unknown field kind; use unused, tick, node, shard, sequence, random or data")
-    }
-}
-
-impl core::error::Error for UnknownKind {}
+const UNKNOWN_KIND: ValueError =
+    ValueError::new("unknown field kind; use unused, tick, node, shard, sequence, random or data");
 
 /// Which member of [`Parts`](super::Parts) a field belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -25,13 +25,16 @@ mod shifts;
 mod undressing;
 mod unpacker;
 
+#[doc(hidden)]
 pub use axis::Axis;
 pub use capacity::Capacity;
+#[doc(hidden)]
 pub use dressing::{Dressing, DressingError};
 pub use error::{LayoutError, RangeError, WordError};
-pub use field::{Field, Kind, UnknownKind};
+pub use field::{Field, Kind};
 pub use picture::Picture;
 pub(crate) use shifts::Shifts;
+#[doc(hidden)]
 pub use undressing::Undressing;
 pub(crate) use unpacker::Unpacker;
 

@@ -13,6 +13,7 @@ mod system;
 
 pub use scripted::ScriptedRandom;
 #[cfg(feature = "random")]
+#[doc(hidden)]
 pub use seeded::Seeded;
 #[cfg(feature = "random")]
 pub use system::SystemRandom;

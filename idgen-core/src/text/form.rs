@@ -6,6 +6,7 @@ use core::fmt;
 use core::str::FromStr;
 
 use super::{TextBuf, base32, base58, base62, decimal, hex, uuid};
+use crate::ValueError;
 use crate::Word;
 
 /// A string encoding for ids, such as decimal or base 32.
@@ -312,43 +313,19 @@ impl fmt::Display for Form {
 }
 
 impl FromStr for Form {
-    type Err = UnknownForm;
+    type Err = ValueError;
 
     /// Parses the lower-case [`name`](Form::name) of a form.
     ///
     /// # Errors
-    /// Returns [`UnknownForm`] for any other string. Its message lists the valid names.
-    fn from_str(name: &str) -> Result<Self, UnknownForm> {
-        Self::ALL.into_iter().find(|form| form.name() == name).ok_or(UnknownForm(()))
+    /// Returns an error for any other string. Its message lists the valid names.
+    fn from_str(name: &str) -> Result<Self, ValueError> {
+        Self::ALL.into_iter().find(|form| form.name() == name).ok_or(UNKNOWN_FORM)
     }
 }
 
-/// An error for a string that is not the name of a [`Form`].
-///
-/// # Example
-/// ```
-/// use idgen_core::text::Form;
-///
-/// assert_eq!(
-///     "base64".parse::<Form>().unwrap_err().to_string(),
-///     "unknown text form; use one of decimal, hex, base32, base58, base62, uuid",
-/// );
-/// ```
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct UnknownForm(());
-
-impl fmt::Display for UnknownForm {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("unknown text form; use one of ")?;
-        for (index, form) in Form::ALL.into_iter().enumerate() {
-            let comma = if index == 0 { "" } else { ", " };
-            write!(f, "{comma}{form}")?;
-        }
-        Ok(())
-    }
-}
-
-impl core::error::Error for UnknownForm {}
+const UNKNOWN_FORM: ValueError =
+    ValueError::new("unknown text form; use one of decimal, hex, base32, base58, base62, uuid");
 
 #[cfg(test)]
 mod tests {
@@ -359,6 +336,12 @@ mod tests {
     fn both_decoders_agree<W: Word>(form: Form, text: &str) {
         let decoded = form.decode::<W>(text).ok().map(Into::into);
         assert_eq!(form.decode_const::<W>(text), decoded, "{form} {text:?}");
+    }
+
+    #[test]
+    fn an_unknown_name_is_answered_with_all_forms() {
+        let names = Form::ALL.map(Form::name).join(", ");
+        assert!(UNKNOWN_FORM.to_string().ends_with(&names));
     }
 
     proptest! {

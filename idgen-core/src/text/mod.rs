@@ -69,7 +69,7 @@ mod vectors;
 pub use buffer::TextBuf;
 pub(crate) use buffer::ascii;
 pub use error::ParseError;
-pub use form::{Form, UnknownForm};
+pub use form::Form;
 
 #[cfg(test)]
 mod agreement;

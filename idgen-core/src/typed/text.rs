@@ -3,6 +3,7 @@
 use core::fmt;
 use core::ops::Deref;
 
+use crate::ValueError;
 use crate::layout::WordError;
 use crate::text::{Form, ParseError, ascii};
 use crate::wraps::wraps;
@@ -52,10 +53,10 @@ impl<'a> Prefix<'a> {
     /// # Errors
     /// Returns an error if the prefix is longer than 63 bytes, has a character other than `a-z` and
     /// `_`, or starts or ends with an underscore.
-    pub const fn try_new(prefix: &'a str) -> Result<Self, PrefixError> {
+    pub const fn try_new(prefix: &'a str) -> Result<Self, ValueError> {
         let bytes = prefix.as_bytes();
         if bytes.len() > MAX_PREFIX {
-            return Err(PrefixError);
+            return Err(INVALID_PREFIX);
         }
 
         let mut i = 0;
@@ -64,7 +65,7 @@ impl<'a> Prefix<'a> {
             match bytes[i] {
                 b'a'..=b'z' => {}
                 b'_' if !is_end => {}
-                _ => return Err(PrefixError),
+                _ => return Err(INVALID_PREFIX),
             }
             i += 1;
         }
@@ -206,27 +207,17 @@ impl fmt::Display for TypedText {
     }
 }
 
-/// An error for a string that is not a valid [`Prefix`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PrefixError;
-
-impl fmt::Display for PrefixError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(
-            "a prefix must have at most 63 characters from a-z and '_', and must start and end \
-             with a letter",
-        )
-    }
-}
-
-impl core::error::Error for PrefixError {}
+const INVALID_PREFIX: ValueError = ValueError::new(
+    "a prefix must have at most 63 characters from a-z and '_', and must start and end with a \
+     letter",
+);
 
 /// An error returned when a string cannot be parsed as a typed id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TypedIdError {
     /// The prefix is invalid.
-    Prefix(PrefixError),
+    Prefix(ValueError),
     /// The prefix belongs to another entity.
     OtherPrefix {
         /// The prefix of the expected entity.
@@ -282,4 +273,4 @@ impl core::error::Error for TypedIdError {
     }
 }
 
-wraps!(TypedIdError: Prefix(PrefixError), Word(WordError));
+wraps!(TypedIdError: Prefix(ValueError), Word(WordError));

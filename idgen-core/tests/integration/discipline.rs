@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use idgen_core::UnixTime;
 use idgen_core::clock::{
-    ClockEvent, ClockState, Discipline, DisciplineError, DisciplineSettings, Gap, NtpState,
-    OnAlert, Reading,
+    ClockEvent, ClockState, Discipline, DisciplineSettings, Gap, NtpState, OnAlert, Reading,
 };
 use proptest::prelude::*;
 
@@ -311,7 +310,7 @@ fn every_threshold_is_a_setting() {
     assert_eq!((world.pass(7_990), world.pass(20)), (LargeRegression, Following));
 
     settings.skew = seconds(1);
-    assert!(matches!(settings.check(), Err(DisciplineError::Order { .. })));
+    assert!(settings.check().unwrap_err().to_string().contains("regression <= skew <= alert"));
 }
 
 proptest! {

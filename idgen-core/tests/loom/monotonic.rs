@@ -1,4 +1,4 @@
-//! The lock of `SharedMonotonic`, which the ULIDs of a handle pass.
+//! The lock of `SharedMonotonic`, which the ids of `Ulid::generator` pass.
 
 use idgen_core::generator::{Generator, Monotonic};
 use idgen_core::layout::{Field, Kind, Layout};

@@ -1,8 +1,6 @@
 //! `AnyIds`: the handle for a scheme that is chosen at run time.
 
 mod decoding;
-#[cfg(feature = "metrics")]
-mod metered;
 mod opening;
 mod shards;
 
@@ -11,19 +9,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use idgen_core::clock::Gap;
-use idgen_core::generator::{AnyGenerator, ErasedGenerator, Issuer};
+use idgen_core::generator::{AnyGenerator, ErasedGenerator};
 use idgen_core::hint::cold_path;
 use idgen_core::succession::Succession;
 use idgen_core::{FillError, GenerateError, Scheme, Stall};
 use idgen_lease::{Health, ReserveHealth};
-#[cfg(feature = "metrics")]
-use idgen_metrics::Metered;
 
 use super::any_id::AnyId;
 use super::backend::Backend;
-#[cfg(feature = "metrics")]
-use super::boxed;
-use super::data::Data;
+use super::handle::Handle;
 use super::installed;
 
 /// A thread-safe generator for a scheme that is chosen at run time. It otherwise works like
@@ -51,17 +45,9 @@ use super::installed;
 /// ```
 #[derive(Clone)]
 pub struct AnyIds {
-    pub(super) backend: Backend<AnyGenerator>,
-    /// The scheme that the handle was opened with.
-    scheme: &'static Scheme,
+    pub(super) handle: Handle<AnyGenerator>,
     /// The old and the new scheme, if the handle was opened with a successor's file.
     configured: Option<Arc<Succession>>,
-    data: Data,
-    /// In a measured handle, each call is passed to this wrapper around a bare handle, which has
-    /// the real data. Our own `data` then yields no values. The fast path already has to check
-    /// that, so an unmeasured id pays nothing for this field.
-    #[cfg(feature = "metrics")]
-    metered: Option<Arc<Metered<AnyIds>>>,
 }
 
 impl AnyIds {
@@ -76,8 +62,8 @@ impl AnyIds {
     #[inline(always)]
     #[doc(alias = "next_id")]
     pub fn generate(&self) -> Result<AnyId, GenerateError> {
-        match self.try_generate_word_now() {
-            Some(word) => Ok(self.id(word)),
+        match self.at_once() {
+            Some(id) => Ok(id),
             None => self.wait_for_word().map(|word| self.id(word)),
         }
     }
@@ -90,11 +76,10 @@ impl AnyIds {
     /// # Errors
     /// Returns the same errors as [`generate`](Self::generate).
     pub async fn generate_async(&self) -> Result<AnyId, GenerateError> {
-        let Ok(values) = self.data.values() else {
-            return_if_measured!(self, ids => boxed::generate(ids).await);
-            return Err(self.data.missing_value(self.scheme));
-        };
-        Ok(self.id(values.put_into(self.backend.word_async().await?)))
+        match self.try_generate_word_now().or_else(|| self.untimed()) {
+            Some(word) => Ok(self.id(word)),
+            None => self.handle.word_async(None).await.map(|word| self.id(word)),
+        }
     }
 
     /// Returns the next id if one is available right now. It never waits.
@@ -109,9 +94,10 @@ impl AnyIds {
     /// Returns a [`Stall`] with the reason if no id is available.
     #[inline]
     pub fn try_generate(&self) -> Result<AnyId, Stall> {
-        // If both arms passed through the result of `try_generate_word`, it would be kept in memory.
-        let Ok(values) = self.data.values() else { return self.try_id_without_values() };
-        Ok(self.id(values.put_into(self.backend.try_word()?)))
+        match self.at_once() {
+            Some(id) => Ok(id),
+            None => self.try_again().map(|word| self.id(word)),
+        }
     }
 
     /// Returns `count` ids.
@@ -161,11 +147,7 @@ impl AnyIds {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub async fn fill_words_async(&self, out: &mut [u128]) -> Result<(), FillError> {
-        return_if_measured!(self, ids => boxed::fill_words(ids, out).await);
-        let values = self.data.values_of_batch(self.scheme, out.len())?;
-        let filled = self.backend.fill_async(out).await;
-        values.put_into_all(out);
-        filled
+        self.handle.fill_async(out).await
     }
 
     /// Fills the start of `out`, and returns the number of ids. If none is available, waits in the
@@ -176,16 +158,14 @@ impl AnyIds {
         out: &mut [u128],
         max_wait: impl Fn(Stall) -> Duration,
     ) -> Result<usize, GenerateError> {
-        return_if_measured!(self, ids => metered::fill_part(ids, out, max_wait).await);
-        self.fill_part_unmeasured(out, max_wait).await
+        self.handle.fill_part_async(out, max_wait).await
     }
 
     /// Returns whether the handle has a value for each data field that its ids need.
     #[doc(hidden)]
     #[must_use]
     pub fn has_all_data(&self) -> bool {
-        return_if_measured!(self, ids => ids.generator().has_all_data());
-        self.data.values().is_ok()
+        self.handle.data.values().is_ok()
     }
 
     /// Returns the scheme of the ids that this handle currently generates.
@@ -196,7 +176,7 @@ impl AnyIds {
     pub fn scheme(&self) -> &'static Scheme {
         match self.succession() {
             Some(succession) => self.scheme_of_own(*succession.successor_ids().start()),
-            None => self.scheme,
+            None => self.handle.scheme,
         }
     }
 
@@ -206,7 +186,11 @@ impl AnyIds {
     #[must_use]
     #[inline(always)]
     pub fn scheme_of_own(&self, word: u128) -> &'static Scheme {
-        self.backend.lease().and_then(|leased| leased.later_scheme(word)).unwrap_or(self.scheme)
+        self.handle
+            .backend()
+            .lease()
+            .and_then(|leased| leased.later_scheme(word))
+            .unwrap_or(self.handle.scheme)
     }
 
     /// Returns the old and the new scheme, if this handle has followed a vote that changed
@@ -223,7 +207,7 @@ impl AnyIds {
     #[must_use]
     #[inline]
     pub fn succession(&self) -> Option<&Succession> {
-        self.backend.lease()?.succession()
+        self.handle.backend().lease()?.succession()
     }
 
     /// Returns the node id that this handle has leased, or `None` if it needs no lease or currently
@@ -232,7 +216,7 @@ impl AnyIds {
     /// See [`Ids::node`](crate::Ids::node) for an example.
     #[must_use]
     pub fn node(&self) -> Option<u64> {
-        self.backend.node()
+        self.handle.backend().node()
     }
 
     /// Returns the handle's health: whether the lease is being renewed, and whether the timestamps
@@ -241,7 +225,7 @@ impl AnyIds {
     /// See [`Ids::health`](crate::Ids::health) for an example.
     #[must_use]
     pub fn health(&self) -> Health {
-        self.backend.health()
+        self.handle.backend().health()
     }
 
     /// Returns `true` if [`generate`](Self::generate) is expected to succeed. Use it for a
@@ -253,7 +237,7 @@ impl AnyIds {
     /// See [`Ids::can_generate`](crate::Ids::can_generate) for an example.
     #[must_use]
     pub fn can_generate(&self) -> bool {
-        self.backend.can_generate()
+        self.handle.backend().can_generate()
     }
 
     /// Returns the difference between wall time and the timestamps in new ids. It is zero if the
@@ -262,26 +246,26 @@ impl AnyIds {
     /// See [`Ids::clock_gap`](crate::Ids::clock_gap) for an example.
     #[must_use]
     pub fn clock_gap(&self) -> Gap {
-        self.backend.clock_gap()
+        self.handle.backend().clock_gap()
     }
 
     /// Returns how long generation can continue during a store outage, like
     /// [`Ids::reserve`](crate::Ids::reserve).
     #[must_use]
     pub fn reserve(&self) -> Option<ReserveHealth> {
-        self.backend.lease()?.reserve()
+        self.handle.backend().lease()?.reserve()
     }
 
     /// Keeps renewing the lease while the handle is idle, like
     /// [`Ids::never_rest`](crate::Ids::never_rest).
     pub fn never_rest(&self) {
-        self.backend.lease().inspect(|leased| leased.never_rest());
+        self.handle.backend().lease().inspect(|leased| leased.never_rest());
     }
 
     /// Releases the node id, like [`Ids::close`](crate::Ids::close). If the handle has no lease,
     /// this does nothing.
     pub fn close(&self) {
-        self.backend.lease().inspect(|leased| leased.close());
+        self.handle.backend().lease().inspect(|leased| leased.close());
     }
 
     /// Installs this handle as the process-wide `AnyIds`, like
@@ -305,58 +289,59 @@ impl AnyIds {
     #[must_use]
     #[inline(always)]
     pub fn try_generate_word_now(&self) -> Option<u128> {
-        if self.data.is_needed() {
+        if self.handle.data.is_needed() {
             cold_path();
             return None;
         }
-        self.backend.try_word_now()
+        self.handle.unmeasured()?.try_word_now()
+    }
+
+    /// The fast path for one id, which also finds the id's scheme.
+    #[inline(always)]
+    fn at_once(&self) -> Option<AnyId> {
+        if self.handle.data.is_needed() {
+            cold_path();
+            return None;
+        }
+
+        let opened = self.handle.scheme;
+        match self.handle.unmeasured()? {
+            Backend::Leased(leased) => {
+                let word = leased.generator().try_word()?;
+                Some(AnyId::unchecked(word, leased.later_scheme(word).unwrap_or(opened)))
+            }
+            Backend::Unleased { generator, .. } => {
+                cold_path();
+                Some(AnyId::unchecked(generator.try_word()?, opened))
+            }
+        }
+    }
+
+    #[inline(always)]
+    fn untimed(&self) -> Option<u128> {
+        self.handle.untimed(
+            #[inline(always)]
+            |backend| {
+                let values = self.handle.data.values().ok()?;
+                Some(values.put_into(backend.try_word_now()?))
+            },
+        )
     }
 
     #[cold]
     #[inline(never)]
     fn wait_for_word(&self) -> Result<u128, GenerateError> {
-        let Ok(values) = self.data.values() else {
-            return_if_measured!(self, ids => ids.generate().map(|id| id.word()));
-            return Err(self.data.missing_value(self.scheme));
-        };
-        Ok(values.put_into(self.backend.word()?))
-    }
-
-    async fn fill_part_unmeasured(
-        &self,
-        out: &mut [u128],
-        max_wait: impl Fn(Stall) -> Duration,
-    ) -> Result<usize, GenerateError> {
-        let values = self.data.values_in(self.scheme)?;
-        let made = self.backend.fill_part_async(out, max_wait).await?;
-        values.put_into_all(&mut out[..made]);
-        Ok(made)
-    }
-
-    /// The rest of `try_generate_word`, for a handle whose data yields no values.
-    #[cold]
-    #[inline(never)]
-    fn try_without_values(&self) -> Result<u128, Stall> {
-        return_if_measured!(self, ids => ids.try_generate_word());
-        Ok(self.data.values()?.put_into(self.backend.try_word()?))
+        self.untimed().map_or_else(|| self.handle.word(None), Ok)
     }
 
     #[cold]
     #[inline(never)]
-    fn try_id_without_values(&self) -> Result<AnyId, Stall> {
-        self.try_without_values().map(|word| self.id(word))
+    fn try_again(&self) -> Result<u128, Stall> {
+        self.untimed().map_or_else(|| self.handle.try_word(), Ok)
     }
 
-    /// Returns an unmeasured clone with this data.
-    fn with_data(&self, data: Data) -> Self {
-        Self {
-            backend: self.backend.clone(),
-            scheme: self.scheme,
-            configured: self.configured.clone(),
-            data,
-            #[cfg(feature = "metrics")]
-            metered: None,
-        }
+    pub(super) fn with_handle(&self, handle: Handle<AnyGenerator>) -> Self {
+        Self { handle, configured: self.configured.clone() }
     }
 
     #[inline(always)]
@@ -365,7 +350,7 @@ impl AnyIds {
     }
 
     #[inline]
-    pub(super) fn ids(&self, words: &[u128]) -> Vec<AnyId> {
+    fn ids(&self, words: &[u128]) -> Vec<AnyId> {
         words.iter().map(|&word| self.id(word)).collect()
     }
 }
@@ -378,26 +363,25 @@ impl ErasedGenerator for AnyIds {
 
     #[inline]
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
-        return_if_measured!(self, ids => ids.try_fill_words(out));
-        let values = self.data.values()?;
-        let made = self.backend.try_fill(out)?;
-        values.put_into_all(&mut out[..made]);
-        Ok(made)
+        self.handle.try_fill(out)
     }
 
     #[inline]
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
-        return_if_measured!(self, ids => ids.fill_words(out));
-        let values = self.data.values_of_batch(self.scheme, out.len())?;
-        let filled = self.backend.fill(out);
-        values.put_into_all(out);
-        filled
+        self.handle.fill(out)
+    }
+
+    #[cfg(feature = "metrics")]
+    fn reports_words_to(&self, meter: usize) -> bool {
+        self.handle.reports_to(meter)
     }
 
     #[inline(always)]
     fn try_generate_word(&self) -> Result<u128, Stall> {
-        let Ok(values) = self.data.values() else { return self.try_without_values() };
-        Ok(values.put_into(self.backend.try_word()?))
+        match self.try_generate_word_now() {
+            Some(word) => Ok(word),
+            None => self.try_again(),
+        }
     }
 
     #[inline(always)]
@@ -411,26 +395,20 @@ impl ErasedGenerator for AnyIds {
     }
 }
 
-impl Issuer for AnyIds {
-    type Id = AnyId;
-
-    fn issued_scheme(&self) -> &Scheme {
-        self.scheme()
-    }
-
+impl AsRef<dyn ErasedGenerator> for AnyIds {
     #[inline(always)]
-    fn issue(&self) -> Result<AnyId, GenerateError> {
-        self.generate()
+    fn as_ref(&self) -> &(dyn ErasedGenerator + 'static) {
+        self
     }
 }
 
-impl installed::Handle for AnyIds {
+impl installed::Installable for AnyIds {
     fn is_for_test(&self) -> bool {
-        self.backend.is_for_test()
+        self.handle.backend().is_for_test()
     }
 
     fn close_at_exit(&self) {
-        if let Some(leased) = self.backend.lease() {
+        if let Some(leased) = self.handle.backend().lease() {
             leased.close_at_exit();
         }
     }
@@ -439,8 +417,8 @@ impl installed::Handle for AnyIds {
 impl fmt::Debug for AnyIds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut shown = f.debug_struct("AnyIds");
-        shown.field("scheme", &self.scheme.name).field("node", &self.node());
-        if self.backend.is_for_test() {
+        shown.field("scheme", &self.handle.scheme.name).field("node", &self.node());
+        if self.handle.backend().is_for_test() {
             shown.field("for_test", &true);
         }
         shown.finish_non_exhaustive()

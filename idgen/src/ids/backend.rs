@@ -4,13 +4,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use idgen_core::blueprint::{Inlined, Shape};
 use idgen_core::clock::Gap;
 use idgen_core::generator::{AnyGenerator, ErasedGenerator, Generator};
 use idgen_core::hint::cold_path;
-use idgen_core::{FillError, GenerateError, Id, Stall};
+use idgen_core::{FillError, GenerateError, Id, IdScheme, Stall, Word};
 use idgen_lease::{Health, Leased};
 
 use super::clock;
+use super::data::Values;
 use super::repeatable::Repeatable;
 use super::tasks::{AsyncWaits, explained};
 use crate::Recipe;
@@ -25,24 +27,28 @@ pub(super) enum Backend<G: ErasedGenerator + 'static> {
 pub(super) enum Observer {
     /// The generator's counter.
     Line,
-    /// The counter of an `Hlc`, which can follow a jump of wall time.
+    /// A clone of the generator of an `Hlc`, whose counter can follow a jump of wall time.
     #[cfg(feature = "lamport")]
-    Hybrid(super::random_node::HybridLine),
+    Hybrid(super::random_node::RandomNode),
     /// A test handle has no counter, so this is a clone of its generator.
     #[cfg_attr(not(feature = "lamport"), expect(dead_code, reason = "only clocks observe"))]
     Repeatable(Arc<Repeatable>),
 }
 
 impl<G: ErasedGenerator + From<AnyGenerator> + 'static> Backend<G> {
-    pub(super) fn unleased(ids: AnyGenerator, wait: Option<Duration>, observer: Observer) -> Self {
+    pub(super) fn unleased(ids: G, wait: Option<Duration>, observer: Observer) -> Self {
         let tasks = AsyncWaits::new(ids.scheme(), wait).into();
-        Self::Unleased { generator: Arc::new(ids.into()), tasks, observer }
+        Self::Unleased { generator: Arc::new(ids), tasks, observer }
     }
 
     pub(super) fn repeatable(recipe: &Recipe, seed: u64) -> Self {
         let repeatable = Repeatable::new(recipe, seed);
         let generator: Box<dyn ErasedGenerator> = Box::new(repeatable.clone());
-        Self::unleased(generator.into(), None, Observer::Repeatable(repeatable.into()))
+        Self::unleased(
+            AnyGenerator::from(generator).into(),
+            None,
+            Observer::Repeatable(repeatable.into()),
+        )
     }
 }
 
@@ -132,14 +138,6 @@ impl<G: ErasedGenerator + 'static> Backend<G> {
         }
     }
 
-    #[inline]
-    pub(super) fn fill(&self, out: &mut [u128]) -> Result<(), FillError> {
-        match self {
-            Self::Leased(leased) => leased.fill_words(out),
-            Self::Unleased { generator, .. } => generator.fill_words(out).map_err(explained_batch),
-        }
-    }
-
     pub(super) async fn fill_async(&self, out: &mut [u128]) -> Result<(), FillError> {
         match self {
             Self::Leased(leased) => leased.fill_words_async(out).await,
@@ -161,21 +159,102 @@ impl<G: ErasedGenerator + 'static> Backend<G> {
     }
 }
 
-impl<G: Generator + ErasedGenerator + 'static> Backend<G> {
+/// An element of a batch: an id, or a plain integer.
+pub(super) trait Element<G: ErasedGenerator + 'static>: Copy + Into<u128> {
+    fn try_fill(backend: &Backend<G>, out: &mut [Self]) -> Result<usize, Stall>;
+
+    fn fill(backend: &Backend<G>, out: &mut [Self]) -> Result<(), FillError>;
+
+    /// Puts the caller's data into each element.
+    fn insert(all: &mut [Self], values: Values);
+}
+
+impl<G: ErasedGenerator + 'static> Element<G> for u128 {
     #[inline]
-    pub(super) fn try_fill_ids(&self, out: &mut [Id<G::Scheme>]) -> Result<usize, Stall> {
-        match self {
-            Self::Leased(leased) => leased.try_fill(out),
-            Self::Unleased { generator, .. } => generator.try_fill(out),
+    fn try_fill(backend: &Backend<G>, out: &mut [Self]) -> Result<usize, Stall> {
+        backend.try_fill(out)
+    }
+
+    #[inline]
+    fn fill(backend: &Backend<G>, out: &mut [Self]) -> Result<(), FillError> {
+        match backend {
+            Backend::Leased(leased) => leased.fill_words(out),
+            Backend::Unleased { generator, .. } => {
+                generator.fill_words(out).map_err(explained_batch)
+            }
         }
     }
 
     #[inline]
-    pub(super) fn fill_ids(&self, out: &mut [Id<G::Scheme>]) -> Result<(), FillError> {
-        match self {
-            Self::Leased(leased) => leased.fill(out),
-            Self::Unleased { generator, .. } => generator.fill(out).map_err(explained_batch),
+    fn insert(all: &mut [Self], values: Values) {
+        values.put_into_all(all);
+    }
+}
+
+impl<S: IdScheme> Element<Inlined<S>> for Id<S> {
+    #[inline]
+    fn try_fill(backend: &Backend<Inlined<S>>, out: &mut [Self]) -> Result<usize, Stall> {
+        match backend {
+            Backend::Leased(leased) => leased.try_fill(out),
+            Backend::Unleased { generator, .. } => generator.try_fill(out),
         }
+    }
+
+    #[inline]
+    fn fill(backend: &Backend<Inlined<S>>, out: &mut [Self]) -> Result<(), FillError> {
+        match backend {
+            Backend::Leased(leased) => leased.fill(out),
+            Backend::Unleased { generator, .. } => generator.fill(out).map_err(explained_batch),
+        }
+    }
+
+    #[inline]
+    fn insert(all: &mut [Self], values: Values) {
+        if !values.is_empty() {
+            all.iter_mut().for_each(|id| *id = typed(values.put_into((*id).into())));
+        }
+    }
+}
+
+impl<S: IdScheme> Backend<Inlined<S>> {
+    /// Tries once to generate an id, without waking an idle lease. It also returns `None` if the
+    /// generator is not inlined, as in a test handle.
+    #[inline(always)]
+    pub(super) fn try_inlined(&self) -> Option<Id<S>> {
+        #[cfg(feature = "lamport")]
+        if const { has_random_node::<S>() } {
+            if let Self::Unleased { observer: Observer::Hybrid(ids), .. } = self {
+                return ids.try_word().map(typed);
+            }
+            cold_path();
+        }
+        if const { !Inlined::<S>::NEEDS_NODE && !has_random_node::<S>() } {
+            if let Self::Unleased { generator, .. } = self {
+                return generator.try_inlined();
+            }
+            cold_path();
+        }
+        if Inlined::<S>::TAKES_NODE {
+            if let Self::Leased(leased) = self {
+                return leased.generator().try_inlined();
+            }
+            cold_path();
+        }
+        None
+    }
+}
+
+/// Returns whether a handle without a lease draws its node id, as `Hlc` does.
+const fn has_random_node<S: IdScheme>() -> bool {
+    !Inlined::<S>::NEEDS_NODE && matches!(Inlined::<S>::SHAPE, Some(Shape::Shared))
+}
+
+/// Converts an integer that the generator of `S` has returned.
+#[inline(always)]
+pub(super) fn typed<S: IdScheme>(word: u128) -> Id<S> {
+    match S::Word::from_u128(word).map(Id::from_word) {
+        Some(Ok(id)) => id,
+        _ => unreachable!("a generator makes only ids of its scheme"),
     }
 }
 

@@ -4,7 +4,7 @@
 //! generator and one lease for all values.
 
 use idgen_core::layout::{Field, Kind, Layout};
-use idgen_core::{FieldError, FillError, GenerateError, NoShardError, Scheme, Stall, Word};
+use idgen_core::{FieldError, GenerateError, NoShardError, Scheme, Stall, Word};
 
 /// The name of the field that `for_shard` and `generate_for` fill.
 const SHARD: &str = "shard";
@@ -51,8 +51,13 @@ impl Values {
     }
 
     #[inline]
+    pub(super) const fn is_empty(self) -> bool {
+        self.mask == 0
+    }
+
+    #[inline]
     pub(super) fn put_into_all(self, words: &mut [u128]) {
-        if self.mask != 0 {
+        if !self.is_empty() {
             words.iter_mut().for_each(|word| *word = self.put_into(*word));
         }
     }
@@ -125,14 +130,6 @@ impl Data {
         }))
     }
 
-    /// Returns data that never yields values, so that no fast path applies.
-    #[cfg(feature = "metrics")]
-    pub(super) fn never_complete() -> Self {
-        const NO_SUCH_FIELD: &Field = &Field::new(Kind::Data, 1);
-        let missing = Some(NO_SUCH_FIELD);
-        Self(Some(Fields { values: Values::default(), missing, is_blank: false, shards: None }))
-    }
-
     /// Whether each id needs data from the caller.
     #[inline(always)]
     pub(super) const fn is_needed(&self) -> bool {
@@ -188,29 +185,21 @@ impl Data {
         }
     }
 
-    /// Like `values`, with an error that names the field.
+    /// Like `values`, with an error that names the field. `shard` overrides the handle's own.
     #[inline]
-    pub(super) fn values_in(&self, scheme: &Scheme) -> Result<Values, GenerateError> {
-        self.values().map_err(|_| self.missing_value(scheme))
-    }
-
-    /// Like `values_in`, for a batch of this many ids.
-    #[inline]
-    pub(super) fn values_of_batch(&self, scheme: &Scheme, len: usize) -> Result<Values, FillError> {
-        self.values_in(scheme).map_err(|error| FillError::new(0, len, error))
-    }
-
-    /// Returns the bits that `generate_for` adds to each word.
     pub(super) fn values_for(
         &self,
         scheme: &'static Scheme,
-        shard: u64,
+        shard: Option<u64>,
     ) -> Result<Values, GenerateError> {
-        self.for_shard(scheme, shard)?.values_in(scheme)
+        match shard {
+            Some(shard) => self.for_shard(scheme, shard)?.values_for(scheme, None),
+            None => self.values().map_err(|_| self.missing_value(scheme)),
+        }
     }
 
     #[cold]
-    pub(super) fn missing_value(&self, scheme: &Scheme) -> GenerateError {
+    fn missing_value(&self, scheme: &Scheme) -> GenerateError {
         match self.0.and_then(|fields| fields.missing) {
             Some(field) if is_shard(field) => NoShardError::new(scheme.name, None, None).into(),
             field => FieldError::missing(scheme.name, field.map(Field::name)).into(),

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use idgen_dual::Dual;
 use idgen_dual::Source;
 #[cfg(feature = "metrics")]
-use idgen_metrics::{DualWriteSnapshot, Metered, Metrics};
+use idgen_metrics::{DualWriteSnapshot, Metrics};
 
 use super::any::AnyIds;
 use super::any_id::AnyId;
@@ -70,7 +70,3 @@ macro_rules! source {
 source!(AnyIds);
 source!(&'static AnyIds);
 source!(Arc<AnyIds>);
-#[cfg(feature = "metrics")]
-source!(Metered<AnyIds>);
-#[cfg(feature = "metrics")]
-source!(Arc<Metered<AnyIds>>);

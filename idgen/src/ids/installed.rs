@@ -5,7 +5,7 @@ use std::any::Any;
 use once_cell::race::OnceBox;
 
 /// A handle that can be installed.
-pub(super) trait Handle: Any + Send + Sync {
+pub(super) trait Installable: Any + Send + Sync {
     /// Returns whether the handle comes from `for_test`.
     fn is_for_test(&self) -> bool;
 
@@ -15,7 +15,7 @@ pub(super) trait Handle: Any + Send + Sync {
 
 /// A list that only grows. It has no lock, so a forked child can use it at once.
 struct Link {
-    handle: Box<dyn Handle>,
+    handle: Box<dyn Installable>,
     is_for_test: bool,
     next: OnceBox<Self>,
 }
@@ -27,21 +27,21 @@ fn links() -> impl Iterator<Item = &'static Link> {
 }
 
 impl Link {
-    fn handle<H: Handle>(&self) -> Option<&H> {
+    fn handle<H: Installable>(&self) -> Option<&H> {
         (&*self.handle as &dyn Any).downcast_ref()
     }
 }
 
 /// Returns the real handle of this type, or else the test handle.
 #[inline]
-pub(super) fn get<H: Handle>() -> Option<&'static H> {
+pub(super) fn get<H: Installable>() -> Option<&'static H> {
     let real = links().filter(|link| !link.is_for_test).find_map(Link::handle);
     real.or_else(|| links().find_map(Link::handle))
 }
 
 /// Installs the handle, unless one of the same type is installed already. A real handle replaces a
 /// test handle, whose ids are the same in every run. Returns the handle that is installed then.
-pub(super) fn install<H: Handle + Clone>(handle: &H) -> &'static H {
+pub(super) fn install<H: Installable + Clone>(handle: &H) -> &'static H {
     let mut slot = &FIRST;
     loop {
         let link = match slot.get() {
@@ -56,7 +56,7 @@ pub(super) fn install<H: Handle + Clone>(handle: &H) -> &'static H {
     }
 }
 
-fn append<H: Handle + Clone>(slot: &'static OnceBox<Link>, handle: &H) -> &'static Link {
+fn append<H: Installable + Clone>(slot: &'static OnceBox<Link>, handle: &H) -> &'static Link {
     // If registering the hook fails, the node id stays reserved until it expires, as after a crash.
     idgen_fork::at_exit(close_all);
     slot.get_or_init(|| {

@@ -2,24 +2,26 @@
 
 use std::sync::Weak;
 
-use idgen_core::{IdScheme, Scheme};
+use idgen_core::IdScheme;
+use idgen_core::generator::{AnyGenerator, ErasedGenerator};
 use idgen_lease::{LeaseProbe, Leased};
-use idgen_metrics::{Handle as _, Meter, Metered, Metrics, OpenedGenerator};
+use idgen_metrics::{Meter, Metrics, OpenedGenerator};
 
 use super::any::AnyIds;
+use super::handle::Handle;
 use super::typed::Ids;
 
 impl<S: IdScheme> Ids<S> {
-    /// Wraps this handle so that its calls, lease and reserve are reported in `metrics`, with
-    /// `name` as the `generator` label.
+    /// Returns a handle whose calls, lease and reserve are reported in `metrics`, with `name` as the
+    /// `generator` label.
     ///
-    /// Call this once, and clone the result. If the label is already in use, it gets a suffix, as
-    /// in `orders#2`. The series are removed when the lease is closed, or the last clone of the
+    /// Call this once, and clone or [install](Self::install) the result. A handle that was cloned or
+    /// installed before this call stays unmeasured. If the label is already in use, it gets a suffix,
+    /// as in `orders#2`. The series are removed when the lease is closed, or the last clone of the
     /// result is dropped.
     ///
-    /// The result dereferences to a handle that is measured too, so you can pass it as `&Ids`, or
-    /// [install](Metered::install) it. A handle that was cloned or installed before this call stays
-    /// unmeasured. A clone of the dereferenced handle is measured, and keeps the series alive.
+    /// Counts are exact, and every call that waits or fails is timed. Of a busy thread's other calls
+    /// for one id, a random sample is timed.
     ///
     /// # Example
     /// ```
@@ -34,50 +36,59 @@ impl<S: IdScheme> Ids<S> {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     #[must_use]
-    pub fn measured(self, metrics: &Metrics, name: &str) -> Metered<Self> {
-        let probe = self.backend().lease().map(Leased::probe);
-        let meter = open_meter(metrics, name, *self.scheme(), probe);
-        Metered::of_bare(self.to_bare(), meter)
+    pub fn measured(self, metrics: &Metrics, name: &str) -> Self {
+        Self(measured(&self.0, metrics, name))
+    }
+
+    /// Returns the meter that this handle reports to, or `None` unless it is
+    /// [measured](Self::measured).
+    #[must_use]
+    pub fn meter(&self) -> Option<&Meter> {
+        self.0.meter()
     }
 }
 
 impl AnyIds {
-    /// Wraps this handle so that its calls, lease and reserve are reported in `metrics`, like
+    /// Returns a handle whose calls, lease and reserve are reported in `metrics`, like
     /// [`Ids::measured`].
     #[must_use]
-    pub fn measured(self, metrics: &Metrics, name: &str) -> Metered<Self> {
-        let meter = open_meter(metrics, name, *self.scheme(), self.lease_probe());
-        Metered::of_bare(self.to_bare(), meter)
+    pub fn measured(self, metrics: &Metrics, name: &str) -> Self {
+        self.with_handle(measured(&self.handle, metrics, name))
+    }
+
+    /// Returns the meter that this handle reports to, or `None` unless it is
+    /// [measured](Self::measured).
+    #[must_use]
+    pub fn meter(&self) -> Option<&Meter> {
+        self.handle.meter()
+    }
+
+    /// Returns a clone that reports its calls to this meter.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_meter(&self, meter: Meter) -> Self {
+        self.with_handle(self.handle.with_meter(meter))
+    }
+
+    /// Returns the lease, which the language packages close in their own way.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn lease(&self) -> Option<&Leased<AnyGenerator>> {
+        self.handle.backend().lease()
     }
 
     /// Returns the probe from which a meter reads the state of the lease.
     #[doc(hidden)]
     #[must_use]
     pub fn lease_probe(&self) -> Option<Weak<dyn LeaseProbe>> {
-        self.backend.lease().map(Leased::probe)
+        self.lease().map(Leased::probe)
     }
 }
 
-/// Returns a handle that still reports to the same meter, for example to keep it in a struct's field.
-impl<S: IdScheme> From<Metered<Self>> for Ids<S> {
-    fn from(ids: Metered<Self>) -> Self {
-        ids.generator().with_meter(ids.meter().clone())
-    }
-}
+fn measured<G: ErasedGenerator>(handle: &Handle<G>, metrics: &Metrics, name: &str) -> Handle<G> {
+    let probe = handle.backend().lease().map(Leased::probe);
+    let generator = OpenedGenerator { name, scheme: *handle.scheme, probe, counts_calls: true };
 
-/// Returns a handle that still reports to the same meter, for example to keep it in a struct's field.
-impl From<Metered<Self>> for AnyIds {
-    fn from(ids: Metered<Self>) -> Self {
-        ids.generator().with_meter(ids.meter().clone())
-    }
-}
-
-fn open_meter(
-    metrics: &Metrics,
-    name: &str,
-    scheme: Scheme,
-    probe: Option<Weak<dyn LeaseProbe>>,
-) -> Meter {
     metrics.remove_closed();
-    metrics.open_meter(&OpenedGenerator { name, scheme, probe, counts_calls: true })
+    handle.with_meter(metrics.open_meter(&generator))
 }

@@ -1,26 +1,16 @@
 //! The handles `Ids` and `AnyIds`: one type and one set of calls for every scheme.
-
-/// Returns from the calling method with this result if the handle is measured. `$metered` is then
-/// the wrapper around its bare clone.
-macro_rules! return_if_measured {
-    ($handle:expr, $metered:ident => $result:expr) => {
-        #[cfg(feature = "metrics")]
-        if let Some($metered) = $handle.metered() {
-            return $result;
-        }
-    };
-}
+//!
+//! Each has its own inlined fast path. All other calls go to the private `Handle` that both contain.
 
 mod any;
 mod any_id;
 mod backend;
-#[cfg(feature = "metrics")]
-mod boxed;
 mod builder;
 mod clock;
 mod data;
 #[cfg(feature = "dual")]
 mod dual;
+mod handle;
 #[cfg(feature = "lamport")]
 mod hybrid_clock;
 mod installed;
@@ -36,6 +26,8 @@ mod repeatable;
 mod setup;
 mod tasks;
 mod typed;
+#[cfg(not(feature = "metrics"))]
+mod unmeasured;
 
 pub use any::AnyIds;
 pub use any_id::AnyId;

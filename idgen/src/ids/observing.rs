@@ -83,7 +83,7 @@ impl AnyIds {
             return Err(ObserveError::OtherScheme { remote, scheme: scheme.name });
         }
 
-        observe(&self.backend, Observed::in_scheme(scheme, remote.word()), Some(scheme))
+        observe(self.handle.backend(), Observed::in_scheme(scheme, remote.word()), Some(scheme))
     }
 
     /// Returns `true` if [`observe`](Self::observe) can handle this id without contacting the
@@ -92,7 +92,7 @@ impl AnyIds {
     /// See [`Ids::observe`] for an example of observing.
     #[must_use]
     pub fn observes_in_memory(&self, remote: AnyId) -> bool {
-        match &self.backend {
+        match self.handle.backend() {
             Backend::Leased(leased) if self.scheme().timebase.is_none() => {
                 leased.knows_counter(remote.parts().tick)
             }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
-use idgen_core::blueprint::Method;
+use idgen_core::blueprint::{Inlined, Method};
 use idgen_core::catalog::Settings;
 use idgen_core::generator::{AnyGenerator, BuildError, ErasedGenerator, Start};
 use idgen_core::{IdScheme, Scheme};
@@ -82,32 +82,47 @@ impl Opening {
     }
 
     /// Returns the function that builds an `Ids` lease's generators.
-    pub(super) fn typed_maker(self) -> impl Fn(&Settings) -> Built + Send + Sync {
+    pub(super) fn typed_maker<S: IdScheme>(
+        self,
+    ) -> impl Fn(&Settings) -> Result<Inlined<S>, BuildError> + Send + Sync {
         self.warn_of_layout();
-        move |settings| self.build(settings)
+        move |settings| self.build_typed(settings)
     }
 
-    /// Builds the generator of a handle without a lease.
-    pub(super) fn unleased<G>(&self) -> Result<Backend<G>, LeaseError>
-    where
-        G: ErasedGenerator + From<AnyGenerator> + 'static,
-    {
-        let (generator, observer) = self.unleased_generator()?;
-        Ok(Backend::unleased(generator, self.recipe.settings.max_wait, observer))
-    }
+    /// Builds the backend of a handle without a lease. `build` is one of the two methods below.
+    pub(super) fn unleased<G: ErasedGenerator + From<AnyGenerator> + 'static>(
+        &self,
+        build: fn(&Self, &Settings) -> Result<G, BuildError>,
+    ) -> Result<Backend<G>, LeaseError> {
+        let max_wait = self.recipe.settings.max_wait;
 
-    fn unleased_generator(&self) -> Result<(AnyGenerator, Observer), BuildError> {
         #[cfg(feature = "lamport")]
         if let Some(ids) = super::random_node::RandomNode::of(&self.recipe)? {
-            let observer = Observer::Hybrid(ids.clock.clone());
-            let generator: Box<dyn ErasedGenerator> = Box::new(ids);
-            return Ok((generator.into(), observer));
+            let generator: Box<dyn ErasedGenerator> = Box::new(ids.clone());
+            let generator = AnyGenerator::from(generator).into();
+            return Ok(Backend::unleased(generator, max_wait, Observer::Hybrid(ids)));
         }
 
         self.warn_of_long_tick()?;
-        let generator = self.build(&self.recipe.settings)?;
+        let generator = build(self, &self.recipe.settings)?;
         self.warn_of_layout();
-        Ok((generator, Observer::Line))
+        Ok(Backend::unleased(generator, max_wait, Observer::Line))
+    }
+
+    pub(super) fn build(&self, settings: &Settings) -> Built {
+        self.factory.generator(&self.recipe.completed(settings))
+    }
+
+    pub(super) fn build_typed<S: IdScheme>(
+        &self,
+        settings: &Settings,
+    ) -> Result<Inlined<S>, BuildError> {
+        // A program's own type can describe a built-in scheme whose node id is optional. Only the
+        // catalog knows that of it.
+        if Inlined::<S>::NEEDS_NODE && !self.factory.needs_lease() {
+            return self.build(settings).map(Inlined::from);
+        }
+        Inlined::new(&self.recipe.completed(settings))
     }
 
     fn warn_of_layout(&self) {
@@ -137,10 +152,6 @@ impl Opening {
             ));
         }
         Ok(())
-    }
-
-    fn build(&self, settings: &Settings) -> Built {
-        self.factory.generator(&self.recipe.completed(settings))
     }
 
     /// Like `build`, but for the scheme of a lease, which may have followed a change of the layout.

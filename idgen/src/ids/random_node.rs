@@ -3,7 +3,6 @@
 //! **Invariant:** each process, and each copy of a restored snapshot, picks its own random node id.
 //! All of them continue from the counter that they inherited, so they keep what was observed.
 
-use std::any::Any;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -17,26 +16,27 @@ use idgen_lamport::{Hlc, ObserveError, Observed};
 use super::hybrid_clock::HybridTicks;
 use crate::Recipe;
 
-pub(super) struct RandomNode {
-    pub(super) clock: HybridLine,
+/// Clones share the counter and the node id.
+#[derive(Clone)]
+pub(super) struct RandomNode(Arc<Inner>);
+
+struct Inner {
+    /// Generates ids with node id 0. A fork or a restore revokes its window.
+    clock: Shared<Hlc, HybridTicks>,
     /// The node id, or 0 until this process has drawn one. It guards no other memory.
     node: ForkCell,
 }
 
-/// Generates ids with node id 0. A fork or a restore revokes its window. Clones share the counter.
-#[derive(Clone)]
-pub(super) struct HybridLine(Arc<Shared<Hlc, HybridTicks>>);
-
-impl HybridLine {
+impl RandomNode {
     #[inline]
     pub(super) fn observe(&self, remote: Observed) -> Result<(), ObserveError> {
-        let line = self.with_window().line();
+        let line = self.clock().line();
         if remote.position(line) < Windowed::floor(line) { Ok(()) } else { self.raise(remote) }
     }
 
     /// An id that seems too far ahead may confirm a jump of wall time.
     fn raise(&self, remote: Observed) -> Result<(), ObserveError> {
-        let line = self.0.line();
+        let line = self.0.clock.line();
         match remote.raise(line) {
             Err(ObserveError::Ahead { max_drift, .. }) if ProcessClock::global().lets_follow() => {
                 line.ticks().own.confirm(remote.tick, max_drift);
@@ -46,16 +46,6 @@ impl HybridLine {
         }
     }
 
-    #[inline]
-    fn with_window(&self) -> &Shared<Hlc, HybridTicks> {
-        if self.0.line().window_end() == 0 {
-            self.0.line().restore();
-        }
-        &self.0
-    }
-}
-
-impl RandomNode {
     /// Returns `None` unless the recipe is for `Hlc`, and has neither a node id nor a window.
     pub(super) fn of(Recipe { scheme, settings, .. }: &Recipe) -> Result<Option<Self>, BuildError> {
         let Some(base) = scheme.timebase else { return Ok(None) };
@@ -70,13 +60,17 @@ impl RandomNode {
         node.reset_on(Restore::Reported);
 
         let clock = builder.window(Window::from_start(0)).shared()?;
-        Ok(Some(Self { clock: HybridLine(clock.into()), node }))
+        Ok(Some(Self(Arc::new(Inner { clock, node }))))
     }
 
     /// Returns the clock, restoring its window if necessary.
     #[inline]
     fn clock(&self) -> &Shared<Hlc, HybridTicks> {
-        self.clock.with_window()
+        let clock = &self.0.clock;
+        if clock.line().window_end() == 0 {
+            clock.line().restore();
+        }
+        clock
     }
 
     /// Returns the node id, as the low bits of an id. Call this after reading the clock, so that a
@@ -84,7 +78,7 @@ impl RandomNode {
     #[inline]
     fn node(&self) -> u128 {
         loop {
-            match self.node.load(Ordering::Relaxed) {
+            match self.0.node.load(Ordering::Relaxed) {
                 0 => self.draw(),
                 node => return node.into(),
             }
@@ -95,7 +89,7 @@ impl RandomNode {
     fn draw(&self) {
         let [drawn, _] = SystemRandom.word().halves();
         // If another thread has drawn first, its node id stays.
-        let _ = self.node.compare_exchange(0, drawn, Ordering::Relaxed, Ordering::Relaxed);
+        let _ = self.0.node.compare_exchange(0, drawn, Ordering::Relaxed, Ordering::Relaxed);
     }
 
     #[cold]
@@ -114,11 +108,7 @@ impl RandomNode {
 /// lack the node id.
 impl ErasedGenerator for RandomNode {
     fn scheme(&self) -> &Scheme {
-        self.clock.0.scheme()
-    }
-
-    fn into_castable(self: Box<Self>) -> Option<Box<dyn Any>> {
-        Some(self)
+        self.0.clock.scheme()
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
@@ -139,7 +129,7 @@ impl ErasedGenerator for RandomNode {
 
     #[inline]
     fn try_generate_word(&self) -> Result<u128, Stall> {
-        match self.clock.0.try_generate_word() {
+        match self.0.clock.try_generate_word() {
             Ok(word) => Ok(word | self.node()),
             // A fork may have revoked the window. The second attempt returns any other stall.
             Err(_) => self.try_with_window(),

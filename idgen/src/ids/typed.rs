@@ -1,14 +1,13 @@
 //! `Ids<S>`: the handle for a scheme that is known at compile time.
 
-mod inlined;
-#[cfg(feature = "metrics")]
-mod metered;
 mod opening;
+#[cfg(test)]
+#[cfg(all(feature = "all-schemes", feature = "config"))]
+mod tests;
 
 use std::fmt;
-#[cfg(feature = "metrics")]
-use std::sync::Arc;
 
+use idgen_core::blueprint::Inlined;
 use idgen_core::clock::Gap;
 use idgen_core::generator::{BoxedGenerate, Generator};
 use idgen_core::layout::{Field, WordError};
@@ -16,14 +15,10 @@ use idgen_core::{
     FillError, GenerateError, Id, IdScheme, Inspection, ParseIdError, Scheme, Stall, Word,
 };
 use idgen_lease::{Health, ReserveHealth};
-#[cfg(feature = "metrics")]
-use idgen_metrics::Metered;
 
-use self::inlined::{Inlined, typed};
-use super::backend::Backend;
-#[cfg(feature = "metrics")]
-use super::boxed;
-use super::data::{Data, Values, shard_and_others};
+use super::backend::{Backend, typed};
+use super::data::shard_and_others;
+use super::handle::Handle;
 use super::installed;
 
 /// A thread-safe generator for ids of the scheme `S`. It has the same API for every scheme.
@@ -58,19 +53,7 @@ use super::installed;
 /// # }
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
-pub struct Ids<S: IdScheme> {
-    state: State<S>,
-    data: Data,
-}
-
-/// Whether a handle is measured. The fast path already has to match the backend's variant, and this
-/// shares its tag. So an unmeasured id pays nothing for the choice.
-enum State<S: IdScheme> {
-    Bare(Backend<Inlined<S>>),
-    /// Each call is passed to this wrapper around a bare handle with the same data.
-    #[cfg(feature = "metrics")]
-    Measured(Arc<Metered<Ids<S>>>),
-}
+pub struct Ids<S: IdScheme>(pub(super) Handle<Inlined<S>>);
 
 impl<S: IdScheme> Ids<S> {
     const SCHEME: &'static Scheme = &Scheme::of::<S>();
@@ -131,12 +114,10 @@ impl<S: IdScheme> Ids<S> {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub async fn generate_async(&self) -> Result<Id<S>, GenerateError> {
-        if let Some(id) = self.at_once() {
-            return Ok(id);
+        match self.at_once().or_else(|| self.untimed()) {
+            Some(id) => Ok(id),
+            None => self.0.word_async(None).await.map(typed),
         }
-        return_if_measured!(self, ids => boxed::generate(ids).await);
-        let values = self.data.values_in(Self::SCHEME)?;
-        Ok(typed(values.put_into(self.backend().word_async().await?)))
     }
 
     /// Returns the next id if one is available right now. It never waits.
@@ -218,12 +199,10 @@ impl<S: IdScheme> Ids<S> {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub async fn generate_for_async(&self, shard: u64) -> Result<Id<S>, GenerateError> {
-        if let Some(id) = self.at_once_for(shard) {
-            return Ok(id);
+        match self.at_once_for(shard).or_else(|| self.untimed_for(shard)) {
+            Some(id) => Ok(id),
+            None => self.0.word_async(Some(shard)).await.map(typed),
         }
-        return_if_measured!(self, ids => boxed::generate_for(ids, shard).await);
-        let values = self.data.values_for(Self::SCHEME, shard)?;
-        Ok(typed(values.put_into(self.backend().word_async().await?)))
     }
 
     /// Returns a clone that generates all of its ids for the given shard. Use it for batches, or
@@ -244,9 +223,7 @@ impl<S: IdScheme> Ids<S> {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
-        return_if_measured!(self, ids => ids.for_shard(shard).map(Self::from_metered));
-        let data = self.data.for_shard(Self::SCHEME, shard)?;
-        Ok(Self { state: State::Bare(self.backend().clone()), data })
+        self.0.for_shard(shard).map(Self)
     }
 
     /// Returns a clone that puts `value` into the [data
@@ -271,9 +248,7 @@ impl<S: IdScheme> Ids<S> {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn with_field(&self, name: &str, value: u64) -> Result<Self, GenerateError> {
-        return_if_measured!(self, ids => ids.with_field(name, value).map(Self::from_metered));
-        let data = self.data.with_field(Self::SCHEME, name, value)?;
-        Ok(Self { state: State::Bare(self.backend().clone()), data })
+        self.0.with_field(name, value).map(Self)
     }
 
     /// Returns `count` ids. This is faster than calling [`generate`](Self::generate) in a loop.
@@ -321,11 +296,9 @@ impl<S: IdScheme> Ids<S> {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub async fn generate_batch_async(&self, count: usize) -> Result<Vec<Id<S>>, FillError> {
-        return_if_measured!(self, ids => boxed::generate_batch(ids, count).await);
-        let values = self.data.values_of_batch(Self::SCHEME, count)?;
         let mut words = vec![0; count];
-        self.backend().fill_async(&mut words).await?;
-        Ok(words.into_iter().map(|word| typed(values.put_into(word))).collect())
+        self.0.fill_async(&mut words).await?;
+        Ok(words.into_iter().map(typed).collect())
     }
 
     /// Parses an id from a string in the scheme's default encoding. This is the same as
@@ -581,83 +554,89 @@ impl<S: IdScheme> Ids<S> {
 
     #[inline(always)]
     pub(super) fn backend(&self) -> &Backend<Inlined<S>> {
-        match &self.state {
-            State::Bare(backend) => backend,
-            #[cfg(feature = "metrics")]
-            State::Measured(ids) => Self::backend_of(ids),
-        }
-    }
-
-    /// Generates one word, unless the handle is measured. It does not wake an idle lease.
-    #[inline(always)]
-    fn without_data_at_once(&self) -> Option<Id<S>> {
-        match &self.state {
-            State::Bare(backend) => Inlined::at_once(backend),
-            #[cfg(feature = "metrics")]
-            State::Measured(_) => {
-                idgen_core::hint::cold_path();
-                None
-            }
-        }
+        self.0.backend()
     }
 
     /// The fast path for one id. It does not wake an idle lease.
     #[inline(always)]
-    fn at_once(&self) -> Option<Id<S>> {
+    fn attempt(&self, backend: &Backend<Inlined<S>>) -> Option<Id<S>> {
         if const { !Self::HAS_DATA } {
-            return self.without_data_at_once();
+            return backend.try_inlined();
         }
-        let values = self.data.values().ok()?;
-        Some(with_values(self.without_data_at_once()?, values))
+        let values = self.0.data.values().ok()?;
+        Some(typed(values.put_into(backend.try_inlined()?.into())))
     }
 
-    /// The fast path of `generate_for`. It does not wake an idle lease.
+    /// The fast path of `generate_for`, which adds the shard to the id from `attempt`.
     #[inline(always)]
-    fn at_once_for(&self, shard: u64) -> Option<Id<S>> {
+    fn attempt_for(&self, shard: u64, attempt: impl FnOnce() -> Option<Id<S>>) -> Option<Id<S>> {
         let field = Self::SHARD?;
-        let shards = self.data.shards()?;
+        let shards = self.0.data.shards()?;
         if shard > field.max() {
             return None;
         }
         let others = if const { Self::HAS_OTHER_DATA } { shards.others } else { 0 };
-        let word: u128 = self.without_data_at_once()?.into();
+        let word: u128 = attempt()?.into();
         Some(typed(word | others | u128::place(shard, field.offset().into())))
+    }
+
+    #[inline(always)]
+    fn at_once(&self) -> Option<Id<S>> {
+        self.attempt(self.0.unmeasured()?)
+    }
+
+    #[inline(always)]
+    fn at_once_for(&self, shard: u64) -> Option<Id<S>> {
+        self.attempt_for(
+            shard,
+            #[inline(always)]
+            || self.0.unmeasured()?.try_inlined(),
+        )
+    }
+
+    #[inline(always)]
+    fn untimed(&self) -> Option<Id<S>> {
+        self.0.untimed(
+            #[inline(always)]
+            |backend| self.attempt(backend),
+        )
+    }
+
+    fn untimed_for(&self, shard: u64) -> Option<Id<S>> {
+        self.attempt_for(shard, || self.0.untimed(Backend::try_inlined))
     }
 
     #[cold]
     #[inline(never)]
     fn try_again(&self) -> Result<Id<S>, Stall> {
-        return_if_measured!(self, ids => ids.try_generate());
-        let values = self.data.values()?;
-        Ok(typed(values.put_into(self.backend().try_word()?)))
+        match self.untimed() {
+            Some(id) => Ok(id),
+            None => self.0.try_word().map(typed),
+        }
     }
 
     #[cold]
     #[inline(never)]
     fn wait_for_id(&self) -> Result<Id<S>, GenerateError> {
-        return_if_measured!(self, ids => ids.generate());
-        let values = self.data.values_in(Self::SCHEME)?;
-        Ok(typed(values.put_into(self.backend().word()?)))
+        match self.untimed() {
+            Some(id) => Ok(id),
+            None => self.timed_id(None),
+        }
     }
 
     #[cold]
     #[inline(never)]
     fn wait_for_id_for(&self, shard: u64) -> Result<Id<S>, GenerateError> {
-        return_if_measured!(self, ids => ids.generate_for(shard));
-        let values = self.data.values_for(Self::SCHEME, shard)?;
-        Ok(typed(values.put_into(self.backend().word()?)))
+        match self.untimed_for(shard) {
+            Some(id) => Ok(id),
+            None => self.timed_id(Some(shard)),
+        }
     }
-}
 
-#[inline(always)]
-fn with_values<S: IdScheme>(id: Id<S>, values: Values) -> Id<S> {
-    typed(values.put_into(id.into()))
-}
-
-#[inline]
-fn put_into_all<S: IdScheme>(ids: &mut [Id<S>], values: Values) {
-    if const { Ids::<S>::HAS_DATA } {
-        ids.iter_mut().for_each(|id| *id = with_values(*id, values));
+    /// This is a separate function, so that an untimed id does not pay for its stack frame.
+    #[inline(never)]
+    fn timed_id(&self, shard: Option<u64>) -> Result<Id<S>, GenerateError> {
+        self.0.word(shard).map(typed)
     }
 }
 
@@ -679,29 +658,20 @@ impl<S: IdScheme> Generator for Ids<S> {
     }
 
     fn try_fill(&self, out: &mut [Id<S>]) -> Result<usize, Stall> {
-        return_if_measured!(self, ids => ids.try_fill(out));
-        let values = self.data.values()?;
-        let made = self.backend().try_fill_ids(out)?;
-        put_into_all(&mut out[..made], values);
-        Ok(made)
+        self.0.try_fill(out)
     }
 
     fn fill(&self, out: &mut [Id<S>]) -> Result<(), FillError> {
-        return_if_measured!(self, ids => ids.fill(out));
+        self.0.fill(out)
+    }
 
-        // An empty batch needs no data.
-        if out.is_empty() {
-            return Ok(());
-        }
-        let values = self.data.values_of_batch(Self::SCHEME, out.len())?;
-        let filled = self.backend().fill_ids(out);
-        let made = filled.as_ref().err().map_or(out.len(), |failed| failed.filled);
-        put_into_all(&mut out[..made], values);
-        filled
+    #[cfg(feature = "metrics")]
+    fn reports_to(&self, meter: usize) -> bool {
+        self.0.reports_to(meter)
     }
 }
 
-impl<S: IdScheme> installed::Handle for Ids<S> {
+impl<S: IdScheme> installed::Installable for Ids<S> {
     fn is_for_test(&self) -> bool {
         self.backend().is_for_test()
     }
@@ -715,12 +685,7 @@ impl<S: IdScheme> installed::Handle for Ids<S> {
 
 impl<S: IdScheme> Clone for Ids<S> {
     fn clone(&self) -> Self {
-        let state = match &self.state {
-            State::Bare(backend) => State::Bare(backend.clone()),
-            #[cfg(feature = "metrics")]
-            State::Measured(ids) => State::Measured(Arc::clone(ids)),
-        };
-        Self { state, data: self.data }
+        Self(self.0.clone())
     }
 }
 

@@ -65,3 +65,10 @@ fn wrong_settings_are_refused_at_the_start() {
     }
     assert_eq!([error("", OLD), error(OLD, "order")], [Error::Prefix; 2]);
 }
+
+#[test]
+#[cfg(feature = "serde")]
+fn debug_output_hides_the_id() {
+    let id = idgen::Ids::<idgen::snowflake::Snowflake>::for_test(7).generate().unwrap();
+    assert_eq!(format!("{:?}", idgen::public::Public(id)), "Public(..)");
+}

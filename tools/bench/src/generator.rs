@@ -6,9 +6,8 @@ use std::time::Duration;
 use idgen_core::Scheme;
 use idgen_core::blueprint::Method;
 use idgen_core::clock::{Clock, SystemClock};
-use idgen_core::generator::Issuer;
 
-use crate::{Contender, look, timed, verify};
+use crate::{Contender, Issuer, look, timed, verify};
 
 /// Number of ids that are checked for duplicates before the measurement.
 const CHECKED: u64 = 10_000;
@@ -63,7 +62,7 @@ impl<'c> Contender<'c> {
     /// println!("{} ns, {} ns", figures[0].nanos(), figures[1].nanos());
     /// # Ok::<(), Box<dyn core::error::Error>>(())
     /// ```
-    pub fn generating<G: Issuer + ?Sized>(ids: &'c G) -> Self {
+    pub fn generating<G: Issuer<Kind> + ?Sized, Kind>(ids: &'c G) -> Self {
         let scheme = ids.issued_scheme();
         let name = scheme.name;
         let checked = |_: u64| -> u128 {

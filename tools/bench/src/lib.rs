@@ -30,11 +30,14 @@ pub struct Readme;
 
 mod figures;
 mod generator;
+mod issuer;
 mod machine;
 mod rounds;
 pub mod verify;
 
 pub use figures::{Figures, digits, median};
+#[doc(hidden)]
+pub use issuer::Issuer;
 pub use machine::Machine;
 pub use rounds::{
     Contender, Plan, Start, clock_cost, compare, look, on_threads, on_threads_with, timed,

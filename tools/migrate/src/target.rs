@@ -16,7 +16,7 @@ use std::time::Duration;
 use idgen_core::layout::{Field, Kind, Layout, Parts, RangeError};
 use idgen_core::random::{RandomSource as _, SystemRandom};
 use idgen_core::text::Form;
-use idgen_core::{IdScheme, Name, Scheme, Timebase, TimebaseError, UnixTime};
+use idgen_core::{IdScheme, Name, Scheme, Timebase, UnixTime, ValueError};
 use serde::{Deserialize, Serialize};
 
 /// A layout for UUIDs of version 7 that contain a sequence and a node id.
@@ -415,5 +415,5 @@ pub enum TargetError {
     Range(#[from] RangeError),
     /// An epoch or a tick length that is not valid.
     #[error(transparent)]
-    Timebase(#[from] TimebaseError),
+    Timebase(#[from] ValueError),
 }

@@ -64,9 +64,8 @@ impl Candidate {
             _ if layout.data_fields().next().is_some() => Basis::NodeIds,
             _ if !entry.generates() => Basis::Names(layout.payload_bits()),
             _ if entry.needs_node() => Basis::NodeIds,
-            // Treat the counter's bits as random, because the counter starts at a random value. In
-            // a UUIDv7 the top bit of that value is always 0, so subtract one bit. A monotonic ULID
-            // draws all 80 bits, so for ULIDs the result is one bit on the safe side.
+            // Treat the counter's bits as random, because the counter starts at a random value. The
+            // top bit of that value is always 0, so subtract one bit.
             "uuid-v7" | "ulid" => Basis::Random(layout.payload_bits() - 1),
             "uuid-v1" | "uuid-v6" => Basis::Random(GREGORIAN_RANDOM_BITS),
             _ if layout.payload_bits() == 0 => Basis::RandomNode(layout.node_bits()),

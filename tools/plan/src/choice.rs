@@ -95,12 +95,7 @@ impl Judged {
             Wish::NoCoordination => collisions.is_some() || load.machines == 1,
             Wish::Causal => basis == Basis::Sequence || candidate.is_logical_clock(),
             Wish::Private => matches!(basis, Basis::Random(_)) && candidate.timebase().is_none(),
-            // Within a millisecond, the catalog's generator of ULIDs adds 1 to the previous id, so
-            // the next id is easy to guess.
-            Wish::Unguessable => {
-                matches!(basis, Basis::Random(UNGUESSABLE_BITS..))
-                    && !candidate.is_one_of(&["ulid"])
-            }
+            Wish::Unguessable => matches!(basis, Basis::Random(UNGUESSABLE_BITS..)),
             Wish::FromNames => matches!(basis, Basis::Names(_)),
             Wish::Years => fits(capacity.time) && fits(capacity.counter),
             Wish::Peak if basis == Basis::Sequence => load.peak <= load.server_rate,

@@ -26,8 +26,8 @@ pub struct Collisions {
     pub scheme: String,
     /// The number of random bits that must be equal for a collision.
     pub random_bits: u32,
-    /// How often new random bits are drawn: `"id"` means for each id (for monotonic ULIDs, once per
-    /// tick), and `"start"` means once when a generator starts.
+    /// How often new random bits are drawn: `"id"` means for each id, and
+    /// `"start"` means once when a generator starts.
     pub drawn_by: &'static str,
     /// The chance of a collision within one tick at the peak rate. `None` if ids from different
     /// ticks can collide too.

@@ -54,6 +54,6 @@ pub use proposal::Proposal;
 pub use status::{Status, Voter, for_file, present, starting_nodes, status};
 pub use vote::{Vote, abort};
 
-pub use crate::rules::configuration::{
-    Ballot, Change, Changes, Configuration, Known, NewIds, Stage,
-};
+#[doc(hidden)]
+pub use crate::rules::configuration::{Ballot, Known};
+pub use crate::rules::configuration::{Change, Changes, Configuration, NewIds, Stage};

@@ -20,7 +20,7 @@ const BUFFERS: usize = 8;
 const CAPACITY: usize = 64;
 
 /// A call that returned one id.
-pub(super) type Call = (u128, CallTime);
+pub(super) type PendingCall = (u128, CallTime);
 
 #[derive(Default)]
 pub(super) struct PendingCalls([Buffer; BUFFERS]);
@@ -29,7 +29,7 @@ pub(super) struct PendingCalls([Buffer; BUFFERS]);
 #[derive(Default)]
 #[repr(align(128))]
 struct Buffer {
-    calls: Mutex<Vec<Call>>,
+    calls: Mutex<Vec<PendingCall>>,
     /// Lets `drain_into` skip an empty buffer without locking it. It is written under the lock, and
     /// guards no other memory.
     has_calls: AtomicBool,
@@ -38,7 +38,7 @@ struct Buffer {
 impl PendingCalls {
     /// Adds a call to this thread's buffer. Returns `true` if the buffer is now full.
     #[inline]
-    pub(super) fn push(&self, call: Call) -> bool {
+    pub(super) fn push(&self, call: PendingCall) -> bool {
         static THREADS: AtomicUsize = AtomicUsize::new(0);
         thread_local! {
             static INDEX: usize = THREADS.fetch_add(1, Relaxed);
@@ -52,7 +52,7 @@ impl PendingCalls {
     }
 
     /// Moves the calls of all threads to `out`, in the order in which they ended.
-    pub(super) fn drain_into(&self, out: &mut Vec<Call>) {
+    pub(super) fn drain_into(&self, out: &mut Vec<PendingCall>) {
         for buffer in self.0.iter().filter(|buffer| buffer.has_calls.load(Relaxed)) {
             let mut calls = lock(&buffer.calls);
             out.append(&mut calls);

@@ -16,7 +16,7 @@ pub use event::{
     ClockCounts, ClockEvent, ClockEvents, ClockHealth, ClockObserver, ClockState, Gap,
 };
 pub(super) use pace::{Pace, Slew};
-pub use settings::{DisciplineError, DisciplineSettings, OnAlert};
+pub use settings::{DisciplineSettings, OnAlert};
 
 use super::NtpState;
 use crate::UnixTime;

@@ -1,7 +1,8 @@
 //! The thresholds that decide how a disciplined clock reacts to a jump of wall time.
 
-use core::fmt;
 use core::time::Duration;
+
+use crate::value_error::{Fault, ValueError};
 
 /// What the disciplined clock does when wall time is too far away to slew towards it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -89,57 +90,14 @@ impl DisciplineSettings {
     /// # Errors
     /// Returns an error unless `regression <= skew <= alert` and `slew_percent` is between 1 and
     /// 50.
-    pub fn check(&self) -> Result<(), DisciplineError> {
+    pub fn check(&self) -> Result<(), ValueError> {
         let Self { regression, skew, alert, slew_percent: percent, .. } = *self;
         if !(1..=50).contains(&percent) {
-            return Err(DisciplineError::Slew { percent });
+            return Err(ValueError(Fault::SlewPercent(percent)));
         }
         if regression > skew || skew > alert {
-            return Err(DisciplineError::Order { regression, skew, alert });
+            return Err(ValueError(Fault::Thresholds { regression, skew, alert }));
         }
         Ok(())
     }
 }
-
-/// An error for invalid [`DisciplineSettings`], or for settings that were applied too late.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum DisciplineError {
-    /// The slewing speed is out of range.
-    Slew {
-        /// The requested speed, in percent of real time.
-        percent: u32,
-    },
-    /// The thresholds do not satisfy `regression <= skew <= alert`.
-    Order {
-        /// The requested [`DisciplineSettings::regression`] threshold.
-        regression: Duration,
-        /// The requested [`DisciplineSettings::skew`] threshold.
-        skew: Duration,
-        /// The requested [`DisciplineSettings::alert`] threshold.
-        alert: Duration,
-    },
-    /// The process clock is already running, so it can no longer be configured.
-    InUse,
-}
-
-impl fmt::Display for DisciplineError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Slew { percent } => {
-                write!(f, "slew_percent {percent} is out of range; choose 1 to 50")
-            }
-            Self::Order { regression, skew, alert } => write!(
-                f,
-                "the thresholds must be in the order regression <= skew <= alert, but they are \
-                 {regression:?}, {skew:?} and {alert:?}"
-            ),
-            Self::InUse => f.write_str(
-                "the process clock is already in use; configure it before creating the first \
-                 generator",
-            ),
-        }
-    }
-}
-
-impl core::error::Error for DisciplineError {}

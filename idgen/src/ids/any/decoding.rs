@@ -20,7 +20,7 @@ impl AnyIds {
         if let Some(word) = self.successions().find_map(|both| both.parse_in_range(text, None))
             && let Some(old) = self.earlier_scheme_of(word)
         {
-            return Ok(AnyId::unchecked(word, old).succeeded_by(self.scheme));
+            return Ok(AnyId::unchecked(word, old).succeeded_by(self.handle.scheme));
         }
 
         let scheme = self.scheme();
@@ -37,7 +37,7 @@ impl AnyIds {
     pub fn id_of(&self, word: impl Into<u128>) -> Result<AnyId, WordError> {
         let word = word.into();
         let id = match self.earlier_scheme_of(word) {
-            Some(old) => AnyId::unchecked(word, old).succeeded_by(self.scheme),
+            Some(old) => AnyId::unchecked(word, old).succeeded_by(self.handle.scheme),
             None => AnyId::unchecked(word, self.scheme()),
         };
         id.scheme().layout.check(word).map(|()| id)

@@ -11,6 +11,7 @@ use crate::ids::any_id::interned;
 use crate::ids::backend::Backend;
 use crate::ids::builder::{Choices, IdsBuilder, Origin};
 use crate::ids::data::Data;
+use crate::ids::handle::Handle;
 use crate::ids::opening::Opening;
 use crate::ids::setup;
 use crate::{OpenError, Place, Recipe};
@@ -114,8 +115,9 @@ impl AnyIds {
     #[doc(alias = "create_test_generator")]
     pub fn for_test(scheme: &str, seed: u64) -> Result<Self, OpenError> {
         let recipe = setup::recipe(scheme)?;
-        let ids = Self::with_backend(Backend::repeatable(&recipe, seed), recipe.succession);
-        Ok(Self { data: Data::for_test(&ids.scheme.layout), ..ids })
+        let mut ids = Self::with_backend(Backend::repeatable(&recipe, seed), recipe.succession);
+        ids.handle.data = Data::for_test(&ids.handle.scheme.layout);
+        Ok(ids)
     }
 
     /// Opens a handle with a [`Lease`] that you have configured, for example with an event
@@ -170,7 +172,7 @@ impl AnyIds {
         let succession = opening.recipe.succession;
         let backend = match opening.lease.take() {
             Some(lease) => Backend::Leased(lease.start_any(opening.any_maker())?),
-            None => opening.unleased()?,
+            None => opening.unleased(Opening::build)?,
         };
         Ok(Self::with_backend(backend, succession))
     }
@@ -179,7 +181,7 @@ impl AnyIds {
         let succession = opening.recipe.succession;
         let backend = match opening.lease.take() {
             Some(lease) => Backend::Leased(lease.start_any_async(opening.any_maker()).await?),
-            None => opening.unleased()?,
+            None => opening.unleased(Opening::build)?,
         };
         Ok(Self::with_backend(backend, succession))
     }
@@ -189,14 +191,8 @@ impl AnyIds {
             Backend::Leased(leased) => leased.scheme(),
             Backend::Unleased { generator, .. } => generator.scheme(),
         });
-        Self {
-            backend,
-            scheme,
-            configured: configured.map(Arc::new),
-            data: Data::of(&scheme.layout),
-            #[cfg(feature = "metrics")]
-            metered: None,
-        }
+        let handle = Handle::new(backend, scheme, Data::of(&scheme.layout));
+        Self { handle, configured: configured.map(Arc::new) }
     }
 }
 

@@ -1,12 +1,11 @@
 //! The methods of `AnyIds` that take data, such as a shard.
 
-use idgen_core::generator::ErasedGenerator as _;
+use idgen_core::generator::AnyGenerator;
 use idgen_core::{GenerateError, Word};
 
 use super::AnyIds;
 use crate::ids::any_id::AnyId;
-#[cfg(feature = "metrics")]
-use crate::ids::boxed;
+use crate::ids::backend::Backend;
 
 impl AnyIds {
     /// Returns a clone that puts `value` into the data field `name` of every id, like
@@ -16,8 +15,7 @@ impl AnyIds {
     /// Returns an error if the layout has no data field with this name, or the value is too large
     /// for it.
     pub fn with_field(&self, name: &str, value: u64) -> Result<Self, GenerateError> {
-        return_if_measured!(self, ids => ids.with_field(name, value).map(Self::from_metered));
-        Ok(self.with_data(self.data.with_field(self.scheme, name, value)?))
+        Ok(self.with_handle(self.handle.with_field(name, value)?))
     }
 
     /// Returns a clone that generates all of its ids for the given shard. It is short for
@@ -28,8 +26,7 @@ impl AnyIds {
     /// # Errors
     /// Returns an error if the scheme has no shard field, or the shard is out of range.
     pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
-        return_if_measured!(self, ids => ids.for_shard(shard).map(Self::from_metered));
-        Ok(self.with_data(self.data.for_shard(self.scheme, shard)?))
+        Ok(self.with_handle(self.handle.for_shard(shard)?))
     }
 
     /// Returns a clone with an arbitrary value in each data field, for benchmarks and tests.
@@ -41,13 +38,9 @@ impl AnyIds {
         /// 2^128 divided by the golden ratio, made odd.
         const SCATTER: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
 
-        return_if_measured!(self, ids => {
-            let (bare, bits) = ids.generator().with_any_data(seed);
-            (idgen_metrics::Handle::with_meter(&bare, ids.meter().clone()), bits)
-        });
         let word = SCATTER.wrapping_mul(seed.into());
-        let (data, bits) = self.data.with_values_of(&self.scheme.layout, word);
-        (self.with_data(data), bits)
+        let (data, bits) = self.handle.data.with_values_of(&self.handle.scheme.layout, word);
+        (self.with_handle(self.handle.with_data(data)), bits)
     }
 
     /// Returns the next id for the given shard, like
@@ -72,12 +65,10 @@ impl AnyIds {
     /// # Errors
     /// Returns the same errors as [`generate_for`](Self::generate_for).
     pub async fn generate_for_async(&self, shard: u64) -> Result<AnyId, GenerateError> {
-        if let Some(word) = self.try_word_for(shard) {
-            return Ok(self.id(word));
+        match self.try_word_for(shard).or_else(|| self.untimed_for(shard)) {
+            Some(word) => Ok(self.id(word)),
+            None => self.handle.word_async(Some(shard)).await.map(|word| self.id(word)),
         }
-        return_if_measured!(self, ids => boxed::generate_for(ids, shard).await);
-        let values = self.data.values_for(self.scheme, shard)?;
-        Ok(self.id(values.put_into(self.backend.word_async().await?)))
     }
 
     /// The fast path of `generate_for`. It does not wake an idle lease, so call that method if this
@@ -86,10 +77,7 @@ impl AnyIds {
     #[must_use]
     #[inline(always)]
     pub fn try_word_for(&self, shard: u64) -> Option<u128> {
-        let shards = self.data.shards().filter(|shards| shard <= shards.last)?;
-        Some(
-            self.backend.try_word_now()? | shards.others | u128::place(shard, shards.offset.into()),
-        )
+        self.attempt_for(self.handle.unmeasured()?, shard)
     }
 
     /// Tries once to generate an id for the shard, also on a measured handle. If this returns
@@ -97,15 +85,22 @@ impl AnyIds {
     #[doc(hidden)]
     #[must_use]
     pub fn try_generate_word_for(&self, shard: u64) -> Option<u128> {
-        return_if_measured!(self, ids => ids.for_shard(shard).ok()?.try_generate_word().ok());
-        self.for_shard(shard).ok()?.try_generate_word().ok()
+        self.untimed_for(shard).or_else(|| self.handle.for_shard(shard).ok()?.try_word().ok())
+    }
+
+    #[inline(always)]
+    fn attempt_for(&self, backend: &Backend<AnyGenerator>, shard: u64) -> Option<u128> {
+        let shards = self.handle.data.shards().filter(|shards| shard <= shards.last)?;
+        Some(backend.try_word_now()? | shards.others | u128::place(shard, shards.offset.into()))
+    }
+
+    fn untimed_for(&self, shard: u64) -> Option<u128> {
+        self.handle.untimed(|backend| self.attempt_for(backend, shard))
     }
 
     #[cold]
     #[inline(never)]
     fn wait_for_word_for(&self, shard: u64) -> Result<u128, GenerateError> {
-        return_if_measured!(self, ids => ids.generate_for(shard).map(|id| id.word()));
-        let values = self.data.values_for(self.scheme, shard)?;
-        Ok(values.put_into(self.backend.word()?))
+        self.untimed_for(shard).map_or_else(|| self.handle.word(Some(shard)), Ok)
     }
 }

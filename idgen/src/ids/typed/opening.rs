@@ -1,17 +1,15 @@
 //! The ways to open an `Ids`.
 
-use idgen_core::blueprint::Method;
-use idgen_core::catalog::Settings;
-use idgen_core::generator::{BuildError, Builder};
-use idgen_core::{IdScheme, Scheme};
+use idgen_core::IdScheme;
+use idgen_core::blueprint::Inlined;
 use idgen_lease::Lease;
 
-use super::inlined::Inlined;
-use super::{Ids, State};
+use super::Ids;
 use crate::OpenError;
 use crate::ids::backend::Backend;
 use crate::ids::builder::{IdsBuilder, Origin};
 use crate::ids::data::Data;
+use crate::ids::handle::Handle;
 use crate::ids::opening::Opening;
 
 impl<S: IdScheme> Ids<S> {
@@ -183,25 +181,25 @@ impl<S: IdScheme> Ids<S> {
     #[doc(alias = "create_test_generator")]
     pub fn for_test(seed: u64) -> Self {
         let backend = Backend::repeatable(&crate::Recipe::of(*Self::SCHEME), seed);
-        Self { state: State::Bare(backend), data: Data::for_test(&Self::SCHEME.layout) }
+        Self(Handle::new(backend, Self::SCHEME, Data::for_test(&Self::SCHEME.layout)))
     }
 
     fn opened(mut opening: Opening) -> Result<Self, OpenError> {
         Ok(Self::with_backend(match opening.lease.take() {
-            Some(lease) => Backend::Leased(lease.start(maker(opening))?),
-            None => opening.unleased()?,
+            Some(lease) => Backend::Leased(lease.start(opening.typed_maker())?),
+            None => opening.unleased(Opening::build_typed)?,
         }))
     }
 
     async fn opened_async(mut opening: Opening) -> Result<Self, OpenError> {
         Ok(Self::with_backend(match opening.lease.take() {
-            Some(lease) => Backend::Leased(lease.start_async(maker(opening)).await?),
-            None => opening.unleased()?,
+            Some(lease) => Backend::Leased(lease.start_async(opening.typed_maker()).await?),
+            None => opening.unleased(Opening::build_typed)?,
         }))
     }
 
     fn with_backend(backend: Backend<Inlined<S>>) -> Self {
-        Self { state: State::Bare(backend), data: Data::of(&Self::SCHEME.layout) }
+        Self(Handle::new(backend, Self::SCHEME, Data::of(&Self::SCHEME.layout)))
     }
 }
 
@@ -245,26 +243,4 @@ impl<S: IdScheme> IdsBuilder<Ids<S>> {
     fn opening(&self, origin: Origin<'_>) -> Result<Opening, OpenError> {
         self.choices.apply(Opening::of::<S>()?, origin)
     }
-}
-
-/// Returns the function that builds the lease's generators.
-pub(super) fn maker<S: IdScheme>(
-    opening: Opening,
-) -> impl Fn(&Settings) -> Result<Inlined<S>, BuildError> + Send + Sync {
-    // The factory's generators read their layout at run time, which is slower. So build a plain
-    // `Shared` generator here, except for `Hlc`, which needs no lease and has its own drift.
-    let is_plain = const { is_shared::<S>() } && opening.factory.needs_lease();
-    let by_factory = if is_plain { None } else { Some(opening.typed_maker()) };
-
-    move |settings| match &by_factory {
-        Some(make) => make(settings).map(Inlined::from),
-        None if const { is_shared::<S>() } => {
-            Builder::<S>::new().settings(settings).shared().map(Inlined::Shared)
-        }
-        None => unreachable!("only a plain counter goes without the factory"),
-    }
-}
-
-const fn is_shared<S: IdScheme>() -> bool {
-    matches!(Method::of(&Scheme::of::<S>()), Ok(Method::Shared))
 }

@@ -53,9 +53,10 @@ fn an_asynchronous_mint_yields_while_the_generator_waits() {
     {
         use idgen::metrics::{Metered, Metrics};
 
-        let meter = Metrics::new().meter("scarce", scarce.scheme());
-        assert_yields(&Dual::for_test(|| 1, Metered::new(scarce, meter.clone()), Phase::DualWrite));
-        assert_yields(&Dual::for_test(|| 1, Metered::new(any, meter), Phase::DualWrite));
+        let metrics = Metrics::new();
+        let meter = metrics.meter("scarce", scarce.scheme());
+        assert_yields(&Dual::for_test(|| 1, Metered::new(scarce, meter), Phase::DualWrite));
+        assert_yields(&Dual::for_test(|| 1, any.measured(&metrics, "any"), Phase::DualWrite));
     }
 }
 

@@ -73,6 +73,7 @@ impl Audit {
     fn check(&self) {
         let snapshot = self.meter.snapshot();
         let total = snapshot.history.total();
+        assert!(total.latency.count() >= self.failures, "each failure is timed");
         assert_eq!((total.count, total.errors, snapshot.collisions), (self.ids, self.failures, 0));
     }
 }
@@ -168,20 +169,6 @@ fn call_erased(audit: &mut Audit, ids: &dyn ErasedGenerator, without_shard: &dyn
     audit.failure(&without_shard.fill_words(&mut words));
 }
 
-#[test]
-fn a_handle_from_into_stays_measured() {
-    let folder = tempdir().unwrap();
-    let metrics = Metrics::new();
-
-    let typed = Ids::<Narrow>::for_test(7).measured(&metrics, "typed");
-    let mut audit = Audit::of(typed.meter());
-    audit.ids([Ids::from(typed).generate_for(SHARD).unwrap()]);
-
-    let any = open_any(&folder).measured(&metrics, "any");
-    let mut audit = Audit::of(any.meter());
-    call_any!(audit, AnyIds::from(any));
-}
-
 fn open_any(folder: &tempfile::TempDir) -> AnyIds {
     let recipe = idgen::Recipe::of(idgen::Scheme::of::<Narrow>());
     AnyIds::start(recipe, quick_lease(recipe.scheme, folder)).unwrap()
@@ -206,16 +193,16 @@ fn call_typed_by_every_way() {
     let metrics = Metrics::new();
 
     let typed = open_typed(&folder).measured(&metrics, "typed");
-    let mut audit = Audit::of(typed.meter());
-    let reference: &Ids<Narrow> = &typed;
+    let mut audit = Audit::of(typed.meter().unwrap());
     call_typed!(audit, &typed);
     call_typed!(audit, typed.clone());
-    call_typed!(audit, reference);
-    call_typed!(audit, reference.clone());
     call_typed!(audit, typed.clone().install());
     call_typed!(audit, Ids::<Narrow>::installed().unwrap());
-    call_typed!(audit, Metered::new(reference.clone(), typed.meter().clone()));
-    let derived: &Ids<Narrow> = &typed.for_shard(SHARD).unwrap();
+
+    let derived = typed.for_shard(SHARD).unwrap();
+    let wrapped = [&derived, &typed].map(|ids| Metered::new(ids, audit.meter.clone()));
+    call_generator(&mut audit, &wrapped[0], &wrapped[1]);
+
     audit.ids([derived.generate().unwrap()]);
     typed.close();
     audit.failure(&derived.generate_batch(BATCH));
@@ -226,16 +213,16 @@ fn call_any_by_every_way() {
     let metrics = Metrics::new();
 
     let any = open_any(&folder).measured(&metrics, "any");
-    let mut audit = Audit::of(any.meter());
-    let reference: &AnyIds = &any;
+    let mut audit = Audit::of(any.meter().unwrap());
     call_any!(audit, &any);
     call_any!(audit, any.clone());
-    call_any!(audit, reference);
-    call_any!(audit, reference.clone());
     call_any!(audit, any.clone().install());
     call_any!(audit, AnyIds::installed().unwrap());
-    call_any!(audit, metrics.measure("any", reference.clone()));
-    let derived: &AnyIds = &any.for_shard(SHARD).unwrap();
+
+    let derived = any.for_shard(SHARD).unwrap();
+    let wrapped = [&derived, &any].map(|ids| metrics.measure("any", ids.clone()));
+    call_erased(&mut audit, &wrapped[0], &wrapped[1]);
+
     let mut words = [0; BATCH];
     let made = block_on(derived.fill_part_async(&mut words, |_| Duration::from_secs(60))).unwrap();
     audit.ids(words[..made].to_vec());
@@ -259,11 +246,10 @@ fn count_two_calls<S: IdScheme>(folder: &tempfile::TempDir, metrics: &Metrics) {
         return;
     }
     let ids = Ids::<S>::open(folder.path().to_str().unwrap()).unwrap().measured(metrics, S::NAME);
-    let reference: &Ids<S> = &ids;
-    let outcomes = [reference.generate(), reference.generate()];
+    let outcomes = [ids.generate(), ids.generate()];
 
     let made = outcomes.iter().flatten().count() as u64;
-    let total = ids.meter().snapshot().history.total();
+    let total = ids.meter().unwrap().snapshot().history.total();
     assert_eq!((total.count, total.errors), (made, 2 - made), "{}", S::NAME);
 }
 
@@ -272,20 +258,56 @@ fn bare_handles_stay_unmeasured() {
     let metrics = Metrics::new();
     let earlier = Ids::<Snowflake>::for_test(7);
     let ids = earlier.clone().measured(&metrics, "orders");
-    let wrapped = Metered::new(earlier.clone(), ids.meter().clone());
-    for bare in [&earlier, ids.generator(), &wrapped] {
-        bare.generate().unwrap();
-    }
-    Audit::of(ids.meter()).check();
+    earlier.generate().unwrap();
+    Audit::of(ids.meter().unwrap()).check();
 }
 
 #[test]
 fn measuring_a_measured_handle_replaces_its_meter() {
     let metrics = Metrics::new();
     let first = AnyIds::for_test("snowflake", 7).unwrap().measured(&metrics, "first");
-    let second = AnyIds::clone(&first).measured(&metrics, "second");
+    let second = first.clone().measured(&metrics, "second");
     second.generate().unwrap();
 
-    let counts = [&first, &second].map(|ids| ids.meter().snapshot().history.total().count);
+    let counts = [&first, &second].map(|ids| ids.meter().unwrap().snapshot().history.total().count);
     assert_eq!(counts, [0, 1]);
+}
+
+#[test]
+fn busy_threads_are_sampled_and_counted_exactly() {
+    const CALLS: u64 = 5_000;
+    let metrics = Metrics::new();
+    let typed = Ids::<UuidV4>::from_env().unwrap().measured(&metrics, "typed");
+    let any = AnyIds::from_env("uuid-v4").unwrap().measured(&metrics, "any");
+    let meters = [typed.meter().unwrap(), any.meter().unwrap()];
+
+    // Later threads take over the slots of those that have ended.
+    for round in 1..=3 {
+        thread::scope(|scope| {
+            for _ in 0..4 {
+                scope.spawn(|| {
+                    (0..CALLS).all(|_| typed.generate().is_ok() && any.generate().is_ok())
+                });
+            }
+            scope.spawn(|| meters.map(Meter::snapshot));
+        });
+
+        for meter in meters {
+            let total = meter.snapshot().history.total();
+            assert_eq!([total.count, total.latency.count()], [round * 4 * CALLS; 2]);
+        }
+    }
+}
+
+#[test]
+fn a_busy_thread_times_each_call_that_fails() {
+    let folder = tempdir().unwrap();
+    let ids = open_typed(&folder).measured(&Metrics::new(), "orders");
+    for _ in 0..1_000 {
+        assert_eq!(ids.generate_for(SHARD).unwrap().field("shard"), Some(SHARD));
+        assert!(ids.generate_for(256).is_err());
+    }
+
+    let total = ids.meter().unwrap().snapshot().history.total();
+    assert_eq!((total.count, total.errors, total.latency.count()), (1_000, 1_000, 2_000));
 }

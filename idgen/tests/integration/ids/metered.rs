@@ -1,6 +1,6 @@
-//! `Metered` has the calls of the handle that it wraps.
+//! A measured handle exports its calls and its lease.
 
-use idgen::metrics::{Metered, Metrics};
+use idgen::metrics::Metrics;
 use idgen::prelude::*;
 
 use super::block_on;
@@ -25,10 +25,8 @@ fn every_call_of_both_handles_is_measured() {
     let folder = tempfile::tempdir().unwrap();
     let metrics = Metrics::new();
     let store = folder.path().to_str().unwrap();
-    let typed = Ids::<Sharded>::open(store).unwrap();
-    let meter = |name| metrics.meter(name, typed.scheme());
-    let any = Metered::new(AnyIds::open("sharded", store).unwrap(), meter("any"));
-    let typed = Metered::new(typed.clone(), meter("typed"));
+    let typed = Ids::<Sharded>::open(store).unwrap().measured(&metrics, "typed");
+    let any = AnyIds::open("sharded", store).unwrap().measured(&metrics, "any");
     make_ids!(typed);
     make_ids!(any);
     let mut words = [0; 2_000];
@@ -50,7 +48,7 @@ fn a_measured_handle_exports_its_lease_until_it_is_closed() {
     let store = folder.path().to_str().unwrap();
     let metrics = Metrics::new();
     let first = Ids::<Snowflake>::open(store).unwrap().measured(&metrics, "orders");
-    let lease = first.meter().snapshot().lease.unwrap();
+    let lease = first.meter().unwrap().snapshot().lease.unwrap();
     assert_eq!(lease.block.map(|block| block.first()), first.node());
     assert_eq!(lease.store_clock_offset_seconds, None, "a folder has no clock");
 
@@ -110,7 +108,7 @@ fn a_child_that_is_forked_beside_busy_threads_does_not_hang() {
         ids.generate().unwrap();
         metrics.requests("http").record(idgen::metrics::Outcome::Ok, std::time::Duration::ZERO);
     };
-    let register = || drop(ids.generator().clone().measured(&metrics, "passing"));
+    let register = || drop(ids.clone().measured(&metrics, "passing"));
 
     std::thread::scope(|scope| {
         // The threads also end if the test panics.

@@ -25,7 +25,7 @@ fn a_setting_that_the_scheme_cannot_use_is_refused() {
     assert_invalid(Ids::<UuidV7>::builder().node(7).open(store), &["uuid-v7", "node id"]);
     assert_invalid(Ids::<UuidV7>::builder().namespace("a").open(store), &["namespace"]);
     assert_invalid(Ids::<UuidV4>::builder().max_wait(second).open(store), &["wait"]);
-    assert_invalid(Ids::<Ulid>::builder().max_drift(second).open(store), &["drift"]);
+    assert_invalid(Ids::<UuidV4>::builder().max_drift(second).open(store), &["drift"]);
     assert_invalid(Ids::<Lamport>::builder().max_drift(second).open(store), &["drift"]);
     assert_invalid(Ids::<Hlc>::builder().spread(true).open(store), &["spread"]);
     assert_invalid(Ids::<Sonyflake>::builder().spread(true).open(store), &["spread"]);

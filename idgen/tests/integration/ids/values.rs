@@ -93,3 +93,25 @@ fn ids_of_two_schemes_sort_by_their_numbers() {
     ids.sort_by_key(|id| id.word());
     assert_eq!(ids, [first("snowflake"), first("uuid-v7")]);
 }
+
+#[test]
+fn ulids_increase_across_threads_and_hide_their_neighbours() {
+    fn check(generate: impl Fn() -> u128 + Sync) {
+        // The lock records the order of the calls.
+        let words = std::sync::Mutex::new(Vec::new());
+        std::thread::scope(|scope| {
+            for _ in 0..4 {
+                scope.spawn(|| (0..2_000).for_each(|_| words.lock().unwrap().push(generate())));
+            }
+        });
+
+        let words = words.into_inner().unwrap();
+        assert!(words.is_sorted_by(|earlier, later| earlier < later));
+        assert!(words.windows(2).all(|pair| pair[1] - pair[0] > 1 << 16));
+    }
+
+    let typed = Ids::<Ulid>::from_env().unwrap();
+    check(|| typed.generate().unwrap().into());
+    let any = AnyIds::from_env("ulid").unwrap();
+    check(|| any.generate().unwrap().word());
+}

@@ -78,7 +78,6 @@ fn rejected_command_lines_record_nothing() {
         ("uuid-v4 --node 0", 2, "uuid-v4 generators have no node id"),
         ("uuid-v7 --node 0 --block 3", 2, "uuid-v7 generators have no node id"),
         ("ulid --node 0", 2, "ulid generators have no node id"),
-        ("ulid --max-drift 1s", 2, "ulid generators have no drift"),
         ("uuid-v4 --max-drift 1s", 2, "uuid-v4 generators have no drift"),
         ("uuid-v4 --max-wait 1s", 2, "uuid-v4 generators have no wait"),
         ("uuid-v7 --block 3", 2, "uuid-v7 generators have no block of node ids"),

@@ -158,23 +158,15 @@ fn reference_ulids() {
     assert_eq!(nexts, 2);
 }
 
-/// Within a millisecond, each ULID is the previous one plus 1, as in the vectors.
 #[test]
-fn ulids_of_one_millisecond_are_consecutive() {
+fn ulids_increase_and_do_not_reveal_their_neighbours() {
     let shown = stdout(&["generate", "ulid", "-n", "20000"]);
     let ulid = &idgen::find("ulid").unwrap().scheme;
     let words: Vec<u128> = shown.lines().map(|id| ulid.parse(id).unwrap()).collect();
-    let (mut counted, mut drawn) = (0, 0);
+    assert_eq!(words.len(), 20_000);
     for pair in words.windows(2) {
-        if ulid.time(pair[0]) == ulid.time(pair[1]) {
-            assert_eq!(pair[0] + 1, pair[1], "{}", ulid.format(pair[0]));
-            counted += 1;
-        } else {
-            assert!(pair[0] < pair[1]);
-            drawn += 1;
-        }
+        assert!(pair[0] + (1 << 16) < pair[1], "{}", ulid.format(pair[0]));
     }
-    assert!(counted > 10_000, "{counted} were incremented, {drawn} drawn at random");
 }
 
 #[test]

@@ -1,15 +1,17 @@
 //! The one call that all kinds of generators have in common.
 
-use super::{ErasedGenerator, Generator};
-use crate::{GenerateError, Id, Scheme};
+use idgen_core::generator::{ErasedGenerator, Generator};
+use idgen_core::{GenerateError, Id, Scheme};
 
-/// A generator whose scheme is known either at compile time or at run time. It lets one function,
-/// such as the benchmark harness, accept both a [`Generator`] and `AnyIds`.
+/// A generator whose scheme is known either at compile time or at run time. It lets the harness
+/// accept both a [`Generator`] and `AnyIds`.
+///
+/// The compiler infers `Kind`, which only keeps the two blanket implementations apart.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a generator of ids",
     note = "use a `Generator` such as `Ids`, an `AnyIds`, or a `&dyn ErasedGenerator`"
 )]
-pub trait Issuer {
+pub trait Issuer<Kind = ()> {
     /// The type of the ids.
     type Id: Copy + Into<u128>;
 
@@ -46,5 +48,19 @@ impl Issuer for dyn ErasedGenerator + '_ {
     #[inline(always)]
     fn issue(&self) -> Result<u128, GenerateError> {
         self.generate_word()
+    }
+}
+
+/// For `AnyIds`, which this crate cannot name.
+impl<G: AsRef<dyn ErasedGenerator>> Issuer<u128> for G {
+    type Id = u128;
+
+    fn issued_scheme(&self) -> &Scheme {
+        self.as_ref().scheme()
+    }
+
+    #[inline(always)]
+    fn issue(&self) -> Result<u128, GenerateError> {
+        self.as_ref().generate_word()
     }
 }

@@ -133,7 +133,7 @@ def try_all() -> None:
     idgen = members["command"][:-2]
     os.environ.update(IDGEN_STORE="this-machine", IDGEN_STATE=str(Path("state").absolute()))
     # This needs a database of time zones.
-    run(*idgen, "sequence", "create", "days", "--format", "{date}-{n}", "--zone", "Europe/Berlin")
+    run(*idgen, "sequence", "create", "days", "--state", "state", "--format", "{date}-{n}", "--zone", "Europe/Berlin")
     for name, command in members.items():
         print(f"{PLATFORM}, {name}, folder: {try_member(command)} ids, none twice", flush=True)
     if redis := os.environ.get("IDGEN_TEST_REDIS"):

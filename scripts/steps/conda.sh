@@ -157,7 +157,7 @@ in_a_pod() {
         wait "$replica"
     done
     [[ $(sort -u "$data"/ids-* | wc -l) == $((replicas * 1000)) ]] || fail "the pods have repeated ids"
-    "${pod[@]}" "$idgen" sequence create orders
+    "${pod[@]}" "$idgen" sequence create orders --first 1
     "${pod[@]}" "$idgen" store check
     # From outside the cluster, with the same token.
     run "$idgen" node list --store \

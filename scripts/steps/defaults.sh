@@ -3,11 +3,13 @@
 # shellcheck shell=bash disable=SC2154 # scripts/test sets the other variables
 
 step_defaults() {
-    local tls=$scratch/tls address programs by_sqlx=() plain=() encrypted=()
+    local tls=$scratch/tls address app programs by_sqlx=() plain=() encrypted=()
     # These servers need other settings than those that steps share.
     local -x IDGEN_TEST_REDIS='' IDGEN_TEST_ETCD='' IDGEN_TEST_POSTGRES='' IDGEN_TEST_MYSQL=''
     need_idgen
-    (build_app)
+    (build_app default all-stores,store-tls-aws-lc-rs rustls reqwest)
+    (build_app ring all-stores,store-tls-ring rustls --no-default-features --features ring,std)
+    (build_app plain store-postgres,store-mysql)
     from_conda kubernetes-server kubernetes-client
     PATH=$programs:$PATH
     make_certificates "$tls"
@@ -25,24 +27,59 @@ step_defaults() {
     encrypted+=("$IDGEN_STORE" "$IDGEN_STORE?ssl-ca=$tls/ca.pem")
     unset IDGEN_STORE
 
-    run "$target_dir/defaults/debug/defaults" "${by_sqlx[@]}" "${plain[@]}" "${encrypted[@]}"
-    run "$target_dir/defaults/debug/defaults" --own-provider "${encrypted[@]}"
+    for app in default ring; do
+        run "$scratch/$app/app" "${by_sqlx[@]}" "${plain[@]}" "${encrypted[@]}"
+        run "$scratch/$app/app" --own-provider "${encrypted[@]}"
+    done
+    check_without_tls
 }
 
-# The app is no member of the workspace, where its features would reach every other test.
+# build_app NAME FEATURES [CARGO_ADD_ARGUMENT...]: builds $scratch/NAME/app with these features of idgen, and
+# these further dependencies. The app is no member of the workspace, where its features would reach every other test.
 build_app() {
-    local root=$PWD
+    local root=$PWD name=$1 features=$2
+    shift 2
     run rustfmt --check --edition 2024 testing/apps/defaults/main.rs
-    mkdir -p "$scratch/app/src"
-    cp testing/apps/defaults/main.rs "$scratch/app/src"
-    cp Cargo.lock "$scratch/app"
-    cd "$scratch/app" || return
-    printf '%s\n' '[package]' 'name = "defaults"' 'edition = "2024"' '[profile.dev]' 'debug = false' >Cargo.toml
-    run cargo add -q idgen --path "$root/idgen" --features all-stores
-    run cargo add -q rustls reqwest tokio --features tokio/full
+    mkdir -p "$scratch/$name/src"
+    cp testing/apps/defaults/main.rs "$scratch/$name/src"
+    cp Cargo.lock "$scratch/$name"
+    cd "$scratch/$name" || return
+    printf '%s\n' '[package]' 'name = "app"' 'edition = "2024"' '[features]' 'plain = []' 'ring = []' \
+        '[profile.dev]' 'debug = false' >Cargo.toml
+    run cargo add -q idgen --path "$root/idgen" --features "$features"
+    run cargo add -q tokio --features full
+    (($# == 0)) || run cargo add -q "$@"
     # Clippy runs as the compiler of this package alone, so the dependencies are compiled once.
     RUSTC_WORKSPACE_WRAPPER=$(command -v clippy-driver) \
-        run cargo rustc --target-dir "$target_dir/defaults" -- -D warnings
+        run cargo rustc --features "${name#default}" --target-dir "$target_dir/defaults" -- -D warnings
+    cp "$target_dir/defaults/debug/app" app
+
+    local twice
+    twice=$(cargo tree --duplicates --depth 0 | grep -E '^(sqlx|jiff) ') || true
+    [[ -z $twice ]] || fail "an app compiles two versions of a library:" "$twice"
+}
+
+# An app without TLS may use a server that offers it only on loopback, or if its address says so. The
+# servers get another address in a network namespace, whose only way out is a Unix socket to each.
+check_without_tls() {
+    need_debian socat socat
+    need_debian iproute2 ip
+    local server address off port remote
+    for server in "$IDGEN_TEST_POSTGRES sslmode=disable" "$IDGEN_TEST_MYSQL ssl-mode=DISABLED"; do
+        read -r address off <<<"$server"
+        run "$scratch/plain/app" "$address"
+
+        port=${address##*:} port=${port%%/*} remote=${address/127.0.0.1/192.0.2.1}
+        start "socket-$port" socat "UNIX-LISTEN:$scratch/$port,fork" "TCP:127.0.0.1:$port"
+        wait_for "socket-$port" test -S "$scratch/$port"
+        # shellcheck disable=SC2016 # the inner shell expands its arguments
+        run unshare --map-root-user --net --pid --fork bash -ec '
+            ip link set lo up && ip address add 192.0.2.1/32 dev lo
+            socat "TCP-LISTEN:$1,fork" "UNIX-CONNECT:$0/$1" &
+            until ss -ltn | grep -q ":$1 "; do sleep 0.1; done
+            "$0/plain/app" "$2" 2>&1 | grep "the server offers TLS"
+            "$0/plain/app" "$2?$3"' "$scratch" "$port" "$remote" "$off"
+    done
 }
 
 # make_certificates FOLDER: makes the authority ca.pem, and own.pem with own.key for 127.0.0.1.

@@ -219,8 +219,9 @@ check_manifests() {
         env -i KUBERNETES_SERVICE_HOST=127.0.0.1 KUBERNETES_SERVICE_PORT="$2" IDGEN_STATE=/proc/idgen)
 
     start first "${idgen[@]}" IDGEN_STORE="$store" "$scratch/bin/idgen" "${arguments[@]}"
-    wait_for first answers 200 --oauth2-bearer $token "127.0.0.1:$port/v1/sequences/orders/numbers"
+    wait_for first answers 409 --oauth2-bearer $token "127.0.0.1:$port/v1/sequences/orders/numbers"
     store=$("${idgen[@]}" IDGEN_STORE="$store" "$scratch/bin/idgen" store setup | grep -o 'kubernetes:?fleet=[0-9a-f]*')
+    wait_for first answers 200 --oauth2-bearer $token "127.0.0.1:$port/v1/sequences/orders/numbers"
     kill -KILL "${started[-1]}"
     wait "${started[-1]}" || :
     start second "${idgen[@]}" IDGEN_STORE="$store" "$scratch/bin/idgen" "${arguments[@]}"

@@ -37,7 +37,7 @@ step_alone() {
     for feature in $engines; do
         run cargo clippy --locked -p idgen-migrate --no-default-features --features "$feature" -- -D warnings
     done
-    for feature in $schemes $stores; do
+    for feature in $schemes ${stores/store-kubernetes/store-kubernetes,store-tls-ring}; do
         run cargo clippy --locked -p idgen --no-default-features --features "$feature" -- -D warnings
     done
     # The rest of the code that runs on a caller's thread.
@@ -209,16 +209,17 @@ step_powerset() {
     run cargo hack clippy --locked -p idgen-core --feature-powerset --exclude-features "$foreign,rusqlite044,__db" \
         -- -D warnings
     run cargo hack clippy --locked -p idgen-core --each-feature --include-features "$foreign" -- -D warnings
-    # idgen-migrate needs at least one engine, so the features failpoints and tls cannot be checked alone.
+    # idgen-migrate needs at least one engine, so the features failpoints and tls-* cannot be checked alone.
     run cargo hack clippy --locked -p idgen-migrate --each-feature --exclude-no-default-features \
-        --exclude-features failpoints,tls -- -D warnings
+        --exclude-features failpoints,tls-aws-lc-rs,tls-ring -- -D warnings
+    # The features tls, kubernetes and all-stores need a provider, and the step `defaults` checks them.
     run cargo hack clippy --locked --workspace --ignore-private --exclude idgen-core --exclude idgen-command \
-        --exclude idgen-migrate --exclude idgen \
+        --exclude idgen-migrate --exclude idgen --exclude-features tls,kubernetes \
         --feature-powerset --depth 2 -- -D warnings
     run cargo hack clippy --locked -p idgen-server -p idgen-loops -p idgen-sim --feature-powerset -- -D warnings
     run cargo hack clippy --locked -p idgen --feature-powerset --depth 2 \
         --group-features "$(sed -n 's/^all-schemes = \[\(.*\)\]/ulid,\1/p' idgen/Cargo.toml | tr -d '" ')" \
-        --exclude-features "default,private-ip,rusqlite044,__db,${foreign/ulid,uuid,/}" -- -D warnings
+        --exclude-features "default,private-ip,all-stores,store-kubernetes,rusqlite044,__db,${foreign/ulid,uuid,/}" -- -D warnings
     # Run the doctests with each feature alone. The database features are only compiled here: their
     # examples are in docs/guides/databases.md, which the step `databases` runs.
     local feature features
@@ -227,6 +228,8 @@ step_powerset() {
     for feature in $features; do
         case $feature in
             rusqlite044) ;;
+            all-stores | store-kubernetes)
+                run cargo test --locked -p idgen --no-default-features --features "$feature,store-tls-ring" --doc ;;
             sqlx* | diesel-* | tokio-postgres | rusqlite | sea-orm | utoipa | arbitrary | proptest)
                 run cargo check --locked -p idgen --no-default-features --features "$feature" ;;
             *) run cargo test --locked -p idgen --no-default-features --features "$feature" --doc ;;

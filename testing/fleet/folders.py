@@ -195,16 +195,16 @@ def many_files() -> None:
 
 
 def earlier_folder() -> None:
-    """A store's user is warned of a state folder that it can see but not read."""
+    """A store's user creates no sequence beside a state folder that it can see but not read."""
     service, _ = service_and_root()
     home = Path("home").absolute()
     User(str(home / "state")).ok("sequence", "create", "orders")
     on_store = User(f"sqlite:{service.place}/ids.db?mode=rwc", ["env", f"IDGEN_STATE={home}/state", *service.program])
 
-    for mode, warns in [(0o700, False), (0o755, True)]:
+    for mode, is_refused in [(0o700, False), (0o755, True)]:
         home.chmod(mode)
-        done = on_store.run("sequence", "create", f"orders-{mode}")
-        assert done.returncode == 0 and ("may repeat the numbers" in done.stderr) == warns, done
+        done = on_store.run("sequence", "create", f"orders-{mode}", "--first", "1")
+        assert bool(done.returncode) == ("may repeat the numbers" in done.stderr) == is_refused, done
     report("an unreadable earlier folder")
 
 

@@ -243,7 +243,8 @@ typedef struct idgen_run {
 #define IDGEN_NUMBER_TEXT_SIZE 128
 
 /* Opens a sequence. `store` is as in idgen_options. If `create_at` is not NULL and the sequence does not exist, it
- * is created and starts at that number. Numbers then repeat if the store loses all its data. */
+ * is created and starts at that number. A blank store refuses that until `idgen store setup` has prepared it,
+ * unless `store` is a folder's path. */
 idgen_status idgen_sequence_open(const char *name, const char *store, const uint64_t *create_at,
                                  idgen_sequence **sequence, idgen_error *error);
 

@@ -16,8 +16,8 @@ export interface SequenceOptions extends BigIntOption {
   /** The address of a server, a folder, or `this-machine`. The default is `IDGEN_STORE`. */
   store?: string | undefined;
   /**
-   * Creates the sequence with this first number if it does not exist. Numbers then repeat if the store loses
-   * all its data, so prefer the `idgen sequence create` command.
+   * Creates the sequence with this first number if it does not exist. A blank store refuses that until
+   * `idgen store setup` has prepared it, unless `store` is a folder's path.
    */
   createAt?: Integer | undefined;
 }

@@ -8,7 +8,6 @@ import { join, resolve } from "node:path";
 import test from "node:test";
 import { promisify } from "node:util";
 import { buildSync } from "esbuild";
-import { Sequence } from "idgen";
 import { exports as resolveExports } from "resolve.exports";
 import { newFolder } from "./support.js";
 
@@ -29,12 +28,13 @@ const jest = (files) =>
 test("Bun's .env names the store, and its login", async () => {
   const { username, port, pathname, hostname, password } = new URL(process.env.IDGEN_TEST_POSTGRES);
   const store = `${process.env.IDGEN_TEST_POSTGRES}?idgen=bun_${process.pid}`;
-  await (await Sequence.open("invoices", { store, createAt: 500 })).close();
+  const create = ["sequence", "create", "invoices", "--first", "500", "--store", store];
+  await promisify(execFile)(process.env.IDGEN_TEST_COMMAND, create);
   const files = {
     ".env": `IDGEN_STORE=postgres://${hostname}${pathname}?idgen=bun_${process.pid}
       PGUSER=${username}\nPGPORT=${port}\nPGPASSWORD=${password}`,
     "main.js": `import { Sequence } from "idgen";
-      console.log(await (await Sequence.open("invoices", { createAt: 1 })).next());`,
+      console.log(await (await Sequence.open("invoices")).next());`,
   };
   // Bun prefers a variable that the process already has.
   const bun = resolve("node_modules/.bin/bun");

@@ -19,6 +19,8 @@ def state(tmp_path_factory):
     os.environ["IDGEN_STORE"] = "this-machine"
     for name in ("IDGEN_NODE", "IDGEN_NEXT_STORE"):
         os.environ.pop(name, None)
+    # Naming the folder by its path declares that it is new.
+    idgen.Sequence("first", folder, create_at=1).close()
     return folder
 
 

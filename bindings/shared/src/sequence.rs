@@ -49,8 +49,7 @@ struct Shared {
 impl Sequence {
     /// Opens a sequence in this store, which is given as in [`Options::store`](crate::Options).
     ///
-    /// With `create_at`, a missing sequence is created, and begins at that number. That can repeat
-    /// numbers if the store loses all its data, so it must not be a package's default.
+    /// With `create_at`, a missing sequence is created, and begins at that number.
     pub fn open(name: String, store: Option<String>, create_at: Option<u64>) -> Pending<Self> {
         Pending::blocking(move || Self::opened(&name, store.as_deref(), create_at))
     }

@@ -227,7 +227,9 @@ fn base_url(address: &str) -> Result<String, Error> {
     let address = address.trim().trim_end_matches('/');
     let uri = address.parse::<Uri>().ok().filter(has_host_and_valid_port);
     let problem = match uri.as_ref().and_then(Uri::scheme_str) {
-        Some("https") if cfg!(not(feature = "tls")) => "needs the `tls` feature of idgen-client",
+        Some("https") if cfg!(not(feature = "tls")) => {
+            "needs idgen-client's feature `tls-aws-lc-rs` or `tls-ring`"
+        }
         Some("http" | "https") => return Ok(address.into()),
         _ => "is not of the form http://host:7474",
     };

@@ -15,6 +15,8 @@
 pub struct Readme;
 
 mod address;
+#[cfg(all(any(feature = "mysql", feature = "postgres"), not(feature = "tls")))]
+mod cleartext;
 mod escapes;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 mod failure;

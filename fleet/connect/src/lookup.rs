@@ -101,6 +101,44 @@ pub async fn connect_to_first(addresses: &[SocketAddr]) -> io::Result<TcpStream>
     }
 }
 
+/// Connects to the first address that accepts, and runs `log_in` there. If that stays unanswered for
+/// `patience`, or fails and `is_final` denies the error, tries the other addresses too. A frozen server
+/// or a proxy without a backend accepts connections as well.
+///
+/// # Errors
+/// With a final error, or with the first one if every address has failed.
+pub async fn log_in_to_first<T, E: From<io::Error>, F: Future<Output = Result<T, E>>>(
+    addresses: &[SocketAddr],
+    patience: Duration,
+    is_final: fn(&E) -> bool,
+    log_in: impl Fn(TcpStream) -> F,
+) -> Result<T, E> {
+    let untried = Mutex::new(addresses.to_vec());
+    let untried = || untried.lock().unwrap_or_else(PoisonError::into_inner);
+    let attempt = || async {
+        let candidates = untried().clone();
+        let stream = connect_to_first(&candidates).await.inspect_err(|_| untried().clear())?;
+        let chosen = stream.peer_addr()?;
+        untried().retain(|&address| address != chosen);
+        log_in(stream).await
+    };
+
+    let mut attempts = FuturesUnordered::new();
+    let mut first_failure = None;
+    for begun in 0.. {
+        if begun == 0 || (begun < addresses.len() && !untried().is_empty()) {
+            attempts.push(attempt());
+        }
+        match timeout(patience, attempts.next()).await {
+            Ok(Some(Err(error))) if !is_final(&error) => _ = first_failure.get_or_insert(error),
+            Ok(Some(done)) => return done,
+            Ok(None) => break,
+            Err(_still_silent) => {}
+        }
+    }
+    Err(first_failure.unwrap_or_else(|| io::Error::from(ErrorKind::TimedOut).into()))
+}
+
 /// If a slow lookup of one of the address's hosts is under way, returns that host.
 #[must_use]
 pub fn slow_host(address: &Address) -> Option<String> {

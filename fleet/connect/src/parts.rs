@@ -1,9 +1,11 @@
 //! Splits a URL into its parts, and leaves each as it is written.
 
+use core::fmt;
+
 use crate::escapes::decoded;
 
 /// The parts of an address.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(PartialEq, Eq)]
 pub struct Parts<'a> {
     /// User and password.
     pub login: Option<(String, String)>,
@@ -31,6 +33,14 @@ impl<'a> Parts<'a> {
     }
 }
 
+/// Omits the login, whose user name may be a token too.
+impl fmt::Debug for Parts<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut parts = f.debug_struct("Parts");
+        parts.field("hosts", &self.hosts).field("path", &self.path).finish_non_exhaustive()
+    }
+}
+
 /// Appends a port to a host, unless it has one.
 #[must_use]
 pub fn with_port(host: &str, default: u16) -> String {
@@ -54,4 +64,15 @@ pub(crate) fn port(text: &str) -> Result<Option<u16>, String> {
     let invalid = "the address has a port that is not a number; write USER:PASSWORD@HOST:PORT";
     let text = Some(text.trim()).filter(|text| !text.is_empty());
     text.map(|text| text.parse().map_err(|_| invalid.into())).transpose()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn debug_output_has_no_password() {
+        let shown = format!("{:?}", Parts::of("etcd://app:hunter2@db/shop"));
+        assert_eq!(shown, r#"Parts { hosts: "db", path: "shop", .. }"#);
+    }
 }

@@ -5,10 +5,21 @@
 //! TLS. But it keeps that name on a Unix socket. So where sqlx would fail, we connect, and relay
 //! between a private socket and the server.
 
+use core::time::Duration;
 use std::path::PathBuf;
 
 #[cfg(unix)]
 pub(crate) use relay::connect;
+
+/// How long a login may stay unanswered before the name's next address is tried too.
+#[cfg_attr(not(unix), allow(dead_code, reason = "only Unix has a relay"))]
+pub(crate) const LOGIN_PATIENCE: Duration = Duration::from_millis(1_500);
+
+/// Whether a server has refused the login, so that the name's other addresses would too.
+#[cfg_attr(not(unix), allow(dead_code, reason = "only Unix has a relay"))]
+pub(crate) fn is_refusal(error: &sqlx::Error) -> bool {
+    error.as_database_error().is_some_and(|error| !error.is_transient_in_connect_phase())
+}
 
 /// The socket to which the driver should connect, instead of looking up its host.
 #[cfg_attr(not(unix), allow(dead_code, reason = "only Unix has a relay"))]
@@ -23,7 +34,7 @@ pub(crate) struct Socket {
 pub(crate) async fn connect<C, F: Future<Output = sqlx::Result<C>>>(
     _host: &str,
     _port: u16,
-    log_in: impl FnOnce(Option<&Socket>) -> F,
+    log_in: impl Fn(Option<&Socket>) -> F,
 ) -> sqlx::Result<C> {
     log_in(None).await
 }
@@ -41,7 +52,7 @@ mod relay {
     use tokio::io::copy;
     use tokio::net::{TcpStream, UnixListener, UnixStream};
 
-    use super::Socket;
+    use super::{LOGIN_PATIENCE, Socket, is_refusal};
     use crate::lookup::{self, Found, as_ip_address};
 
     /// Linux has sockets without a file, which also work on a read-only file system.
@@ -51,7 +62,7 @@ mod relay {
     pub(crate) async fn connect<C, F: Future<Output = sqlx::Result<C>>>(
         host: &str,
         port: u16,
-        log_in: impl FnOnce(Option<&Socket>) -> F,
+        log_in: impl Fn(Option<&Socket>) -> F,
     ) -> sqlx::Result<C> {
         let needs_no_name_server =
             host.starts_with('/') || host == "localhost" || as_ip_address(host).is_some();
@@ -64,11 +75,17 @@ mod relay {
             return log_in(None).await;
         }
         // A sandbox may forbid the socket. The driver then does as well as it can.
-        let Ok(relay) = Relay::listen(port) else { return log_in(None).await };
+        if Relay::listen(port).is_err() {
+            return log_in(None).await;
+        }
 
-        let server = lookup::connect_to_first(&addresses).await?;
-        let start_relay = async { Ok(relay.start(server).await?) };
-        Ok(try_join(log_in(Some(&relay.socket)), start_relay).await?.0)
+        let log_in = &log_in;
+        let through_relay = |server| async move {
+            let relay = Relay::listen(port)?;
+            let start_relay = async { Ok(relay.start(server).await?) };
+            Ok(try_join(log_in(Some(&relay.socket)), start_relay).await?.0)
+        };
+        lookup::log_in_to_first(&addresses, LOGIN_PATIENCE, is_refusal, through_relay).await
     }
 
     /// A socket that waits for the driver.

@@ -3,7 +3,7 @@
 use idgen_lease::shell::quoted;
 use idgen_lease::{ErrorKind, Remedy, StoreError};
 
-use crate::error::{Error, StoreArgument};
+use crate::error::{Error, Loss, StoreArgument};
 
 impl Error {
     /// What the caller can do about the error.
@@ -27,6 +27,7 @@ impl Error {
     pub fn ways_out(&self) -> Vec<Remedy> {
         match self.clone() {
             Self::Unknown { name } => vec![Remedy::Create(name)],
+            Self::Stopped { loss: Loss::Unconfirmed, .. } => vec![Remedy::Recover, Remedy::Confirm],
             Self::Stopped { .. } | Self::TooLow { .. } => vec![Remedy::Recover],
             Self::Exists { name }
             | Self::WiderStride { name, .. }

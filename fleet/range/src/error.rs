@@ -167,11 +167,11 @@ impl Error {
             Remedy::Create(name.into()).text(&format!("{options}{flag}"))
         };
         let recover = Remedy::Recover.text(flag);
+        let is_place_known = place != StoreArgument::UNKNOWN.place;
+        let searched = if is_place_known { format!(" in {place}") } else { String::new() };
 
         match self {
             Self::Unknown { name } => {
-                let is_place_known = place != StoreArgument::UNKNOWN.place;
-                let searched = if is_place_known { format!(" in {place}") } else { String::new() };
                 format!(
                     "there is no sequence '{name}'{searched}; check that this is the right store, \
                      because a second sequence repeats numbers; only if it is new, create it with {}",
@@ -187,6 +187,12 @@ impl Error {
             Self::Stopped { name, loss: loss @ Loss::Reported } => format!(
                 "the sequence '{name}' is stopped, because {loss}; run {} on the server's own store",
                 Remedy::Recover.text("")
+            ),
+            Self::Stopped { name, loss: loss @ Loss::Unconfirmed } => format!(
+                "there is no sequence '{name}'{searched}, and {loss}; check that this is the right \
+                 store, and if it has lost its data, run {recover}; only if it is new, run {}, or \
+                 numbers repeat",
+                Remedy::Confirm.text(flag)
             ),
             Self::Stopped { name, loss } => {
                 format!("the sequence '{name}' is stopped, because {loss}; run {recover}")
@@ -247,11 +253,14 @@ pub enum Loss {
     /// The store has no sequence of this name, but the store may have lost writes. The sequence may
     /// therefore have existed and been forgotten.
     PossiblyForgotten,
+    /// The store has no sequence of this name, and nothing shows whether the store is new or was
+    /// emptied. See [`Sequences::confirm`](crate::Sequences::confirm).
+    Unconfirmed,
     /// The store has evidence that it was restored from a backup, or copied, since the record was
     /// written.
     Restored,
-    /// The store was declared durable, and its server has come back with settings that can lose
-    /// writes.
+    /// The store was declared durable, but its server has restarted, and its settings before or after
+    /// that can lose writes.
     UnsafeSettings,
     /// The store is an idgen server, which has stopped the sequence for one of the other signs, or
     /// because its own store has moved.
@@ -288,8 +297,11 @@ impl fmt::Display for Loss {
             Self::Forgotten => "the store has forgotten numbers that were reserved",
             Self::Damaged => "its record is damaged",
             Self::PossiblyForgotten => "the store has no record of it and may have lost records",
+            Self::Unconfirmed => "nothing shows whether the store is new or was emptied",
             Self::Restored => "the store was restored or copied and may lack the latest numbers",
-            Self::UnsafeSettings => "the store has come back with settings that can lose writes",
+            Self::UnsafeSettings => {
+                "the store was restarted and has run with settings that can lose writes"
+            }
             Self::Reported => {
                 "the server reports that its store may have lost writes, or has moved"
             }

@@ -3,16 +3,19 @@
 //! A writer locks `KEY.lock` and checks that `KEY.record` has not changed since the writer read it.
 //! It then writes and syncs `KEY.new`, renames that file to `KEY.record`, and syncs the folder.
 //! Readers need no lock, and no file stays open between calls.
+//!
+//! The module `birth` notices a record that was restored from a backup.
+
+mod birth;
 
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen_core::UnixTime;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_lease::folder_name::shown;
-use idgen_lease::{Disk, Folder, StoreError, SystemDisk, warn};
+use idgen_lease::{Disk, FileStore, Folder, StoreError, SystemDisk};
 
 use crate::error::Error;
 use crate::store::{Entry, SequenceStore};
@@ -35,6 +38,7 @@ pub struct FileSequences {
     given: PathBuf,
     /// The path by which the store reaches that folder.
     path: PathBuf,
+    is_new_if_blank: bool,
 }
 
 /// The cause of an [`Error::Unavailable`] in a folder.
@@ -47,6 +51,8 @@ struct FolderError {
 
 impl FileSequences {
     /// The store in this state folder. The first write creates the folder.
+    ///
+    /// By naming the folder, you declare that it lasts: if it is blank, its sequences begin at 1.
     pub fn new(state_folder: impl AsRef<Path>) -> Self {
         // Resolve the path now. If the process later changed its working directory, a relative path
         // would lead to an empty folder, where sequences would restart at 1. The exception is a
@@ -60,7 +66,22 @@ impl FileSequences {
             Ok(absolute) if can_resolve => absolute,
             _ => given.clone(),
         };
-        Self { given, path }
+        Self { given, path, is_new_if_blank: true }
+    }
+
+    /// The sequences in the folder of a store of node ids. If nobody has named that folder by its
+    /// path, it needs a confirmation, as a server does.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn beside(store: &FileStore) -> Self {
+        Self::new(store.folder()).new_if_blank(store.is_named())
+    }
+
+    /// Sets [`SequenceStore::is_new_if_blank`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn new_if_blank(self, is_new_if_blank: bool) -> Self {
+        Self { is_new_if_blank, ..self }
     }
 
     /// Like [`new`](Self::new), and creates the folder now, so that a wrong path fails early.
@@ -82,32 +103,20 @@ impl FileSequences {
     /// Decides whether to ignore a failed read of a folder that is not the current store, but may
     /// have held sequences earlier.
     ///
-    /// Many services cannot read their home directory, and have never had a state folder. So a permission
-    /// error only causes one warning per process, and only if the state folder is seen to exist.
+    /// Many services cannot read their home directory, and have never had a state folder. So a
+    /// permission error counts only if the state folder is seen to exist.
     ///
     /// # Errors
-    /// Returns any other error, unless it shows that there is no folder.
+    /// Returns the error, unless there seems to be no folder.
     #[doc(hidden)]
     pub fn tolerate(&self, error: Error) -> Result<(), Error> {
-        // It guards no other memory.
-        static HAS_WARNED: AtomicBool = AtomicBool::new(false);
-
-        let Error::Unavailable(cause) = &error else { return Err(error) };
-        match cause.downcast_ref::<FolderError>().map(|cause| cause.kind) {
+        let is_seen = self.path.parent().is_some_and(Path::is_dir);
+        match cause_of(&error) {
             Some(io::ErrorKind::NotADirectory) => Ok(()),
-            Some(io::ErrorKind::PermissionDenied) => {
-                let is_seen = self.path.parent().is_some_and(Path::is_dir);
-                if is_seen && !HAS_WARNED.swap(true, Ordering::Relaxed) {
-                    warn(&format!(
-                        "{error}; a new sequence may repeat the numbers of one in that folder, so let \
-                         the folder's owner check with `idgen sequence list --state FOLDER`"
-                    ));
-                }
-                Ok(())
-            }
+            Some(io::ErrorKind::PermissionDenied) if !is_seen => Ok(()),
             _ => Err(Error::unavailable(format!(
                 "{error}; a new sequence may repeat the numbers of one in that folder, so none is \
-                 created until it can be read"
+                 created until it can be read; if the folder belongs to another user, correct HOME"
             ))),
         }
     }
@@ -129,11 +138,12 @@ impl FileSequences {
             return Ok(false);
         };
         lock.share_with_group();
-        if read_record(&*folder, key)? != read.text {
+        if read_record(&*folder, key)?.map(|record| record.text) != read.text {
             return Ok(false);
         }
 
         let draft = format!("{key}{DRAFT}");
+        let text = birth::dated(text, folder.create_empty(&draft)?);
         folder.write(&draft, format!("{text}\n").as_bytes())?;
         // If the lock file was deleted, our lock protects nothing: another process can create a new
         // lock file and lock that one.
@@ -195,6 +205,10 @@ impl SequenceStore for FileSequences {
             .map_err(|error| self.error("write", Some(&read.key), &error))
     }
 
+    fn is_new_if_blank(&self) -> bool {
+        self.is_new_if_blank
+    }
+
     fn now(&self) -> Result<UnixTime, Error> {
         Ok(SystemClock.wall())
     }
@@ -217,16 +231,26 @@ impl SequenceStore for FileSequences {
     }
 }
 
+/// What the operating system has reported, if this is the error of a folder.
+fn cause_of(error: &Error) -> Option<io::ErrorKind> {
+    let Error::Unavailable(cause) = error else { return None };
+    Some(cause.downcast_ref::<FolderError>()?.kind)
+}
+
 fn read_entry(folder: &dyn Folder, path: &Path, key: &str) -> io::Result<Entry> {
-    let mut entry = Entry::new(key, read_record(folder, key)?, INCARNATION);
-    if entry.text.is_none() && has_note(folder, path, key)? {
+    let mut record = read_record(folder, key)?;
+    let mut was_removed = false;
+    if record.is_none() && has_note(folder, path, key)? {
         // The first writer of a record leaves a note in the lock file. We found the note but no
         // record, so the record may have been deleted. Read it again to be sure: another process
         // may have written the record and the note since our first read.
-        entry.text = read_record(folder, key)?;
-        entry.was_removed = entry.text.is_none();
+        record = read_record(folder, key)?;
+        was_removed = record.is_none();
     }
-    Ok(entry)
+
+    let needs_rewrite = record.as_ref().is_some_and(|record| record.lacks_time);
+    let entry = Entry::new(key, record.map(|record| record.text), INCARNATION);
+    Ok(Entry { was_removed, needs_rewrite, ..entry })
 }
 
 /// Whether the lock file of a record has any contents.
@@ -244,9 +268,9 @@ fn has_note(folder: &dyn Folder, path: &Path, key: &str) -> io::Result<bool> {
 }
 
 /// The text of a record. Bytes that are not UTF-8 are replaced, and then fail the checksum.
-fn read_record(folder: &dyn Folder, key: &str) -> io::Result<Option<String>> {
-    let bytes = folder.read(&format!("{key}{RECORD}"))?;
-    Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).trim_end().to_owned()))
+fn read_record(folder: &dyn Folder, key: &str) -> io::Result<Option<birth::Checked>> {
+    let file = folder.read_with_birth(&format!("{key}{RECORD}"))?;
+    Ok(file.map(|(bytes, born)| birth::checked(String::from_utf8_lossy(&bytes).trim_end(), born)))
 }
 
 #[cfg(test)]

@@ -65,8 +65,6 @@ pub struct Survey {
     pub is_blank: bool,
     /// The sign, if any, that whole sequences may be missing.
     pub loss: Option<Loss>,
-    /// Whether an operator has declared at some time that no sequence was missing.
-    pub was_confirmed: bool,
     /// Whether the store is the source of a move.
     pub is_sealed: bool,
     /// Whether the store is the target of a move that has not finished.
@@ -206,8 +204,6 @@ pub fn survey(store: &dyn SequenceStore) -> Result<Survey, Error> {
     Ok(Survey {
         is_blank: !has_existed(&entry) && store.entries()?.is_empty(),
         loss: store_record_loss(store, &entry)?,
-        was_confirmed: History::from_entry(&entry)?
-            .is_some_and(|store_record| store_record.by_operator),
         is_sealed: is_sealed(&entry),
         is_receiving: History::from_entry(&entry)?
             .is_some_and(|store_record| store_record.seal == Some(Seal::Receiving)),
@@ -239,9 +235,15 @@ fn finish_target(to: &dyn SequenceStore, source: &History) -> Result<(), Error> 
             return Ok(None);
         }
 
-        let stopped = source.stopped || old.is_none_or(|old| old.loss(to, entry).is_some());
+        let has_own_loss = old.is_none_or(|old| old.loss(to, entry).is_some());
+        let stopped = source.stopped || has_own_loss;
         let origin = Some(source.stamp);
-        Ok(Some(History { stopped, origin, ..History::begun_by_operator(entry)? }))
+        let new = History { stopped, origin, ..History::begun_by_operator(entry)? };
+        Ok(Some(if source.is_unconfirmed() && !has_own_loss {
+            new.marked_unconfirmed()
+        } else {
+            new
+        }))
     })
 }
 
@@ -261,8 +263,7 @@ fn store_record_loss(store: &dyn SequenceStore, entry: &Entry) -> Result<Option<
     Ok(match decode::<History>(entry)? {
         Decoded::Intact(store_record) => store_record.loss(store, entry),
         Decoded::Missing if entry.was_removed => Some(Loss::Forgotten),
-        Decoded::Missing if entry.restore.is_some() => Some(Loss::Restored),
-        Decoded::Missing => None,
+        Decoded::Missing => History::of_store_without_record(store, entry)?.loss(store, entry),
         Decoded::Damaged => Some(Loss::Damaged),
     })
 }
@@ -274,16 +275,15 @@ fn seal_record(store: &dyn SequenceStore, key: &str) -> Result<(), Error> {
                 return Err(Seal::Receiving.refusal());
             }
             Some(old) if old.is_sealed() => return Ok(None),
+            Some(old) if old.is_unconfirmed() => old.for_next_write(entry)?.marked_unconfirmed(),
             Some(old) => {
                 History { stopped: old.loss(store, entry).is_some(), ..old.for_next_write(entry)? }
             }
-            None => {
-                // A missing or damaged record is a loss, unless the store was certainly never used.
-                let looks_unused =
-                    key == STORE_KEY && !has_existed(entry) && entry.restore.is_none();
-                let stopped = !looks_unused || store.may_come_back_empty();
-                History { stopped, ..History::begun_by_first_use(entry)? }
+            None if key == STORE_KEY && !has_existed(entry) && entry.restore.is_none() => {
+                History::of_store_without_record(store, entry)?
             }
+            // The record is damaged or was removed.
+            None => History { stopped: true, ..History::begun_by_first_use(entry)? },
         };
         Ok(Some(History { seal: Some(Seal::Sealed), ..history }))
     })

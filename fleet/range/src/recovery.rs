@@ -132,9 +132,9 @@ impl Recovery {
 
         let mut losses: Vec<_> =
             sequences.iter().filter_map(|status| status.error.as_ref()?.loss()).collect();
-        losses.extend(store_state.loss);
-        if store_state.is_blank && store.may_come_back_empty() {
-            losses.push(Loss::Forgotten);
+        // If an unconfirmed store has sequences, only their own records can show a loss.
+        if store_state.loss != Some(Loss::Unconfirmed) || sequences.is_empty() {
+            losses.extend(store_state.loss);
         }
         // A proven loss sorts first, and a mere suspicion last.
         let loss = losses.into_iter().min_by_key(|loss| (loss.is_unproven(), loss.is_suspected()));
@@ -151,7 +151,8 @@ impl Recovery {
     /// Whether an operator may declare that [nothing was lost](Answers::nothing_was_lost).
     #[must_use]
     pub fn may_be_intact(&self) -> bool {
-        !self.was_replica && self.loss.is_none_or(Loss::is_unproven)
+        !self.was_replica
+            && self.loss.is_none_or(|loss| loss.is_unproven() || loss == Loss::Unconfirmed)
     }
 
     /// The sequences that need an answer, and have none. A damaged record shows its key as its name.
@@ -291,6 +292,14 @@ fn continue_above(
     let skip = match kind {
         _ if has_buffers => issued.skip.or(common_skip),
         Kind::Cycle { .. } => None,
+        // The common skip suggests that clients of a server buffer numbers, as they may here too.
+        _ if issued.skip.is_none() && common_skip.is_some_and(|skip| skip > 0) => {
+            let why = format!(
+                "the common skip does not apply to the ordered sequence '{name}'; add --skip N to \
+                 its own answer, with 0 only if no client of a server buffers its numbers"
+            );
+            return Err(Error::BadValue { why });
+        }
         _ => issued.skip,
     };
 
@@ -317,7 +326,11 @@ fn continue_above(
         {
             return Err(Error::Exhausted { name: name.clone(), limit });
         }
-        let setting = Setting { may_exhaust: is_exhausted, ..Setting::new(next, Some(kind)) };
+        let setting = Setting {
+            may_exhaust: is_exhausted,
+            is_recovery: true,
+            ..Setting::new(next, Some(kind))
+        };
         ledger.set(name, setting, None).map(drop)
     };
 

@@ -52,7 +52,7 @@ impl SequenceStore for Rehearsal {
         self.real.is_durable()
     }
 
-    fn may_come_back_empty(&self) -> bool {
-        self.real.may_come_back_empty()
+    fn is_new_if_blank(&self) -> bool {
+        self.real.is_new_if_blank()
     }
 }

@@ -129,7 +129,7 @@ pub fn is_stopped(store: &dyn SequenceStore, entry: &Entry) -> bool {
 pub(crate) fn loss_time(store: &dyn SequenceStore) -> Result<Option<UnixTime>, Error> {
     let entry = store.read(STORE_KEY)?;
     let Some(store_record) = History::from_entry(&entry)? else { return Ok(None) };
-    if store_record.loss(store, &entry).is_none() {
+    if matches!(store_record.loss(store, &entry), None | Some(Loss::Unconfirmed)) {
         return Ok(None);
     }
 

@@ -56,12 +56,11 @@ pub trait SequenceStore: Send + Sync + fmt::Debug {
         false
     }
 
-    /// Whether a restart or eviction can empty the store.
+    /// Whether a store without any record counts as new.
     ///
-    /// If so, a store that has lost its sequences looks like a new one. An empty store is therefore
-    /// assumed to have lost them, until [`Sequences::confirm`](crate::Sequences::confirm) is
-    /// called.
-    fn may_come_back_empty(&self) -> bool {
+    /// A store that has lost its sequences looks the same. So by default, no sequence is created on
+    /// first use until [`Sequences::confirm`](crate::Sequences::confirm) is called.
+    fn is_new_if_blank(&self) -> bool {
         false
     }
 
@@ -91,7 +90,7 @@ pub struct Entry {
     pub restore: Option<u64>,
     /// Whether the server may have been promoted from a replica that lacked the latest writes.
     pub was_replica: bool,
-    /// Whether the server's settings can lose writes, although those of an earlier run were safe.
+    /// Whether the server's settings can lose writes, or could before its last restart.
     /// It matters only if the store [is durable](SequenceStore::is_durable), and the record
     /// [is outdated](crate::moving::is_outdated).
     pub is_unsafe: bool,
@@ -99,6 +98,8 @@ pub struct Entry {
     /// to replace such an entry, and prepares itself so that the next read is certain.
     #[doc(hidden)]
     pub is_provisional: bool,
+    /// Whether the store could notice a restore of this record only once it is written again.
+    pub(crate) needs_rewrite: bool,
 }
 
 impl Entry {

@@ -70,12 +70,6 @@ pub(crate) trait StoreClient: Any + Send + Sync {
         Box::pin(async { Ok(Vec::new()) })
     }
 
-    /// Returns a warning if the tables are missing, and creating them can harm others. The process's
-    /// [warnings](Self::warnings) do not repeat it.
-    fn warning_before_setup(self: Arc<Self>) -> Answer<Option<String>> {
-        Box::pin(async { Ok(None) })
-    }
-
     /// Examines the server's settings and the user's permissions, for `idgen store check`.
     ///
     /// `is_durable` says whether the address has `durable=true`. `rights_remedy` is the advice to
@@ -133,13 +127,9 @@ pub(crate) trait StoreClient: Any + Send + Sync {
         Box::pin(async { Ok(None) })
     }
 
-    /// Returns the reasons to doubt the address's `durable=true`. A backend may answer from cached
-    /// responses, so that starting a process usually costs no extra request.
-    fn durability_warnings(self: Arc<Self>) -> Answer<DurabilityWarnings> {
-        Box::pin(async move {
-            let has_unsafe_settings = self.has_safe_settings(String::new()).await? == Some(false);
-            Ok(DurabilityWarnings { has_unsafe_settings, suspects_recovery: false })
-        })
+    /// See [`Server::has_runs`](idgen_lease::remote::Server::has_runs).
+    fn has_runs(&self) -> bool {
+        false
     }
 
     /// Returns whether the store is known to contain a [visit note](crate::visit) for the server's
@@ -195,17 +185,6 @@ pub(crate) trait StoreClient: Any + Send + Sync {
 
     /// Returns the interface to the sequences and the notes. It uses the same connection.
     fn key_spaces(&self) -> &dyn KeySpaces;
-}
-
-/// Reasons to doubt `durable=true` that are too weak to stop sequences, and so only cause a
-/// warning.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct DurabilityWarnings {
-    /// Whether the server's current settings can lose confirmed writes.
-    pub(crate) has_unsafe_settings: bool,
-    /// Whether the server [may have been recovered from a backup](crate::suspicion), and no
-    /// operator has dealt with that yet.
-    pub(crate) suspects_recovery: bool,
 }
 
 /// A server's replication status.

@@ -174,7 +174,7 @@ mod databases {
 
     use crate::RemoteStore;
     use crate::sql::{
-        Connections, Engine, Location, OpenConnection, SqlClient, direct, qualified_prefix,
+        Connections, Dialect, Engine, Location, OpenConnection, SqlClient, direct, qualified_prefix,
     };
 
     impl RemoteStore {
@@ -237,7 +237,7 @@ mod databases {
                     None => Connections::new(direct::<DB>((*options).clone())),
                 };
                 let prefix = match qualified_prefix(address) {
-                    Some(_) if DB::NAME != "PostgreSQL" => {
+                    Some(_) if DB::DIALECT != Dialect::Postgres => {
                         return Err(crate::deployment::NO_SCHEMAS.into());
                     }
                     Some(prefix) => prefix,

@@ -5,7 +5,6 @@
 //! sequences", and the *place* is the address without a password.
 
 pub(crate) mod copies;
-pub(crate) mod durability_warnings;
 pub(crate) mod settings;
 
 use core::convert::Infallible;
@@ -25,7 +24,7 @@ use idgen_range::{Entry, Error, SequenceStore, moving};
 use crate::advice::Advised;
 use crate::check::hosts::Hosts;
 use crate::client::{Answer, Fault, KeySpace, Refusal, Search, SecondSet, StoreClient};
-use crate::request::{self, BUSY_TIMEOUT};
+use crate::request::{self, BUSY_TIMEOUT, MissingTables};
 use crate::runtime;
 use crate::sharing::{Connect, SharedClient};
 
@@ -47,6 +46,7 @@ const NAMESPACES_PER_READ: usize = 32;
 pub(crate) struct Connection {
     pub(crate) address: Address,
     pub(crate) connect: Arc<Connect>,
+    pub(crate) missing_tables: MissingTables,
     place: String,
     /// How long the first connection of a process may take, if that is longer than a request waits.
     connect_timeout: Duration,
@@ -56,6 +56,7 @@ pub(crate) struct Connection {
 impl Connection {
     pub(crate) fn new(address: Address, connect: Arc<Connect>) -> Self {
         Self {
+            missing_tables: MissingTables::for_fleet(address.options.terms.id.is_some()),
             place: address.place(),
             connect_timeout: address.connect_timeout(),
             address,
@@ -66,8 +67,13 @@ impl Connection {
 
     /// Creates a second connection to the same server, which no other handle shares.
     pub(crate) fn spare(&self) -> Self {
-        let spare = Self::new(self.address.clone(), Arc::clone(&self.connect));
+        let spare = self.with_rule(self.missing_tables);
         Self { shared: PerProcess::of(Arc::default()), connect_timeout: Duration::ZERO, ..spare }
+    }
+
+    /// Creates a connection to the same server, with another rule for missing tables.
+    pub(crate) fn with_rule(&self, missing_tables: MissingTables) -> Self {
+        Self { missing_tables, ..Self::new(self.address.clone(), Arc::clone(&self.connect)) }
     }
 
     /// Sends a request to the server, and waits for the answer.
@@ -86,7 +92,9 @@ impl Connection {
         let connect_timeout = if is_first { self.connect_timeout } else { Duration::ZERO };
 
         let answer = last_success.watch(request(client));
+        let missing_tables = self.missing_tables;
         let answer = runtime::wait_for(limit, async move {
+            request::set_missing_tables(missing_tables);
             request::set_connect_timeout(connect_timeout);
             answer.await
         });
@@ -373,23 +381,24 @@ impl Server for Connection {
         copies::is_copy(self)
     }
 
-    fn record_visit(&self, identity: &str) -> Result<bool, StoreError> {
+    fn has_runs(&self) -> bool {
+        matches!(self.client(), Ok(client) if client.has_runs())
+    }
+
+    fn is_run_visited(&self) -> Result<bool, StoreError> {
+        copies::is_run_visited(self)
+    }
+
+    fn record_visit(&self, identity: &str) -> Result<(), StoreError> {
         copies::record_visit(self, identity)
     }
 
-    fn presume_visit(&self, identity: &str) -> Result<(), StoreError> {
-        copies::presume_visit(self, identity)
-    }
-
-    /// Stops the sequences if the server has restarted with settings that can lose writes. It is
-    /// called only for an address with `durable=true`.
     fn review_settings(&self, identity: &str) -> Result<(), StoreError> {
-        let has_become_unsafe = settings::review(self, identity)?;
-        if !has_become_unsafe {
-            return Ok(());
-        }
-        let stopped = moving::stop_unsafe(&StoredSequences { connection: self, is_durable: true });
-        stopped.map_err(|error| self.failed("record a loss", error.into()))
+        settings::review(self, identity, || {
+            let sequences = StoredSequences { connection: self, is_durable: true };
+            moving::stop_unsafe(&sequences)
+                .map_err(|error| self.failed("record a loss", error.into()))
+        })
     }
 
     /// Stops all sequences. The loss is certain, so the address's `durable=true` is ignored.
@@ -468,11 +477,5 @@ impl<C: Deref<Target = Connection> + fmt::Debug + Send + Sync> SequenceStore
 
     fn is_durable(&self) -> bool {
         self.is_durable
-    }
-
-    fn may_come_back_empty(&self) -> bool {
-        let address = self.connection.address.shown();
-        let is_redis = ["redis", "valkey", "unix"].iter().any(|scheme| address.starts_with(scheme));
-        is_redis && !self.is_durable
     }
 }

@@ -3,18 +3,17 @@
 //! The address repeats the fleet's *terms*: its id, its range of node ids, its reserve for outages,
 //! its longest window, and the server's location (`place`). A *realm* is a scheme with its namespace.
 
-use std::sync::Arc;
-
 use idgen_connect::Kind;
 use idgen_lease::change::Changes;
 use idgen_lease::fleet::{self, Fleet, Nodes, Records, Reserve};
 use idgen_lease::remote::Margins;
 use idgen_lease::{Realm, StoreError};
 use idgen_range::moving::survey;
-use idgen_range::{Options, Sequences};
+use idgen_range::{Loss, Options, Sequences};
 
 use crate::RemoteStore;
 use crate::client::SecondSet;
+use crate::request::MissingTables;
 
 pub(crate) const NO_SCHEMAS: &str = "only PostgreSQL has schemas; omit the schema";
 
@@ -101,6 +100,26 @@ impl RemoteStore {
         Ok(Self { chosen_schema: Some(name.into()), ..self.with_address(address) })
     }
 
+    /// Declares that each subscriber of the database's publications has idgen's tables, or needs
+    /// none. Otherwise the tables are not created where a publication would take them in, because a
+    /// subscriber that lacks them stops applying all changes.
+    #[must_use]
+    pub fn with_subscribers_ready(self) -> Self {
+        match self.connection.missing_tables {
+            MissingTables::CreateUnlessPublished => self.with_rule(MissingTables::Create),
+            _ => self,
+        }
+    }
+
+    /// Makes the setup leave it open whether sequences are missing, because another store may have
+    /// the fleet's. A move from there, or [`Sequences::confirm`], settles that.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn expecting_sequences(mut self) -> Self {
+        self.declared.expects_sequences = true;
+        self
+    }
+
     /// Prepares the server, as `idgen store setup` does after its [check](Self::check). Then deploy
     /// the [address](Self::address_to_deploy).
     ///
@@ -136,6 +155,8 @@ impl RemoteStore {
             self.declare_all_unused(&self.realms_to_prepare(realms, spares)?, reserve)?;
         }
 
+        // The printed address will vouch for this place, so the server must not be a copy.
+        self.client.admit_place()?;
         let (_, has_new_identity) = self.client.identify()?;
         Ok(if !has_new_identity {
             Setup::Occupied
@@ -149,6 +170,7 @@ impl RemoteStore {
     /// The setup for an address that already names its fleet.
     fn set_up_named_fleet(&self, realms: &[Realm]) -> Result<Setup, StoreError> {
         let is_restored = self.client.restore_identity()?;
+        self.client.admit_place()?;
         for realm in realms {
             self.client.prepare(realm)?;
         }
@@ -163,7 +185,7 @@ impl RemoteStore {
         // A complete search can be forbidden, as on Redis without `SCAN`. Fall back to a quick one.
         let names = self.client.namespaces().or_else(|_| self.client.likely_namespaces())?;
 
-        let never_had_sequences = sequences.is_blank && sequences.loss.is_none();
+        let never_had_sequences = sequences.is_blank && sequences.loss == Some(Loss::Unconfirmed);
         Ok(*found == Fleet::default() && names.is_empty() && never_had_sequences)
     }
 
@@ -176,8 +198,10 @@ impl RemoteStore {
         let mut client = self.client.clone();
         client.terms.reserve = client.terms.reserve.or(reserve);
 
-        let sequences = Sequences::new(Arc::new(self.clone()), Options::new());
-        sequences.confirm().map_err(|error| self.failed("prepare sequences", error.into()))?;
+        if !self.declared.expects_sequences {
+            let sequences = Sequences::new(self.stored_sequences(), Options::new());
+            sequences.confirm().map_err(|error| self.failed("prepare sequences", error.into()))?;
+        }
 
         for realm in realms {
             client.declare_unused(realm)?;

@@ -62,7 +62,8 @@ impl Etcd {
     pub(crate) fn connect(scheme: &str, address: &Address) -> Result<Arc<dyn StoreClient>, Fault> {
         let Parts { login, hosts, .. } = address.parts();
         let servers = hosts.split(',').map(|host| format!("{scheme}://{}", with_port(host, 2_379)));
-        let http = Http::new(servers.collect(), &Certificates::read(address, scheme == "https")?)?;
+        let certificates = Certificates::read(address, scheme == "https")?;
+        let http = Http::new(servers.collect(), &certificates, address.connect_timeout())?;
         let prefix = address.prefix().into();
         Ok(Arc::new(ByVersion(Self { http, prefix, login, token: Mutex::new(None) })))
     }

@@ -15,7 +15,6 @@ use idgen_lease::shell::flag_for;
 use crate::check::fleet::ServerAddress;
 use crate::check::{Finding, Level, fleet, report};
 use crate::client::StoreClient;
-use crate::connection::copies;
 use crate::{RemoteStore, advice};
 
 /// The part of a check that is about the server and the address.
@@ -40,7 +39,8 @@ impl RemoteStore {
             if let Ok(Some(copy)) = self.check_copy() {
                 findings.push(copy);
             }
-            findings.extend(fleet::sequences(self.stored_sequences()));
+            let is_set_up = self.records().fleet().is_ok_and(|fleet| fleet.id.is_some());
+            findings.extend(fleet::sequences(self.stored_sequences(), is_set_up));
         } else if self.would_create_file() {
             let named = self.records().named_terms();
             findings.extend(fleet::findings_without_records(&named, &flag));
@@ -148,37 +148,15 @@ impl RemoteStore {
         report(fleet::findings(self.records(), Some(address)), "")
     }
 
-    /// Returns a warning if the server may be a copy of the store. If it is certainly a copy, there
-    /// is no warning, because the store is refused instead.
-    pub(crate) fn copy_warning(&self) -> Result<Option<String>, StoreError> {
-        let is_in_doubt = self.is_away_from_printed_place()
-            && copies::may_be_copy(&self.connection)?
-            && !self.connection.is_copy()?;
-        if !is_in_doubt {
-            return Ok(None);
-        }
-        Ok(Some(copies::warning(self.records()).to_string()))
-    }
-
     fn check_copy(&self) -> Result<Option<Finding>, StoreError> {
-        if !self.is_away_from_printed_place() {
-            return Ok(None);
-        }
-
-        if self.connection.is_copy()? {
+        if self.records().is_at_printed_place() == Some(false) && self.connection.is_copy()? {
             let fact = "a copy of the store that the address was printed for";
             let remedy = "correct the address, or add --new-fleet or --moved-here to";
             return Ok(Some(
                 Finding::fault("identity", fact, remedy).with_command("store recover"),
             ));
         }
-
-        let warning = copies::warning(self.records()).into_warning("identity");
-        Ok(if copies::may_be_copy(&self.connection)? { Some(warning) } else { None })
-    }
-
-    fn is_away_from_printed_place(&self) -> bool {
-        self.records().is_at_printed_place() == Some(false)
+        Ok(self.client.doubt_about_place()?.map(|error| fleet::failure("identity", &error)))
     }
 
     /// Says how far the clocks of the server and this machine differ, if that is a fault.

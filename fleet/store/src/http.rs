@@ -1,6 +1,7 @@
 //! The JSON-over-HTTP client for etcd and Kubernetes. It reads the server's time from each answer.
 
 use core::time::Duration;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use idgen_connect::lookup;
@@ -26,6 +27,7 @@ const SHORTEST_PAUSE: Duration = Duration::from_millis(250);
 /// A client of a service that runs on one or more servers.
 pub(crate) struct Http {
     client: Client,
+    resolver: Resolver,
     /// The base URL of each server, such as `http://host:2379`.
     servers: Vec<String>,
     /// Index of the server to ask first, modulo the number of servers.
@@ -47,7 +49,11 @@ pub(crate) struct Reply {
 impl Http {
     /// A client of these servers.
     #[cfg_attr(not(feature = "tls"), allow(unused_variables, reason = "there are none then"))]
-    pub(crate) fn new(servers: Vec<String>, certificates: &Certificates) -> Result<Self, Fault> {
+    pub(crate) fn new(
+        servers: Vec<String>,
+        certificates: &Certificates,
+        connect_timeout: Duration,
+    ) -> Result<Self, Fault> {
         let redirects = Policy::custom(|attempt| {
             if may_follow(attempt.status(), attempt.previous(), attempt.url()) {
                 attempt.follow()
@@ -55,17 +61,18 @@ impl Http {
                 attempt.stop()
             }
         });
+        let resolver = Resolver::default();
         let builder = Client::builder()
             .redirect(redirects)
-            .connect_timeout(CONNECT_WITHIN)
-            .dns_resolver(Resolver)
+            .connect_timeout(CONNECT_WITHIN.max(connect_timeout))
+            .dns_resolver(resolver.clone())
             .no_proxy()
             .pool_max_idle_per_host(1);
         #[cfg(feature = "tls")]
         let builder = builder.tls_backend_preconfigured(tls_config(&servers, certificates)?);
 
         let client = builder.build().map_err(with_causes)?;
-        Ok(Self { client, servers, current: AtomicUsize::new(0), turn: Mutex::new(()) })
+        Ok(Self { client, resolver, servers, current: AtomicUsize::new(0), turn: Mutex::new(()) })
     }
 
     /// A client of each server alone, with the server's host and port.
@@ -75,7 +82,17 @@ impl Http {
             let name = server.rsplit('/').next().unwrap_or_default().to_owned();
             let client = self.client.clone();
             let servers = vec![server.clone()];
-            (name, Self { client, servers, current: AtomicUsize::new(0), turn: Mutex::new(()) })
+            let resolver = self.resolver.clone();
+            (
+                name,
+                Self {
+                    client,
+                    resolver,
+                    servers,
+                    current: AtomicUsize::new(0),
+                    turn: Mutex::new(()),
+                },
+            )
         };
         self.servers.iter().map(alone).collect()
     }
@@ -134,7 +151,11 @@ impl Http {
             // If this server hangs, the caller times out and drops this future. That drops the
             // guard, which directs the next request to the next server.
             let failover_guard = FailoverGuard { current: &self.current, next: index + 1 };
-            match request.send().await {
+            let hang_guard = HangGuard(&self.resolver);
+            let sent = request.send().await;
+            core::mem::forget(hang_guard);
+
+            match sent {
                 Ok(response) => {
                     let reply = read(response).await?;
                     if !reply.status.is_server_error() {
@@ -155,14 +176,32 @@ impl Http {
 }
 
 /// Lets a lookup outlive the attempt to connect that began it.
-struct Resolver;
+#[derive(Clone, Default)]
+struct Resolver {
+    /// How many requests have got no answer. It guards no other memory.
+    hangs: Arc<AtomicUsize>,
+}
+
+/// Counts a request as unanswered if it is dropped.
+struct HangGuard<'a>(&'a Resolver);
+
+impl Drop for HangGuard<'_> {
+    fn drop(&mut self) {
+        self.0.hangs.fetch_add(1, Ordering::Relaxed);
+    }
+}
 
 impl Resolve for Resolver {
     fn resolve(&self, name: Name) -> Resolving {
+        let hangs = self.hangs.load(Ordering::Relaxed);
         Box::pin(async move {
             // reqwest replaces the port.
-            let found = lookup::find(name.as_str(), 0).await?;
-            Ok(Box::new(found.addresses.into_iter()) as Addrs)
+            let mut addresses = lookup::find(name.as_str(), 0).await?.addresses;
+
+            // A frozen server accepts connections, so begin at the next address after each hang.
+            let first = hangs.checked_rem(addresses.len()).unwrap_or(0);
+            addresses.rotate_left(first);
+            Ok(Box::new(addresses.into_iter()) as Addrs)
         })
     }
 }
@@ -206,7 +245,7 @@ fn tls_config(
     }
 
     let verifier = certificates
-        .verifier(|| Ok(std::sync::Arc::new(rustls_platform_verifier::Verifier::new(provider)?)))?;
+        .verifier(|| Ok(Arc::new(rustls_platform_verifier::Verifier::new(provider)?)))?;
     let mut config = certificates.config(verifier)?;
     // Insist on HTTP/1.1. The app may have enabled HTTP/2 in reqwest, which would keep using a
     // connection after a request on it has hung.

@@ -108,7 +108,11 @@ impl Kubernetes {
             default_kube_namespace = account_text("namespace")?;
             credentials = Credentials::Pod;
         } else {
-            http = Http::new(vec![format!("{scheme}://{host}")], &certificates)?;
+            http = Http::new(
+                vec![format!("{scheme}://{host}")],
+                &certificates,
+                address.connect_timeout(),
+            )?;
             default_kube_namespace = "default".to_owned();
             credentials = match login {
                 Some((_user, password)) => Credentials::Token(password),
@@ -335,6 +339,7 @@ fn api_server_of_pod(address: &Address) -> Result<Http, Fault> {
     Http::new(
         vec![format!("https://{host}:{port}")],
         &Certificates { authority, client_identity: None },
+        address.connect_timeout(),
     )
 }
 

@@ -35,8 +35,8 @@
 //! The first client to connect creates the tables. To let an administrator create them instead, get
 //! the SQL from [`RemoteStore::schema`].
 //!
-//! With the `tls` feature, addresses can request encryption: `rediss://`, `etcds://`,
-//! `?sslmode=require` for PostgreSQL, and `?ssl-mode=REQUIRED` for MySQL.
+//! With the feature `tls-aws-lc-rs` or `tls-ring`, addresses can request encryption: `rediss://`,
+//! `etcds://`, `?sslmode=require` for PostgreSQL, and `?ssl-mode=REQUIRED` for MySQL.
 //!
 //! A process leases one node id by default, but can lease a block of several. On etcd, ZooKeeper
 //! and Kubernetes, all blocks in a namespace must have the same size.
@@ -101,7 +101,6 @@ mod sharing;
 #[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
 mod sql;
 mod store;
-mod suspicion;
 #[cfg(all(feature = "postgres", feature = "mysql", feature = "redis"))]
 pub mod takeover;
 #[cfg(any(feature = "http", feature = "redis"))]

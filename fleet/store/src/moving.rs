@@ -21,6 +21,7 @@ use idgen_range::moving::{self as sequences, Copied};
 use idgen_range::{Entry, Error, FileSequences, SequenceStore};
 
 use crate::RemoteStore;
+use crate::request::MissingTables;
 
 /// The environment variable with the address of the server to which the fleet will move.
 pub const NEXT_STORE_VARIABLE: &str = "IDGEN_NEXT_STORE";
@@ -62,6 +63,14 @@ pub struct Moved {
 }
 
 impl RemoteStore {
+    /// Declares that this server does not replicate idgen's tables from another. A move to a server
+    /// that is set up as a replica needs that, because replicated rows would overwrite its records.
+    #[must_use]
+    pub const fn detached(mut self) -> Self {
+        self.declared.is_detached = true;
+        self
+    }
+
     /// Moves all node ids and sequences of `from` to this server, and seals `from`. Processes may
     /// keep running. After a failure or a crash, call it again. `warn` gets each warning about this
     /// server before `from` is sealed.
@@ -72,15 +81,20 @@ impl RemoteStore {
     /// # Errors
     /// If a store cannot be reached, or takes part in another move. Nothing is sealed if the two
     /// stores have one name for different schemes, strides or kinds, or if this server is unfit: it
-    /// replicates `from`, accepts no writes, has separate primaries, or can lose writes despite
+    /// may [replicate](Self::detached) `from`, accepts no writes, has separate primaries, or can lose writes despite
     /// `durable=true`.
-    pub fn move_from(
-        &self,
-        from: &Source,
-        mut warn: impl FnMut(&str),
-    ) -> Result<Moved, StoreError> {
+    pub fn move_from(&self, from: &Source, warn: impl FnMut(&str)) -> Result<Moved, StoreError> {
+        // The address may name the fleet that is about to arrive.
+        let rule = match self.connection.missing_tables {
+            MissingTables::Refuse => MissingTables::CreateUnlessPublished,
+            rule => rule,
+        };
+        self.clone().with_rule(rule).for_repairs().receive(from, warn)
+    }
+
+    fn receive(&self, from: &Source, mut warn: impl FnMut(&str)) -> Result<Moved, StoreError> {
         let source: Arc<dyn SequenceStore> = match from {
-            Source::Folder(store) => Arc::new(FileSequences::new(store.folder())),
+            Source::Folder(store) => Arc::new(FileSequences::beside(store)),
             Source::Server(store) => store.stored_sequences(),
         };
         let stored_target = self.stored_sequences();
@@ -127,6 +141,9 @@ impl RemoteStore {
             copied = Some(sequences::copy(source, target).map_err(failed)?);
             Ok::<_, StoreError>(())
         })?;
+
+        // The target may have been filled from a backup of the source, and so look like a copy.
+        self.client.adopt_server()?;
 
         let address = self.clone().naming(terms).address_to_deploy()?;
         Ok(Moved { node_ids, sequences: copied, address })
@@ -177,9 +194,10 @@ impl Following {
         // Skip the check that the address leads to the server for which it was printed. The record of
         // the move proves that this is the right one.
         next.client.terms.place = None;
+        next.client.terms.accepts_doubtful_server = true;
         let node_ids = moving::Following::new(from.records(), next.client.clone());
         let from: Arc<dyn SequenceStore> = match from {
-            Source::Folder(store) => Arc::new(FileSequences::new(store.folder())),
+            Source::Folder(store) => Arc::new(FileSequences::beside(store)),
             Source::Server(store) => Arc::new(store.clone()),
         };
         Self { node_ids, from, next, has_checked_for_move: Arc::default() }
@@ -344,7 +362,7 @@ impl SequenceStore for Following {
         self.current_store().is_durable()
     }
 
-    fn may_come_back_empty(&self) -> bool {
-        self.current_store().may_come_back_empty()
+    fn is_new_if_blank(&self) -> bool {
+        self.current_store().is_new_if_blank()
     }
 }

@@ -25,7 +25,8 @@ use idgen_lease::{Remedy, StoreError};
 pub use idgen_range::recovery::{Answers, Issued};
 use idgen_range::{Error, FileSequences, SequenceStore, Status, recovery};
 
-use crate::connection::{copies, durability_warnings};
+use crate::connection::copies;
+use crate::request::MissingTables;
 use crate::{RemoteStore, Source};
 
 /// What a server is to the fleet that its address names.
@@ -63,11 +64,11 @@ impl Recovery {
         let mut server = None;
         let mut lost_terms = Vec::new();
         let sequences: Arc<dyn SequenceStore> = match store {
-            Source::Folder(files) => Arc::new(FileSequences::new(files.folder())),
+            Source::Folder(files) => Arc::new(FileSequences::beside(files).new_if_blank(false)),
             Source::Server(original) => {
                 refuse_unusable(original).map_err(Error::unavailable)?;
 
-                let mut adapted = original.clone();
+                let mut adapted = original.clone().with_rule(MissingTables::Create).for_repairs();
                 let fleet = assume_role(&mut adapted, role).map_err(Error::unavailable)?;
                 lost_terms = find_lost_terms(&adapted, &fleet).map_err(Error::unavailable)?;
 
@@ -170,11 +171,8 @@ impl Recovery {
         server.client.restore_terms()
     }
 
-    /// Ends the warnings about the loss, and records the server's role.
+    /// Records the server's role.
     fn finish(&self, server: &RemoteStore) -> Result<(), StoreError> {
-        if server.simulated.is_none() {
-            durability_warnings::close_suspicion(&server.connection)?;
-        }
         if self.role == Role::NewFleet {
             server.client.found_new_fleet()?;
         }
@@ -214,7 +212,8 @@ fn assume_role(server: &mut RemoteStore, role: Role) -> Result<Fleet, StoreError
     }
     let fleet = server.client.inspect()?;
 
-    let can_be_copy = !is_at_printed_place && fleet.id.is_some();
+    let can_be_copy = !is_at_printed_place
+        && (fleet.id.is_some() || server.client.doubt_about_place()?.is_some());
     if role == Role::NewFleet && !can_be_copy {
         let why = "is not a copy of another fleet's store; correct the address, or for a new \
                    fleet, run `idgen store setup` without fleet= and place=; if you have edited \

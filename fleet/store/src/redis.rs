@@ -338,6 +338,10 @@ impl StoreClient for RedisClient {
         })
     }
 
+    fn has_runs(&self) -> bool {
+        true
+    }
+
     fn is_visit_recorded(&self) -> bool {
         self.is_visit_recorded.load(Ordering::Relaxed)
     }

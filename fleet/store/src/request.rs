@@ -55,6 +55,25 @@ pub(crate) struct ConnectError {
     pub(crate) is_timeout: bool,
 }
 
+/// What a request does if it must write to a SQL store whose tables are missing.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum MissingTables {
+    /// Fail. The address names a fleet, so the tables existed, and may only have been moved.
+    #[default]
+    Refuse,
+    /// Create them, unless a publication would pass them on to subscribers that may lack them.
+    CreateUnlessPublished,
+    /// Create them.
+    Create,
+}
+
+impl MissingTables {
+    /// The rule for an ordinary process.
+    pub(crate) const fn for_fleet(is_named: bool) -> Self {
+        if is_named { Self::Refuse } else { Self::CreateUnlessPublished }
+    }
+}
+
 /// The state of one running request. All times are from the monotonic clock.
 struct Request {
     begun: Duration,
@@ -72,6 +91,7 @@ struct Request {
     /// How long the server's first answer may take, if that is longer than the request's own limit.
     /// It is zero once the server has answered.
     connect_timeout: Cell<Duration>,
+    missing_tables: Cell<MissingTables>,
 }
 
 impl Request {
@@ -120,6 +140,7 @@ pub(crate) async fn with_timeout<T>(
         tag: None.into(),
         connect_error: OnceCell::new(),
         connect_timeout: Duration::ZERO.into(),
+        missing_tables: Cell::default(),
     };
     let time_left = || {
         let deadline = REQUEST.with(|request| request.waits_since() + request.patience(limit));
@@ -164,6 +185,16 @@ pub(crate) fn set_connect_timeout(time: Duration) {
 #[allow(dead_code, reason = "not every kind of server needs it")]
 pub(crate) fn connect_timeout(usual: Duration) -> Duration {
     with_request(|request| request.connect_timeout.get()).unwrap_or_default().max(usual)
+}
+
+pub(crate) fn set_missing_tables(rule: MissingTables) {
+    with_request(|request| request.missing_tables.set(rule));
+}
+
+/// Returns the running request's rule. Handles with different rules can share one client.
+#[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
+pub(crate) fn missing_tables() -> MissingTables {
+    with_request(|request| request.missing_tables.get()).unwrap_or_default()
 }
 
 /// Sleeps as the server has asked, without counting that time towards the timeout. Returns `false`

@@ -17,8 +17,8 @@ impl RemoteStore {
     /// A leased counter without time, such as Lamport's, may then also get ahead of the
     /// microseconds since 1970.
     ///
-    /// A restore that the server's evidence shows still stops sequences. So does a restart with
-    /// settings that can lose writes, if the server had safe ones before.
+    /// A restore that the server's evidence shows still stops sequences. So does a restart, if the
+    /// server's settings before or after it can lose writes.
     ///
     /// If the declaration is wrong, numbers of sequences and such counters can repeat.
     #[must_use]
@@ -77,10 +77,11 @@ impl SequenceStore for RemoteStore {
     }
 
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
+        self.client.admit_place().map_err(Error::unavailable)?;
         let is_written = self.stored_sequences().replace(read, text)?;
         if is_written {
             // Note that the fleet uses this run of the server, which distinguishes it from a copy.
-            self.client.visit(&read.incarnation, moving::is_outdated(read));
+            self.client.visit(&read.incarnation);
         }
         Ok(is_written)
     }
@@ -101,9 +102,5 @@ impl SequenceStore for RemoteStore {
 
     fn is_durable(&self) -> bool {
         self.client.terms.is_durable
-    }
-
-    fn may_come_back_empty(&self) -> bool {
-        self.stored_sequences().may_come_back_empty()
     }
 }

@@ -17,7 +17,8 @@ use idgen_lease::{Block, Event, Hold, NodeState, Realm, ReserveStore, Store, Sto
 use idgen_range::{Options, SequenceStore, Sequences, moving};
 
 use crate::client::{Fault, StoreClient};
-use crate::connection::{ANSWER_TIMEOUT, Connection, durability_warnings};
+use crate::connection::{Connection, settings};
+use crate::request::MissingTables;
 
 /// How many connections [`RemoteStore::lending`] uses at most.
 const LENDING_CONNECTIONS: usize = 8;
@@ -51,6 +52,16 @@ pub struct RemoteStore {
     pub(crate) chosen_schema: Option<Arc<str>>,
     /// The file of a SQLite store, as it was resolved when the store was opened.
     pub(crate) file: Option<Arc<Path>>,
+    pub(crate) declared: Declared,
+}
+
+/// What the operator has said about the server, for a setup or a move.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Declared {
+    /// See [`RemoteStore::expecting_sequences`].
+    pub(crate) expects_sequences: bool,
+    /// See [`RemoteStore::detached`].
+    pub(crate) is_detached: bool,
 }
 
 impl RemoteStore {
@@ -98,6 +109,26 @@ impl RemoteStore {
         terms.place = named.place;
         terms.requires_window = named.window.is_some();
         terms.margins.longest_window = named.window.unwrap_or(terms.margins.longest_window);
+        if named.id.is_some() { self.with_rule(MissingTables::Refuse) } else { self }
+    }
+
+    /// The same store, with this rule for missing tables.
+    pub(crate) fn with_rule(self, rule: MissingTables) -> Self {
+        if self.connection.missing_tables == rule || self.simulated.is_some() {
+            return self;
+        }
+
+        let connection = Arc::new(self.connection.with_rule(rule));
+        let client = self.client.with_connection(Arc::clone(&connection) as _);
+        Self { connection, client, ..self }
+    }
+
+    /// The same store for a command that repairs records, and so must also work on a server that may
+    /// be a copy.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn for_repairs(mut self) -> Self {
+        self.client.terms.accepts_doubtful_server = true;
         self
     }
 
@@ -109,6 +140,7 @@ impl RemoteStore {
             simulated: None,
             chosen_schema: None,
             file: None,
+            declared: Declared::default(),
         }
     }
 
@@ -151,11 +183,12 @@ impl RemoteStore {
     /// Refuses the server unless it belongs to this fleet. `?fleet=ID` in the address does the same.
     ///
     /// A wrong address then fails instead of beginning a second set of records. If the server loses
-    /// its data, a running process restores the identity; a starting process fails until then.
+    /// its data, a running process restores the identity; a starting process fails until then. Only
+    /// a recovery or a move creates missing tables.
     #[must_use]
-    pub const fn in_fleet(mut self, id: FleetId) -> Self {
+    pub fn in_fleet(mut self, id: FleetId) -> Self {
         self.client.terms.fleet = Some(id);
-        self
+        self.with_rule(MissingTables::Refuse)
     }
 
     /// Refuses the server unless it grants exactly these node ids. An unused server records the
@@ -239,9 +272,8 @@ impl RemoteStore {
         self.connection.refuse_separate_hosts()?;
         let done = self.client.init(realm)?;
 
-        // On a server that can restart empty, sequences count as lost until the store is confirmed.
         let needs_confirmation = done.was_empty
-            && self.may_come_back_empty()
+            && !self.declared.expects_sequences
             && moving::survey(self).map_err(failed)?.is_blank;
         if needs_confirmation {
             Sequences::new(Arc::new(self.clone()), Options::new()).confirm().map_err(failed)?;
@@ -280,10 +312,12 @@ impl RemoteStore {
 
     /// The same store with another address, and a connection of its own.
     pub(crate) fn with_address(&self, address: Address) -> Self {
-        let connection = Connection::new(address, Arc::clone(&self.connection.connect));
+        let mut connection = Connection::new(address, Arc::clone(&self.connection.connect));
+        connection.missing_tables = self.connection.missing_tables;
         Self {
             chosen_schema: self.chosen_schema.clone(),
             file: self.file.clone(),
+            declared: self.declared,
             ..Self::from_connection(connection, self.client.terms)
         }
     }
@@ -297,7 +331,7 @@ impl RemoteStore {
         let client =
             self.connection.client().map_err(|fault| self.failed("use the store", fault))?;
         let Some(tables) = client.schema() else { return Ok(None) };
-        let Some(schema) = &self.chosen_schema else { return Ok(Some(tables)) };
+        let Some(schema) = self.connection.address.schema() else { return Ok(Some(tables)) };
 
         let escaped = schema.replace('"', "\"\"");
         Ok(Some(format!("CREATE SCHEMA IF NOT EXISTS \"{escaped}\";\n{tables}")))
@@ -334,8 +368,7 @@ impl RemoteStore {
     }
 
     /// What an operator should know at the start of a process: options of the address that have no
-    /// effect, losses that cannot be noticed on this server, clocks that are seconds apart, and a server
-    /// that may be a copy of the store.
+    /// effect, losses that cannot be noticed on this server, and clocks that are seconds apart.
     ///
     /// The call may wait a few seconds for the server. If the server does not answer, only the
     /// warnings about the address are returned.
@@ -351,21 +384,11 @@ impl RemoteStore {
         };
         warnings.extend(found);
         warnings.extend(self.clock_warning().unwrap_or_default());
-        warnings.extend(self.copy_warning().unwrap_or_default());
 
         if self.client.terms.is_durable {
-            warnings.extend(durability_warnings::warnings(&self.connection));
+            warnings.extend(settings::warning(&self.connection));
         }
         warnings
-    }
-
-    /// Returns a warning if the tables are missing, and creating them can stop an app's logical
-    /// replication. A failed request gives none.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn warning_before_setup(&self) -> Option<String> {
-        let ask = StoreClient::warning_before_setup;
-        self.connection.request_once("inspect the server", ANSWER_TIMEOUT, ask).ok()?
     }
 
     pub(crate) fn failed(&self, doing: &'static str, fault: Fault) -> StoreError {

@@ -31,7 +31,7 @@ impl Certificates {
                 "{option} needs TLS; begin the address with rediss, etcds or kubernetess"
             )),
             Some(_) if !cfg!(feature = "tls") => {
-                Err(format!("{option} needs the feature store-tls"))
+                Err(format!("{option} needs the feature store-tls-aws-lc-rs or store-tls-ring"))
             }
             Some(path) => match saved::read(&path) {
                 Ok(pem) if contains(&pem, b"-----BEGIN") => Ok(Some(pem)),

@@ -1,9 +1,9 @@
 //! Distinguishes the real store from a copy of it, by a note of the last *visit*.
 //!
 //! A *run* of the server lasts until it crashes or is replaced. A process records the current run
-//! in the note if it has reached the server at the location for which its address was printed. So
-//! does an operator's command that adopts the server. A copy of the store has the same note but is
-//! a different run, so the two do not match.
+//! in the note if it has reached the server at a place that the fleet has used before. So does an
+//! operator's command that adopts the server. A copy of the store has the same note but is a
+//! different run, so the two do not match.
 
 use core::fmt;
 

@@ -207,7 +207,9 @@ fn connector() -> Result<Connector, Fault> {
         let why = "after a fork only the parent can use ZooKeeper; use exec to start the child";
         return Err(why.into());
     }
-    Ok(Session::connector().with_connection_timeout(CONNECT_WITHIN).with_fail_eagerly())
+
+    let limit = request::connect_timeout(CONNECT_WITHIN);
+    Ok(Session::connector().with_connection_timeout(limit).with_fail_eagerly())
 }
 
 fn create_options(acl: &[Acl]) -> CreateOptions<'_> {

@@ -77,7 +77,7 @@ impl Place {
         })?;
         check_state_folder(&folder)?;
         check_absolute(&folder)?;
-        Ok(Self::in_folder(folder))
+        Ok(FileStore::new(folder).by_default().into())
     }
 
     /// Parses a folder path, a server address or [`this-machine`](THIS_MACHINE).

@@ -51,7 +51,7 @@ impl Backend for FileStore {
 
     #[cfg(feature = "sequence")]
     fn sequence_store(&self) -> Arc<dyn idgen_range::SequenceStore> {
-        Arc::new(idgen_range::FileSequences::new(Self::folder(self)))
+        Arc::new(idgen_range::FileSequences::beside(self))
     }
 
     fn records(&self) -> &dyn Records {

@@ -9,6 +9,8 @@ pub(super) struct ColumnDefault<'a> {
     pub(super) scheme: &'a str,
     /// The function's quoted name with its schema.
     pub(super) function: &'a str,
+    /// The default itself, which calls that function.
+    pub(super) expression: &'a str,
     /// The SQL type that the function returns.
     pub(super) id_type: &'a str,
     /// The casts that turn a column's value into that type again.
@@ -32,7 +34,7 @@ impl ColumnDefault<'_> {
         let mut values = vec![
             ("mark", delimiter("idgen", &[self.function, self.samples, &table, column])),
             ("scheme", self.scheme.into()),
-            ("function", self.function.into()),
+            ("expression", self.expression.into()),
             ("signature_literal", literal(&format!("{}()", self.function))),
             ("predecessor_literal", literal(self.predecessor)),
             ("id_type", self.id_type.into()),

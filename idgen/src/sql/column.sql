@@ -62,7 +62,7 @@ BEGIN
         END LOOP;
     END LOOP;
 
-    SELECT d.oid, pg_catalog.substring(pg_catalog.pg_get_expr(d.adbin, d.adrelid), 'idgen_([a-z0-9_]+)_[0-9]+[(][)]$')
+    SELECT d.oid, pg_catalog.substring(pg_catalog.pg_get_expr(d.adbin, d.adrelid), 'idgen_([a-z0-9_]+)_[0-9]+[(][)][)]?$')
     INTO replaced, former
     FROM pg_catalog.pg_attrdef d
     JOIN pg_catalog.pg_attribute a ON (a.attrelid, a.attnum) = (d.adrelid, d.adnum)
@@ -90,9 +90,12 @@ BEGIN
         differs := former <> present AND (present ~ '_[0-9a-f]{8}$' OR former ~ ('^' || present || '_[0-9a-f]{8}$'));
     END IF;
     IF differs THEN
-        RAISE WARNING 'idgen: the column''s ids came from %, which has another layout, epoch or tick, so the new ids can repeat them', coalesce(former, 'its old default')
-            USING HINT = 'Unless the new scheme is its successor, run the old script again, and change to one: see idgen plan --successor-of.';
+        IF EXISTS (SELECT FROM {{table}}) THEN
+            RAISE EXCEPTION 'idgen: the column''s ids came from %, which has another layout, epoch or tick, so the new ids could repeat them', coalesce(former, 'its old default')
+                USING ERRCODE = '55000',
+                HINT = 'Keep the layout, epoch and tick, or change to a successor: see idgen plan --successor-of.';
+        END IF;
     END IF;
-    ALTER TABLE {{table}} ALTER COLUMN {{column}} SET DEFAULT {{function}}();
+    ALTER TABLE {{table}} ALTER COLUMN {{column}} SET DEFAULT {{expression}};
 END
 {{mark}};

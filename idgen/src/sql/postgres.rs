@@ -182,6 +182,7 @@ impl Postgres {
         let default = ColumnDefault {
             scheme: self.scheme.name.as_str(),
             function: &self.name()?,
+            expression: &format!("{}({}())", self.object("_lastval")?, self.name()?),
             id_type: "bigint",
             cast_back: "bigint",
             samples: &fill(SAMPLES_TEMPLATE, &values),
@@ -189,7 +190,7 @@ impl Postgres {
         };
         let has_node = self.scheme.layout.node_bits() > 0;
         let statement = default.statement(table, column, has_node.then_some(self.node))?;
-        Ok(format!("{script}\n{statement}"))
+        Ok(format!("{script}\n{}\n{statement}", fill(include_str!("lastval.sql"), &values)))
     }
 
     /// The values for the templates, by the names of their placeholders.
@@ -200,6 +201,7 @@ impl Postgres {
         let function = self.name()?;
         let position = self.object("_position")?;
         let era = self.object("_era")?;
+        let echo = self.object("_echo")?;
 
         // Words for the script's comments.
         let has_node = layout.node_bits() > 0;
@@ -229,6 +231,9 @@ impl Postgres {
             ("position", position),
             ("era_literal", literal(&era)),
             ("era", era),
+            ("echo_literal", literal(&echo)),
+            ("echo", echo),
+            ("lastval", self.object("_lastval")?),
             ("comment_literal", literal(&comment)),
             ("clock_tick", format!("({micros} {tick_arithmetic}")),
             ("tick_arithmetic", tick_arithmetic),

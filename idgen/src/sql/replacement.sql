@@ -22,8 +22,8 @@ BEGIN
     EXIT replacement WHEN former.is_same;
 
     IF NOT pg_catalog.has_sequence_privilege({{position_literal}}, 'SELECT, USAGE') THEN
-        RAISE WARNING 'idgen: this role cannot read the counter, so the script cannot check that {{scheme}} ids go on rising';
-        EXIT replacement;
+        RAISE EXCEPTION 'idgen: this role cannot read the counter, so the script cannot check that {{scheme}} ids go on rising'
+            USING ERRCODE = '42501', HINT = 'Run the script as the owner of the counter.';
     END IF;
     EXIT replacement WHEN pg_catalog.pg_sequence_last_value({{position_literal}}::pg_catalog.regclass) IS NULL;
 
@@ -68,9 +68,12 @@ BEGIN
         RAISE EXCEPTION 'idgen: the new function for {{scheme}} has another layout, epoch or tick, and %', problem
             USING ERRCODE = '55000',
             HINT = 'Keep the layout, epoch and tick, or change to a successor: see idgen plan --successor-of. Another name is safe only for another column.';
+    ELSIF old_id IS NULL AND NOT old_fails THEN
+        RAISE EXCEPTION 'idgen: the new function for {{scheme}} has another layout, epoch or tick, and its ids could not be compared with the old ones'
+            USING ERRCODE = '42501', HINT = 'Run the script as the owner of the old function.';
     ELSE
         RAISE WARNING 'idgen: the new function for {{scheme}} has another layout, epoch or tick, and %',
-            coalesce(problem, CASE WHEN old_id IS NULL THEN 'its ids could not be compared with the old ones'
+            coalesce(problem, CASE WHEN old_fails THEN 'its ids could not be compared with the old ones'
                 ELSE 'the old ids now decode wrongly' END);
     END IF;
 END replacement;

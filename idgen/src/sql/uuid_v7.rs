@@ -37,6 +37,7 @@ pub fn postgres_uuid_v7(
     let default = ColumnDefault {
         scheme: "uuid-v7",
         function: &function,
+        expression: &format!("{function}()"),
         id_type: "uuid",
         // The cast to text removes the spaces that pad a `char(40)`.
         cast_back: "text::uuid",

@@ -28,12 +28,15 @@
 //! - [`Failover`]: no tick is granted twice while two primaries of Redis accept writes, if holders ask
 //!   the Sentinels after each grant. Every other [`Confirmation`] fails.
 //! - [`Sentinels`]: a process follows Sentinels whose epoch has begun at 0 again, and that harms no fleet.
+//! - [`Copies`]: a copied or emptied store does not start over, and a crash locks out no proxy. The
+//!   model can switch off each [`Check`].
 //! - [`DualWrite`]: a reference keeps its target, whatever steps the operator tries and whichever
 //!   processes pause or crash. The model can switch off each [`Protection`].
 //!
 //! `cargo test` shows which models hold, and a shortest counterexample for each model that does
 //! not.
 
+mod copies;
 mod dual_write;
 mod failover;
 mod fleet;
@@ -46,6 +49,7 @@ mod verdict;
 mod vote;
 mod windows;
 
+pub use copies::{Check, Copies};
 pub use dual_write::{DualWrite, Protection};
 pub use failover::{Confirmation, Failover};
 pub use fleet::{Change, Fleet, Guard, Loss};

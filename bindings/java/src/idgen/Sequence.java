@@ -210,8 +210,8 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
         }
 
         /**
-         * Creates the sequence with this first number if it does not exist. Numbers then repeat if the store loses
-         * all its data, so prefer the {@code idgen sequence create} command.
+         * Creates the sequence with this first number if it does not exist. A blank store refuses that until
+         * {@code idgen store setup} has prepared it, unless the store is a folder's path.
          */
         public Builder createAt(long first) {
             if (first < 0) {

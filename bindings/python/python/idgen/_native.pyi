@@ -381,7 +381,8 @@ class Sequence:
     """A thread-safe handle on a named sequence of plain numbers. Forked children can use it too.
 
     `store` and `pickle_password` are the same as for `Ids`. With `create_at`, a missing sequence is created and
-    starts at that number. Numbers then repeat if the store loses all its data, so prefer `idgen sequence create`.
+    starts at that number. A blank store refuses that until `idgen store setup` has prepared it, unless `store` is a
+    folder's path.
     """
 
     def __new__(

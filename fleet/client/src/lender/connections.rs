@@ -34,8 +34,8 @@ impl Connections {
         if cfg!(not(feature = "tls"))
             && address.replicas.iter().any(|replica| replica.starts_with("https://"))
         {
-            let need =
-                "https:// needs idgen's `store-tls` feature, or idgen-client's `tls` feature";
+            let need = "https:// needs idgen's feature `store-tls-aws-lc-rs` or `store-tls-ring`; in \
+                 idgen-client, they lack the prefix `store-`";
             return Err(Error::Setting(need.into()));
         }
 

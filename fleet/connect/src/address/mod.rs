@@ -267,7 +267,7 @@ impl Address {
     pub fn secrets(&self) -> Vec<Vec<u8>> {
         let paths =
             ["ssl-ca", "ssl-cert", "ssl-key"].into_iter().filter_map(|name| self.option(name));
-        let files = paths.map(|path| std::fs::read(path).unwrap_or_default());
+        let files = paths.map(|path| saved::read(path).unwrap_or_default());
         files.chain([self.url.clone().into()]).collect()
     }
 

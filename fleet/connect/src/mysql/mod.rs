@@ -129,7 +129,51 @@ pub async fn connect(options: &MySqlConnectOptions) -> sqlx::Result<MySqlConnect
         Some(_) => MySqlConnection::connect_with(options).await,
         None => connect_by_tcp(options).await,
     };
-    opened.map_err(|error| failure::naming(&server, error))
+    let opened = opened.map_err(|error| failure::naming(&server, error));
+
+    #[cfg(not(feature = "tls"))]
+    let opened = refuse_cleartext(opened?, options).await;
+    opened
+}
+
+/// Fails if the connection is not encrypted, although the server is on another machine and offers TLS.
+///
+/// The login has not revealed the password. Asking before it would count toward the server's
+/// `max_connect_errors`.
+#[cfg(not(feature = "tls"))]
+async fn refuse_cleartext(
+    mut connection: MySqlConnection,
+    options: &MySqlConnectOptions,
+) -> sqlx::Result<MySqlConnection> {
+    use sqlx::{Executor as _, Row as _};
+
+    use crate::cleartext::{refusal, remote_addresses};
+
+    if !matches!(options.get_ssl_mode(), MySqlSslMode::Preferred)
+        || options.get_socket().is_some()
+        || remote_addresses(options.get_host(), options.get_port()).await?.is_empty()
+    {
+        return Ok(connection);
+    }
+
+    // MySQL 8.4 has no `have_ssl`, and MariaDB no `Current_tls_cert`.
+    let sql = "SHOW STATUS WHERE variable_name IN ('Ssl_cipher', 'Current_tls_cert'); \
+        SHOW VARIABLES WHERE variable_name = 'have_ssl'";
+    let mut offers_tls = false;
+    for row in connection.fetch_all(sql).await? {
+        match (row.try_get_unchecked::<&str, _>(0)?, row.try_get_unchecked::<&str, _>(1)?) {
+            (_, "") => {}
+            ("Ssl_cipher", _) => return Ok(connection),
+            ("Current_tls_cert", _) | ("have_ssl", "YES") => offers_tls = true,
+            _ => {}
+        }
+    }
+
+    if offers_tls {
+        connection.close().await?;
+        return Err(refusal(&"sqlx 0.9 was built without TLS", "ssl-mode=DISABLED"));
+    }
+    Ok(connection)
 }
 
 async fn connect_by_tcp(options: &MySqlConnectOptions) -> sqlx::Result<MySqlConnection> {

@@ -188,10 +188,32 @@ impl Host {
     async fn open(&self, options: PgConnectOptions) -> sqlx::Result<PgConnection> {
         if self.exceeds_driver(&options) {
             let why = "revocation lists, requiring TLS 1.3, and hostaddr with a verified host \
-                need the `tls` feature";
+                need one of idgen's TLS features";
             return Err(Error::Configuration(why.into()));
         }
-        self.open_directly(options).await
+
+        if !matches!(options.get_ssl_mode(), PgSslMode::Prefer) || !self.offers_tls().await? {
+            return self.open_directly(options).await;
+        }
+        // A driver without TLS then fails, instead of sending everything in plain text.
+        match self.open_directly(options.ssl_mode(PgSslMode::Require)).await {
+            Err(Error::Tls(cause)) => Err(crate::cleartext::refusal(&cause, "sslmode=disable")),
+            opened => opened,
+        }
+    }
+
+    /// Returns whether the server is on another machine, and can encrypt.
+    #[cfg(not(feature = "tls"))]
+    async fn offers_tls(&self) -> std::io::Result<bool> {
+        let host = self.options.get_host();
+        let addresses = crate::cleartext::remote_addresses(host, self.options.get_port()).await?;
+        if addresses.is_empty() {
+            return Ok(false);
+        }
+
+        let ask = |mut server| async move { super::driver::ask_for_tls(&mut server).await };
+        crate::lookup::log_in_to_first(&addresses, crate::route::LOGIN_PATIENCE, |_| false, ask)
+            .await
     }
 
     async fn open_directly(&self, mut options: PgConnectOptions) -> sqlx::Result<PgConnection> {

@@ -12,6 +12,7 @@ use core::fmt;
 use core::time::Duration;
 use std::io::ErrorKind;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use sqlx::{Executor as _, PgConnection};
 
@@ -28,6 +29,9 @@ pub struct Connector {
     hosts: Vec<Host>,
     /// The index of the host to try first, modulo their number. No other memory depends on it.
     first: AtomicUsize,
+    /// The address's `connect_timeout`. It applies to each host, until one has answered. From then on
+    /// it is zero, because a running process must leave a failed host early.
+    first_timeout: Mutex<Duration>,
 }
 
 impl Connector {
@@ -40,7 +44,15 @@ impl Connector {
             return Err("write :// after postgres".into());
         }
         let hosts = address.target.servers.iter().map(|server| Host::new(address, server));
-        Ok(Self { hosts: hosts.collect::<Result<_, _>>()?, first: AtomicUsize::new(0) })
+        Ok(Self::of_hosts(hosts.collect::<Result<_, _>>()?, address.connect_timeout()))
+    }
+
+    const fn of_hosts(hosts: Vec<Host>, first_timeout: Duration) -> Self {
+        Self { hosts, first: AtomicUsize::new(0), first_timeout: Mutex::new(first_timeout) }
+    }
+
+    fn first_timeout(&self) -> MutexGuard<'_, Duration> {
+        self.first_timeout.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The `application_name` of the address or of its environment.
@@ -60,7 +72,7 @@ impl Connector {
     #[doc(hidden)]
     #[must_use]
     pub fn into_each(self) -> Vec<(String, Self)> {
-        let alone = |host| Self { hosts: vec![host], first: AtomicUsize::new(0) };
+        let alone = |host| Self::of_hosts(vec![host], Duration::ZERO);
         self.hosts.into_iter().map(|host| (host.server(), alone(host))).collect()
     }
 
@@ -85,15 +97,17 @@ impl Connector {
             return host.connect(name).await;
         }
 
+        let limit = NEXT_HOST_AFTER.max(*self.first_timeout());
         let mut failure = sqlx::Error::Protocol("each host is read-only".into());
         for _ in &self.hosts {
             // Advance the index before connecting. If this host hangs and the caller cancels the
             // attempt, the next attempt then starts with another host.
             let index = self.first.fetch_add(1, Ordering::Relaxed);
             let host = &self.hosts[index % self.hosts.len()];
-            match tokio::time::timeout(NEXT_HOST_AFTER, connect_if_writable(host, name)).await {
+            match tokio::time::timeout(limit, connect_if_writable(host, name)).await {
                 Ok(Ok(Some(connection))) => {
                     self.first.store(index, Ordering::Relaxed);
+                    *self.first_timeout() = Duration::ZERO;
                     return Ok(connection);
                 }
                 Ok(Ok(None)) => {}

@@ -16,10 +16,8 @@ use tokio_rustls::TlsConnector;
 use super::{driver, files};
 use crate::lookup;
 use crate::protection::Protection;
+use crate::route::{LOGIN_PATIENCE, is_refusal};
 use crate::table::Level;
-
-/// The message `SSLRequest`: its length and its code.
-const ASK_FOR_TLS: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 
 /// The longest startup message that the server accepts, in bytes.
 const LONGEST_STARTUP: u32 = 10_000;
@@ -32,9 +30,17 @@ pub(super) async fn connect(
     protection: &Protection,
 ) -> sqlx::Result<PgConnection> {
     let found = lookup::find(options.get_host(), options.get_port()).await?;
-    let mut server = lookup::connect_to_first(&found.addresses).await?;
-    server.write_all(&ASK_FOR_TLS).await?;
-    if server.read_u8().await? != b'S' {
+    let log_in = |server| log_in(server, options, name, protection);
+    lookup::log_in_to_first(&found.addresses, LOGIN_PATIENCE, is_refusal, log_in).await
+}
+
+async fn log_in(
+    mut server: TcpStream,
+    options: &PgConnectOptions,
+    name: &str,
+    protection: &Protection,
+) -> sqlx::Result<PgConnection> {
+    if !driver::ask_for_tls(&mut server).await? {
         if protection.level >= Level::Encrypted {
             return Err(Error::Tls("server does not support TLS".into()));
         }

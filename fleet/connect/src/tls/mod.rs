@@ -1,8 +1,8 @@
 //! Configures TLS for the client libraries that accept a stream or a configuration from us.
 //!
 //! Invariant: idgen never installs a process-wide crypto provider, and never lets rustls choose one.
-//! Installing one would make the app's own call to do so fail. Letting rustls choose panics if the app
-//! has enabled another provider in rustls' features.
+//! Installing one would make the app's own call to do so fail. Letting rustls choose panics if the
+//! program has both providers.
 
 mod certificate;
 mod revocation;

@@ -3,7 +3,7 @@
 //!
 //! To a server, a crash and a restore of its files look the same. With `durable=true`, the operator
 //! declares that such a change loses no writes. Only three things override that: a process that
-//! proves a loss, a recognised restore, and server settings that are no longer safe.
+//! proves a loss, a recognised restore, and server settings that can lose writes.
 
 /// What a server shows about the time since a record was written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,8 +14,7 @@ pub enum Sign {
     /// The server has another identity: it has crashed, failed over or restarted, or its files were
     /// restored.
     Change,
-    /// Like `Change`, and the server's settings can lose writes, although those of an earlier run
-    /// were recorded as safe.
+    /// Like `Change`, and the server's settings before or after it can lose writes.
     UnsafeChange,
     /// The server has loaded a dump, or was recovered to a point in time.
     Restore,

@@ -106,12 +106,15 @@ pub(crate) struct Setting<'a> {
     pub(crate) may_widen_stride: bool,
     /// Whether `next` may lie above the limit, which leaves the sequence exhausted.
     pub(crate) may_exhaust: bool,
+    /// Whether `next` follows from the operator's answers in a recovery. After a restart of the
+    /// server, it may then be the stored number.
+    pub(crate) is_recovery: bool,
 }
 
 impl<'a> Setting<'a> {
     /// A setting that must stay within the stride and the limit.
     pub(crate) const fn new(next: u64, kind: Option<&'a Kind>) -> Self {
-        Self { next, kind, may_widen_stride: false, may_exhaust: false }
+        Self { next, kind, may_widen_stride: false, may_exhaust: false, is_recovery: false }
     }
 }
 
@@ -211,19 +214,21 @@ impl Ledger {
                 matches!(creator, Creator::Operator) || first.is_some_and(|first| first > 1);
             self.check_folder(name, if is_first_explicit { first } else { None })?;
 
-            let is_complete = self.sync_store_record()?.is_complete;
             let history = match creator {
                 Creator::Operator => History::begun_by_operator(entry)?,
-                Creator::FirstUse if is_complete => History::begun_by_first_use(entry)?,
-                // The store may have lost a sequence of this name, whose numbers would repeat.
-                Creator::FirstUse => return Err(Error::stopped(name, Loss::PossiblyForgotten)),
+                Creator::FirstUse => {
+                    self.check_never_lost(name)?;
+                    History::begun_by_first_use(entry)?
+                }
             };
+            let store_loss = self.sync_store_record()?.loss;
 
             // A cycle or a dated sequence must allow for numbers that were issued under this name
             // before: by a record that the store has lost, or by the state folder. When it is given
             // no first number, `check_folder` fails if the folder has used the name.
             let folder_has_used_name = || self.check_folder(name, None).is_err();
-            let may_be_in_use = kind.reuses_numbers() && (!is_complete || folder_has_used_name());
+            let may_be_in_use =
+                kind.reuses_numbers() && (store_loss.is_some() || folder_has_used_name());
             let earlier_use = if may_be_in_use { EarlierUse::Possible } else { EarlierUse::None };
 
             let default_first = kind.as_cycle().map_or(1, |cycle| cycle.low);

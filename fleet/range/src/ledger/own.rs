@@ -3,6 +3,9 @@
 //!
 //! **Invariant:** only [`Ledger::confirm`] clears a loss that a process has recorded here.
 //!
+//! **Invariant:** a store without this record may have been emptied, and its record begins as
+//! *unconfirmed*. The exception is a blank store that [counts as new](crate::SequenceStore::is_new_if_blank).
+//!
 //! A sequence's record can show that it has lost writes, but not that it is gone. Without this
 //! extra record under `STORE_KEY`, a lost sequence would look new, and begin at 1 again.
 //!
@@ -20,8 +23,19 @@ use crate::update::Decision;
 /// What [`Ledger::sync_store_record`] finds in the store's own record.
 pub(super) struct StoreState {
     term: u64,
-    /// It is `false` if the store may have lost whole sequences.
-    pub(super) is_complete: bool,
+    /// The sign, if any, that the store may have lost whole sequences.
+    pub(super) loss: Option<Loss>,
+}
+
+impl StoreState {
+    /// Fails if `name`, which the store does not have, may belong to a sequence that it has lost.
+    pub(super) fn check_complete(&self, name: &str) -> Result<(), Error> {
+        match self.loss {
+            None => Ok(()),
+            Some(Loss::Unconfirmed) => Err(Error::stopped(name, Loss::Unconfirmed)),
+            Some(_) => Err(Error::stopped(name, Loss::PossiblyForgotten)),
+        }
+    }
 }
 
 /// What to record about the store's set of sequences.
@@ -49,27 +63,26 @@ impl Ledger {
             let mut history = match decode(entry)? {
                 Decoded::Intact(History { seal: Some(seal), .. }) => return Err(seal.refusal()),
                 Decoded::Intact(history) => history,
-                Decoded::Missing => History::of_blank_store(entry)?,
+                Decoded::Missing => History::of_store_without_record(&*self.store, entry)?,
                 Decoded::Damaged => {
                     return Ok(Decision::Keep(StoreState {
                         term: last_seen_term,
-                        is_complete: false,
+                        loss: Some(Loss::Damaged),
                     }));
                 }
             };
 
-            // On a store that can restart empty, a missing record may mean that all data is gone.
-            let may_be_emptied = entry.text.is_none() && self.store.may_come_back_empty();
             // This process has read an earlier record, which is gone or was created again.
             let was_recreated = last_seen_term != 0 && history.is_recreated(last_seen_term);
-            let was_lost = entry.was_removed || may_be_emptied || was_recreated;
+            let was_lost = entry.was_removed || was_recreated;
             if was_lost {
                 history = history.marked_stopped(entry)?;
+            } else if entry.needs_rewrite {
+                history.stamp = random()?;
             }
 
-            let is_complete = history.loss(&*self.store, entry).is_none();
-            let state = StoreState { term: history.term, is_complete };
-            if was_lost || entry.text.is_none() {
+            let state = StoreState { term: history.term, loss: history.loss(&*self.store, entry) };
+            if was_lost || entry.text.is_none() || entry.needs_rewrite {
                 Ok(Decision::Write(encode(&history)?, state))
             } else {
                 Ok(Decision::Keep(state))
@@ -122,17 +135,19 @@ impl Ledger {
         }
 
         let entry = self.store.read(STORE_KEY)?;
-        // `sync_store_record` would create the store's record. A store that was never used needs no
-        // such write, because it has lost nothing.
-        let is_new_store = entry.text.is_none()
+        // `sync_store_record` would create the store's record. A store that shows no use needs no such
+        // write, and must stay blank for the operator's setup.
+        let is_blank = entry.text.is_none()
             && !entry.was_removed
             && entry.restore.is_none()
-            && !self.store.may_come_back_empty()
-            && self.store_term.load(Ordering::Relaxed) == 0;
-        if is_new_store || self.sync_store_record()?.is_complete {
+            && self.store_term.load(Ordering::Relaxed) == 0
+            && self.store.entries()?.is_empty();
+        if !is_blank {
+            self.sync_store_record()?.check_complete(name)
+        } else if self.store.is_new_if_blank() {
             Ok(())
         } else {
-            Err(Error::stopped(name, Loss::PossiblyForgotten))
+            Err(Error::stopped(name, Loss::Unconfirmed))
         }
     }
 

@@ -62,14 +62,19 @@ impl Found {
     }
 
     /// Fails if `new` would issue numbers that the stored record may have issued.
-    fn check_not_backwards(&self, name: &str, new: &Record) -> Result<(), Error> {
+    fn check_not_backwards(
+        &self,
+        name: &str,
+        new: &Record,
+        is_recovery: bool,
+    ) -> Result<(), Error> {
         let Some(old) = self.record() else { return Ok(()) };
         let goes_back = new.next < old.next;
         if let Self::Stopped(_, loss) = *self {
-            // To continue at the stored number is to declare that nothing was lost. As in `resume`,
-            // that is accepted after a mere restart or failover. After a restored backup or a
-            // proven loss, the numbers from there on may be in use.
-            let denies_loss = new.next == old.next && !loss.is_suspected();
+            // To continue at the stored number is to assume that nothing was lost. A recovery may
+            // find that after a mere restart or failover. After a restored backup or a proven loss,
+            // the numbers from there on may be in use.
+            let denies_loss = new.next == old.next && !(is_recovery && loss.is_suspected());
             if goes_back || denies_loss {
                 return Err(Error::TooLow { name: name.into(), loss });
             }
@@ -93,7 +98,7 @@ impl Ledger {
             return served.set(name, setting);
         }
 
-        let Setting { next, kind, may_widen_stride, may_exhaust } = setting;
+        let Setting { next, kind, may_widen_stride, may_exhaust, is_recovery } = setting;
         let record = self.update(&key(name), |entry| {
             let found = self.classify(name, entry, setting)?;
             // If the store was emptied, record that now. Other sequences may be missing too.
@@ -127,7 +132,7 @@ impl Ledger {
             if !may_widen_stride && let Some(previous) = previous {
                 previous.check_stride(new.stride())?;
             }
-            found.check_not_backwards(name, &new)?;
+            found.check_not_backwards(name, &new, is_recovery)?;
             write(new)
         })?;
 

@@ -22,14 +22,19 @@ pub(crate) enum Incarnation {
     /// [unsafe settings](Entry::is_unsafe). A proven loss also sets `stopped`, but notes the real
     /// incarnation. Earlier releases see only `stopped`.
     Unsafe,
-    /// The record was created in a store that had been restored from a backup.
+    /// The record was created in a store that had been restored from a backup, or its own file was
+    /// restored.
     Restored,
+    /// Only for the store's own record: nobody has declared that the store was new when it got its
+    /// first sequence. This also sets `stopped`, which is all that earlier releases see.
+    Unconfirmed,
 }
 
 // Stored text: the placeholders are in the records of every release.
 impl Incarnation {
     const UNSAFE: &str = "unsafe";
-    const RESTORED: &str = "restored";
+    pub(crate) const RESTORED: &str = "restored";
+    const UNCONFIRMED: &str = "unconfirmed";
 
     /// Returns the store's incarnation at the time when it read `entry`.
     pub(crate) fn of(entry: &Entry) -> Self {
@@ -46,6 +51,7 @@ impl Incarnation {
             Self::Reported(text) => text,
             Self::Unsafe => Self::UNSAFE,
             Self::Restored => Self::RESTORED,
+            Self::Unconfirmed => Self::UNCONFIRMED,
         }
     }
 }
@@ -55,6 +61,7 @@ impl From<String> for Incarnation {
         match text.as_str() {
             Self::UNSAFE => Self::Unsafe,
             Self::RESTORED => Self::Restored,
+            Self::UNCONFIRMED => Self::Unconfirmed,
             _ => Self::Reported(text),
         }
     }
@@ -161,11 +168,17 @@ impl History {
     ///
     /// If the store was restored from a backup, that backup may predate all its sequences. The
     /// record then gets a placeholder and no `restore`, so that its verdict reports the restore.
-    pub(crate) fn of_blank_store(entry: &Entry) -> Result<Self, Error> {
+    pub(crate) fn of_store_without_record(
+        store: &dyn SequenceStore,
+        entry: &Entry,
+    ) -> Result<Self, Error> {
         let new = Self::begun_by_first_use(entry)?;
-        Ok(match entry.restore {
-            Some(_) => Self { incarnation: Incarnation::Restored, restore: None, ..new },
-            None => new,
+        Ok(if entry.restore.is_some() {
+            Self { incarnation: Incarnation::Restored, restore: None, ..new }
+        } else if store.is_new_if_blank() && store.entries()?.is_empty() {
+            new
+        } else {
+            new.marked_unconfirmed()
         })
     }
 
@@ -190,7 +203,11 @@ impl History {
 
     /// Whether a process has recorded its proof of a loss.
     pub(crate) fn has_proven_loss(&self) -> bool {
-        self.stopped && self.incarnation != Incarnation::Unsafe
+        self.stopped && !matches!(self.incarnation, Incarnation::Unsafe | Incarnation::Unconfirmed)
+    }
+
+    pub(crate) fn is_unconfirmed(&self) -> bool {
+        self.incarnation == Incarnation::Unconfirmed
     }
 
     /// Whether the server has changed since this record, which was read as `entry`, was written. A
@@ -201,10 +218,13 @@ impl History {
 
     /// What the store has kept of this record, which was read as `entry`.
     pub(crate) fn verdict(&self, entry: &Entry, is_durable: bool) -> Verdict {
+        let is_restored = self.incarnation == Incarnation::Restored
+            || (entry.restore.is_some() && entry.restore != self.restore);
+
         // If the incarnation has changed, pick the most serious explanation that applies.
         let sign = if !self.is_outdated(entry) {
             Sign::None
-        } else if entry.restore.is_some() && entry.restore != self.restore {
+        } else if is_restored {
             Sign::Restore
         } else if entry.is_unsafe || self.incarnation == Incarnation::Unsafe {
             Sign::UnsafeChange
@@ -216,6 +236,9 @@ impl History {
 
     /// Why the [verdict](Self::verdict) stops the sequence, if it does.
     pub(crate) fn loss(&self, store: &dyn SequenceStore, entry: &Entry) -> Option<Loss> {
+        if self.is_unconfirmed() {
+            return Some(Loss::Unconfirmed);
+        }
         Loss::from_verdict(self.verdict(entry, store.is_durable()))
     }
 
@@ -235,6 +258,11 @@ impl History {
     /// The fields for a write that keeps the record stopped after the settings are corrected.
     pub(crate) fn marked_unsafe(&self) -> Result<Self, Error> {
         Ok(Self { stopped: true, incarnation: Incarnation::Unsafe, stamp: random()?, ..*self })
+    }
+
+    /// The same fields, for a store that may be new or may have been emptied.
+    pub(crate) fn marked_unconfirmed(self) -> Self {
+        Self { stopped: true, incarnation: Incarnation::Unconfirmed, ..self }
     }
 
     /// The fields for a write that tells all other processes about a loss.
@@ -262,6 +290,7 @@ mod tests {
             (Incarnation::Reported("7:1".into()), r#""7:1""#),
             (Incarnation::Unsafe, r#""unsafe""#),
             (Incarnation::Restored, r#""restored""#),
+            (Incarnation::Unconfirmed, r#""unconfirmed""#),
         ] {
             assert_eq!(serde_json::to_string(&incarnation).unwrap(), json);
             assert_eq!(serde_json::from_str::<Incarnation>(json).unwrap(), incarnation);

@@ -19,7 +19,7 @@ use crate::kind::Kind;
 use crate::store::Entry;
 use crate::stride::Stride;
 pub(crate) use described::{ServerReport, unexpected_answer};
-pub(crate) use history::{History, Seal};
+pub(crate) use history::{History, Incarnation, Seal};
 
 /// The version of the record format. Raise it if an older program would misread new records.
 const FORMAT: u32 = 1;
@@ -284,17 +284,14 @@ struct Versioned<T> {
 pub(crate) fn encode(fields: &impl Stored) -> Result<String, Error> {
     let versioned = Versioned { format: fields.format(), fields };
     let json = serde_json::to_string(&versioned).map_err(Error::unavailable)?;
-    Ok(format!("{json} {}", checksum(&json)))
+    Ok(with_checksum(&json))
 }
 
 /// Parses an entry. Only a newer format is an error. Anything else that cannot be parsed is
 /// [`Decoded::Damaged`], which stops the sequence.
 pub(crate) fn decode<T: DeserializeOwned>(entry: &Entry) -> Result<Decoded<T>, Error> {
     let Some(text) = &entry.text else { return Ok(Decoded::Missing) };
-    let json = match text.rsplit_once(' ') {
-        Some((json, sum)) if checksum(json) == sum => json,
-        _ => return Ok(Decoded::Damaged),
-    };
+    let Some(json) = verified(text) else { return Ok(Decoded::Damaged) };
 
     // With the `Option`, the format can be read even if the other fields do not fit `T`.
     let Ok(Versioned { format, fields }) = serde_json::from_str::<Versioned<Option<T>>>(json)
@@ -326,6 +323,16 @@ fn has_seal(json: &str) -> bool {
 fn has_kind(json: &str) -> bool {
     serde_json::from_str::<Record>(json)
         .is_ok_and(|record| !record.kind.is_plain() && record.is_valid())
+}
+
+pub(crate) fn with_checksum(json: &str) -> String {
+    format!("{json} {}", checksum(json))
+}
+
+/// The JSON object of a record, if its checksum is right.
+pub(crate) fn verified(text: &str) -> Option<&str> {
+    let (json, sum) = text.rsplit_once(' ')?;
+    (checksum(json) == sum).then_some(json)
 }
 
 fn checksum(json: &str) -> String {

@@ -60,8 +60,8 @@ impl Sequences {
     ///
     /// Before the store gets a new sequence, the folder is searched for the same name. If the new
     /// sequence could repeat the folder's numbers, the call fails with [`Error::InFolder`]. A
-    /// folder that is missing or [moved](crate::moving) has no effect. If this user lacks permission to
-    /// read it, a warning is logged. Any other read error fails the creation.
+    /// folder that is missing or [moved](crate::moving) has no effect. If the folder exists but
+    /// cannot be read, the creation fails.
     #[must_use]
     pub fn after_folder(
         state_folder: impl Into<PathBuf>,
@@ -104,13 +104,12 @@ impl Sequences {
 
     /// Opens a sequence, or creates it with 1 as its first number.
     ///
-    /// This can repeat numbers if the store loses all its data. A process that starts after the
-    /// loss may take the empty store for a new one, and begin at 1 again. If that can happen to
-    /// your store, create sequences beforehand and use [`open`](Self::open).
+    /// An emptied store looks like a new one, so the store must have been [confirmed](Self::confirm),
+    /// as `idgen store setup` does. Only a blank [folder](crate::FileSequences::new) needs no such step.
     ///
     /// # Errors
-    /// As for `open`. Also [`Error::Stopped`] if the sequence is missing and the store may have
-    /// lost data, because the sequence may then have existed before.
+    /// As for `open`. Also [`Error::Stopped`] if the sequence is missing and the store is unconfirmed
+    /// or may have lost data, because the sequence may then have existed before.
     pub fn open_or_create(&self, name: &str) -> Result<Sequence, Error> {
         match self.open(name) {
             Err(Error::Unknown { .. }) => self.create_if_new(name, 1).and_then(|_| self.open(name)),
@@ -119,11 +118,10 @@ impl Sequences {
     }
 
     /// Creates a sequence that begins at `first`, unless the sequence exists. Returns whether it
-    /// was created. A program can call this every time it starts, but the warning at
-    /// [`open_or_create`](Self::open_or_create) applies.
+    /// was created. A program can call this every time it starts.
     ///
     /// # Errors
-    /// As for `open_or_create`, and if `first` is greater than [`Options::limit`].
+    /// As for [`open_or_create`](Self::open_or_create), and if `first` is greater than [`Options::limit`].
     pub fn create_if_new(&self, name: &str, first: u64) -> Result<bool, Error> {
         match self.create_as(Creator::FirstUse, name, &Kind::Plain, Some(first)) {
             Err(Error::Exists { .. }) => Ok(false),
@@ -159,8 +157,8 @@ impl Sequences {
     /// # Errors
     /// If the name is invalid, or `next` is greater than the sequence's [limit](Options::limit).
     /// Also if the store or this process knows that `next` has already been reserved, or if
-    /// [`Options::stride`] has numbers that the sequence's stride lacks. A stopped sequence accepts its
-    /// stored number only where [`resume`](Self::resume) would, and with the same risk.
+    /// [`Options::stride`] has numbers that the sequence's stride lacks. A stopped sequence refuses its
+    /// stored number: see [`resume`](Self::resume).
     pub fn set_next(&self, name: &str, next: u64) -> Result<(), Error> {
         self.set(name, Setting::new(next, None))
     }
@@ -179,7 +177,7 @@ impl Sequences {
     /// Declares that the store lost nothing in a restart or a failover. Returns the sequences that
     /// were stopped and now continue. A cycle first lets its whole wait pass.
     ///
-    /// If the store shows that whole sequences may be missing, as an empty Redis does, new names
+    /// If the store shows that whole sequences may be missing, as an emptied one does, new names
     /// still need [`confirm`](Self::confirm).
     ///
     /// # Errors
@@ -231,9 +229,9 @@ impl Sequences {
 
     /// Declares that no sequence is missing from the store.
     ///
-    /// Once the store may have lost data, [`open_or_create`](Self::open_or_create) refuses to
-    /// create sequences, because an unknown name could belong to a lost sequence. Restore any lost
-    /// sequences, and then call this function to allow new sequences again.
+    /// In a new store, and once a store may have lost data, [`open_or_create`](Self::open_or_create)
+    /// refuses to create sequences, because an unknown name could belong to a lost sequence. Restore
+    /// any lost sequences, and then call this function. Never call it whenever a program starts.
     ///
     /// # Errors
     /// If the store is unavailable.

@@ -26,13 +26,14 @@ fn a_stopped_sequence_names_no_number_and_is_not_set_below_its_stale_one() {
 }
 
 #[test]
-fn after_a_restart_a_sequence_is_set_to_its_stored_number() {
+fn after_a_restart_a_sequence_refuses_its_stored_number() {
     let store = Store::new();
     let user = store.process();
     user.create("orders", 1_001).unwrap();
     store.faults.incarnation.store(1, SeqCst);
-    user.set_next("orders", user.status("orders").unwrap().next).unwrap();
-    assert_eq!(take(&user, 1), Ok(1_001));
+    assert!(matches!(user.set_next("orders", 1_001), Err(Error::TooLow { .. })));
+    user.set_next("orders", 1_002).unwrap();
+    assert_eq!(take(&user, 1), Ok(1_002));
 }
 
 #[test]
@@ -43,17 +44,17 @@ fn only_confirm_lets_names_begin_in_an_emptied_store() {
         |operator| _ = operator.create("other", 7).unwrap(),
         |operator| {
             let unknown = operator.take_unbuffered("orders", 1);
-            assert!(matches!(unknown, Err(Error::Stopped { loss: Loss::PossiblyForgotten, .. })));
+            assert!(matches!(unknown, Err(Error::Stopped { loss: Loss::Unconfirmed, .. })));
         },
     ];
     for step in steps {
         let store = Store::new();
-        store.faults.may_come_back_empty.store(true, SeqCst);
+        store.faults.needs_confirmation.store(true, SeqCst);
         step(&store.process());
-        assert_eq!(moving::survey(&*store).unwrap().loss, Some(Loss::Forgotten));
+        assert_eq!(moving::survey(&*store).unwrap().loss, Some(Loss::Unconfirmed));
         store.faults.incarnation.store(1, SeqCst);
-        store.process().resume().unwrap();
-        assert_eq!(take(&store.process(), 1), Err(Loss::PossiblyForgotten));
+        store.process().declare_nothing_lost().unwrap();
+        assert_eq!(take(&store.process(), 1), Err(Loss::Unconfirmed));
         store.process().confirm().unwrap();
         assert_eq!(take(&store.process(), 1), Ok(1));
     }

@@ -26,7 +26,7 @@ pub(crate) struct Faults {
     /// Reads hang while a test holds this lock for writing.
     pub(crate) gate: RwLock<()>,
     pub(crate) at_gate: AtomicU32,
-    pub(crate) may_come_back_empty: AtomicBool,
+    pub(crate) needs_confirmation: AtomicBool,
     /// If not 0, counts down with each write. The store is down after the write that makes it 0.
     pub(crate) writes_left: AtomicU32,
 }
@@ -99,7 +99,7 @@ impl SequenceStore for Store {
         Ok(self.files.entries()?.into_iter().map(|entry| self.in_incarnation(entry)).collect())
     }
 
-    fn may_come_back_empty(&self) -> bool {
-        self.faults.may_come_back_empty.load(SeqCst)
+    fn is_new_if_blank(&self) -> bool {
+        !self.faults.needs_confirmation.load(SeqCst)
     }
 }

@@ -26,6 +26,10 @@ fn next(store: &Arc<Store>, name: &str) -> Result<u64, Error> {
 struct Switch(RwLock<Arc<Store>>);
 
 impl SequenceStore for Switch {
+    fn is_new_if_blank(&self) -> bool {
+        self.0.read().unwrap().is_new_if_blank()
+    }
+
     fn read(&self, key: &str) -> Result<Entry, Error> {
         self.0.read().unwrap().read(key)
     }
@@ -79,7 +83,7 @@ fn a_record_that_is_created_after_the_seal_issues_nothing() {
 #[test]
 fn a_process_follows_a_move_and_its_return_without_an_alarm() {
     let (first, second) = (Store::new(), Store::new());
-    second.faults.may_come_back_empty.store(true, SeqCst);
+    second.faults.needs_confirmation.store(true, SeqCst);
     let switch = Arc::new(Switch(RwLock::new(first.clone())));
     let user = Sequences::new(switch.clone(), tens());
     let mut last = take(&user, 1).unwrap();

@@ -71,6 +71,10 @@ impl Store {
 }
 
 impl SequenceStore for Store {
+    fn is_new_if_blank(&self) -> bool {
+        true
+    }
+
     fn read(&self, key: &str) -> Result<Entry, Error> {
         let state = self.state();
         Ok(Entry::new(key, state.records.get(key).cloned(), &state.incarnation.to_string()))

@@ -75,7 +75,7 @@ fn no_sequence_is_resumed_after_a_witness_has_proven_the_loss() {
 #[test]
 fn a_rollback_stops_other_sequences_though_the_store_is_unconfirmed() {
     let store = Store::new();
-    store.faults.may_come_back_empty.store(true, SeqCst);
+    store.faults.needs_confirmation.store(true, SeqCst);
     let witness = store.process();
     for name in ["orders", "other"] {
         store.process().create(name, 1).unwrap();

@@ -14,7 +14,7 @@ use idgen_lease::fleet::{
 };
 use idgen_lease::remote::{CLOCKS_AGREE_WITHIN, Margins, Terms};
 use idgen_range::moving::{Survey, survey};
-use idgen_range::{Error, Options, SequenceStore, Sequences, State, Status};
+use idgen_range::{Error, Loss, Options, SequenceStore, Sequences, State, Status};
 
 use super::{Finding, Level};
 use crate::advice::Advised;
@@ -362,9 +362,9 @@ fn shortfall(Shortfall { stops_ids, fact, .. }: Shortfall) -> Finding {
     finding.with_command("fleet propose --nodes all")
 }
 
-/// Checks whether all sequences can issue numbers.
-pub(crate) fn sequences(store: Arc<dyn SequenceStore>) -> Vec<Finding> {
-    let error = match examine_sequences(store) {
+/// Checks whether all sequences can issue numbers. `is_set_up` says that the store has a fleet id.
+pub(crate) fn sequences(store: Arc<dyn SequenceStore>, is_set_up: bool) -> Vec<Finding> {
+    let error = match examine_sequences(store, is_set_up) {
         Ok(findings) => return findings,
         Err(error) => error,
     };
@@ -377,7 +377,10 @@ pub(crate) fn sequences(store: Arc<dyn SequenceStore>) -> Vec<Finding> {
     vec![fault_from_message(SEQUENCES, &error.to_string())]
 }
 
-fn examine_sequences(store: Arc<dyn SequenceStore>) -> Result<Vec<Finding>, Error> {
+fn examine_sequences(
+    store: Arc<dyn SequenceStore>,
+    is_set_up: bool,
+) -> Result<Vec<Finding>, Error> {
     let survey = survey(&*store)?;
     let all = Sequences::new(store, Options::new()).list()?;
 
@@ -390,7 +393,7 @@ fn examine_sequences(store: Arc<dyn SequenceStore>) -> Result<Vec<Finding>, Erro
         findings.push(fault.with_command("sequence set NAME N --limit LIMIT"));
     }
     if findings.is_empty() {
-        findings.push(all_ready(all.len(), survey));
+        findings.push(all_ready(all.len(), survey, is_set_up));
     }
 
     // This is not a warning, because no operator can remove sequences to pass a strict check.
@@ -426,8 +429,16 @@ fn list_in_state(all: &[Status], state: State) -> Option<String> {
 }
 
 /// The finding for a store whose `count` sequences all work.
-fn all_ready(count: usize, survey: Survey) -> Finding {
-    if survey.loss.is_some() && !survey.is_sealed {
+fn all_ready(count: usize, survey: Survey, is_set_up: bool) -> Finding {
+    // A setup confirms a new store, so only an unconfirmed one that has a fleet id is suspect.
+    if survey.loss == Some(Loss::Unconfirmed) && !survey.is_sealed && !is_set_up {
+        let ready = if count == 0 { "none yet".into() } else { format!("{count} ready") };
+        let fact = format!("{ready}; programs cannot create any");
+        let remedy = "only if the store has never lost one, allow that with";
+        Finding::ok(SEQUENCES, fact)
+            .with_remedy(remedy)
+            .with_command("sequence confirm --none-missing")
+    } else if survey.loss.is_some() && !survey.is_sealed {
         let fact =
             format!("{count} ready; new names are refused, because sequences may be missing");
         Finding::warning(SEQUENCES, fact, "run").with_command("store recover")

@@ -64,8 +64,9 @@ pub fn folder(store: &FileStore) -> Vec<Finding> {
     ];
     findings.extend(files::folder_findings(path));
     findings.extend(fleet::findings(store, None));
-    let sequences: Arc<dyn SequenceStore> = Arc::new(FileSequences::new(path));
-    findings.extend(fleet::sequences(sequences));
+    let sequences: Arc<dyn SequenceStore> = Arc::new(FileSequences::beside(store));
+    let is_set_up = false;
+    findings.extend(fleet::sequences(sequences, is_set_up));
     report(findings, &format!("--state {}", quoted(&path.to_string_lossy())))
 }
 

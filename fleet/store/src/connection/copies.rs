@@ -1,21 +1,14 @@
 //! Distinguishes the fleet's own store from a copy of it.
 //!
-//! `idgen store setup` prints an address that records the server's location, its *place*. If the
-//! address now leads elsewhere, that is either a proxy of the store or a copy. A restored dump can be
-//! recognised. But a copy of the server's files looks like a crash, and so does a promoted standby.
-//!
-//! So a process that connects at the printed place writes a [visit](crate::visit) note to the
-//! store. The note has the server's current *run*: an id that changes when the server crashes or is
-//! replaced. Through a proxy, the run still matches the note. A copy contains the same note, but
-//! has a different run.
+//! A restored dump can be recognised. But a copy of the server's files looks like a crash, and so
+//! does a promoted standby. For those, the fleet's processes keep a [visit](crate::visit) note with the
+//! server's current *run*. `idgen_lease::remote::Client::admit_place` decides by it.
 
 use idgen_lease::StoreError;
-use idgen_lease::fleet::Records;
 use idgen_lease::remote::Server;
 use idgen_range::Entry;
 
 use super::Connection;
-use crate::check::Concern;
 use crate::client::{KeySpace, StoreClient};
 use crate::visit::{VISIT, Visit, run_of};
 
@@ -52,49 +45,22 @@ pub(crate) fn is_copy(server: &Connection) -> Result<bool, StoreError> {
     Ok(!was_visited_since)
 }
 
-/// Whether the server has crashed or was replaced since the last visit. Writes nothing.
-pub(crate) fn may_be_copy(server: &Connection) -> Result<bool, StoreError> {
+/// See [`Server::is_run_visited`].
+pub(crate) fn is_run_visited(server: &Connection) -> Result<bool, StoreError> {
     if is_visit_recorded(server) {
-        return Ok(false);
+        return Ok(true);
     }
 
     let server_state = server_state(server)?;
     let note = server.note(VISIT)?;
-    if let Some(visit) = note.as_deref().and_then(Visit::parse) {
-        return Ok(visit.run != run_of(&server_state.incarnation));
-    }
-
-    // For compatibility: a store that an earlier release set up has no note. If a namespace was
-    // recorded under the server's current identity, the fleet has used this run.
-    let names = server.likely_namespaces()?;
-    for &name in &names {
-        if server.read(name, None)?.current().is_some() {
-            return Ok(false);
-        }
-    }
-    Ok(!names.is_empty())
-}
-
-/// The warning for [`may_be_copy`].
-pub(crate) fn warning(store: &dyn Records) -> Concern {
-    let flag = idgen_lease::shell::flag_for(&store.advised_address());
-    let fact = "the server may be a copy of the store, so ids and numbers could repeat: the address \
-        was printed for another place, and no process has come from there since the server's last \
-        crash or replacement";
-    let remedy = format!(
-        "if you have only added or renamed hosts of the same store, deploy the line that \
-         `idgen store setup {flag}` prints; \
-         if it is the store behind a proxy, start one process with the printed address; if it \
-         replaces the store, run `idgen store recover --moved-here {flag}`; if it is for other ids, \
-         as in staging, run that with --new-fleet instead"
-    );
-    Concern::new(fact, remedy)
+    let visit = note.as_deref().and_then(Visit::parse);
+    Ok(visit.is_some_and(|visit| visit.run == run_of(&server_state.incarnation)))
 }
 
 /// See [`Server::record_visit`].
-pub(crate) fn record_visit(server: &Connection, identity: &str) -> Result<bool, StoreError> {
+pub(crate) fn record_visit(server: &Connection, identity: &str) -> Result<(), StoreError> {
     if is_visit_recorded(server) {
-        return Ok(false);
+        return Ok(());
     }
 
     let old = server.note(VISIT)?;
@@ -103,20 +69,9 @@ pub(crate) fn record_visit(server: &Connection, identity: &str) -> Result<bool, 
 
     let is_recorded = old.as_deref().and_then(Visit::parse).is_some_and(|old| old == visit);
     let has_server_changed = visit.run != run_of(&server_state.incarnation);
-    if is_recorded || has_server_changed {
-        return Ok(false);
-    }
-
-    // If the write is refused, another process has just recorded its visit.
-    server.replace_note(VISIT, old.as_deref(), &visit.to_string())
-}
-
-/// See [`Server::presume_visit`].
-pub(crate) fn presume_visit(server: &Connection, identity: &str) -> Result<(), StoreError> {
-    if !is_visit_recorded(server) {
-        let visit = Visit { run: run_of(identity), restore: None };
-        // The write is refused if any visit is recorded already, which is as intended.
-        server.replace_note(VISIT, None, &visit.to_string())?;
+    if !is_recorded && !has_server_changed {
+        // If the write is refused, another process has just recorded its visit.
+        server.replace_note(VISIT, old.as_deref(), &visit.to_string())?;
     }
     Ok(())
 }

@@ -1,14 +1,8 @@
-//! Detects a server that has restarted with settings that can lose writes.
+//! Detects that a server may have lost writes despite `durable=true`, because of its settings.
 //!
-//! Suppose that an operator enables safe settings at run time only, and adds `durable=true` to the
-//! address. A restart reverts the settings, and `durable=true` is then wrong. To detect that, the
-//! store records the last *run* of the server (see `crate::visit`) whose settings were safe.
-//!
-//! If the settings are unsafe now, there are three cases:
-//!
-//! - The record names an earlier run: writes may have been lost, so sequences stop.
-//! - It names the current run: nothing has been lost yet.
-//! - There is no record: the settings were never safe, and the operator has accepted that.
+//! That is so after a restart or a failover, if the settings can lose writes now or could before. The
+//! server forgets its earlier settings, so the store records the last *run* (see `crate::visit`) in
+//! which a process found unsafe ones. If an operator corrects them within that run, nothing was lost.
 
 use idgen_lease::StoreError;
 use idgen_lease::remote::Server;
@@ -17,15 +11,27 @@ use idgen_range::{Entry, moving};
 use super::Connection;
 use crate::visit::run_of;
 
-/// The key of the note. Its text is `1.RUN`, where 1 is the format.
-const SAFE_RUN: &str = "safe-run";
+/// The key of the note. Its text is `1.RUN`, where 1 is the format, or else [`NO_RUN`].
+const UNSAFE_RUN: &str = "unsafe-run";
+const NO_RUN: &str = "1.none";
+
+const WARNING: &str = "the address says durable=true, but the server's settings can lose writes, so \
+    sequences will stop at its next restart; `idgen store check` names the settings";
 
 fn text(identity: &str) -> String {
     format!("1.{}", run_of(identity))
 }
 
-fn are_safe(server: &Connection, identity: &str) -> Result<Option<bool>, StoreError> {
-    server.query("read the server's settings", |client| client.has_safe_settings(identity.into()))
+/// Returns `false` also if the server hides its settings.
+fn are_unsafe(server: &Connection, identity: &str) -> Result<bool, StoreError> {
+    let are_safe = server
+        .query("read the server's settings", |client| client.has_safe_settings(identity.into()))?;
+    Ok(are_safe == Some(false))
+}
+
+/// Whether the note names another run than that of this identity.
+fn names_earlier_run(note: Option<&str>, identity: &str) -> bool {
+    note.is_some_and(|note| note != NO_RUN && note != text(identity))
 }
 
 /// Sets [`Entry::is_unsafe`] in entries that one request has read. Asks the server only if that
@@ -35,9 +41,9 @@ pub(crate) fn mark_unsafe(server: &Connection, entries: &mut [Entry]) -> Result<
         return Ok(());
     };
 
-    let this_run = text(&outdated.incarnation);
-    let was_earlier_run_safe = server.note(SAFE_RUN)?.is_some_and(|note| note != this_run);
-    if was_earlier_run_safe && are_safe(server, &outdated.incarnation)? == Some(false) {
+    let identity = &outdated.incarnation;
+    let note = server.note(UNSAFE_RUN)?;
+    if names_earlier_run(note.as_deref(), identity) || are_unsafe(server, identity)? {
         for entry in entries {
             entry.is_unsafe = true;
         }
@@ -45,27 +51,28 @@ pub(crate) fn mark_unsafe(server: &Connection, entries: &mut [Entry]) -> Result<
     Ok(())
 }
 
-/// Records the server's current run if its settings are safe. Returns `true` if they are unsafe
-/// now, but were safe in an earlier run.
-pub(crate) fn review(server: &Connection, identity: &str) -> Result<bool, StoreError> {
-    let old = server.note(SAFE_RUN)?;
-    let new = text(identity);
-    if old.as_ref() == Some(&new) {
-        return Ok(false);
+/// Brings the note up to date. If it is about to lose evidence against sequences from an earlier run,
+/// first calls `stop_sequences`.
+pub(crate) fn review(
+    server: &Connection,
+    identity: &str,
+    stop_sequences: impl FnOnce() -> Result<(), StoreError>,
+) -> Result<(), StoreError> {
+    let old = server.note(UNSAFE_RUN)?;
+    let is_unsafe = are_unsafe(server, identity)?;
+    let new = if is_unsafe { text(identity) } else { NO_RUN.into() };
+    if old.as_deref().unwrap_or(NO_RUN) == new {
+        return Ok(());
     }
 
-    match are_safe(server, identity)? {
-        // If the write is refused, another process has just noted the run.
-        Some(true) => server.replace_note(SAFE_RUN, old.as_deref(), &new).map(|_| false),
-        Some(false) => Ok(old.is_some()),
-        None => Ok(false),
+    if is_unsafe || names_earlier_run(old.as_deref(), identity) {
+        stop_sequences()?;
     }
+    // If the write is refused, another process has just done the same.
+    server.replace_note(UNSAFE_RUN, old.as_deref(), &new).map(drop)
 }
 
-/// Returns whether a starting process should warn about settings that are unsafe now. If they have
-/// never been safe, only the first process in each run of the server warns.
-pub(super) fn deserve_warning(server: &Connection) -> bool {
-    // A failed request must not keep the process from starting, so it counts as "no".
-    let is_first_process = server.client().is_ok_and(|client| !client.is_visit_recorded());
-    is_first_process || matches!(server.note(SAFE_RUN), Ok(Some(_)))
+/// The warning for a starting process whose address has `durable=true`. A failed request gives none.
+pub(crate) fn warning(server: &Connection) -> Option<String> {
+    are_unsafe(server, "").ok()?.then(|| WARNING.into())
 }

@@ -28,14 +28,13 @@ pub(super) fn check(
     warn: &mut dyn FnMut(&str),
 ) -> Result<(), StoreError> {
     target.require_primary_keys()?;
-    if let Source::Server(source) = from
-        && let Some(Finding { fact, .. }) = source.key_damage()?
-    {
-        warn(&format!("in the source, {fact}; check whether its sequences have repeated numbers"));
+    if let Source::Server(source) = from {
+        // With two records for one key, the move could copy the outdated one.
+        source.require_primary_keys()?;
     }
 
     check_server(target, warn)?;
-    check_replication(from, target, warn)
+    check_replication(from, target)
 }
 
 /// Runs the usual server checks on the target, and decides for each finding whether it stops the
@@ -71,11 +70,7 @@ fn check_server(target: &RemoteStore, warn: &mut dyn FnMut(&str)) -> Result<(), 
 
 /// Fails if the target replicates the source. It would then receive the source's seal, and neither
 /// store would grant anything.
-fn check_replication(
-    from: &Source,
-    target: &RemoteStore,
-    warn: &mut dyn FnMut(&str),
-) -> Result<(), StoreError> {
+fn check_replication(from: &Source, target: &RemoteStore) -> Result<(), StoreError> {
     let Replication { is_replica, receives, applied, .. } = replication(target)?;
     let mut may_be_copy = false;
 
@@ -99,17 +94,19 @@ fn check_replication(
         }
     }
 
-    let warning = match is_replica {
-        Some(true) => "is set up as a replica",
-        None if may_be_copy && !is_former_store(target)? => "does not show whether it is a replica",
+    let fact = match is_replica {
+        _ if target.declared.is_detached => return Ok(()),
+        Some(true) => "it is set up as a replica",
+        None if may_be_copy && !is_former_store(target)? => {
+            "it does not show whether it is a replica"
+        }
         _ => return Ok(()),
     };
-    warn(&format!(
-        "{} {warning}; replicated rows could seal it or overwrite its records, so unless you have \
-         done so, {DETACH}",
-        target.client.place()
-    ));
-    Ok(())
+    let why = format!(
+        "{fact}, and replicated rows could seal it or overwrite its records; {DETACH}; only once that \
+         is done, add --detached"
+    );
+    Err(refusal(target, &why))
 }
 
 /// Whether a move has sealed this store, which explains why it has the fleet's records.

@@ -22,6 +22,9 @@ use crate::tls::Certificates;
 
 const CONNECT_WITHIN: Duration = Duration::from_secs(2);
 
+/// How long a login may stay unanswered before the name's next address is tried too.
+const LOGIN_PATIENCE: Duration = Duration::from_secs(1);
+
 /// How long to wait for an answer before the connection counts as dead.
 ///
 /// This must be shorter than every caller's timeout. The connection is discarded only if the
@@ -194,19 +197,28 @@ impl Dialer {
         if let Some(tls) = &self.tls
             && let ConnectionAddr::TcpTls { host: name, .. } = host.addr()
         {
-            let stream = lookup::connect_to_first(addresses).await?;
-            let name = name.clone().try_into().map_err(std::io::Error::other)?;
-            return Link::on_stream(host, tls.connect(name, stream).await?, settings).await;
+            let name: rustls::pki_types::ServerName<'static> =
+                name.clone().try_into().map_err(std::io::Error::other)?;
+            let log_in = |stream| async {
+                let stream = tls.connect(name.clone(), stream).await?;
+                Link::on_stream(host, stream, settings.clone()).await
+            };
+            return lookup::log_in_to_first(addresses, LOGIN_PATIENCE, is_refusal, log_in).await;
         }
         if let ConnectionAddr::Tcp(..) = host.addr() {
-            let stream = lookup::connect_to_first(addresses).await?;
-            return Link::on_stream(host, stream, settings).await;
+            let log_in = |stream| Link::on_stream(host, stream, settings.clone());
+            return lookup::log_in_to_first(addresses, LOGIN_PATIENCE, is_refusal, log_in).await;
         }
 
         let client = Client::open(host.clone())?;
         let connection = client.get_multiplexed_async_connection_with_config(&settings).await?;
         Ok(Link::new(host, connection, None))
     }
+}
+
+/// Whether the server has answered the login with an error.
+fn is_refusal(error: &redis::RedisError) -> bool {
+    !error.is_io_error()
 }
 
 #[cfg(feature = "tls")]

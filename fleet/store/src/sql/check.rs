@@ -14,13 +14,11 @@ mod rights;
 mod standbys;
 mod subscribers;
 
-pub(super) use subscribers::PublicationWarning;
-
 use crate::Fault;
 use crate::check::durability::Durability;
 use crate::check::{Concern, Finding, SPLIT_BRAIN_RISK, connections, undetected_restore_finding};
 use crate::sql::evidence::CANARY_COLUMN;
-use crate::sql::{Engine, OtherTables, Row, Verdict};
+use crate::sql::{Dialect, Engine, OtherTables, Row, Verdict};
 
 /// A semi-synchronous timeout of a week or more counts as endless.
 const ENDLESS_MILLIS: u64 = 7 * 86_400_000;
@@ -57,7 +55,7 @@ impl<DB: Engine> Database<'_, DB> {
         is_durable: bool,
     ) -> Result<Vec<Finding>, Fault> {
         // SQLite has no users. The caller checks the privileges on its file.
-        if DB::NAME == "SQLite" {
+        if DB::DIALECT == Dialect::Sqlite {
             let mut findings = self.sqlite().await?;
             findings.extend(self.check_shared_schema().await);
             return Ok(findings);
@@ -86,7 +84,7 @@ impl<DB: Engine> Database<'_, DB> {
         findings.push(self.connections().await);
 
         let mut durability = Durability::default();
-        if DB::NAME == "PostgreSQL" {
+        if DB::DIALECT == Dialect::Postgres {
             findings.extend(self.postgres(&mut durability).await);
             findings.extend(self.standby_conflicts().await);
             if let Some(Concern { fact, remedy }) = self.publications().await {
@@ -151,10 +149,12 @@ impl<DB: Engine> Database<'_, DB> {
 
     async fn postgres_replicas(&mut self, durability: &mut Durability) -> Finding {
         // An ordinary role sees one row for each receiver of the log, but not its state.
-        let standbys = "CAST(count(*) AS text) FROM pg_stat_replication WHERE NOT EXISTS \
+        let receivers = "CAST(count(*) AS text) FROM pg_stat_replication WHERE NOT EXISTS \
             (SELECT 1 FROM pg_replication_slots WHERE active_pid = pid AND slot_type = 'logical')";
-        let count = self.try_select(standbys).await;
         let names = self.postgres_setting("synchronous_standby_names").await.unwrap_or_default();
+        // An archiver cannot be promoted, but writes can wait for it.
+        let condition = if names.is_empty() { standbys::IS_SERVER } else { "true" };
+        let count = self.try_select(&format!("{receivers} AND {condition}")).await;
 
         let remedy = "set synchronous_standby_names";
         match (count.as_deref(), names.as_str()) {
@@ -394,7 +394,7 @@ impl<DB: Engine> Database<'_, DB> {
 
 /// Says which losses of data idgen notices on a server that hides nothing.
 fn noticed_losses<DB: Engine>() -> &'static str {
-    if DB::NAME == "PostgreSQL" {
+    if DB::DIALECT == Dialect::Postgres {
         "idgen notices a crash, a failover, and a restored dump or base backup; not a copy of the \
          stopped server's files"
     } else {

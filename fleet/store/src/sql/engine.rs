@@ -41,10 +41,22 @@ pub(crate) type Batch<'a> = [(&'a str, &'a [Value])];
 /// The values of a statement without parameters.
 pub(super) const NO_VALUES: &[Value] = &[];
 
+/// The databases, for code that differs in more than a piece of SQL.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(dead_code, reason = "a build may have only some of the databases")]
+pub(crate) enum Dialect {
+    Postgres,
+    /// MariaDB and MySQL.
+    MySql,
+    Sqlite,
+}
+
 /// A kind of database, with the parts of the SQL that differ.
 ///
 /// Statements have a `?` for each parameter.
 pub(crate) trait Engine: Database + EvidenceSource {
+    const DIALECT: Dialect;
+
     /// An SQL expression for the server's time, in microseconds since 1970. The time must not be
     /// earlier than the start of the statement.
     const NOW: &'static str;

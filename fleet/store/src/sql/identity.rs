@@ -21,14 +21,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use super::connection::Lent;
 use super::evidence::{
     CANARY, EVIDENCE_NOTE, Evidence, LossEvent, RESTORE_NOTE, SYNCHRONOUS, TOKEN, WriterFact,
-    blind_spot_of_product, detect_loss, note_name,
+    blind_spot_of_product, detect_loss,
 };
 use super::facts::Facts;
 use super::statements::{Statements, numbered};
 use super::{Engine, TRIES, Value, is_conflict, keys};
+use crate::Fault;
 use crate::check::Concern;
-use crate::client::{DurabilityWarnings, Refusal};
-use crate::{Fault, suspicion};
+use crate::client::Refusal;
 
 /// What an examination has found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,9 +60,6 @@ pub(crate) struct Examined {
     /// The number that identifies a restore, from `LossEvent::restore_id`. It is `None` once a client
     /// has replaced the backup's token; the row `RESTORE_NOTE` has the number then.
     restore_id: Option<i64>,
-    /// Whether the token has survived an event that was either a failover or a recovery from a
-    /// backup.
-    may_be_recovered_backup: bool,
     /// Whether the server is a replica on which the client must not read the token, because the
     /// read would log a write there. No facts were read: see
     /// `EvidenceSource::unsafe_token_read_query`.
@@ -185,8 +182,6 @@ impl Identity {
             verdict,
             statements: Statements::new::<DB>(&self.prefix, &server, restore_id),
             restore_id,
-            may_be_recovered_backup: loss
-                .is_some_and(|loss| matches!(loss.event, LossEvent::Suspicion(_))),
             blind_spot: blind_spot_of_product(product, &self.prefix).or_else(hidden_facts),
             must_skip_token: *must_skip_token,
             live: live.clone(),
@@ -290,13 +285,6 @@ impl Examined {
         self.live.has_safe_settings()
     }
 
-    pub(super) fn durability_warnings(&self) -> DurabilityWarnings {
-        DurabilityWarnings {
-            has_unsafe_settings: self.has_safe_settings() == Some(false),
-            suspects_recovery: self.may_be_recovered_backup || self.live.has_suspicion(),
-        }
-    }
-
     pub(super) fn is_visit_recorded(&self) -> bool {
         self.live.is_visit_recorded()
     }
@@ -348,7 +336,7 @@ impl Examined {
         Ok(Some(repair))
     }
 
-    /// Records a restore or a suspected one, if the examination has found either. Returns `false`
+    /// Records a restore, if the examination has found one. Returns `false`
     /// if the note could not be written; the caller must then examine the server again.
     ///
     /// This must happen before the token is replaced, after which no evidence shows the event.
@@ -359,21 +347,16 @@ impl Examined {
         connection: &mut Lent<'_, DB>,
         prefix: &str,
     ) -> sqlx::Result<bool> {
-        let (name, text) = match self.restore_id {
-            Some(token) => (RESTORE_NOTE.into(), format!("'{token}'")),
-            None if self.may_be_recovered_backup => {
-                (note_name(suspicion::KEY), format!("'{}'", suspicion::OPEN))
-            }
-            None => return Ok(true),
-        };
+        let Some(restore_id) = self.restore_id else { return Ok(true) };
+        let text = format!("'{restore_id}'");
 
         let condition = self.write_condition::<DB>();
         let update = format!(
             "UPDATE {prefix}_namespaces SET realm = {text} \
-             WHERE namespace = '{name}' AND {condition}"
+             WHERE namespace = '{RESTORE_NOTE}' AND {condition}"
         );
         // Insert the row, or else update it. The databases have no common statement for both.
-        for sql in [insert_note_sql(prefix, &name, &text, &condition), update] {
+        for sql in [insert_note_sql(prefix, RESTORE_NOTE, &text, &condition), update] {
             connection.before_write().await?;
             match DB::rows(connection, &sql, &[]).await {
                 Err(sqlx::Error::Database(error)) if error.is_unique_violation() => {}
@@ -386,7 +369,8 @@ impl Examined {
         // If a guard has changed since the examination, as in a reload of the server's settings,
         // both statements have succeeded without writing anything.
         let note = format!(
-            "SELECT realm FROM {prefix}_namespaces WHERE namespace = '{name}' AND realm = {text}"
+            "SELECT realm FROM {prefix}_namespaces \
+             WHERE namespace = '{RESTORE_NOTE}' AND realm = {text}"
         );
         Ok(!DB::rows(connection, &note, &[]).await?.is_empty())
     }

@@ -9,7 +9,7 @@ use idgen_range::Entry;
 
 use super::evidence::note_name;
 use super::identity::split_reads_error;
-use super::{Engine, Identified, PickStatement, Row, SqlClient, TRIES, Value};
+use super::{Dialect, Engine, Identified, PickStatement, Row, SqlClient, TRIES, Value};
 use crate::client::{Fault, KeySpace, KeySpaces, Pending};
 use crate::paging::{self, Origin, PAGE_SIZE, Page};
 
@@ -91,7 +91,9 @@ impl<DB: Engine> SqlClient<DB> {
                 is_provisional: !is_confirmed,
             },
             // A table is missing, perhaps only on a replica. SQLite has none.
-            None => SequenceRows { rows: Vec::new(), is_provisional: DB::NAME != "SQLite" },
+            None => {
+                SequenceRows { rows: Vec::new(), is_provisional: DB::DIALECT != Dialect::Sqlite }
+            }
         })
     }
 

@@ -51,13 +51,13 @@ use idgen_lease::remote::{Acquisition, Margins, Namespace, Reading, Rewrite, Upd
 use crate::check::Finding;
 use crate::check::hosts::Hosts;
 use crate::client::{
-    Answer, DurabilityWarnings, Fault, KeySpaces, Refusal, Replication, Search, SecondSet,
-    StoreClient,
+    Answer, Fault, KeySpaces, Refusal, Replication, Search, SecondSet, StoreClient,
 };
+use crate::request::{self, MissingTables};
 pub(crate) use connection::Connections;
 use connection::Lent;
 use engine::{Batch, is_conflict};
-pub(crate) use engine::{Engine, OtherTables, Row, Value, is_missing_table};
+pub(crate) use engine::{Dialect, Engine, OtherTables, Row, Value, is_missing_table};
 pub(crate) use identity::Verdict;
 use identity::{Examined, Identity, split_reads_error};
 pub(crate) use location::Location;
@@ -80,6 +80,10 @@ const TRIES: u32 = 20;
 /// How long to wait before retrying, if another client is creating the tables at the same time.
 const PAUSE: Duration = Duration::from_millis(20);
 
+const MISSING_TABLES: &str = "the fleet's tables are missing; if they were moved or renamed, correct \
+    the address, and if a restore is running, wait for it; only if they are gone for good, run \
+    `idgen store recover`, because two sets of tables grant the same node ids";
+
 /// Picks one of the statements. They contain the examined identity, so a request can pick its
 /// statement only after it has examined the server.
 type PickStatement = fn(&Statements) -> &str;
@@ -100,7 +104,6 @@ pub(crate) struct SqlClient<DB: Engine> {
     connections_opened: AtomicU64,
     location: Location<DB>,
     unconfirmed: standby::UnconfirmedWrites,
-    publications: check::PublicationWarning,
 }
 
 impl<DB: Engine> SqlClient<DB> {
@@ -113,7 +116,6 @@ impl<DB: Engine> SqlClient<DB> {
             connections_opened: AtomicU64::new(0),
             location,
             unconfirmed: Default::default(),
-            publications: Default::default(),
         })
     }
 
@@ -332,7 +334,7 @@ impl<DB: Engine> SqlClient<DB> {
                 return self.ensure_valid_token().await.map(drop);
             }
 
-            self.look_for_publications().await?;
+            self.check_may_create_tables().await?;
             let mut connection = self.borrow_connection().await?;
             // A restore that has dropped or created only some of the tables will create the rest.
             keys::require_primary_keys::<DB>(&mut connection, &tables.prefix).await?;
@@ -357,6 +359,15 @@ impl<DB: Engine> SqlClient<DB> {
             }
         }
         Err("the server does not keep the tables".into())
+    }
+
+    /// Fails unless the running request may create missing tables.
+    async fn check_may_create_tables(&self) -> Result<(), Fault> {
+        match request::missing_tables() {
+            MissingTables::Refuse => Err(Refusal(MISSING_TABLES.into()).into()),
+            MissingTables::CreateUnlessPublished => self.refuse_publications().await,
+            MissingTables::Create => Ok(()),
+        }
     }
 
     /// Creates the nodes table if it is missing, as it is if a process was killed after its first
@@ -404,8 +415,8 @@ impl<DB: Engine> StoreClient for SqlClient<DB> {
     }
 
     fn quit(self: Arc<Self>) -> Option<Answer<()>> {
-        // Only MariaDB and MySQL count a connection as aborted if it just ends.
-        if DB::NAME != "MySQL" || self.connections.is_closed() {
+        // A server counts a connection as aborted if it just ends.
+        if DB::DIALECT == Dialect::Sqlite || self.connections.is_closed() {
             return None;
         }
         Some(Box::pin(async move {
@@ -424,10 +435,6 @@ impl<DB: Engine> StoreClient for SqlClient<DB> {
 
     fn warnings(self: Arc<Self>) -> Answer<Vec<String>> {
         Box::pin(async move { self.startup_warnings().await })
-    }
-
-    fn warning_before_setup(self: Arc<Self>) -> Answer<Option<String>> {
-        Box::pin(async move { self.publication_warning().await })
     }
 
     fn refuse_hidden_records(self: Arc<Self>, second_set: SecondSet) -> Answer<()> {
@@ -480,14 +487,8 @@ impl<DB: Engine> StoreClient for SqlClient<DB> {
         })
     }
 
-    fn durability_warnings(self: Arc<Self>) -> Answer<DurabilityWarnings> {
-        Box::pin(async move {
-            self.locate().await?;
-            match self.examine_unless_cached(None).await? {
-                Some(examined) => Ok(examined.durability_warnings()),
-                None => Ok(DurabilityWarnings::default()),
-            }
-        })
+    fn has_runs(&self) -> bool {
+        DB::DIALECT != Dialect::Sqlite
     }
 
     fn is_visit_recorded(&self) -> bool {

@@ -54,6 +54,8 @@ const SET_ORIGIN: &str = "SET @idgen_origin = @@global.server_id";
 const IDLE_SECONDS: u64 = 60;
 
 impl Engine for MySql {
+    const DIALECT: super::Dialect = super::Dialect::MySql;
+
     const NOW: &'static str = super::MYSQL_NOW;
     const TEXT: &'static str = "varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
     const LONG_TEXT: &'static str = "varchar(1000) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";

@@ -41,6 +41,8 @@ pub(crate) fn host(address: &Address) -> Result<OpenConnection<Postgres>, Fault>
 }
 
 impl Engine for Postgres {
+    const DIALECT: super::Dialect = super::Dialect::Postgres;
+
     const NOW: &'static str = "CAST(extract(epoch FROM clock_timestamp()) * 1000000 AS bigint)";
 
     // Sets `synchronous_commit` to `on` for the transaction, unless it is already `on` or the even
@@ -280,7 +282,9 @@ async fn restore_application_name(
 
 /// The comment with which each message on the connection with this tag begins.
 fn tag_comment(tag: u64) -> String {
-    format!("/* idgen {tag:016x} */ ")
+    // The comment is a statement of its own. As a part of a `SET` or a `BEGIN`, it would give each
+    // connection its own entries in `pg_stat_statements`.
+    format!("/* idgen {tag:016x} */; ")
 }
 
 /// Replaces `$1`, `$2` and so on by the values. Text other than a plain key is written in

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Engine, Row, SqlClient};
+use super::{Dialect, Engine, Row, SqlClient};
 use crate::client::{Fault, Replication};
 
 /// The position that a MariaDB replica has applied, unless a filter may leave our tables out.
@@ -17,9 +17,9 @@ impl<DB: Engine> SqlClient<DB> {
     /// See `StoreClient::replication`.
     pub(super) async fn read_replication(&self) -> Result<Replication, Fault> {
         let prefix = &self.locate().await?.prefix;
-        match DB::NAME {
-            "PostgreSQL" => self.subscriptions(prefix).await,
-            "MySQL" => self.binary_logs(prefix).await,
+        match DB::DIALECT {
+            Dialect::Postgres => self.subscriptions(prefix).await,
+            Dialect::MySql => self.binary_logs(prefix).await,
             _ => Ok(Replication::NONE),
         }
     }

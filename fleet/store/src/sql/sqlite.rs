@@ -9,6 +9,8 @@ use super::evidence::EvidenceSource;
 impl EvidenceSource for Sqlite {}
 
 impl Engine for Sqlite {
+    const DIALECT: super::Dialect = super::Dialect::Sqlite;
+
     const NOW: &'static str = "CAST(unixepoch('subsec') * 1000000 AS integer)";
     const BEGIN: &'static str = "BEGIN IMMEDIATE";
     /// No clause for row locks is needed, because SQLite locks the whole database.

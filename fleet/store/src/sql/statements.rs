@@ -10,7 +10,7 @@
 use idgen_core::Name;
 use idgen_lease::remote::Update;
 
-use super::engine::{Engine, Value, schema};
+use super::engine::{Dialect, Engine, Value, schema};
 use super::evidence::{EVIDENCE_NOTE, RESTORE_NOTE};
 use super::records::micros;
 use crate::paging::PAGE_SIZE;
@@ -241,7 +241,7 @@ impl Statements {
 
 /// For PostgreSQL, replaces each `?` by `$1`, `$2` and so on. Nothing else may contain a `?`.
 pub(super) fn numbered<DB: Engine>(sql: &str) -> String {
-    if DB::NAME != "PostgreSQL" {
+    if DB::DIALECT != Dialect::Postgres {
         return sql.into();
     }
 

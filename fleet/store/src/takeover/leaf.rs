@@ -6,7 +6,7 @@
 use idgen_connect::Address;
 
 use super::database::Database;
-use super::report::{Counter, Mode, Report};
+use super::report::{Counter, Mode, Report, Task};
 use super::row_security;
 use crate::client::Fault;
 
@@ -18,8 +18,9 @@ const LONGEST_NAME: usize = 63 - SUFFIX.len();
 pub(super) async fn inspect_or_stop(
     address: &Address,
     table: &str,
-    mode: Mode,
+    task: &Task,
 ) -> Result<Report, Fault> {
+    let mode = task.mode;
     let is_letter = |c: char| c.is_ascii_alphanumeric() || c == '_';
     if !(1..=LONGEST_NAME).contains(&table.len()) || !table.chars().all(is_letter) {
         let rule = format!("the table name must have 1 to {LONGEST_NAME} letters, digits and _");
@@ -47,9 +48,11 @@ pub(super) async fn inspect_or_stop(
     } else if counters.is_empty() {
         return Err(format!("the table {found} has no tags").into());
     }
-    role.check(mode, was_stopped)?;
+    if !was_stopped {
+        role.check(task.is_declared_primary)?;
+    }
 
-    let mut warnings = role.warnings();
+    let mut warnings = Vec::new();
     if mode == Mode::Stop && !was_stopped {
         database.run(&format!("ALTER TABLE {found} RENAME TO {moved}")).await?;
         // Leaf may have reserved more numbers since the first read.

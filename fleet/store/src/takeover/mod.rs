@@ -17,6 +17,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+mod columns;
 mod database;
 mod leaf;
 mod redis;
@@ -33,8 +34,8 @@ use idgen_lease::StoreError;
 
 use crate::client::Fault;
 use crate::runtime;
-use report::Mode;
 pub use report::{Counter, Report};
+use report::{Mode, Task};
 
 /// How long idgen waits for the server's answer. This is longer than the server's lock timeout, so
 /// that the server gives up first.
@@ -46,6 +47,7 @@ pub struct Source {
     address: String,
     name: String,
     kind: Kind,
+    task: Task,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -58,23 +60,49 @@ enum Kind {
 impl Source {
     /// A sequence of PostgreSQL or MariaDB. To stop the sequence, idgen lowers its maximum. The
     /// sequence's existing clients can then take `headroom` more numbers before they fail.
+    ///
+    /// The counter continues above the greatest value in each column whose default is the sequence.
+    /// If there is no such column, call [`feeding`](Self::feeding) or [`above`](Self::above).
     #[must_use]
     pub fn database_sequence(address: &str, name: &str, headroom: u64) -> Self {
-        Self { address: address.into(), name: name.into(), kind: Kind::Sequence { headroom } }
+        Self::new(address, name, Kind::Sequence { headroom })
     }
 
     /// A key of Redis or Valkey. To stop the counter, idgen replaces its number with a string, so
     /// `INCR` fails.
     #[must_use]
     pub fn redis_counter(address: &str, key: &str) -> Self {
-        Self { address: address.into(), name: key.into(), kind: Kind::Redis }
+        Self::new(address, key, Kind::Redis)
     }
 
     /// A table of Leaf (Meituan's id service) on MySQL, MariaDB or PostgreSQL. Each row is a
     /// counter, named by its tag. To stop all these counters, idgen renames the table.
     #[must_use]
     pub fn leaf_table(address: &str, table: &str) -> Self {
-        Self { address: address.into(), name: table.into(), kind: Kind::Leaf }
+        Self::new(address, table, Kind::Leaf)
+    }
+
+    /// Names a further column that has numbers of a database's sequence, as `TABLE.COLUMN`.
+    #[must_use]
+    pub fn feeding(mut self, column: &str) -> Self {
+        self.task.columns.push(column.into());
+        self
+    }
+
+    /// Declares that no id above `greatest` came from a database's sequence, or is in a column that it
+    /// feeds. No table is read then.
+    #[must_use]
+    pub const fn above(mut self, greatest: u64) -> Self {
+        self.task.greatest = Some(greatest);
+        self
+    }
+
+    /// Declares that clients take the counters' numbers only from this server. That is required if the
+    /// server is read-only, or replicates another.
+    #[must_use]
+    pub const fn on_primary(mut self) -> Self {
+        self.task.is_declared_primary = true;
+        self
     }
 
     /// What an operator should know about the address: options that have no effect, and parts that
@@ -91,7 +119,7 @@ impl Source {
     /// Reports what [`stop`](Self::stop) would do now, and changes nothing.
     ///
     /// # Errors
-    /// If the source is missing, cannot be reached, or does not count upwards.
+    /// If the source is missing, cannot be reached, does not count upwards, or may be on a replica.
     pub fn inspect(&self) -> Result<Report, StoreError> {
         self.inspect_or_stop(Mode::Inspect, "read the old counter")
     }
@@ -100,11 +128,21 @@ impl Source {
     /// begin.
     ///
     /// # Errors
-    /// In the same cases as [`inspect`](Self::inspect). Also if the server is a replica, if row
+    /// In the same cases as [`inspect`](Self::inspect). Also if row
     /// security hides a counter, if the user has no permission to change the source, or if another
     /// transaction keeps it locked for 5 s. It is safe to repeat the call.
     pub fn stop(&self) -> Result<Report, StoreError> {
         self.inspect_or_stop(Mode::Stop, "stop the old counter")
+    }
+
+    fn new(address: &str, name: &str, kind: Kind) -> Self {
+        let task = Task {
+            mode: Mode::Inspect,
+            is_declared_primary: false,
+            columns: Vec::new(),
+            greatest: None,
+        };
+        Self { address: address.into(), name: name.into(), kind, task }
     }
 
     fn parse_address(&self) -> Result<Address, String> {
@@ -125,13 +163,14 @@ impl Source {
         let old = address.clone();
         let name = self.name.clone();
         let kind = self.kind;
+        let task = Task { mode, ..self.task.clone() };
         let report = runtime::wait_for(ANSWER_TIMEOUT, async move {
             match kind {
                 Kind::Sequence { headroom } => {
-                    sequence::inspect_or_stop(&old, &name, headroom, mode).await
+                    sequence::inspect_or_stop(&old, &name, headroom, &task).await
                 }
-                Kind::Redis => redis::inspect_or_stop(&old, &name, mode).await,
-                Kind::Leaf => leaf::inspect_or_stop(&old, &name, mode).await,
+                Kind::Redis => redis::inspect_or_stop(&old, &name, &task).await,
+                Kind::Leaf => leaf::inspect_or_stop(&old, &name, &task).await,
             }
         });
         report.map_err(|fault| failed(address.shown(), address.without_password(advised(fault))))

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use idgen_connect::{Address, Kind};
 use redis::{Script, Value};
 
-use super::report::{Counter, Mode, Report};
+use super::report::{Counter, Mode, Report, Task};
 use super::role::Role;
 use crate::client::Fault;
 use crate::redis::endpoint::Endpoint;
@@ -28,8 +28,9 @@ const STOP: &str = "
 pub(super) async fn inspect_or_stop(
     address: &Address,
     key: &str,
-    mode: Mode,
+    task: &Task,
 ) -> Result<Report, Fault> {
+    let mode = task.mode;
     if address.kind() != Some(Kind::Redis) {
         return Err("the address must begin with redis://".into());
     }
@@ -41,14 +42,16 @@ pub(super) async fn inspect_or_stop(
 
     // Read the key first, so that a value that no sequence can continue is left unchanged.
     let value = redis::cmd("GET").arg(key).query_async(&mut connection).await?;
-    let found = report(key, value, role)?;
-    role.check(mode, found.was_stopped)?;
+    let found = report(key, value)?;
+    if !found.was_stopped {
+        role.check(task.is_declared_primary)?;
+    }
     if mode == Mode::Inspect {
         return Ok(found);
     }
 
     let final_value = Script::new(STOP).key(key).arg(MARK).invoke_async(&mut connection).await?;
-    report(key, final_value, role)
+    report(key, final_value)
 }
 
 /// Asks on a connection of its own, because a proxy may close it at an unknown command. A server
@@ -72,7 +75,7 @@ async fn role(endpoint: &Endpoint) -> Result<Role, Fault> {
     })
 }
 
-fn report(key: &str, value: Option<String>, role: Role) -> Result<Report, Fault> {
+fn report(key: &str, value: Option<String>) -> Result<Report, Fault> {
     let value = value.ok_or_else(|| format!("there is no key '{key}'"))?;
     let stopped = value.strip_prefix(MARK);
     let last = stopped.unwrap_or(&value).parse::<i64>();
@@ -82,6 +85,6 @@ fn report(key: &str, value: Option<String>, role: Role) -> Result<Report, Fault>
         counters: vec![Counter::after(key, last.into(), 1)?],
         was_stopped: stopped.is_some(),
         effect: format!("the key {key} contains '{MARK}{last}', so INCR fails"),
-        warnings: role.warnings(),
+        warnings: Vec::new(),
     })
 }

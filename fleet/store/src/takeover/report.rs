@@ -16,8 +16,8 @@ pub struct Report {
     pub was_stopped: bool,
     /// The state of the stopped source, as a sentence for the operator.
     pub effect: String,
-    /// What the operator should know before the source is stopped: that its server may be a
-    /// replica, or that row security may hide counters.
+    /// What the operator should know before the source is stopped: that row security may hide
+    /// counters.
     pub warnings: Vec<String>,
 }
 
@@ -62,4 +62,16 @@ impl Counter {
 pub(super) enum Mode {
     Inspect,
     Stop,
+}
+
+/// What to do, with the operator's declarations.
+#[derive(Clone)]
+pub(super) struct Task {
+    pub(super) mode: Mode,
+    /// See [`Source::on_primary`](super::Source::on_primary).
+    pub(super) is_declared_primary: bool,
+    /// See [`Source::feeding`](super::Source::feeding).
+    pub(super) columns: Vec<String>,
+    /// See [`Source::above`](super::Source::above).
+    pub(super) greatest: Option<u64>,
 }

@@ -3,7 +3,6 @@
 //! A replica has only a copy of the counter. If idgen stopped that copy, the primary would keep
 //! issuing the numbers that the new sequence issues too.
 
-use super::report::Mode;
 use crate::client::Fault;
 
 /// What a server shows about its place in a replication.
@@ -36,26 +35,22 @@ impl Role {
         }
     }
 
-    /// Fails if the takeover would change a replica. A counter that `was_stopped` needs no change.
-    pub(super) fn check(self, mode: Mode, was_stopped: bool) -> Result<(), Fault> {
-        match self {
-            Self::Replica if mode == Mode::Stop && !was_stopped => Err(REPLICA.into()),
-            _ => Ok(()),
-        }
-    }
-
-    /// Returns [`Report::warnings`](super::Report::warnings).
-    pub(super) fn warnings(self) -> Vec<String> {
+    /// Fails if the takeover would change a replica, or a server that may be one unless the operator
+    /// has declared it the primary.
+    pub(super) fn check(self, is_declared_primary: bool) -> Result<(), Fault> {
         let fact = match self {
-            Self::Primary => return Vec::new(),
-            Self::Replica => "is a replica",
+            Self::Replica => return Err(REPLICA.into()),
+            _ if is_declared_primary => return Ok(()),
+            Self::Primary => return Ok(()),
             Self::ReadOnly => "is read-only",
             Self::Replicating => "replicates from another one",
             Self::ReadOnlyHalf => "is a read-only one of two primaries",
         };
-        vec![format!(
-            "the old counter's server {fact}; if clients take its numbers from another server, \
-             stop the counter there, or the new sequence will repeat them"
-        )]
+        let why = format!(
+            "the server {fact}, so clients may take the counter's numbers from another server; use \
+             the address of the primary; only if clients take them from no other server, add \
+             --primary, or the new sequence repeats them"
+        );
+        Err(why.into())
     }
 }

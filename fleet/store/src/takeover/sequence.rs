@@ -8,8 +8,9 @@
 
 use idgen_connect::Address;
 
+use super::columns;
 use super::database::Database;
-use super::report::{Counter, Mode, Report};
+use super::report::{Counter, Mode, Report, Task};
 use crate::client::Fault;
 use crate::sql::Row;
 
@@ -32,13 +33,22 @@ pub(super) async fn inspect_or_stop(
     address: &Address,
     name: &str,
     headroom: u64,
-    mode: Mode,
+    task: &Task,
 ) -> Result<Report, Fault> {
+    let mode = task.mode;
     let (mut database, role) = Database::connect(address, mode).await?;
     let quoted =
         database.find(name).await?.ok_or_else(|| format!("there is no sequence {name}"))?;
     let mut settings = read(&mut database, name, &quoted).await?;
-    role.check(mode, settings.maximum_before_stop().is_some())?;
+    if settings.maximum_before_stop().is_none() {
+        role.check(task.is_declared_primary)?;
+    }
+
+    // Search before taking the lock, which blocks inserts. Their numbers come from the sequence.
+    let greatest = match task.greatest {
+        Some(greatest) => Some(greatest),
+        None => columns::greatest_value(&mut database, name, &quoted, &task.columns).await?,
+    };
 
     if mode == Mode::Stop {
         let lock = match database {
@@ -58,6 +68,10 @@ pub(super) async fn inspect_or_stop(
     let new_maximum = if was_stopped { settings.maximum } else { settings.new_maximum(headroom) };
     let mut counter = Counter::after(name, new_maximum, settings.step)?;
     counter.limit = counter.limit.min(limit.try_into()?);
+    if let Some(greatest) = greatest {
+        let above = Counter::after(name, greatest.into(), 1)?.next;
+        counter.next = counter.stride.round_up(counter.next.max(above));
+    }
 
     if mode == Mode::Stop && !was_stopped {
         // MariaDB commits each statement separately, so a crash can come between the two changes.
@@ -71,7 +85,7 @@ pub(super) async fn inspect_or_stop(
 
     let effect =
         format!("the database's sequence {name} ends at {new_maximum}, and nextval fails after it");
-    Ok(Report { counters: vec![counter], was_stopped, effect, warnings: role.warnings() })
+    Ok(Report { counters: vec![counter], was_stopped, effect, warnings: Vec::new() })
 }
 
 impl Settings {

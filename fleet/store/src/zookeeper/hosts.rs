@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use std::io;
 
 use idgen_connect::with_port;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use zookeeper_client::{Error, SessionInfo};
 
@@ -16,9 +15,6 @@ use crate::client::Fault;
 
 /// The session of a probe must outlast the probe.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// In bytes.
-const LONGEST_STATUS: u64 = 4_096;
 
 /// The line of each member in a host's configuration, by its key.
 type Members = BTreeMap<String, String>;
@@ -66,13 +62,8 @@ async fn describe(host: &str) -> Result<Description, Fault> {
     Ok(Description { is_standalone, members: parse(&String::from_utf8_lossy(&config)) })
 }
 
-/// Sends `srvr`, the one command of four letters that every server allows.
 async fn status(host: &str) -> io::Result<String> {
-    let mut stream = TcpStream::connect(with_port(host, 2_181)).await?;
-    stream.write_all(b"srvr").await?;
-    let mut status = String::new();
-    stream.take(LONGEST_STATUS).read_to_string(&mut status).await?;
-    Ok(status)
+    super::names::status(TcpStream::connect(with_port(host, 2_181)).await?).await
 }
 
 fn parse(config: &str) -> Members {

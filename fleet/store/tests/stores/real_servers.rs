@@ -163,9 +163,10 @@ fn a_change_of_users_outdates_a_jwt_of_etcd() {
 #[ignore = "needs a Redis: scripts/test stores"]
 fn a_cluster_of_redis_is_reached_through_any_of_its_servers() {
     let buses = [free_port(), free_port()].map(|port| port.to_string());
-    let servers = buses
-        .each_ref()
-        .map(|bus| Redis::with(&["--cluster-enabled", "yes", "--cluster-port", bus]));
+    let servers = buses.each_ref().map(|bus| {
+        let durable = ["--appendonly", "yes", "--appendfsync", "always"];
+        Redis::with(&[durable, ["--cluster-enabled", "yes", "--cluster-port", bus]].concat())
+    });
     servers[0].ask(&["CLUSTER", "ADDSLOTSRANGE", "0", "8191"]);
     servers[1].ask(&["CLUSTER", "ADDSLOTSRANGE", "8192", "16383"]);
     servers[0].ask(&["CLUSTER", "MEET", "127.0.0.1", &servers[1].port.to_string(), &buses[1]]);

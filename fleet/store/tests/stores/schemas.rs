@@ -24,7 +24,9 @@ fn sequences(address: &str) -> Sequences {
 
 fn next(address: &str) -> Result<u64, Error> {
     let sequences = sequences(address);
-    sequences.create_if_new("orders", 1)?;
+    if sequences.list()?.is_empty() {
+        sequences.create("orders", 1)?;
+    }
     Ok(sequences.take_unbuffered("orders", 1)?.first)
 }
 
@@ -85,7 +87,7 @@ fn of_roles_that_start_at_once_only_one_creates_tables() {
             let sequences = sequences(&format!("{address}?idgen=round{round}"));
             sequences.list().unwrap(); // opens the connection
             barrier.wait();
-            sequences.create_if_new("orders", 1).is_ok()
+            sequences.create("orders", 1).is_ok()
         };
         let started = thread::scope(|scope| {
             roles.each_ref().map(|it| scope.spawn(|| start(&*it))).map(|it| it.join().unwrap())

@@ -150,7 +150,7 @@ fn a_new_client_notices_that_redis_loaded_an_old_snapshot() {
     let mut redis = Redis::start();
     // A new Redis cannot be told apart from one that lost all its data, so sequences do not start
     // until the store is confirmed.
-    assert_eq!(take(&client(&redis.address()), "saved", 1), Err(Loss::PossiblyForgotten));
+    assert_eq!(take(&client(&redis.address()), "saved", 1), Err(Loss::Unconfirmed));
     client(&redis.address()).confirm().unwrap();
     assert_eq!(take(&client(&redis.address()), "saved", 1), Ok(1));
     redis.ask(&["SAVE"]);

@@ -75,7 +75,7 @@ fn a_database_sequence_ends_above_its_cached_numbers() {
         let settings = "START WITH 8 INCREMENT BY 2 MAXVALUE 2147483647 CACHE 7";
         session(&url)(&format!("CREATE SEQUENCE {name} {settings}")).unwrap();
         let next = format!("SELECT nextval({quote}{name}{quote})");
-        let source = Source::database_sequence(&url, &name, 0);
+        let source = Source::database_sequence(&url, &name, 0).above(0);
         let counter = stop_under_load(&source, || sql_client(&url, &next));
         assert_eq!((counter.stride, counter.limit), (Stride::EVEN, 2_147_483_647));
     }
@@ -97,7 +97,7 @@ fn old_clients_get_the_headroom_and_no_more() {
             let next = format!("SELECT nextval({quote}{name}{quote})");
             let mut old = std::iter::from_fn(sql_client(&url, &next));
             assert_eq!(old.by_ref().take(used).count(), used);
-            let report = Source::database_sequence(&url, &name, headroom).stop().unwrap();
+            let report = Source::database_sequence(&url, &name, headroom).above(0).stop().unwrap();
             assert_eq!(report.counters[0].next.cast_signed(), left.end);
             assert_eq!(Vec::from_iter(old.take(99)), Vec::from_iter(left));
         }
@@ -111,7 +111,7 @@ fn unsuitable_sources_are_left_unchanged() {
         let (mut run, name) = (session(&url), format!("cycling_{}", process::id()));
         run(&format!("CREATE SEQUENCE {name} CYCLE")).unwrap();
         for name in [&name, &format!("{name}; DROP SEQUENCE {name}"), "missing"] {
-            assert!(Source::database_sequence(&url, name, 0).stop().is_err());
+            assert!(Source::database_sequence(&url, name, 0).above(0).stop().is_err());
             assert!(Source::leaf_table(&url, name).stop().is_err());
         }
         let next = format!("SELECT nextval({quote}{name}{quote})");
@@ -193,11 +193,9 @@ const COUNTERS: &str = "CREATE TABLE tags (biz_tag char(20), max_id bigint); \
 #[cfg(unix)]
 #[track_caller]
 fn assert_refused_as_replica(source: &Source) {
-    let error = source.stop().unwrap_err().to_string();
-    assert!(error.contains("use the address of the primary"), "{error}");
-
-    let report = source.inspect().unwrap();
-    assert!(!report.was_stopped && report.warnings[0].contains("is a replica"), "{report:?}");
+    for error in [source.stop(), source.inspect()].map(|report| report.unwrap_err().to_string()) {
+        assert!(error.contains("is a replica"), "{error}");
+    }
 }
 
 /// `replicate` is the statement that connects to the primary, without its port.
@@ -215,13 +213,14 @@ fn stops_no_counter_on_a_replica(primary: &MySql, replica: &MySql, replicate: &s
         [primary, replica].map(|server| Source::leaf_table(&server.address("leaf"), "tags"));
 
     assert_eq!(on_primary.inspect().unwrap().warnings, [""; 0]);
-    assert!(on_replica.inspect().unwrap().warnings[0].contains("replicates from"));
+    assert!(on_replica.stop().unwrap_err().to_string().contains("replicates from"));
     replica.execute("SET GLOBAL read_only = 1");
     assert_refused_as_replica(&on_replica);
 
     // An operator may freeze the primary first.
     primary.execute("SET GLOBAL read_only = 1");
-    assert!(on_primary.stop().unwrap().warnings[0].contains("is read-only"));
+    assert!(on_primary.stop().unwrap_err().to_string().contains("is read-only"));
+    on_primary.on_primary().stop().unwrap();
 
     // Once the replica shows the stopped counter, a takeover through it changes nothing.
     wait_until("the replica has the change", || {
@@ -238,10 +237,10 @@ fn stops_a_counter_on_a_frozen_half(primary: &MySql, replica: &MySql, replicate:
     let [on_primary, on_replica] =
         [primary, replica].map(|server| Source::leaf_table(&server.address("pair"), "tags"));
     wait_until("the primary replicates", || {
-        on_primary.inspect().unwrap().warnings[0].contains("one of two primaries")
+        on_primary.inspect().unwrap_err().to_string().contains("one of two primaries")
     });
 
-    assert!(!on_primary.stop().unwrap().was_stopped);
+    assert!(!on_primary.on_primary().stop().unwrap().was_stopped);
     wait_until("the other half has the change", || {
         on_replica.inspect().is_ok_and(|report| report.was_stopped)
     });
@@ -257,7 +256,8 @@ fn mariadb_stops_no_counter_on_a_replica() {
     stops_no_counter_on_a_replica(&primary, &replica, replicate);
 
     replica.execute("CREATE SEQUENCE leaf.orders");
-    assert_refused_as_replica(&Source::database_sequence(&replica.address("leaf"), "orders", 0));
+    let source = Source::database_sequence(&replica.address("leaf"), "orders", 0).above(0);
+    assert_refused_as_replica(&source);
     stops_a_counter_on_a_frozen_half(&primary, &replica, replicate);
 }
 

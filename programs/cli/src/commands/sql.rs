@@ -233,12 +233,6 @@ fn postgres(
     if has_node_field {
         arguments.unleased.check(&scheme, &[node], "--node")?;
     }
-    if arguments.column.is_some() {
-        note(
-            "read a new row's id with INSERT ... RETURNING; lastval() and the lastInsertId() of \
-             PDO and Doctrine return another number, which can be an old row's key",
-        );
-    }
     Ok(script)
 }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use idgen::lease::Realm;
 use idgen::{AnyIds, Recipe, Scheme};
 
-use crate::exit::{Failure, note};
+use crate::exit::Failure;
 use crate::leases::state::{State, failure, is_built_in};
 
 /// Returns the scheme and the namespace under which node ids are leased.
@@ -30,9 +30,8 @@ pub(crate) fn realm(
     let known = original.and_then(|original| spelled_out(scheme, original));
     let Some(known) = known.map(Realm::of) else { return Ok(own) };
 
-    // For compatibility: earlier releases named the namespace after the layout in this case too.
-    // Their processes may still be running, and may have reserved ticks that are recorded only
-    // there. So if that namespace has records, keep using it, and warn.
+    // Early releases named the namespace after the layout in this case too. Their processes may still
+    // be running, and may have reserved ticks that are recorded only there.
     let place = state.place()?;
     let earlier = || place.records().contents(own.namespace()).map_err(|error| failure(&error));
     if place.is_lender() || earlier()?.is_none() {
@@ -41,12 +40,12 @@ pub(crate) fn realm(
 
     let own_name = own.namespace();
     let known_name = known.namespace();
-    note(&format!(
+    let problem = format!(
         "these flags describe the scheme {known_name}, but their node ids are recorded in the \
-         namespace {own_name}, so the ids can duplicate those of plain {known_name}. Stop all \
-         processes that use these flags, and omit the flags from then on"
-    ));
-    Ok(own)
+         namespace {own_name}, so the ids could duplicate those of plain {known_name}"
+    );
+    let tip = "stop all processes that use these flags, and omit the flags from then on";
+    Err(Failure::data(problem).tip(tip))
 }
 
 /// Leases a node id in the scheme's namespace, and warns if another namespace can issue the same

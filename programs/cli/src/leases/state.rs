@@ -93,7 +93,8 @@ impl State {
                  a node id is also used without that folder)",
             )
         })?;
-        Ok(folders::open(&folder, self.replica.as_deref())?.into())
+        let store = folders::open(&folder, self.replica.as_deref())?;
+        Ok(if self.state.is_some() { store } else { store.by_default() }.into())
     }
 
     /// Like `place`, for a command that issues ids or numbers. It uses the default state folder only

@@ -288,7 +288,7 @@ fn sql_prints_a_script_or_explains_why_not() {
         "sql instagram --node 1341 --never-leased --schema app --table app.photos --column id",
     );
     assert!(script.contains(r#"CREATE OR REPLACE FUNCTION "app"."idgen_instagram_1341"()"#));
-    let default = r#"ALTER TABLE "app"."photos" ALTER COLUMN "id" SET DEFAULT "app"."idgen_instagram_1341"();"#;
+    let default = r#"ALTER TABLE "app"."photos" ALTER COLUMN "id" SET DEFAULT "app"."idgen_instagram_1341_lastval"("app"."idgen_instagram_1341"());"#;
     assert!(script.contains(default), "{script}");
     assert!(!script.contains("{{") && !script.contains("}}"));
 

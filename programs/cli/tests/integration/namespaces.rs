@@ -52,12 +52,11 @@ fn flags_that_spell_out_a_scheme_share_its_node_ids() {
 }
 
 #[test]
-fn records_under_a_fingerprint_stay_in_use() {
+fn flags_with_records_under_a_fingerprint_are_refused() {
     let folder = tempfile::tempdir().unwrap();
     let earlier = Realm::by_layout(Scheme::of::<Snowflake>());
     let _held = hold(folder.path(), earlier);
-    let Ended { code, stderr: errors, .. } =
-        run(folder.path(), "generate --node 7 --epoch 2020-01-01");
+    let Ended { code, stderr: errors, .. } = run(folder.path(), "generate --epoch 2020-01-01");
     assert!(code != 0 && errors.contains("these flags describe the scheme snowflake"), "{errors}");
     let Ended { code, stderr: errors, .. } = run(folder.path(), "generate");
     assert!(code == 0 && errors.contains(earlier.namespace().as_str()), "{errors}");

@@ -80,7 +80,8 @@ fn the_remedies_for_a_damaged_folder_work() {
     sequence(&state, "set orders 50", 0);
     assert_eq!(sequence(&state, "next orders", 0), "50\n");
     assert!(sequence(&state, "create other", 1).contains(&advice));
-    sequence(&state, "confirm", 0);
+    sequence(&state, "confirm", 1);
+    sequence(&state, "confirm --none-missing", 0);
     sequence(&state, "create other", 0);
 }
 
@@ -89,13 +90,14 @@ fn a_sequence_of_the_folder_does_not_begin_again_on_a_server() {
     let state = tempdir().unwrap();
     let store = format!("sqlite:{}/ids.db?mode=rwc&idgen=shop", state.path().display());
     let run = |line, code| on_server(&state, &store, line, code);
-    sequence(&state, "create orders --first 500", 0);
     sequence(&state, "create other", 0);
+    sequence(&state, "create orders --first 500", 0);
     let advice = format!("`idgen store move {} '{store}'`", quoted(state.path().to_str().unwrap()));
     for line in ["create orders", "create orders --first 499", "set orders 9", "next orders"] {
         assert!(run(line, 1).stderr.contains(&advice), "{line}");
     }
     assert!(run("set orders 500", 0).stderr.contains(&format!("{store} had no sequence 'orders'")));
+    run("confirm --none-missing", 0);
     let written = format!("note: written to {store}\n");
     assert_eq!(run("create other --unrelated", 0).streams(), ["other begins at 1\n", &written]);
     assert_eq!(run("next orders", 0).streams(), ["500\n", ""]);
@@ -130,7 +132,7 @@ fn only_confirm_lets_names_begin_on_an_empty_redis() {
     ] {
         assert!(run(line, code).stderr.contains(&advice), "{line}");
     }
-    run("confirm", 0);
+    run("confirm --none-missing", 0);
     run("create orders", 0);
 }
 

@@ -239,10 +239,46 @@ fn the_longest_wait_is_not_limited_by_the_number_of_ticks() {
 }
 
 #[test]
-fn a_default_for_a_column_comes_with_a_note_about_lastval() {
-    let has_note = |line| idgen(&words(line)).stderr.contains("lastval()");
-    assert!(has_note("sql snowflake --node 1022 --table orders --column id"));
-    assert!(!has_note("sql snowflake --node 1022"));
+#[ignore = "needs a server: scripts/test postgres"]
+fn lastval_returns_the_new_rows_key_also_for_a_role_with_earlier_grants() {
+    let _schema = Schema::new("echoed");
+    let role = format!("echoed_{}", std::process::id());
+    let function = "sql snowflake --node 1022 --schema echoed";
+    install(&stdout(&words(function))).ok();
+    psql(&format!(
+        "CREATE TABLE echoed.orders (id bigserial PRIMARY KEY); CREATE ROLE {role}; \
+         GRANT USAGE ON SCHEMA echoed TO {role}; GRANT ALL ON echoed.orders TO {role}; \
+         GRANT USAGE, UPDATE ON ALL SEQUENCES IN SCHEMA echoed TO {role}"
+    ));
+
+    let default = stdout(&words(&format!("{function} --table echoed.orders --column id")));
+    for _ in 0..2 {
+        install(&default).ok();
+        let insert = "INSERT INTO echoed.orders DEFAULT VALUES RETURNING id; SELECT lastval();";
+        let printed = psql(&format!("SET ROLE {role}; {}", insert.repeat(10)));
+        let printed = words(&printed);
+        assert_eq!(printed.len(), 20);
+        assert!(printed.chunks(2).all(|pair| pair[0] == pair[1]), "{printed:?}");
+    }
+    psql(&format!("DROP OWNED BY {role}; DROP ROLE {role}"));
+}
+
+#[test]
+#[ignore = "needs a server: scripts/test postgres"]
+fn another_epoch_replaces_a_columns_default_only_while_the_table_is_empty() {
+    let _schema = Schema::new("epochs");
+    psql("CREATE TABLE epochs.orders (id bigint PRIMARY KEY)");
+    let with_epoch = |epoch: &str| {
+        let flags = "--node 1022 --schema epochs --table epochs.orders --column id";
+        install(&stdout(&words(&format!("sql snowflake {flags} --epoch {epoch}"))))
+    };
+    with_epoch("2024-01-01").ok();
+    with_epoch("2025-01-01").ok();
+
+    psql("INSERT INTO epochs.orders DEFAULT VALUES");
+    let error = with_epoch("2025-01-02").exits(3).stderr;
+    assert!(error.contains("--successor-of"), "{error}");
+    with_epoch("2025-01-01").ok();
 }
 
 #[test]

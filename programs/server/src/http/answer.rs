@@ -65,9 +65,13 @@ pub(super) fn closing(refusal: &Refusal) -> Vec<u8> {
 
 /// Returns the HTTP equivalent of the command that a message suggests, for callers without a shell.
 fn routes_for(remedies: &[Remedy]) -> &'static str {
-    match remedies.first() {
-        Some(Remedy::Set(_)) => "; over HTTP, set is `PUT /v1/sequences/NAME?next=N`",
-        Some(Remedy::Recover) => "; or over HTTP, set it with `PUT /v1/sequences/NAME?next=N`",
+    match remedies {
+        [Remedy::Set(_), ..] => "; over HTTP, set is `PUT /v1/sequences/NAME?next=N`",
+        [Remedy::Recover, Remedy::Confirm] => {
+            "; over HTTP, continue a lost sequence with `PUT /v1/sequences/NAME?next=N`, and \
+             confirm a new store with `POST /v1/confirm?none_missing=true`"
+        }
+        [Remedy::Recover, ..] => "; or over HTTP, set it with `PUT /v1/sequences/NAME?next=N`",
         _ => "",
     }
 }

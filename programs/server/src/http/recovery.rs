@@ -16,18 +16,15 @@ pub(super) async fn resume(call: Call) -> Answer {
     caller.check_namespace("*")?;
 
     let [declared] = call.parameters(["nothing_was_lost"])?;
-    let is_declared = is_true("nothing_was_lost", declared.as_deref())?;
-    // After a restart, such a store loads its records from a snapshot or a replica, which usually
-    // lacks the last writes.
-    if !is_declared && call.service.place.sequence_store().may_come_back_empty() {
+    if !is_true("nothing_was_lost", declared.as_deref())? {
         return Err(Reason::BadRequest.because(
-            "this store usually loses its last writes in a restart, and numbers would then repeat; \
-             set each sequence instead, or add nothing_was_lost=true if the store has every write",
+            "a crash that lost writes looks like a clean restart, and numbers would then repeat; set \
+             each sequence instead, or add nothing_was_lost=true if the store has every write",
         ));
     }
 
-    let resume = if is_declared { Sequences::declare_nothing_lost } else { Sequences::resume };
-    let resumed = call.service.ask(&caller, Subject::Operator, resume).await?;
+    let resumed =
+        call.service.ask(&caller, Subject::Operator, Sequences::declare_nothing_lost).await?;
     call.service.failure_log.forget();
     for status in &resumed {
         warn!(

@@ -170,6 +170,13 @@ impl Drill {
         self.random.below(one_in) == 0
     }
 
+    /// Gives the fleet's server a further name, as a proxy does, and returns its address there.
+    #[cfg(test)]
+    fn second_name(&mut self) -> String {
+        self.stores.push(Arc::clone(self.cluster(&self.address)));
+        self.address.replace(host(&self.address), &format!("redis://{}", self.stores.len() - 1))
+    }
+
     /// Starts an empty server, and returns its address.
     fn new_store(&mut self) -> String {
         let (time, seed) = (Arc::clone(&self.true_time), self.random.below(u64::MAX));

@@ -5,6 +5,10 @@ use idgen_lease::change::{self, Proposal, Stage, Vote};
 use idgen_lease::fleet::Reserve;
 use idgen_store::recovery::{Recovery, Role};
 
+use idgen_lease::{Store, Wanted};
+use idgen_range::{Options, Sequences};
+use idgen_store::Setup;
+
 use super::numbers::Mishap;
 use super::*;
 use crate::time::nanos;
@@ -360,4 +364,54 @@ fn a_loss_shortly_before_a_fence_costs_one_wait() {
             assert!(pause <= 12 * STEP, "{pause:?}, {before} s before, emptied: {is_emptied}");
         }
     }
+}
+
+impl Drill {
+    /// Whether a process that starts with this address gets a node id. It gives it back at once.
+    fn admits(&self, address: &str) -> Outcome<bool> {
+        let store = self.connect(address)?;
+        Ok(store.acquire(&realm(0), Wanted::Any { bits: 0 }, &drop).is_ok())
+    }
+}
+
+#[test]
+fn a_copy_of_the_servers_files_under_a_new_name_grants_nothing() {
+    play("", |drill| {
+        let copy = drill.new_store();
+        lock(drill.cluster(&copy)).load_files(&drill.home());
+        let address = drill.address.replace(host(&drill.address), &copy);
+
+        ensure(!drill.admits(&address)?, || "the copy grants the fleet's node ids".into())?;
+        ensure(!drill.admits(&copy)?, || "it does without fleet=".into())?;
+        let set_up = drill.connect(&address)?.set_up(&[], &[], None);
+        ensure(set_up.is_err(), || "a setup vouches for the copy".into())
+    });
+}
+
+#[test]
+fn a_crash_locks_out_only_a_name_that_the_fleet_has_never_used() {
+    play("", |drill| {
+        let used = drill.second_name();
+        let unused = drill.second_name();
+        ensure(drill.admits(&used)?, || "a proxy is refused".into())?;
+
+        lock(drill.cluster(&used)).replace(0);
+        drill.expect_a_loss();
+        ensure(!drill.admits(&unused)?, || "a new name passes after a crash".into())?;
+        ensure(drill.admits(&used)?, || "a known proxy is refused after a crash".into())?;
+        ensure(drill.admits(&unused)?, || "the error's first advice has not helped".into())
+    });
+}
+
+#[test]
+fn a_blank_store_creates_no_sequence_until_it_is_set_up() {
+    play("", |drill| {
+        let blank = drill.new_store();
+        let sequences = Sequences::new(Arc::new(drill.connect(&blank)?), Options::new());
+        ensure(sequences.open_or_create("orders").is_err(), || "orders begins again".into())?;
+
+        let done = drill.connect(&blank)?.set_up(&[realm(0)], &[], None)?;
+        ensure(done == Setup::Founded, || "the refusal has left a trace".into())?;
+        Ok(sequences.open_or_create("orders").map(drop)?)
+    });
 }

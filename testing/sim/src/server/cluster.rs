@@ -171,6 +171,13 @@ impl Cluster {
         self.past = [self.data.clone()].into();
     }
 
+    /// Starts from a copy of another server's files. That leaves no sign but a new identity.
+    #[cfg(test)]
+    pub(crate) fn load_files(&mut self, other: &Self) {
+        self.load(other);
+        self.is_copy = false;
+    }
+
     pub(crate) fn backup(&self) -> Data {
         self.data.clone()
     }

@@ -20,6 +20,9 @@ use crate::disk::{IoOutcome, SimDisk};
 use crate::lock::lock;
 use crate::time::Time;
 
+/// The key of the note with the last run that the fleet has used.
+const VISIT: &str = "visit";
+
 /// A server as one process sees it.
 pub(crate) struct Connection {
     pub(crate) cluster: Arc<Mutex<Cluster>>,
@@ -166,6 +169,27 @@ impl Server for Connection {
 
     fn is_copy(&self) -> Result<bool, StoreError> {
         self.call(|cluster| cluster.is_copy)
+    }
+
+    fn has_runs(&self) -> bool {
+        // Only a drill has sequences, and gives a server more than one name.
+        self.sequences.is_some()
+    }
+
+    fn is_run_visited(&self) -> Result<bool, StoreError> {
+        self.call(|cluster| cluster.note(VISIT) == Some(cluster.server.to_string()))
+    }
+
+    fn record_visit(&self, identity: &str) -> Result<(), StoreError> {
+        if !self.has_runs() {
+            return Ok(());
+        }
+
+        let old = self.call(|cluster| cluster.note(VISIT))?;
+        if old.as_deref() != Some(identity) {
+            self.replace_note(VISIT, old.as_deref(), identity)?;
+        }
+        Ok(())
     }
 
     fn record_loss(&self) -> Result<(), StoreError> {

@@ -39,8 +39,4 @@ impl SequenceStore for Connection {
     fn now(&self) -> Result<UnixTime, Error> {
         self.call(|cluster| cluster.clock()).map_err(Error::unavailable)
     }
-
-    fn may_come_back_empty(&self) -> bool {
-        true
-    }
 }

@@ -179,7 +179,19 @@ async fn postgres_users_of_the_old_sequence_are_named() {
     let trial =
         Trial::of(Postgres, include_str!("../schemas/lastval.sql"), "shelves", flakes()).await;
     let breakages = stopped_by(&trial, &["reserve()"]).await.plan().breakages();
-    assert!(breakages.iter().any(|it| it.what.contains("lastval() and currval()")));
+    assert!(breakages.iter().any(|it| it.what.contains("currval()")));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_lastval_returns_the_new_key() {
+    let schema = "CREATE TABLE shelves (id serial PRIMARY KEY, label text); \
+        CREATE TABLE logs (id serial); INSERT INTO shelves (label) VALUES ('old')";
+    let mut trial = Trial::of(Postgres, schema, "shelves", flakes()).await;
+    finish(trial.begin(&[]).await).await;
+
+    trial.run("INSERT INTO logs DEFAULT VALUES; INSERT INTO shelves (label) VALUES ('new')").await;
+    assert_eq!(trial.count("shelves WHERE label = 'new' AND id = lastval()").await, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

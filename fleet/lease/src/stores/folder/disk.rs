@@ -5,6 +5,8 @@ use std::fmt;
 use std::io;
 use std::path::Path;
 
+use idgen_core::UnixTime;
+
 /// A file system, real or simulated, in which the store creates and opens its folders.
 pub trait Disk: Send + Sync + fmt::Debug + 'static {
     /// Creates a folder and any missing parents, and makes them durable. Only their owner has
@@ -60,6 +62,24 @@ pub trait Folder: Send + fmt::Debug {
     /// # Errors
     /// What the operating system reports.
     fn read(&self, name: &str) -> io::Result<Option<Vec<u8>>>;
+
+    /// Like [`read`](Self::read), and also returns the file's birth time if the file system keeps a
+    /// reliable one.
+    ///
+    /// # Errors
+    /// What the operating system reports.
+    fn read_with_birth(&self, name: &str) -> io::Result<Option<(Vec<u8>, Option<UnixTime>)>> {
+        Ok(self.read(name)?.map(|contents| (contents, None)))
+    }
+
+    /// Creates or empties a file for [`write`](Self::write), and returns its birth time if the file
+    /// system keeps a reliable one.
+    ///
+    /// # Errors
+    /// What the operating system reports.
+    fn create_empty(&self, name: &str) -> io::Result<Option<UnixTime>> {
+        self.write(name, &[]).map(|()| None)
+    }
 
     /// Creates or overwrites a file, and waits until its contents are durable.
     ///

@@ -97,6 +97,8 @@ const OLD_RECORD_AGE: Duration = Duration::from_secs(24 * 60 * 60);
 /// ```
 pub struct FileStore<D = SystemDisk> {
     folder: PathBuf,
+    /// Whether the user has given the folder's path, instead of leaving it to the environment.
+    is_named: bool,
     /// The optional folder that gets a copy of every record.
     second: Option<PathBuf>,
     /// How far ahead of the clock a window may end.
@@ -142,6 +144,7 @@ impl<D: Disk> FileStore<D> {
     pub fn on(folder: impl Into<PathBuf>, disk: D, clock: impl Clock + 'static) -> Self {
         Self {
             folder: absolute(folder.into()),
+            is_named: true,
             second: None,
             longest: LONGEST,
             max_ahead: MAX_AHEAD,
@@ -150,6 +153,22 @@ impl<D: Disk> FileStore<D> {
             disk: Arc::new(disk),
             known: Arc::default(),
         }
+    }
+
+    /// Notes that the environment has chosen the folder. A new container or another user then gets a
+    /// blank one, which must not count as new for sequences.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn by_default(mut self) -> Self {
+        self.is_named = false;
+        self
+    }
+
+    /// Returns `false` after [`by_default`](Self::by_default).
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_named(&self) -> bool {
+        self.is_named
     }
 
     /// Sets a second folder that gets a copy of every record. A window is recorded in both folders

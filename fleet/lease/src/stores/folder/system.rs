@@ -5,6 +5,7 @@ use std::fs::{self, File, TryLockError};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
+use idgen_core::UnixTime;
 use idgen_fork::era;
 
 use super::disk::{Disk, Folder, Lock};
@@ -125,6 +126,21 @@ impl Folder for SystemFolder {
         let mut contents = Vec::new();
         file.read_to_end(&mut contents)?;
         Ok(Some(contents))
+    }
+
+    fn read_with_birth(&self, name: &str) -> io::Result<Option<(Vec<u8>, Option<UnixTime>)>> {
+        let mut file = match self.handle.file(name, OpenFor::Reading) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            opened => opened?,
+        };
+
+        let mut contents = Vec::new();
+        file.read_to_end(&mut contents)?;
+        Ok(Some((contents, birth_time(&file))))
+    }
+
+    fn create_empty(&self, name: &str) -> io::Result<Option<UnixTime>> {
+        Ok(birth_time(&self.handle.file(name, OpenFor::Writing)?))
     }
 
     fn write(&self, name: &str, contents: &[u8]) -> io::Result<()> {
@@ -268,4 +284,25 @@ impl Lock for FileLock {
         self.file.set_len(0)?;
         self.file.write_all(text.as_bytes())
     }
+}
+
+/// Returns when a file was created, on the local file systems of Linux that never change that time.
+/// Overlayfs changes it when it copies a file up, and network file systems may report any time.
+#[cfg(target_os = "linux")]
+fn birth_time(file: &File) -> Option<UnixTime> {
+    // ext4, XFS, Btrfs, F2FS, ZFS and tmpfs.
+    const RELIABLE: [u32; 6] =
+        [0xEF53, 0x5846_5342, 0x9123_683E, 0xF2F5_2010, 0x2FC1_2FC1, 0x0102_1994];
+
+    // The type is a 32-bit number in a field whose size and sign depend on the platform.
+    let kind = i128::from(rustix::fs::fstatfs(file).ok()?.f_type) & i128::from(u32::MAX);
+    if !RELIABLE.map(i128::from).contains(&kind) {
+        return None;
+    }
+    Some(file.metadata().ok()?.created().ok()?.into())
+}
+
+#[cfg(not(target_os = "linux"))]
+const fn birth_time(_: &File) -> Option<UnixTime> {
+    None
 }

@@ -60,6 +60,8 @@ pub struct Terms {
     pub requires_window: bool,
     /// See [`FleetTerms::place`].
     pub place: Option<u32>,
+    /// Whether the client also uses a server that may be a copy of the store, as a repair must.
+    pub accepts_doubtful_server: bool,
 }
 
 impl Terms {
@@ -95,6 +97,7 @@ impl Default for Terms {
             reserve: None,
             requires_window: false,
             place: None,
+            accepts_doubtful_server: false,
         }
     }
 }
@@ -129,6 +132,9 @@ pub(crate) struct Shared {
     pub(super) window_limit_nanos: AtomicU64,
     /// Whether the process [lends](super::Lending) node ids. It guards no other memory.
     pub(super) is_lender: AtomicBool,
+    /// Whether the server has passed [`Client::admit_place`]. Forked children inherit that. It guards
+    /// no other memory.
+    pub(super) is_place_admitted: AtomicBool,
 }
 
 /// What a running process knows that the server may forget.
@@ -180,7 +186,8 @@ impl Client {
     }
 
     /// The same client on another connection to its server.
-    pub(crate) fn with_connection(&self, server: Arc<dyn Server>) -> Self {
+    #[must_use]
+    pub fn with_connection(&self, server: Arc<dyn Server>) -> Self {
         Self { namespaces: Namespaces(server), ..self.clone() }
     }
 
@@ -398,7 +405,10 @@ impl Client {
                 continue;
             }
 
-            self.record_server_identity(&read.reading);
+            self.admit_place()?;
+            if let Some(identity) = &read.reading.server {
+                self.visit(identity);
+            }
 
             // There is no current record if the namespace is new, or the server has had a loss.
             let Some(record) = read.reading.current() else {

@@ -125,21 +125,25 @@ pub trait Server: Send + Sync + fmt::Debug {
         Ok(false)
     }
 
-    /// Records that the server with this identity is the fleet's own store, and no copy of it.
-    /// Returns whether that is new.
-    fn record_visit(&self, identity: &str) -> Result<bool, StoreError> {
-        let _ = identity;
-        Ok(false)
+    /// Whether the server has *runs*: it shows when it has crashed or was replaced. A copy of its
+    /// files then has another run than the original.
+    fn has_runs(&self) -> bool {
+        false
     }
 
-    /// Like [`record_visit`](Self::record_visit), but only if no visit was ever recorded.
-    fn presume_visit(&self, identity: &str) -> Result<(), StoreError> {
+    /// Whether the last [visit](Self::record_visit) was to the server's present run. Writes nothing.
+    fn is_run_visited(&self) -> Result<bool, StoreError> {
+        Ok(true)
+    }
+
+    /// Records that the server with this identity is the fleet's own store, and no copy of it.
+    fn record_visit(&self, identity: &str) -> Result<(), StoreError> {
         let _ = identity;
         Ok(())
     }
 
-    /// For a fleet with `durable=true`: records that the server with this identity has safe
-    /// settings. If only an earlier run had them, stops the sequences instead.
+    /// For a fleet with `durable=true`: stops the sequences if the server with this identity has
+    /// restarted, and its settings before or after that can lose writes.
     fn review_settings(&self, identity: &str) -> Result<(), StoreError> {
         let _ = identity;
         Ok(())

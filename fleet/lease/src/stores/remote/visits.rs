@@ -1,29 +1,84 @@
-//! Records which server is the fleet's real store, so that a copy of it can be detected.
+//! Tells the fleet's own store from a copy of its files.
 //!
-//! If a dump of the store is loaded into another server, both have the same records and would grant
-//! the same node ids. A *visit* is a record that the server with a given identity is the fleet's
-//! own store. The identity changes whenever the server may have lost writes.
+//! A copy has the same records, and would grant the same node ids. To the server, being copied looks
+//! like a crash: either begins a new *run*. So the store records the *places* (hosts and database) at
+//! which the fleet has reached it, and the run of the last *visit* from one of them.
 //!
-//! A visit may be recorded only by an operator, or by a process whose address `idgen store setup`
-//! printed for this exact host and database. Any process with `durable=true` may check whether the
-//! server's durability settings are safe.
+//! | a process starts at | the run is the visited one | the run has changed |
+//! |---|---|---|
+//! | a recorded place | goes on | records a visit: this was a crash or a failover |
+//! | another place | records the place: this is a proxy or a second name | is refused |
+//!
+//! The place that an address was printed for counts as recorded. So does the first place of a store
+//! that has recorded none.
+
+use std::sync::atomic::Ordering;
 
 use super::client::Client;
-use super::server::Reading;
-use crate::StoreError;
-use crate::rules::records::Records;
+use crate::rules::records::{Records, TRIES, contention_error, flag};
+use crate::{Remedy, StoreError};
+
+/// The key of the note. Its text is the format 1, and then `.CHECKSUM` for each place.
+const PLACES: &str = "places";
+
+/// How many places fit in a note.
+const MOST_PLACES: usize = 28;
 
 impl Client {
+    /// Fails if the server may be a copy of the store. Otherwise records this process's place. Only
+    /// the first successful call asks the server.
+    ///
+    /// # Errors
+    /// Also if the server cannot be reached.
+    pub fn admit_place(&self) -> Result<(), StoreError> {
+        let is_admitted = &self.shared.is_place_admitted;
+        if self.terms.accepts_doubtful_server
+            || is_admitted.load(Ordering::Relaxed)
+            || !self.server().has_runs()
+        {
+            return Ok(());
+        }
+
+        let places = self.note(PLACES)?;
+        if !self.is_among(places.as_deref()) {
+            if self.is_in_doubt(places.as_deref())? {
+                return Err(self.possible_copy_error());
+            }
+            self.record_place()?;
+        }
+        is_admitted.store(true, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Returns the error with which [`admit_place`](Self::admit_place) would refuse a starting
+    /// process. Writes nothing.
+    ///
+    /// # Errors
+    /// If the server cannot be reached.
+    pub fn doubt_about_place(&self) -> Result<Option<StoreError>, StoreError> {
+        if !self.server().has_runs() {
+            return Ok(None);
+        }
+
+        let places = self.note(PLACES)?;
+        let is_refused =
+            !self.is_among(places.as_deref()) && self.is_in_doubt(places.as_deref())?;
+        Ok(is_refused.then(|| self.possible_copy_error()))
+    }
+
     /// Records the operator's declaration that this server is now the fleet's store.
     ///
     /// # Errors
     /// If the server cannot be reached.
     pub fn adopt_server(&self) -> Result<(), StoreError> {
-        self.server().record_visit(&self.identity()?)?;
+        if self.server().has_runs() {
+            self.record_place()?;
+        }
         self.review_settings()
     }
 
-    /// With `durable=true`, records that the server's settings are safe, if they are.
+    /// With `durable=true`, checks the server's settings: see
+    /// [`Server::review_settings`](super::Server::review_settings).
     ///
     /// # Errors
     /// If the server cannot be reached.
@@ -35,44 +90,81 @@ impl Client {
         }
     }
 
-    /// Records a visit to the server with this identity, if the address was printed for its place.
-    /// `has_changed` tells that a record was last written under another identity.
+    /// Records a visit to the server with this identity, and checks its settings, once for each
+    /// identity.
     ///
     /// No grant depends on the call, so a failure is left for a later call to repair.
     #[doc(hidden)]
-    pub fn visit(&self, identity: &str, has_changed: bool) {
-        let is_already_recorded = self.memory().visited.as_deref() == Some(identity);
-        let mut has_restarted = has_changed;
-        if !is_already_recorded
-            && self.is_at_printed_place() == Some(true)
-            && let Ok(is_first) = self.server().record_visit(identity)
-        {
+    pub fn visit(&self, identity: &str) {
+        if self.memory().visited.as_deref() == Some(identity) {
+            return;
+        }
+
+        let is_at_own_place = self.shared.is_place_admitted.load(Ordering::Relaxed)
+            || self.is_at_printed_place() == Some(true);
+        let is_recorded = !is_at_own_place || self.server().record_visit(identity).is_ok();
+        let is_reviewed = !self.terms.is_durable || self.server().review_settings(identity).is_ok();
+        if is_recorded && is_reviewed {
             self.memory().visited = Some(identity.into());
-            has_restarted |= is_first;
-        }
-
-        // A server that has restarted or failed over may have other settings.
-        if has_restarted && self.terms.is_durable {
-            let _ = self.server().review_settings(identity);
         }
     }
 
-    /// Records a visit, from the reading of a namespace.
-    ///
-    /// Call this before a loss is recorded there. Earlier releases recorded no visits, so the identity
-    /// in the namespace's record can be the only sign of a copy.
-    pub(super) fn record_server_identity(&self, reading: &Reading) {
-        let Some(record) = &reading.namespace else { return };
-
-        // The address was printed for another host or database, so this server may be a copy. Save
-        // the identity under which the record was written, before a new one overwrites it.
-        if self.is_at_printed_place() == Some(false) {
-            // As in `visit`, no grant depends on this write.
-            let _ = self.server().presume_visit(&record.incarnation.server);
-        }
-        if let Some(identity) = &reading.server {
-            let has_changed = reading.current().is_none();
-            self.visit(identity, has_changed);
-        }
+    /// Whether this process's place is in the text of the note, in any spelling.
+    fn is_among(&self, places: Option<&str>) -> bool {
+        let labels = self.labels();
+        recorded(places).any(|place| labels.iter().any(|label| checksum(label) == place))
     }
+
+    /// Whether a process whose place is not among `places` may have come to a copy.
+    fn is_in_doubt(&self, places: Option<&str>) -> Result<bool, StoreError> {
+        if places.is_none() || self.is_at_printed_place() == Some(true) {
+            return Ok(false);
+        }
+        Ok(!self.server().is_run_visited()?)
+    }
+
+    fn record_place(&self) -> Result<(), StoreError> {
+        // The visit comes first, or a process at another place could find only the list.
+        self.server().record_visit(&self.identity()?)?;
+
+        let own = checksum(&self.label());
+        for _ in 0..TRIES {
+            let old = self.note(PLACES)?;
+            if self.is_among(old.as_deref()) {
+                return Ok(());
+            }
+
+            let mut places = Vec::from_iter(recorded(old.as_deref()));
+            if places.len() == MOST_PLACES {
+                // Keep the first place, at which the store was set up.
+                places.remove(1);
+            }
+            places.push(&own);
+            if self.replace_note(PLACES, old.as_deref(), &format!("1.{}", places.join(".")))? {
+                return Ok(());
+            }
+        }
+        Err(contention_error(self))
+    }
+
+    fn possible_copy_error(&self) -> StoreError {
+        let flag = flag(self);
+        let why = format!(
+            "may be a copy of the store, because the fleet has never used this address, and the \
+             server has crashed or was replaced since the fleet's last request; if it is the store \
+             under a new name, first start one process with an address that the fleet has used; only \
+             if the old server is gone, run {}; if it is for other ids, as in staging, run {}",
+            Remedy::MovedHere.text(&flag),
+            Remedy::NewFleet.text(&flag)
+        );
+        Remedy::Redeploy.error(&self.place(), why)
+    }
+}
+
+fn recorded(places: Option<&str>) -> impl Iterator<Item = &str> {
+    places.into_iter().flat_map(|text| text.split('.').skip(1))
+}
+
+fn checksum(label: &str) -> String {
+    format!("{:08x}", crc32fast::hash(label.as_bytes()))
 }

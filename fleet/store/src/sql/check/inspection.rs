@@ -5,11 +5,10 @@ use crate::check::{Concern, Finding};
 use crate::client::Fault;
 use crate::sql::identity::Examined;
 use crate::sql::{Engine, OtherTables, SqlClient, evidence, facts};
-use crate::suspicion;
 
 impl<DB: Engine> SqlClient<DB> {
-    /// The warnings for a starting process: about a second set of tables, about losses that the server
-    /// cannot show, and about the publication of new tables. See `StoreClient::warnings`.
+    /// The warnings for a starting process: about a second set of tables, and about losses that the
+    /// server cannot show. See `StoreClient::warnings`.
     pub(in crate::sql) async fn startup_warnings(&self) -> Result<Vec<String>, Fault> {
         self.locate().await?;
         let others = self.other_tables().await?;
@@ -17,11 +16,7 @@ impl<DB: Engine> SqlClient<DB> {
         let examined = self.examine_unless_cached(None).await?;
         let blind_spot = self.blind_spot(examined.as_deref()).await?;
 
-        if examined.is_none() {
-            self.look_for_publications().await?;
-        }
-
-        let concerns = [self.location.warning(), second_set, blind_spot, self.publications.take()];
+        let concerns = [self.location.warning(), second_set, blind_spot];
         Ok(concerns.iter().flatten().map(Concern::to_string).collect())
     }
 
@@ -41,12 +36,6 @@ impl<DB: Engine> SqlClient<DB> {
 
         if let Some(concern) = self.location.warning() {
             findings.push(concern.into_warning("tables"));
-        }
-        if is_durable
-            && examined.is_some_and(|examined| examined.durability_warnings().suspects_recovery)
-        {
-            let finding = Finding::warning("losses", suspicion::FACT, suspicion::REMEDY);
-            findings.push(finding.with_command("store recover"));
         }
         Ok(findings)
     }

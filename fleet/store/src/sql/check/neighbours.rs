@@ -3,7 +3,7 @@
 use super::Database;
 use super::rights::TABLES;
 use crate::check::Finding;
-use crate::sql::{Engine, Row, split_prefix};
+use crate::sql::{Dialect, Engine, Row, split_prefix};
 
 const USE_OWN_SCHEMA: &str = "for a schema of their own, set up with `idgen store setup --schema \
     idgen` (if this setup has created them, drop them first, before any process has used them)";
@@ -42,7 +42,7 @@ impl<DB: Engine> Database<'_, DB> {
             rows.iter().map(Row::texts).filter_map(|[_schema, table]| table).collect();
 
         let (named_schema, prefix) = split_prefix(self.prefix);
-        let is_postgres = DB::NAME == "PostgreSQL";
+        let is_postgres = DB::DIALECT == Dialect::Postgres;
         let prefix = if is_postgres { prefix.to_ascii_lowercase() } else { prefix.into() };
         let is_new = !has_store(&tables, &prefix);
         let may_choose_schema = is_postgres && is_new && named_schema.is_none();
@@ -76,8 +76,8 @@ impl<DB: Engine> Database<'_, DB> {
 
 /// A query for the schema that has or gets our tables, and for the name of each table in it.
 fn tables_beside<DB: Engine>(prefix: &str) -> String {
-    match DB::NAME {
-        "PostgreSQL" => {
+    match DB::DIALECT {
+        Dialect::Postgres => {
             let own = own_schema(prefix);
             format!(
                 "SELECT CAST(nspname AS text), CAST(relname AS text) FROM pg_namespace AS space \
@@ -85,7 +85,7 @@ fn tables_beside<DB: Engine>(prefix: &str) -> String {
                  WHERE space.oid = {own} ORDER BY 2"
             )
         }
-        "SQLite" => "SELECT 'main', name FROM sqlite_master \
+        Dialect::Sqlite => "SELECT 'main', name FROM sqlite_master \
             WHERE type = 'table' AND name NOT GLOB 'sqlite_*' ORDER BY 2"
             .into(),
         _ => "SELECT CONCAT(table_schema), CONCAT(table_name) FROM information_schema.tables \

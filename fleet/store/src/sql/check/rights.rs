@@ -6,7 +6,7 @@ use super::Database;
 use crate::Fault;
 use crate::check::Finding;
 use crate::sql::facts::must_skip_token;
-use crate::sql::{Engine, Row, is_missing_table, split_prefix};
+use crate::sql::{Dialect, Engine, Row, is_missing_table, split_prefix};
 
 const TOPIC: &str = "rights";
 
@@ -102,8 +102,8 @@ impl<DB: Engine> Database<'_, DB> {
 
     async fn right_to_create(&mut self, missing: &[String]) -> Finding {
         let (schema, _) = split_prefix(self.prefix);
-        let creation = match DB::NAME {
-            "PostgreSQL" => self.creation_on_postgres(schema).await,
+        let creation = match DB::DIALECT {
+            Dialect::Postgres => self.creation_on_postgres(schema).await,
             _ => self.creation_on_mysql(&missing[0]).await,
         };
 
@@ -177,7 +177,7 @@ fn is_denied(error: &sqlx::Error) -> bool {
 /// A query for those of our tables on which PostgreSQL's row security applies to this role. With
 /// each, it counts for how many of SELECT, INSERT and UPDATE a policy permits any rows.
 pub(super) fn secured_tables<DB: Engine>(prefix: &str) -> Option<String> {
-    if DB::NAME != "PostgreSQL" {
+    if DB::DIALECT != Dialect::Postgres {
         return None;
     }
 

@@ -7,6 +7,11 @@ use crate::sql::Engine;
 
 const TOPIC: &str = "replicas";
 
+/// Excludes the rows of `pg_stat_replication` whose receivers only store the log or take a backup.
+/// Only a privileged role sees that they replay nothing, so their usual names count too.
+pub(super) const IS_SERVER: &str = "(state IS NULL OR replay_lsn IS NOT NULL) AND application_name \
+    NOT IN ('pg_receivewal', 'pg_basebackup', 'barman_receive_wal', 'barman_streaming_backup')";
+
 impl<DB: Engine> Database<'_, DB> {
     /// Reports standbys that do not tell the primary which old rows their queries need. Each renewal
     /// leaves such a row, and its removal cancels long queries there, on any table.
@@ -15,7 +20,8 @@ impl<DB: Engine> Database<'_, DB> {
         let without_feedback = "CAST(count(*) AS text) FROM pg_stat_replication \
             WHERE backend_xmin IS NULL AND NOT EXISTS (SELECT 1 FROM pg_replication_slots \
             WHERE active_pid = pid AND (slot_type = 'logical' OR xmin IS NOT NULL))";
-        let count = self.try_select(without_feedback).await.filter(|count| count != "0")?;
+        let count = self.try_select(&format!("{without_feedback} AND {IS_SERVER}")).await;
+        let count = count.filter(|count| count != "0")?;
 
         let fact = format!(
             "{count} without hot_standby_feedback; idgen's renewals can cancel long queries on such \

@@ -20,7 +20,6 @@ use std::collections::BTreeMap;
 
 use crate::check::Concern;
 use crate::client::KeySpace;
-use crate::suspicion;
 use crate::visit::{VISIT, Visit};
 
 /// The name of the row of the table of namespaces that holds the evidence.
@@ -64,11 +63,9 @@ const MYSQL_FACTS: &[&str] = &["id", "started", "created", "canary", "engine", "
 pub(crate) enum LossEvent {
     /// A restart or a failover, or a restore that looks the same.
     Restart(&'static str),
-    /// A failover or a recovery from a backup: see [`suspicion`].
-    Suspicion(&'static str),
     /// The records come from a backup or a copy.
     Restore(&'static str),
-    /// The server was recovered from an archive of its log, as to a point in time.
+    /// The server may have been recovered from a backup and its log, as to a point in time.
     Recovery(&'static str),
 }
 
@@ -80,17 +77,14 @@ impl LossEvent {
     /// shows that the server need not be a copy of another.
     pub(super) fn restore_id(self, token: Option<i64>) -> Option<i64> {
         match self {
-            Self::Restart(_) | Self::Suspicion(_) => None,
+            Self::Restart(_) => None,
             Self::Restore(_) => token,
             Self::Recovery(_) => token.map(i64::wrapping_neg),
         }
     }
 
     pub(super) const fn description(self) -> &'static str {
-        let (Self::Restart(text)
-        | Self::Suspicion(text)
-        | Self::Restore(text)
-        | Self::Recovery(text)) = self;
+        let (Self::Restart(text) | Self::Restore(text) | Self::Recovery(text)) = self;
         text
     }
 }
@@ -238,12 +232,6 @@ impl Evidence {
     pub(super) fn has_safe_settings(&self) -> Option<bool> {
         // PostgreSQL writes true as `t`, and MySQL as `1`.
         self.get(SAFE).map(|is_safe| ["t", "1"].contains(&is_safe))
-    }
-
-    /// Whether the store has noted an event that was either a failover or a recovery from a backup,
-    /// and no operator has settled it yet.
-    pub(super) fn has_suspicion(&self) -> bool {
-        self.get(suspicion::KEY) == Some(suspicion::OPEN)
     }
 
     fn has_any(&self, facts: &[&str]) -> bool {

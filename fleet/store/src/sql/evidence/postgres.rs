@@ -17,7 +17,7 @@
 //! |---|---|---|
 //! | `target` or `archive` | a recovery | sequences stop |
 //! | only `stream` | a failover | they go on |
-//! | none | either | they go on, with a warning |
+//! | none | either | they stop |
 
 use sqlx::Postgres;
 
@@ -26,7 +26,6 @@ use super::{
     WriterFact,
 };
 use crate::check::Concern;
-use crate::suspicion;
 use crate::visit::VISIT;
 
 /// The time of the last crash recovery, or `none` if it is unknown.
@@ -88,7 +87,6 @@ impl EvidenceSource for Postgres {
             Probe::new("stream", Context, from_stream()),
             Probe::new(SAFE, Context, IS_SAFE),
             Probe::note(prefix, VISIT),
-            Probe::note(prefix, suspicion::KEY),
         ]
     }
 
@@ -153,7 +151,7 @@ fn new_timeline(live: &Evidence) -> LossEvent {
         LossEvent::Recovery("the server was recovered from an archive")
     } else if live.get("stream") == Some("f") {
         // Nothing shows that the server was streaming from a primary, so it may be a backup.
-        LossEvent::Suspicion(EITHER)
+        LossEvent::Recovery(EITHER)
     } else {
         // It was streaming, or does not say. Treat that as an ordinary failover.
         LossEvent::Restart(EITHER)

@@ -34,19 +34,22 @@ fn recover(address: &str, role: Role) -> String {
     store.address_to_deploy().unwrap()
 }
 
-/// Whether the check warns of a copy. A process must agree, before and after it takes a node id.
+/// Whether a process is refused as on a copy. The check must agree, and writes nothing.
 #[track_caller]
 fn is_in_doubt(address: &str) -> bool {
     let names_flags = |text: &str| text.contains("--moved-here") && text.contains("--new-fleet");
     let is_found = || {
         let findings = store(address).check().into_iter();
-        let mut warnings = findings.filter(|it| it.level == Level::Warning);
-        warnings.any(|it| it.remedy.is_some_and(|it| names_flags(&it)))
+        let mut faults = findings.filter(|finding| finding.level == Level::Fault);
+        faults.any(|finding| finding.remedy.is_some_and(|remedy| names_flags(&remedy)))
     };
-    let (found, process) = (is_found(), store(address));
-    assert_eq!(names_flags(&process.warnings().concat()), found);
-    take(&process, Wanted::Any { bits: 0 });
-    assert_eq!(names_flags(&process.warnings().concat()), found);
+
+    let found = is_found();
+    if found {
+        assert!(names_flags(&failure(address)));
+    } else {
+        take(&store(address), Wanted::Any { bits: 0 });
+    }
     assert_eq!(is_found(), found);
     found
 }
@@ -61,10 +64,10 @@ fn only_the_copy_is_in_doubt(printed: &str, copy: &str, crash: impl FnOnce()) {
     assert!(!is_in_doubt(copy) && !is_in_doubt(&moved));
 
     crash();
-    assert!(is_in_doubt(proxy.address()), "nothing tells this from a copy");
-    let sequences = Sequences::new(Arc::new(store(printed)), Options::new());
-    sequences.take_unbuffered("orders", 1).unwrap();
-    assert!(!is_in_doubt(proxy.address()));
+    let new_proxy = Proxy::in_front_of(printed);
+    assert!(is_in_doubt(new_proxy.address()), "nothing tells this from a copy");
+    assert!(!is_in_doubt(proxy.address()), "the fleet has used this place");
+    assert!(!is_in_doubt(new_proxy.address()));
 }
 
 fn with_port(address: &str, old: u16, new: u16) -> String {
@@ -79,7 +82,7 @@ fn base_backup(original: &Postgres) -> Postgres {
 
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
-fn a_base_backup_of_postgres_gets_a_warning() {
+fn a_base_backup_of_postgres_is_refused() {
     let original = Postgres::start();
     let printed = set_up(&original.address());
     let copy = base_backup(&original);
@@ -90,18 +93,20 @@ fn a_base_backup_of_postgres_gets_a_warning() {
 
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
-fn a_copy_of_a_store_of_an_earlier_release_gets_a_warning() {
+fn a_store_of_an_earlier_release_accepts_its_first_place_even_after_a_crash() {
     let original = Postgres::start();
     let printed = set_up(&original.address());
-    sql(&original.address(), "DELETE FROM idgen_namespaces WHERE namespace = 'fleet.d/visit'");
+    sql(&original.address(), "DELETE FROM idgen_namespaces WHERE namespace = 'fleet.d/places'");
+    original.restart();
+    assert!(!is_in_doubt(Proxy::in_front_of(&printed).address()));
+
     let copy = base_backup(&original);
     assert!(is_in_doubt(&with_port(&printed, original.port, copy.port)));
-    assert!(!is_in_doubt(Proxy::in_front_of(&printed).address()));
 }
 
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
-fn a_snapshot_of_redis_gets_a_warning() {
+fn a_snapshot_of_redis_is_refused() {
     let mut original = Redis::with(&["--repl-diskless-sync-delay", "0"]);
     let printed = set_up(&original.address());
     let mut copy = Redis::start();
@@ -117,7 +122,7 @@ fn a_snapshot_of_redis_gets_a_warning() {
 
 #[test]
 #[ignore = "needs MariaDB: scripts/test stores"]
-fn a_copied_folder_of_mariadb_gets_a_warning() {
+fn a_copied_folder_of_mariadb_is_refused() {
     let mut original = MySql::mariadb(&[]);
     let printed = set_up(&original.empty_database("shop"));
     let copy = original.copy(&[]);

@@ -91,7 +91,7 @@ fn a_restart_is_told_from_a_restore(server: &mut MySql, engine: &str) {
 #[test]
 #[ignore = "needs MariaDB: scripts/test stores"]
 fn mariadb() {
-    every_loss_is_noticed(MySql::mariadb(&[]));
+    every_loss_is_noticed(MySql::mariadb(&["--sync-binlog=1"]));
 }
 
 #[test]

@@ -30,7 +30,8 @@ fn every_kind_of_restored_dump_is_noticed() {
     }
     let copy = Shop { address: new_database("dumps_copy") };
     shell(&format!("pg_dump {db} | psql -q {}", copy.address));
-    copy.has_noticed("another database", Loss::Restored);
+    let refusal = copy.next().unwrap_err().to_string();
+    assert!(refusal.contains("may be a copy of the store"), "{refusal}");
 }
 
 #[test]
@@ -48,7 +49,8 @@ fn a_restore_is_remembered_until_the_operator_deals_with_it() {
         assert!(shop.sequences().resume().is_err() && durable.next().is_err(), "{flags}");
         shop.sequences().declare_nothing_lost().unwrap();
         crash();
-        assert_eq!((shop.loss(), durable.loss()), (Some(Loss::NewIncarnation), None), "{flags}");
+        assert_eq!(shop.loss(), Some(Loss::NewIncarnation), "{flags}");
+        assert_ne!(durable.loss(), Some(Loss::Restored), "{flags}");
         assert_eq!(shop.sequences().resume().unwrap()[0].next, last + 1);
     }
 }

@@ -31,10 +31,14 @@ fn a_backup_of_redis_is_no_loss() {
     let shop = shop(&redis);
     let mut hold = take(&shop.store(), Wanted::This(node(7)));
     let backup = || {
+        redis.ask(&["CONFIG", "SET", "repl-backlog-ttl", "3600"]);
         let file = redis.folder.path().join("backup.rdb");
         shell(&format!("redis-cli -p {} --rdb {}", redis.port, file.display()));
     };
-    let expiry = || wait_for(&redis, "repl_backlog_active", "0");
+    let expiry = || {
+        redis.ask(&["CONFIG", "SET", "repl-backlog-ttl", "1"]);
+        wait_for(&redis, "repl_backlog_active", "0");
+    };
     for (round, event) in (10..).zip([&backup as &dyn Fn(), &expiry, &backup]) {
         let (id, number) = (replication(&redis, "master_replid"), shop.next().unwrap());
         event();

@@ -131,7 +131,11 @@ fn postgres() {
                 server = standby;
             }
             Event::LaggingFailover => {
+                // A standby that has never streamed anything looks like a backup.
                 let standby = standby_of(&server);
+                server.execute("CREATE TABLE streamed ()");
+                standby.execute("SELECT FROM streamed");
+
                 standby.execute("ALTER SYSTEM SET primary_conninfo = ''");
                 standby.execute("SELECT pg_reload_conf()");
                 standby.execute("SELECT 1 / (1 - count(*)) FROM pg_stat_wal_receiver");

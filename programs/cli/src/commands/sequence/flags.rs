@@ -22,13 +22,23 @@ pub(crate) struct Location {
 }
 
 impl Location {
-    /// Returns whether a flag or one of our environment variables names the store or the folder.
-    pub(super) fn is_named(&self) -> bool {
-        let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
-        self.store.is_some()
-            || self.state.is_some()
-            || state::default_server().is_some()
-            || is_set(idgen::STATE_VARIABLE)
+    /// Fails unless the store is a server, or a folder with an absolute path in `--state`. Any other
+    /// folder depends on who runs the command, and where.
+    pub(super) fn check_named(&self) -> Result<(), Failure> {
+        let is_named = match (&self.store, &self.state) {
+            (Some(address), _) => state::is_server(address),
+            (None, Some(folder)) => folder.is_absolute(),
+            (None, None) => state::default_server().is_some(),
+        };
+        if is_named {
+            return Ok(());
+        }
+
+        Err(Failure::usage(
+            "a takeover needs the store of the service that will issue the numbers, and this \
+             command's own folder may be another one",
+        )
+        .tip("pass the service's --store URL, or --state with the absolute path of its folder"))
     }
 
     /// Returns the store or the folder that holds the sequences.

@@ -17,7 +17,7 @@ use crate::output::stdout;
 use crate::output::terminal::{agrees, has_terminal};
 use flags::{KindFlags, Location, Shape};
 use show::print;
-use site::Site;
+use site::{Purpose, Site};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -33,11 +33,6 @@ Exit codes:
   0  success
   1  data: the sequence is unknown, stopped or exhausted, or a store or source refuses
   2  usage: a bad flag or value";
-
-/// The warning for a command that lets a stopped sequence continue at its stored number.
-const NOTHING_LOST: &str = "this command assumed that the store has lost no writes. If it was \
-    restored from a snapshot, a replica or a backup, numbers now repeat: immediately set each \
-    sequence above the numbers that it has issued";
 
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
@@ -111,14 +106,13 @@ enum Action {
         #[arg(long)]
         json: bool,
     },
-    /// After the store has lost data, confirm that no sequence is missing. Until you do, creating a
+    /// Confirm that no sequence is missing from a new or recovered store. Until you do, creating a
     /// sequence needs --first
     ///
-    /// `idgen store recover` includes this step.
+    /// `idgen store setup` on a new server includes this step, and so does `idgen store recover`.
     Confirm {
-        /// Declare that you have set every sequence that the store has lost. A missing one would
-        /// begin at 1 again. Required after a restore or a loss that idgen or a running process
-        /// has recognised
+        /// Declare that the store is new, or that you have set every sequence that it has lost. A
+        /// missing one would begin at 1 again. Without this flag, the command prompts on a terminal
         #[arg(long)]
         none_missing: bool,
     },
@@ -129,8 +123,7 @@ enum Action {
     Resume {
         /// Declare that the store has every write, as after a clean restart, or after restoring a
         /// backup that was made with all writers stopped. If it does not, numbers will repeat.
-        /// Required after a restore that idgen has recognised; otherwise the command prompts on a
-        /// terminal
+        /// After a mere restart, the command prompts on a terminal instead
         #[arg(long)]
         nothing_was_lost: bool,
     },
@@ -139,17 +132,25 @@ enum Action {
 }
 
 impl Action {
-    /// Returns whether the command creates a sequence or takes numbers. The others look or repair.
-    const fn issues(&self) -> bool {
-        matches!(self, Self::Create { .. } | Self::Next { .. } | Self::TakeOver(_))
+    const fn purpose(&self) -> Purpose {
+        match self {
+            Self::Create { first: None, .. } | Self::Next { .. } => Purpose::Use,
+            Self::Create { .. } | Self::TakeOver(_) => Purpose::Continue,
+            _ => Purpose::Repair,
+        }
     }
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let place = arguments.location.place(arguments.action.issues())?;
+    if matches!(arguments.action, Action::TakeOver(_)) {
+        arguments.location.check_named()?;
+    }
+
+    let purpose = arguments.action.purpose();
+    let place = arguments.location.place(purpose != Purpose::Repair)?;
     place.warnings().iter().for_each(|warning| note(warning));
 
-    let site = &Site::new(&place);
+    let site = &Site::new(&place, purpose);
     let sequences = &match &arguments.action {
         Action::Create { shape, .. } | Action::Set { shape, .. } => {
             site.sequences(shape.options(), shape.unrelated)
@@ -183,12 +184,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Action::Confirm { none_missing } => confirm(site, sequences, *none_missing),
         Action::Resume { nothing_was_lost } => resume(site, sequences, *nothing_was_lost),
-        Action::TakeOver(action) => {
-            if !arguments.location.is_named() {
-                takeover::note_default_folder(site);
-            }
-            takeover::run(action, site)
-        }
+        Action::TakeOver(action) => takeover::run(action, site),
     }
 }
 
@@ -248,8 +244,8 @@ fn may_lack_sequences(site: &Site) -> Result<bool, Failure> {
     }
 
     let survey = site.checked(moving::survey(&*site.store))?;
-    let may_lack = survey.loss.is_some() || (survey.is_blank && site.store.may_come_back_empty());
-    Ok(may_lack && !survey.is_sealed)
+    // An unconfirmed store shows no sign of a loss. It explains itself when it refuses a new name.
+    Ok(survey.loss.is_some_and(|loss| loss != Loss::Unconfirmed) && !survey.is_sealed)
 }
 
 /// Returns the warning that the store may have lost whole sequences.
@@ -359,9 +355,6 @@ fn set(
             site.command(&Remedy::Resume)
         ));
     }
-    if before.as_ref().is_ok_and(|before| before.is_stale() && before.next == next) {
-        note(NOTHING_LOST);
-    }
 
     // Warn about the state that this command has replaced.
     match before {
@@ -400,46 +393,27 @@ fn note_wait(status: &Status) {
 
 fn confirm(site: &Site, sequences: &Sequences, none_missing: bool) -> Result<(), Failure> {
     let survey = site.checked(moving::survey(&*site.store))?;
-    let is_volatile = site.store.may_come_back_empty();
-    let is_likely_loss = match survey.loss {
-        Some(Loss::Restored | Loss::UnsafeSettings) => true,
-        // A store that does not persist its data also reports this loss when it is simply new. For
-        // such a store, the loss counts only if an operator has confirmed its sequences before.
-        Some(Loss::Forgotten) => !is_volatile || survey.was_confirmed,
-        _ => false,
-    };
-
-    if is_likely_loss && !none_missing {
-        return Err(Failure::Data(may_lack(site)));
+    if survey.loss.is_some() && !none_missing {
+        let doubt = format!(
+            "a sequence that {} has lost would begin at 1 again; if it may have lost any, run {}",
+            site.place,
+            site.command(&Remedy::Recover)
+        );
+        require_answer(&doubt, "that no sequence is missing", "--none-missing")?;
     }
 
     site.checked(sequences.confirm())?;
-    if survey.loss == Some(Loss::NewIncarnation) && !none_missing {
-        note(
-            "this command assumed that no sequence is missing. If the store was restored from a \
-             snapshot, a replica or a backup, a missing sequence now begins at 1 again, so set it \
-             immediately",
-        );
-    }
     print(&format!("names that are not in {} now count as new sequences", site.place))
 }
 
 fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<(), Failure> {
-    let is_resumable = |status: &Status| {
-        matches!(status.error, Some(Error::Stopped { loss: Loss::NewIncarnation, .. }))
-    };
-    if !nothing_was_lost
-        && has_terminal()
-        && site.checked(sequences.list())?.iter().any(is_resumable)
-    {
-        note(&format!(
+    if !nothing_was_lost && may_have_restarted(site, sequences)? {
+        let doubt = format!(
             "a crash that lost writes looks like a clean restart, and resuming after one repeats \
              numbers; the safe way is {}",
             site.command(&Remedy::Recover)
-        ));
-        if !agrees("Are you certain that the store has lost no writes?")? {
-            return Err(Failure::Data("nothing has changed".into()));
-        }
+        );
+        require_answer(&doubt, "that the store has lost no writes", "--nothing-was-lost")?;
     }
 
     let resumed =
@@ -466,11 +440,31 @@ fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<
         (false, _) => site.note_write(),
     }
 
-    if !resumed.is_empty() && !nothing_was_lost {
-        note(NOTHING_LOST);
-    }
     if may_lack_any {
         note(&may_lack(site));
     }
     Ok(())
+}
+
+/// Returns whether a restart of the server has stopped a sequence, or the creation of new ones.
+fn may_have_restarted(site: &Site, sequences: &Sequences) -> Result<bool, Failure> {
+    let is_resumable = |status: &Status| {
+        matches!(status.error, Some(Error::Stopped { loss: Loss::NewIncarnation, .. }))
+    };
+    Ok(site.checked(moving::survey(&*site.store))?.loss == Some(Loss::NewIncarnation)
+        || site.checked(sequences.list())?.iter().any(is_resumable))
+}
+
+/// Asks the operator for the `fact` that `flag` would have declared. Fails without a terminal.
+fn require_answer(doubt: &str, fact: &str, flag: &str) -> Result<(), Failure> {
+    if !has_terminal() {
+        return Err(Failure::data(doubt).tip(format!("only if you are certain {fact}, add {flag}")));
+    }
+
+    note(doubt);
+    if agrees(&format!("Are you certain {fact}?"))? {
+        Ok(())
+    } else {
+        Err(Failure::Data("nothing has changed".into()))
+    }
 }

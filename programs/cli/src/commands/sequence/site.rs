@@ -21,8 +21,20 @@ pub(crate) struct Site {
     folder: Option<PathBuf>,
 }
 
+/// What a command does with the sequences.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// Takes numbers, or creates a sequence without a first number. In a blank folder, the operator
+    /// declares by the latter that the folder is new.
+    Use,
+    /// Creates a sequence at a given number, which says nothing about other sequences.
+    Continue,
+    /// Looks at records or repairs them, also on a server that may be a copy.
+    Repair,
+}
+
 impl Site {
-    pub(crate) fn new(place: &Place) -> Self {
+    pub(crate) fn new(place: &Place, purpose: Purpose) -> Self {
         if place.is_lender() {
             return Self {
                 store: place.sequence_store(),
@@ -33,11 +45,15 @@ impl Site {
         }
         match place.present() {
             Source::Folder(store) => {
-                let store = Arc::new(FileSequences::new(store.folder()));
+                let files = FileSequences::new(store.folder());
+                let store = Arc::new(files.new_if_blank(purpose == Purpose::Use));
                 Self { store, flag: "--state", place: place.to_string(), folder: None }
             }
             Source::Server(store) => Self {
-                store: Arc::new(store.clone()),
+                store: match purpose {
+                    Purpose::Repair => Arc::new(store.clone().for_repairs()),
+                    _ => Arc::new(store.clone()),
+                },
                 flag: "--store",
                 place: store.address_with_options(),
                 folder: idgen::state_folder(),

@@ -20,7 +20,8 @@ pub(super) enum Action {
     ///
     /// This lowers the old sequence's maximum, so that nextval fails once the headroom is used up.
     /// The new sequence gets the old one's increment as its stride, and the old one's original
-    /// maximum as its limit.
+    /// maximum as its limit. It continues above the greatest value in each column whose default is
+    /// the old sequence.
     #[command(name = "from-database")]
     Database {
         /// Address of the database, such as postgres://owner@db/shop
@@ -33,6 +34,12 @@ pub(super) enum Action {
         /// How many more numbers old clients may take while you switch them over
         #[arg(long, value_name = "N", default_value_t = 0)]
         headroom: u64,
+        /// A further column that has ids from the sequence; can be repeated
+        #[arg(long, value_name = "TABLE.COLUMN", conflicts_with = "greatest")]
+        column: Vec<String>,
+        /// Declare that no stored or reserved id is greater than this, instead of searching columns
+        #[arg(long, value_name = "N", value_parser = crate::scheme::arguments::grouped)]
+        greatest: Option<u64>,
         #[command(flatten)]
         settings: Settings,
     },
@@ -75,26 +82,33 @@ pub(super) struct Settings {
     /// Finish an interrupted takeover, or allow a target sequence that already exists
     #[arg(long)]
     force: bool,
+    /// Declare that clients take the counter's numbers only from this server, although it is
+    /// read-only or replicates another
+    #[arg(long)]
+    primary: bool,
     #[command(flatten)]
     shape: Shape,
 }
 
 pub(super) fn run(action: &Action, site: &Site) -> Result<(), Failure> {
     let (source, name, settings) = match action {
-        Action::Database { url, sequence, name, headroom, settings } => {
-            (Source::database_sequence(url, sequence, *headroom), name, settings)
+        Action::Database { url, sequence, name, headroom, column, greatest, settings } => {
+            let source = Source::database_sequence(url, sequence, *headroom);
+            let source = column.iter().fold(source, |source, column| source.feeding(column));
+            (greatest.iter().copied().fold(source, Source::above), name, settings)
         }
         Action::Redis { url, key, name, settings } => {
             (Source::redis_counter(url, key), name, settings)
         }
         Action::Leaf { url, table, settings } => (Source::leaf_table(url, table), &None, settings),
     };
+    let source = if settings.primary { source.on_primary() } else { source };
     let target = Target { site, name: name.as_deref(), settings };
     source.warnings().iter().for_each(|warning| note(warning));
 
     let report = source.inspect().map_err(|error| failure(&error))?;
     report.warnings.iter().for_each(|warning| note(warning));
-    report.counters.iter().for_each(|counter| target.note_wider_stride(counter));
+    report.counters.iter().try_for_each(|counter| target.check_stride(counter))?;
     let report = site.checked(target.adjusted(report))?;
     let checked = report.counters.iter().map(|counter| target.check(counter, report.was_stopped));
     let lines = checked.collect::<Result<Vec<_>, _>>()?;
@@ -117,17 +131,6 @@ pub(super) fn run(action: &Action, site: &Site) -> Result<(), Failure> {
 
     site.note_write();
     print_result(&report, &lines)
-}
-
-/// Warns that the operator's own state folder may not be the one that the service reads.
-pub(super) fn note_default_folder(site: &Site) {
-    note(&format!(
-        "the new sequence goes into this user's default state folder, {}. A service that uses \
-         another folder or store would restart the counter at 1. In that case, take no numbers \
-         from this folder, and repeat this command with --force and the service's --state or \
-         --store",
-        site.place
-    ));
 }
 
 fn print_result(report: &Report, lines: &[String]) -> Result<(), Failure> {
@@ -163,15 +166,18 @@ impl Target<'_> {
         Ok(report)
     }
 
-    /// Warns if `--stride` has numbers that the old counter skipped.
-    fn note_wider_stride(&self, counter: &Counter) {
-        let name = &counter.name;
-        let old = counter.stride;
-        if let Some(wanted) = self.settings.shape.stride.filter(|&wanted| !old.contains(wanted)) {
-            note(&format!(
-                "'{name}' had the stride {old}; if another site issues the numbers in between, \
-                 the stride {wanted} repeats them"
-            ));
+    /// Fails if `--stride` has numbers that the old counter skipped, unless that is declared.
+    fn check_stride(&self, counter: &Counter) -> Result<(), Failure> {
+        let Counter { name, stride: old, .. } = counter;
+        match self.settings.shape {
+            Shape { stride: Some(wanted), change_stride: false, .. } if !old.contains(wanted) => {
+                Err(Failure::data(format!(
+                    "'{}' has the stride {old}, and another site may issue numbers of {wanted}",
+                    escaped(name)
+                ))
+                .tip("omit --stride; only if no site issues those numbers, add --change-stride"))
+            }
+            _ => Ok(()),
         }
     }
 

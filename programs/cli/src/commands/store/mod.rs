@@ -9,14 +9,16 @@ mod recover;
 mod reserve;
 mod setup;
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::{Args, Subcommand};
 use idgen::STORE_VARIABLE;
 use idgen::clock::{Clock, SystemClock};
+use idgen::lease::Remedy;
 use idgen::lease::shell::{flag_for, quoted};
 use idgen::sequence::moving::survey;
-use idgen::sequence::{FileSequences, Options, Sequences};
+use idgen::sequence::{FileSequences, Loss, Options, Sequences};
 use idgen::store::RemoteStore;
 
 use crate::commands::nodes::NodeIds;
@@ -69,7 +71,7 @@ enum Action {
     /// Without fleet= in the address, this declares that the server has never granted node ids of
     /// the scheme, so that ids begin at once. Run it in that form only once.
     ///
-    /// With fleet=, it declares nothing. It restores the identity if the server has lost it, and
+    /// With fleet=, it declares nothing. It restores a lost identity unless tables are missing, and
     /// keeps the wait. A deployment may run it in that form every time. After a loss, use
     /// `idgen store recover`.
     Init(Init),
@@ -97,7 +99,7 @@ enum Action {
     Move(moving::Arguments),
     /// Print the SQL that creates the tables, for an administrator to run
     ///
-    /// Programs create the tables themselves if they have the privilege to do so.
+    /// Programs create the tables themselves if they have the privilege, and no fleet= in their address.
     Sql(Sql),
 }
 
@@ -144,17 +146,9 @@ fn in_schema(store: RemoteStore, schema: Option<&str>) -> Result<RemoteStore, Fa
     store.in_schema(schema).map_err(|error| Failure::Usage(error.to_string()))
 }
 
-/// Warns before a command creates tables that can stop an app's logical replication.
-fn note_before_setup(store: &RemoteStore) {
-    if let Some(warning) = store.warning_before_setup() {
-        note(&warning);
-    }
-}
-
 fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
     let realm = ids.realm()?;
-    let store = server(ids)?;
-    note_before_setup(&store);
+    let store = after_folder(server(ids)?);
     let done = store.init(&realm).map_err(|error| state::failure(&error))?;
     let address = deployed(&store)?;
     if done.is_restored && store.records().named_terms().place.is_none() {
@@ -215,9 +209,17 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
 
 /// Tells the operator to run a recovery, if the server may have lost sequences.
 fn note_loss(store: &RemoteStore, address: &str) -> Result<(), Failure> {
-    if survey(store)?.loss.is_some() {
-        let flag = flag_for(address);
-        note(&format!("the server may have lost sequences; run `idgen store recover {flag}`"));
+    let flag = flag_for(address);
+    match survey(store)?.loss {
+        None => {}
+        Some(Loss::Unconfirmed) => note(&format!(
+            "programs cannot create sequences here yet; only if none is lost or in another store, \
+             allow that with {}",
+            Remedy::Confirm.text(&flag)
+        )),
+        Some(_) => {
+            note(&format!("the server may have lost sequences; run `idgen store recover {flag}`"))
+        }
     }
     Ok(())
 }
@@ -230,23 +232,30 @@ fn note_no_reserve(address: &str) {
     ));
 }
 
-/// Warns if this machine's state folder has sequences. If they belong to the fleet, a process on
-/// another machine would begin them at 1 again.
-fn note_folder(store: &RemoteStore) {
-    let Some(folder) = idgen::state_folder() else { return };
+/// Returns this machine's state folder, if it has sequences that have not moved, or cannot be read.
+fn folder_with_sequences() -> Option<PathBuf> {
+    let folder = idgen::state_folder()?;
     let local = Arc::new(FileSequences::new(&folder));
-    let listed = Sequences::new(local.clone(), Options::new()).list().unwrap_or_else(|error| {
-        if let Err(error) = local.tolerate(error) {
-            note(&error.to_string());
-        }
-        Vec::new()
-    });
+    let may_have_any = match Sequences::new(local.clone(), Options::new()).list() {
+        Ok(listed) => !listed.is_empty(),
+        Err(error) => local.tolerate(error).is_err(),
+    };
 
     let is_sealed = survey(&*local).is_ok_and(|found| found.is_sealed);
-    if !is_sealed && !listed.is_empty() {
+    (may_have_any && !is_sealed).then_some(folder)
+}
+
+/// Keeps a new server from creating sequences while this machine's state folder may have the fleet's.
+/// A process on another machine would begin them at 1 again.
+fn after_folder(store: RemoteStore) -> RemoteStore {
+    if folder_with_sequences().is_some() { store.expecting_sequences() } else { store }
+}
+
+fn note_folder(store: &RemoteStore) {
+    if let Some(folder) = folder_with_sequences() {
         note(&format!(
-            "the state folder {0} has sequences. If they belong to this fleet, they would begin \
-             at 1 again on the server; move them with `idgen store move {0} {1}`",
+            "the state folder {0} may have this fleet's sequences; if so, move them with \
+             `idgen store move {0} {1}`",
             quoted(&folder.to_string_lossy()),
             quoted(&store.address_with_options())
         ));

@@ -25,6 +25,9 @@ pub(super) struct Arguments {
     /// The second folder of FROM, if its processes use one
     #[arg(long, value_name = "DIR")]
     replica: Option<PathBuf>,
+    /// Declare that TO does not replicate idgen's tables, although it is set up as a replica
+    #[arg(long)]
+    detached: bool,
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
@@ -34,7 +37,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             .tip("for the processes of a single machine, use sqlite:FILE?mode=rwc"));
     }
     let to = connect(&arguments.to)?;
-    super::note_before_setup(&to);
+    let to = if arguments.detached { to.detached() } else { to };
 
     let mut given = Vec::new();
     let moved = to.move_from(&from, |warning| {
@@ -164,7 +167,8 @@ fn explain(copied: &Copied, place: &str) {
     }
     if copied.needs_confirmation {
         note(&format!(
-            "whole sequences may be missing; run `idgen store recover {}`",
+            "programs cannot create sequences, because whole ones may be missing; run `idgen store \
+             recover {}`",
             flag_for(place)
         ));
     }

@@ -28,8 +28,9 @@ pub(super) fn findings(Recovery { lost_terms, found, .. }: &Recovery) -> String 
         }
         Some(Loss::Restored) => "the store was restored or copied, and may lack its latest writes",
         Some(Loss::UnsafeSettings) => {
-            "the server restarted with settings that can lose writes; see `idgen store check`"
+            "the server restarted, and has run with settings that can lose writes; see `idgen store check`"
         }
+        Some(Loss::Unconfirmed) => "the store has no sequences, so it is new or was emptied",
         Some(Loss::Damaged) => "a record is damaged",
         Some(_) => "the store has lost writes, and whole sequences may be missing",
     };
@@ -108,21 +109,12 @@ pub(super) fn warn_of_lowered_skips(recovery: &Recovery, answers: &Answers, plan
 
 /// Warns of a `--skip` that has no effect on a sequence.
 pub(super) fn warn_of_ignored_skips(answers: &Answers, planned: &[Status]) {
-    let has_common_skip = answers.skip.is_some_and(|skip| skip > 0);
-    for issued in &answers.issued {
-        let Some(new) = find(planned, &issued.name) else { continue };
-        let name = escaped(&issued.name);
-        match (&new.kind, issued.skip) {
-            (Kind::Cycle { .. }, Some(1..)) => note(&format!(
-                "--skip has no effect on the cycle '{name}', which waits until its numbers are free"
-            )),
-            (Kind::Ordered | Kind::Dated { is_ordered: true, .. }, None) if has_common_skip => {
-                note(&format!(
-                    "--skip has no effect on the ordered sequence '{name}'; if clients of a server \
-                     buffer its numbers, add --skip to its own answer, or they can repeat"
-                ))
-            }
-            _ => {}
+    for issued in answers.issued.iter().filter(|issued| issued.skip.is_some_and(|skip| skip > 0)) {
+        if find(planned, &issued.name).is_some_and(|new| matches!(new.kind, Kind::Cycle { .. })) {
+            note(&format!(
+                "--skip has no effect on the cycle '{}', which waits until its numbers are free",
+                escaped(&issued.name)
+            ));
         }
     }
 }

@@ -16,7 +16,7 @@ use super::plan::{
 use super::{deployed, deployment, print};
 use crate::commands::sequence::flags::Location;
 use crate::commands::sequence::show::has_record;
-use crate::commands::sequence::site::Site;
+use crate::commands::sequence::site::{Purpose, Site};
 use crate::exit::{Failure, note};
 use crate::output::terminal::{agrees, ask, has_terminal};
 
@@ -75,8 +75,8 @@ pub(super) struct Arguments {
     /// identity
     #[arg(long, conflicts_with = "moved_here")]
     new_fleet: bool,
-    /// The server has replaced the one that the address was printed for. If that one still grants
-    /// node ids, ids repeat
+    /// The server has replaced the one that the fleet has used. If that one still grants node ids,
+    /// ids repeat
     #[arg(long)]
     moved_here: bool,
     /// Proceed without prompting
@@ -90,16 +90,16 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let place = arguments.location.place(false)?;
     let mut answers = arguments.answers()?;
     let place = place.real_store().map_err(|error| crate::leases::state::failure(&error))?;
-    let site = Site::new(&place);
+    let site = Site::new(&place, Purpose::Repair);
     let server = place.remote();
     let role = match (arguments.new_fleet, arguments.moved_here) {
         (false, false) => Role::Same,
         (true, _) if server.is_some() => Role::NewFleet,
-        _ if server.is_some_and(|server| server.fleet_id().is_some()) => Role::MovedHere,
+        _ if server.is_some() => Role::MovedHere,
         _ => {
             let flag = if arguments.new_fleet { "--new-fleet" } else { "--moved-here" };
             return Err(Failure::usage(format!("{flag} needs the fleet's server address"))
-                .tip("pass --store with the deployed address, including fleet="));
+                .tip("pass --store with the deployed address"));
         }
     };
 

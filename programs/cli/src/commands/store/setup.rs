@@ -13,9 +13,7 @@ use idgen::store::{RemoteStore, Setup};
 use idgen::{STORE_VARIABLE, THIS_MACHINE};
 
 use super::answers::flags;
-use super::{
-    deployed, in_schema, note_before_setup, note_folder, note_loss, note_no_reserve, print,
-};
+use super::{after_folder, deployed, in_schema, note_folder, note_loss, note_no_reserve, print};
 use crate::commands::nodes::{NodeIds, has_node_ids};
 use crate::exit::{Failure, complain, note};
 use crate::leases::state::{default_server, failure};
@@ -56,6 +54,9 @@ pub(super) struct Arguments {
     /// Set no node ids aside for outages. Ids then stop within 10 s if the server is unreachable
     #[arg(long)]
     no_reserve: bool,
+    /// Declare that each subscriber of a publication FOR ALL TABLES has idgen's tables, or needs none
+    #[arg(long)]
+    subscribers_ready: bool,
     /// Prepare this snowflake namespace, in addition to those of the built-in schemes
     #[arg(long, value_name = "NAME")]
     namespace: Vec<String>,
@@ -90,7 +91,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let failed = |error| failure(&error);
     store.create_file().map_err(failed)?;
     let findings = examine(&store)?;
-    note_before_setup(&store);
+    let store = if arguments.subscribers_ready { store.with_subscribers_ready() } else { store };
+    let store = after_folder(store);
     let realms = arguments.realms(&address)?;
     let store = with_durability(store, &findings, arguments.durable)?;
 

@@ -28,4 +28,5 @@ mod scripts;
 mod servers;
 mod setup;
 mod stalls;
+mod starting_over;
 mod votes;

@@ -132,9 +132,9 @@ fn an_exhausted_sequence_stays_so_and_the_others_continue() {
         [("--first 1", 6, 6), ("--ordered", 6, 6), ("--stride odd", 3, 5), (&dated, 6, 6)]
     {
         let machine = Machine::new();
+        machine.ok("sequence create orders");
         machine.ok(&format!("sequence create seats --limit 6 {kind}"));
         machine.ok(&format!("sequence next seats -n {count}"));
-        machine.ok("sequence create orders");
         let recover = "store recover --yes --none-missing --issued orders=9 --issued seats";
         machine.refuses(&format!("{recover}=60 --all-stopped"), "tip: correct the answer, or add");
 
@@ -232,8 +232,10 @@ fn a_skip_warns_of_each_default_that_it_lowers() {
     }
 
     let answers = "--issued small=10 --issued busy=1000000 --issued own=10·--skip·5000000";
-    let recover = format!("store recover --yes --skip 3000000 --issued strict=10 {answers}");
-    let done = machine.command(&recover).run().exits(0);
+    let recover = format!("store recover --yes --skip 3000000 {answers} --issued strict=10");
+    machine.refuses(&recover, "'strict'");
+
+    let done = machine.command(&format!("{recover}·--skip·0")).run().exits(0);
     assert!(done.stdout.contains("own continues at 5000011"), "{done:?}");
     assert!(done.stderr.contains("'busy' from 10000000 to 3000000"), "{done:?}");
     assert_eq!(done.stderr.matches("lowers").count(), 1, "{done:?}");

@@ -86,16 +86,15 @@ fn only_an_address_with_a_fleet_can_be_set_up_again() {
     let durable = store.replace("store?", "typo?durable=true&");
     machine.refuses(&format!("generate --store {durable}"), "&durable=true'`");
     std::fs::remove_file(machine.path("store")).unwrap();
-    assert_eq!(machine.setup(&store), store);
+    machine.refuses(&format!("store setup {store}"), "store recover");
     machine.refuses(&format!("sequence create orders --store {store}"), "store recover");
-    machine.warns(&format!("generate --store {store}"), "wait");
 }
 
 #[test]
 fn a_used_store_gets_only_an_identity_and_a_reserve_can_be_declined() {
     let machine = Machine::new();
     let used = machine.sqlite("used");
-    machine.ok(&format!("sequence create orders --store {used}"));
+    machine.ok(&format!("sequence create orders --first 1 --store {used}"));
     for arguments in [used, machine.sqlite("new") + " --no-reserve"] {
         let store = machine.setup(&arguments);
         assert!(store.contains("fleet=") && !store.contains("outage="), "{store}");

@@ -58,7 +58,7 @@ struct Network {
     machine: Machine,
     port: u16,
     /// A listener whose queue is full, so that the kernel drops further packets.
-    _dead: (TcpListener, Vec<TcpStream>),
+    dead: (TcpListener, Vec<TcpStream>),
     /// A name server that never answers.
     _name_server: Option<UdpSocket>,
 }
@@ -90,7 +90,7 @@ impl Network {
 
         let bind = || UdpSocket::bind((name_server, 53)).unwrap();
         let _name_server = has_dead_name_server.then(bind);
-        (Self { machine, port, _dead: (listener, queued), _name_server }, proxy)
+        (Self { machine, port, dead: (listener, queued), _name_server }, proxy)
     }
 
     /// The same address with the name as its host.
@@ -143,6 +143,33 @@ fn every_store_is_reached_despite_a_dead_address_and_a_dead_name_server() {
     std::thread::scope(|scope| {
         for &kind in Kind::ALL {
             scope.spawn(move || start(kind).map(|(_server, address)| connects_by_name(&address)));
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs servers and root: scripts/test proxies"]
+fn every_store_is_reached_behind_an_address_that_accepts_and_never_answers() {
+    let is_reached = |kind| {
+        let Some((_server, address)) = start(kind) else { return };
+        let machine = Machine::new();
+        wait_until("the server serves", || {
+            machine.run(&format!("store check --store {address}")).is_ok()
+        });
+        let store = machine.setup(&address);
+
+        // With room in its queue, the listener completes each handshake, as a frozen server does.
+        let (network, _proxy) = Network::new(&address, false);
+        let (listener, queued) = &network.dead;
+        queued.iter().for_each(|_| drop(listener.accept().unwrap()));
+
+        let serve = network.machine.serve(&format!("--store {}", network.named(&store)));
+        let server = Replica::start(&mut network.enter(&serve));
+        wait_until(&format!("{address} is reached"), || server.page("/health/ready").is_some());
+    };
+    std::thread::scope(|scope| {
+        for &kind in Kind::ALL {
+            scope.spawn(move || is_reached(kind));
         }
     });
 }
@@ -217,10 +244,17 @@ fn the_second_address_must_have_a_certificate_for_the_name() {
 #[test]
 #[ignore = "needs servers: scripts/test proxies"]
 fn connect_timeout_lengthens_the_wait_for_a_server_that_wakes_slowly() {
-    for kind in [Kind::Postgres, Kind::MySql, Kind::Redis] {
-        let (_server, address) = start(kind).unwrap();
+    for &kind in Kind::ALL {
+        let Some((_server, address)) = start(kind) else { continue };
         let (machine, proxy) = (Machine::new(), Proxy::in_front_of(&address));
-        let store = machine.setup(proxy.address());
+        wait_until("the server serves", || {
+            machine.run(&format!("store check --store {address}")).is_ok()
+        });
+        let mut store = machine.setup(proxy.address());
+        if kind == Kind::Postgres {
+            // Each of several hosts gets that time too.
+            store = store.replacen("@", &format!("@127.0.0.1:{},", free_port()), 1);
+        }
 
         // The first chunk of each connection takes 7 s, which is longer than any usual limit.
         let mut last_woken = None;

@@ -2,12 +2,12 @@
 
 use idgen_rig::{MySql, Postgres, wait_until};
 
-use crate::fleet_changes::machine::{Machine, Replica};
+use crate::fleet_changes::machine::{Machine, Process, Replica};
 use crate::program::Run;
 
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test proxies"]
-fn creating_published_tables_warns_and_the_advice_keeps_the_subscriber_going() {
+fn creating_published_tables_is_refused_and_the_advice_keeps_the_subscriber_going() {
     let (machine, mut publisher, subscriber) =
         (Machine::new(), Postgres::start(), Postgres::start());
     publisher.settings.push("wal_level=logical");
@@ -19,27 +19,28 @@ fn creating_published_tables_warns_and_the_advice_keeps_the_subscriber_going() {
     subscriber.query(&format!("CREATE SUBSCRIPTION app CONNECTION '{address}' PUBLICATION app"));
 
     let source = machine.init(&machine.sqlite("source"));
-    for (fleet, command) in [
-        ("one", "store setup".into()),
-        ("two", "store init --store".into()),
-        ("three", "sequence create orders --store".into()),
-        ("four", "generate lamport --store".into()),
-        ("five", format!("store move {source}")),
+    for command in [
+        "store setup".into(),
+        "store init --store".into(),
+        "sequence create orders --first 1 --store".into(),
+        "generate lamport --store".into(),
+        format!("store move {source}"),
     ] {
-        let store = format!("{address}?idgen={fleet}");
-        let notes = machine.command(&format!("{command} {store}")).run().exits(0).stderr;
-        assert_eq!(notes.matches("the publication app").count(), 1, "{command}: {notes}");
-        subscriber.query(&machine.ok(&format!("store sql --store {store}")));
+        machine.refuses(&format!("{command} {address}"), "the publication app");
     }
+    assert_eq!(publisher.query("SELECT count(*) FROM pg_tables WHERE tablename ~ '^idgen'"), "0");
+
+    // The subscriber lacks the schema too.
+    machine.refuses(&format!("store setup {address} --schema ids"), "store sql --schema ids");
+    let in_schema = format!("{address}?options[search_path]=ids");
+    subscriber.query(&machine.ok(&format!("store sql --store {in_schema}")));
+    let store = machine.setup(&format!("{address} --schema ids --subscribers-ready"));
     publisher.query("INSERT INTO orders VALUES (7)");
     wait_until("the app's row arrives", || subscriber.query("SELECT id FROM orders") == "7");
 
     // Once the tables exist, only the check mentions the publication.
-    let store = format!("{address}?idgen=three");
-    let notes =
-        machine.command(&format!("sequence next orders --store {store}")).run().exits(0).stderr;
+    let notes = machine.command(&format!("generate --store {store}")).run().exits(0).stderr;
     assert!(!notes.contains("publication"), "{notes}");
-    let store = machine.setup(&format!("{address}?idgen=six"));
     assert!(
         machine
             .ok(&format!("store check --strict --store {store}"))
@@ -49,15 +50,11 @@ fn creating_published_tables_warns_and_the_advice_keeps_the_subscriber_going() {
 
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test proxies"]
-fn only_a_publication_of_our_schema_warns() {
+fn only_a_publication_of_our_schema_is_refused() {
     let (machine, postgres) = (Machine::new(), Postgres::start());
     postgres.query("CREATE PUBLICATION app FOR TABLES IN SCHEMA public");
-    let setup = |flags: &str| {
-        let line = format!("store setup {}{flags}", postgres.address());
-        machine.command(&line).run().exits(0).stderr
-    };
-    assert!(setup("?idgen=shared").contains("the publication app"));
-    assert!(!setup(" --schema ids").contains("publication"));
+    machine.refuses(&format!("store setup {}?idgen=shared", postgres.address()), "publication app");
+    machine.setup(&format!("{} --schema ids", postgres.address()));
 }
 
 #[test]
@@ -111,6 +108,39 @@ fn a_connection_is_named_idgen_unless_the_address_names_it() {
         let _process = machine.stream(&format!("--store {store}{option}"));
         wait_until(&format!("the connection is named {name}"), || postgres.query(names) == name);
     }
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: scripts/test proxies"]
+fn an_archiver_of_the_log_is_no_standby() {
+    let (machine, postgres) = (Machine::new(), Postgres::start());
+    let store = machine.setup(&postgres.address());
+    let mut archiver = idgen_rig::isolated("pg_receivewal");
+    archiver.args(["-d", &postgres.address(), "-D"]).arg(machine.path(""));
+    let _archiver = Process(archiver.spawn().unwrap());
+
+    let receivers = "SELECT state FROM pg_stat_replication";
+    wait_until("it receives the log", || postgres.query(receivers) == "streaming");
+    machine.ok(&format!("store check --strict --store {store}"));
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: scripts/test proxies"]
+fn further_processes_leave_no_trace_in_the_statistics() {
+    let (machine, mut postgres) = (Machine::new(), Postgres::start());
+    postgres.settings.push("shared_preload_libraries=pg_stat_statements");
+    postgres.run("stop; start");
+    postgres.query("CREATE EXTENSION pg_stat_statements");
+    let store = machine.setup(&postgres.address());
+
+    let entries_after_processes = || {
+        for _ in 0..3 {
+            machine.ok(&format!("generate --store {store}"));
+        }
+        postgres.query("SELECT count(*) FROM pg_stat_statements WHERE query ~ 'SET |BEGIN'")
+    };
+    assert_eq!(entries_after_processes(), entries_after_processes());
+    assert_eq!(postgres.query("SELECT sum(sessions_abandoned) FROM pg_stat_database"), "0");
 }
 
 #[test]

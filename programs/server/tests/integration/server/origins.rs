@@ -100,6 +100,7 @@ fn a_public_server_keeps_its_metrics_open_under_any_name() {
     let folder = TempDir::new().unwrap();
     let mut public = command(folder.path());
     public.args(["--listen", "0.0.0.0:0", "--redis", "0", "--allow-anonymous"]);
+    public.args(["--state", "ids"]);
     let mut server = Server::run(folder, public);
     server.http = server.http.replace("0.0.0.0", "127.0.0.1");
     assert_eq!(rights(&server, "host: idgen:7474"), [200, 200, 403]);

@@ -4,7 +4,9 @@ use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
 
+use idgen_range::{FileSequences, Options, Sequences};
 #[cfg(unix)]
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
@@ -31,7 +33,7 @@ pub(crate) fn command(folder: &Path) -> Command {
 
 impl Server {
     /// Starts a server. `config` is appended to a `[limits]` header, so it can set limits without
-    /// naming that table.
+    /// naming that table. A blank state folder is first confirmed as new.
     pub(crate) fn start(config: &str) -> Self {
         Self::start_in(TempDir::new().unwrap(), config, &[])
     }
@@ -47,6 +49,11 @@ impl Server {
         variables: &[(&str, &str)],
     ) -> Self {
         write_config(folder.path(), config);
+        let state = folder.path().join("state");
+        if !flags.contains(&"--store") && !state.join("sequences.d").exists() {
+            Sequences::new(Arc::new(FileSequences::new(state)), Options::new()).confirm().unwrap();
+        }
+
         let mut command = usual_command(folder.path(), flags);
         command.envs(variables.iter().copied());
         Self::run(folder, command)

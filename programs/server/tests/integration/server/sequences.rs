@@ -10,7 +10,7 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 
 use super::peer::Peer;
-use super::running::{ALL_ARE_ADMINS, Server};
+use super::running::{ALL_ARE_ADMINS, Server, command};
 
 const TOKENS: &str = "[tokens.operator]\nsecret = 'operator'\nnamespaces = ['*']\nadmin = true\n\
                       [anonymous]\nnamespaces = ['*']";
@@ -22,6 +22,22 @@ fn machine(options: Options) -> TempDir {
     let store = Arc::new(FileSequences::new(folder.path().join("state")));
     Sequences::new(store, options).create("orders", 1_001).unwrap();
     folder
+}
+
+#[test]
+fn a_new_container_does_not_begin_a_sequence_again() {
+    let folder = TempDir::new().unwrap();
+    fs::write(folder.path().join("server.toml"), ALL_ARE_ADMINS).unwrap();
+    let mut command = command(folder.path());
+    command.args(["--listen", "0", "--redis", "0", "--config", "server.toml"]);
+    let server = Server::run(folder, command);
+
+    let advice = "POST /v1/confirm?none_missing=true";
+    server.get("/v1/sequences/orders/next").assert_refused(409, advice);
+    assert!(Peer::connect(&server.redis).command("INCR orders").contains("new or was emptied"));
+
+    assert_eq!(server.request(advice, "", "").status, 200);
+    assert_eq!(server.get("/api/segment/get/orders").text(), "1");
 }
 
 #[cfg(unix)] // sends SIGTERM
@@ -64,6 +80,7 @@ fn a_sequence_of_the_folder_does_not_begin_again_in_a_new_store() {
     let refused = server.get("/v1/sequences/orders/numbers");
     refused.assert_refused(409, "`idgen store move DIR URL`");
     assert!(!refused.text().replace("/v1/sequences/", "").contains('/'), "{}", refused.text());
+    server.request("POST /v1/confirm?none_missing=true", OPERATOR, "");
     assert_eq!(server.get("/api/segment/get/other").text(), "1");
 
     server.request("PUT /v1/sequences/orders?next=2000", OPERATOR, "");

@@ -22,8 +22,19 @@ pub(super) fn statements(plan: &Plan, lanes: &Lanes) -> Result<Vec<String>, Erro
         return Ok(Vec::new());
     }
 
-    let [function, sequence] = names(plan);
+    let [function, sequence, echo] = names(plan);
+    let echo = keeps_lastval(plan).then(|| Postgres.literal(&echo));
+    let create_function = next::create_returning(plan, lanes, &function, &sequence, |id| {
+        // `nextval` makes this the sequence that `lastval()` reads, and `setval` sets what it reads.
+        let Some(echo) = &echo else { return id };
+        format!("CASE WHEN nextval({echo}) IS NOT NULL THEN setval({echo}, {id}) END")
+    })?;
+
     let [table_literal, _, column_literal] = literals(plan, key);
+    let create_echo = echo.as_ref().map_or_else(String::new, |echo| {
+        let values = [("echo_literal", echo.as_str()), ("table_literal", &table_literal)];
+        format!("{};\n    ", fill(include_str!("sql/lastval.sql"), &values).trim())
+    });
     let last = |name: &str| format!("pg_sequence_last_value({})", Postgres.literal(name));
     let code = fill(
         include_str!("sql/key_default.sql"),
@@ -37,18 +48,24 @@ pub(super) fn statements(plan: &Plan, lanes: &Lanes) -> Result<Vec<String>, Erro
             ("sequence_last_value", &last(&sequence)),
             ("triggers_last_value", &last(&positions(plan))),
             ("function", &function),
-            ("create_function", &next::create_next(plan, lanes, &function, &sequence)?),
+            ("create_function", &(create_echo + &create_function)),
         ],
     );
     Ok(vec![do_block(&code)])
 }
 
-/// The qualified names of the default's function and of its sequence.
-pub(super) fn names(plan: &Plan) -> [String; 2] {
+/// Whether `lastval()` returned a new row's old key, and can return its new one.
+pub(super) fn keeps_lastval(plan: &Plan) -> bool {
+    plan.key().column.is_counted() && !plan.target.is_uuid()
+}
+
+/// The qualified names of the default's function, of its sequence, and of the sequence that passes
+/// each id to `lastval()`.
+pub(super) fn names(plan: &Plan) -> [String; 3] {
     let root = plan.root();
     let stem = format!("{}_{}_{}", root.name, plan.key().column.name, plan.target.scheme);
     let stem = stem.replace('-', "_");
-    ["_next", "_position"]
+    ["_next", "_position", "_lastval"]
         .map(|suffix| Postgres.full_name(root.schema.as_deref(), &suffixed(&stem, suffix)))
 }
 

@@ -2,9 +2,9 @@
 //! selects the steps of each phase.
 
 use super::{
-    Dialect, Postgres, checks, contract, counters, dependents, domains, expected, generated, late,
-    logical, mapping, names, partitions, recreated, references, repairs, server, settle, steps,
-    view_schema, wrapping,
+    Dialect, Postgres, checks, contract, counters, dependents, domains, expected, generated,
+    key_default, late, logical, mapping, names, partitions, recreated, references, repairs, server,
+    settle, steps, view_schema, wrapping,
 };
 use crate::engine::adopting::Adopting;
 use crate::engine::conditions::Stage;
@@ -35,10 +35,14 @@ impl Method for NewIds {
         all.push(Breakage { name: "group-by-key", from: Phase::Swapped, what });
 
         if plan.key().column.is_counted() {
-            let what = format!(
-                "lastval() and currval() no longer give the id of a new row of {table}, and lastval() \
-                 may give another number without an error: use RETURNING"
-            );
+            let what = if key_default::keeps_lastval(plan) {
+                format!("currval() no longer gives the id of a new row of {table}: use RETURNING")
+            } else {
+                format!(
+                    "lastval() and currval() no longer give the id of a new row of {table}, and \
+                     lastval() may give another number without an error: use RETURNING"
+                )
+            };
             all.push(Breakage { name: "last-value", from: Phase::Contracted, what });
 
             let what = format!(

@@ -34,6 +34,17 @@ pub(super) fn create_next(
     function: &str,
     sequence: &str,
 ) -> Result<String, Error> {
+    create_returning(plan, lanes, function, sequence, |id| id)
+}
+
+/// Like [`create_next`], but the function returns the expression that `result` builds around the id.
+pub(super) fn create_returning(
+    plan: &Plan,
+    lanes: &Lanes,
+    function: &str,
+    sequence: &str,
+    result: impl FnOnce(String) -> String,
+) -> Result<String, Error> {
     let code = fill(
         include_str!("sql/next_id.sql"),
         &[
@@ -41,7 +52,7 @@ pub(super) fn create_next(
             ("try_advance", &try_advance(plan, lanes, sequence)),
             ("lock", &lock_key(plan).to_string()),
             ("advance", &advance(plan, lanes, sequence)),
-            ("id", &ids::of_position(&Postgres, lanes, &Uuid)?),
+            ("id", &result(ids::of_position(&Postgres, lanes, &Uuid)?)),
         ],
     );
 

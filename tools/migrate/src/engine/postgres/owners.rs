@@ -12,7 +12,7 @@ use crate::schema::{Plan, ROOT};
 /// migration. The query looks for other migrations in the audit trail, because that also lists
 /// forgotten ones, whose mapping tables may remain.
 pub(super) fn grants_for_dump(plan: &Plan) -> String {
-    let [_, default] = key_default::names(plan);
+    let [_, default, _] = key_default::names(plan);
     let own = [default, mapping::table(plan), positions(plan), view_positions(plan), old_ids(plan)];
     let own = own.map(|name| format!("to_regclass({})", Postgres.literal(&name))).join(", ");
 

@@ -41,7 +41,7 @@ public record IdgenProperties(
     /**
      * The settings of a sequence.
      *
-     * @param createAt First number, if the sequence is missing. Numbers then repeat if the store is emptied.
+     * @param createAt First number, if the sequence is missing.
      */
     public record Numbers(Long createAt) {
     }

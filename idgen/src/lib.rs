@@ -242,8 +242,8 @@
 //! |---|---|
 //! | `store-postgres`, `store-mysql`, `store-sqlite`, `store-redis`, `store-etcd`, `store-zookeeper`, `store-kubernetes` | the `store` module: node ids from a server that all machines share |
 //! | `store-idgen` | `Lender`: node ids from `idgen serve` |
-//! | `store-tls` | encrypted connections to these servers |
-//! | `all-stores` | all of these `store-*` features |
+//! | `store-tls-aws-lc-rs`, `store-tls-ring` | encrypted connections to these servers, with the provider that your app's rustls uses |
+//! | `all-stores` | all of these stores; it needs one of the TLS features |
 //! | `sequence` | the `sequence` module: named sequences of plain numbers |
 //! | `sequence-zones` | time zones, for sequences that restart each day, month or year |
 //! | `public` | the `public` module: encrypted ids for use in URLs |

@@ -13,7 +13,7 @@ import (
 // forever is a wait that only an event can end.
 const forever = time.Duration(1<<63 - 1)
 
-// borrower is the protocol of docs/reference/lending.md, without sockets, goroutines or clocks. The
+// borrower is the protocol of fleet/client/PROTOCOL.md, without sockets, goroutines or clocks. The
 // rules in the comments are those of that page.
 type borrower struct {
 	watch     restoreWatch

@@ -17,5 +17,5 @@
 // [NewUUIDv7], [NewUUIDv4], [NewULID] and [ForTest] need neither a node id nor a server. These
 // functions, generators and sequences are all safe for concurrent use.
 //
-// The manual is docs/guides/go.md in the repository, and the protocol is docs/reference/lending.md.
+// The manual is docs/guides/go.md in the repository, and the protocol is fleet/client/PROTOCOL.md.
 package idgen

@@ -55,7 +55,7 @@ new_mongod() {
 
 # Runs the guide's first program in a new project, which takes the last commit from a git URL.
 guide_to_mongodb() {
-    local page=docs/guides/dual-write-mongodb.md project=$scratch/shop repository=$CARGO_TARGET_DIR/repository.git
+    local page=adapters/mongodb/README.md project=$scratch/shop repository=$CARGO_TARGET_DIR/repository.git
     need_debian git git
     # Cargo keeps a copy of each repository, so every run uses the same address.
     rm -rf "$repository"

@@ -17,7 +17,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! `docs/guides/dual-write-mongodb.md` in the repository has a complete example.
+//! `adapters/mongodb/README.md` in the repository has a complete example.
 
 mod backfill;
 mod bulk;

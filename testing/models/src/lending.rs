@@ -1,4 +1,4 @@
-//! A model of the protocol by which a server lends node ids: `docs/reference/lending.md`.
+//! A model of the protocol by which a server lends node ids: `fleet/client/PROTOCOL.md`.
 //!
 //! Two borrowers send requests to replicas that keep no state. A direct holder uses the same node
 //! ids. Requests and answers are lost, delayed and repeated, borrowers are cloned, and the store

@@ -1,4 +1,4 @@
-//! The borrower's side of the lending protocol in `docs/reference/lending.md`, as a state machine
+//! The borrower's side of the lending protocol in `fleet/client/PROTOCOL.md`, as a state machine
 //! without sockets, threads or clocks. It decides which request is due, and which windows are
 //! valid.
 //!

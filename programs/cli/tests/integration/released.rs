@@ -80,7 +80,7 @@ fn realm(record: &Value) -> Realm {
 /// that some of the old windows have not ended yet.
 #[test]
 fn windows_never_overlap_those_of_a_release() {
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/concepts/formats.md");
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../contributing/formats.md");
     let formats = fs::read_to_string(page).unwrap();
     for release in releases() {
         let (state, replica) = (copy(&release.join("state")), copy(&release.join("replica")));
@@ -103,7 +103,7 @@ fn windows_never_overlap_those_of_a_release() {
                 records(state.path()).into_iter().find(|(name, _)| *name == file).unwrap();
             assert!(now["mark"].as_u64() >= Some(mark), "{now}");
             let documented = format!("| state folder | {} |", now["format"]);
-            assert!(formats.contains(&documented), "docs/concepts/formats.md lacks {documented}");
+            assert!(formats.contains(&documented), "contributing/formats.md lacks {documented}");
         }
         assert!(ahead > 0, "every window of {} had ended", release.display());
     }

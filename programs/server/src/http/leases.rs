@@ -1,4 +1,4 @@
-//! The routes under `/v1/leases`. `docs/reference/lending.md` specifies them.
+//! The routes under `/v1/leases`. `fleet/client/PROTOCOL.md` specifies them.
 
 use std::ops::RangeInclusive;
 

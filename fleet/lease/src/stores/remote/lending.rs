@@ -2,7 +2,7 @@
 //!
 //! A borrower keeps its own state, a [`Loan`], and sends it with each request. So any process that
 //! uses the store can answer the next request. Its writes are those of every other holder: see
-//! [the parent module](super). `docs/reference/lending.md` has the borrower's side.
+//! [the parent module](super). `fleet/client/PROTOCOL.md` has the borrower's side.
 //!
 //! A request may arrive twice, and two clones of a borrower may send the same loan. To tell these
 //! cases apart, each write puts a digest of its request into the record's stamp. Only a request with

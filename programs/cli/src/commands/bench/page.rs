@@ -306,7 +306,7 @@ fn method(report: &Report) -> String {
          a tick.</li>\n\
          <li>Compare only results of the same page. They differ between machines, and from day to \
          day. Using more threads than the CPU has cores is no faster.</li>\n\
-         <li>docs/reference/benchmarks.md compares idgen with other libraries.</li>\n\
+         <li>benches/README.md compares idgen with other libraries.</li>\n\
          {left_out}</ul>\n</section>\n"
     )
 }

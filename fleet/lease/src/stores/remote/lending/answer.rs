@@ -1,4 +1,4 @@
-//! The answer to a borrower's request, and its form in `docs/reference/lending.md`.
+//! The answer to a borrower's request, and its form in `fleet/client/PROTOCOL.md`.
 
 use core::time::Duration;
 

@@ -188,7 +188,7 @@ fn script_with_odd_names() -> String {
 fn names_stay_inside_quotes_and_comments() {
     let script = script_with_odd_names();
     assert!(script.contains(&format!("TABLE {ODD_NAME}.{ODD_NAME} ALTER COLUMN {ODD_NAME} ")));
-    assert_eq!(script.matches("$_idgen$").count(), 4, "two blocks");
+    assert_eq!(script.matches("$_idgen$").count(), 6, "three blocks");
     let (head, _) = script.split_once("\n\nCREATE").unwrap();
     assert!(head.split(['\n', '\r']).all(|line| line.starts_with("--")), "{head}");
 }

@@ -153,7 +153,8 @@ fn a_running_process_records_each_loss_on_mariadb() {
 fn an_ordered_sequence_skips_what_its_own_answer_says() {
     let machine = Machine::new();
     machine.ok("sequence create turns --ordered");
-    machine.warns("store recover --issued turns=5 --skip 1000 --yes", "no effect on the ordered");
+    machine.refuses("store recover --issued turns=5 --skip 1000 --yes", "'turns'");
+    machine.ok("store recover --issued turns=5 --yes");
     assert_eq!(machine.ok("sequence next turns"), "6\n");
 
     machine.ok("store recover --issued turns=6·--skip·100000 --yes");

@@ -23,9 +23,10 @@ pub mod uuids;
 
 pub use case::Case;
 
-/// Runs the examples of the library comparison page as tests.
+/// Runs the examples of the library comparison pages as tests.
 #[cfg(doctest)]
 #[doc = include_str!("../../docs/start/compared.md")]
+#[doc = include_str!("../api.md")]
 pub struct ComparedPage;
 
 /// The name of a set of related cases, such as `uuids`, and the function that makes them.

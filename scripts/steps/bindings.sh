@@ -150,11 +150,11 @@ step_c() {
 c_from_go() (
     need_debian golang-go go
     mkdir "$scratch/go"
-    first_block go docs/guides/c.md >"$scratch/go/main.go"
+    first_block go bindings/c/README.md >"$scratch/go/main.go"
     cp bindings/c/tests/main_test.go "$scratch/go"
     cd "$scratch/go"
     export GOPATH=$scratch/go-path GOPROXY=off
-    run sh -c "$(grep '^go mod init' "$OLDPWD/docs/guides/c.md")" | grep -E '[0-9]{18}'
+    run sh -c "$(grep '^go mod init' "$OLDPWD/bindings/c/README.md")" | grep -E '[0-9]{18}'
     [[ -z $(gofmt -l .) ]] || fail "the Go code is not formatted:" "$(gofmt -d .)"
     run go vet .
     run go test .

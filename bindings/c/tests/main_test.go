@@ -1,4 +1,4 @@
-// Tests the program in docs/guides/c.md, which scripts/test writes beside this file.
+// Tests the program in bindings/c/README.md, which scripts/test writes beside this file.
 package main
 
 import (

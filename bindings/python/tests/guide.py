@@ -1,11 +1,11 @@
-"""Reads the recipes and the lists of differences in the Python guide."""
+"""Reads the recipes and the lists of differences in the guide to Python's frameworks."""
 
 import re
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-GUIDE = Path(__file__).parents[3] / "docs/guides/python.md"
+GUIDE = Path(__file__).parents[3] / "docs/guides/python-frameworks.md"
 
 
 def section(heading: str) -> str:

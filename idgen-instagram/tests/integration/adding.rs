@@ -9,7 +9,7 @@ type Rows = BTreeSet<Id<Instagram>>;
 
 /// What the numbered steps tell the operator to do, in the order of the page.
 fn actions() -> Vec<&'static str> {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/schemes/instagram.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/README.md");
     let page = std::fs::read_to_string(path).unwrap().to_lowercase();
     let (_, section) = page.split_once("**adding a server.**").unwrap();
     let steps = section.split("\n\n").nth(1).unwrap();

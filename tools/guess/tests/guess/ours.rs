@@ -1,5 +1,5 @@
 //! Guesses the ids of idgen's own schemes, over all node ids and ages. The thorough test prints the
-//! table of guesses.md.
+//! table of contributing/accuracy.md.
 
 use idgen_core::Scheme;
 use idgen_core::layout::Parts;

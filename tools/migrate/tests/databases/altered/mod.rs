@@ -23,7 +23,7 @@ use crate::dump::{self, rows};
 use crate::shop::flakes;
 use crate::trial::{Trial, accepting};
 
-/// What still differs from the original, in the words of limits.md.
+/// What still differs from the original, in the words of schema.md.
 const REMAINING: [&str; 3] = [
     // `catalog` sorts its lines.
     "A column that the app adds during the migration comes before or after the new columns",
@@ -237,7 +237,7 @@ crate::every_engine!(a_sample_of_changes_ends_like_the_original);
 
 #[test]
 fn the_manual_lists_the_remaining_differences() {
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/guides/migration/limits.md");
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/guides/migration/schema.md");
     let page = std::fs::read_to_string(page).unwrap();
     for difference in REMAINING {
         assert!(page.contains(difference), "{difference}");

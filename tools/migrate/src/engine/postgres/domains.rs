@@ -1,6 +1,6 @@
 //! Checks id columns whose type is a domain, which might refuse the values that our triggers write.
 
-use super::late::late_carriers;
+use super::late::is_late;
 use super::{old_ids, settle};
 use crate::Error;
 use crate::check::{DOMAINS, LATE};
@@ -15,8 +15,6 @@ use crate::session::Session;
 /// - an old id, as a trigger would generate it;
 /// - the placeholder that a trigger writes while a referenced row does not exist yet.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    let late = late_carriers(plan);
-
     // Skip the sample old id if the old key is kept. Clients then supply an old id in every row, so
     // the triggers never generate one.
     let generated_id = if plan.keep_key { None } else { old_ids::example(plan) };
@@ -58,7 +56,11 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
             );
 
             // Only a deferrable reference is likely to be written first.
-            findings.push(if late[i] { Finding::stop(LATE, what) } else { Finding::care(what) });
+            findings.push(if is_late(plan, i) {
+                Finding::stop(LATE, what)
+            } else {
+                Finding::care(what)
+            });
         }
     }
     plan.findings.extend(findings);

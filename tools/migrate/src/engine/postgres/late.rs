@@ -1,26 +1,35 @@
 //! Handles deferred foreign keys, which let a client write a row before the row that it refers to.
 
 use crate::check::LATE;
-use crate::schema::{Carrier, Finding, Plan, Reference};
+use crate::schema::{Carrier, Finding, KEY, Plan, Reference};
 
-/// Returns, for each column in `plan.carriers`, whether the column is *late*.
+/// Returns whether the column `plan.carriers[number]` is *late*.
 ///
 /// A late column may hold the id of a row that will only be inserted later in the transaction. This
 /// is possible if the column's foreign key is deferrable, or if that foreign key points to another
 /// late column. A declared reference has no foreign key, so it is late too.
-pub(super) fn late_carriers(plan: &Plan) -> Vec<bool> {
-    let mut late = vec![false; plan.carriers.len()];
-    // A column that refers to a late column is late too, so repeat until the result is stable.
-    // Every round that changes anything marks at least one column, so one round per column is
-    // enough.
-    for _ in 0..plan.carriers.len() {
-        for (i, carrier) in plan.carriers.iter().enumerate().skip(1) {
-            late[i] |= plan.declared(carrier).is_some();
-            late[i] |= references_of(plan, carrier)
-                .any(|(reference, to)| reference.is_deferrable() || to.is_some_and(|to| late[to]));
+pub(super) fn is_late(plan: &Plan, number: usize) -> bool {
+    // Follow the foreign keys toward the migrated key, which is never late. They may form a cycle.
+    let mut seen = vec![KEY];
+    let mut waiting = vec![number];
+    while let Some(number) = waiting.pop() {
+        if seen.contains(&number) {
+            continue;
+        }
+        seen.push(number);
+
+        let carrier = &plan.carriers[number];
+        if plan.declared(carrier).is_some() {
+            return true;
+        }
+        for (reference, to) in references_of(plan, carrier) {
+            if reference.is_deferrable() {
+                return true;
+            }
+            waiting.extend(to);
         }
     }
-    late
+    false
 }
 
 /// Lists the foreign keys that include this column. Each comes with the index of the referenced
@@ -42,7 +51,7 @@ fn references_of<'a>(
 ///
 /// - Foreign keys that an app can defer with `SET CONSTRAINTS name DEFERRED`. That statement would
 ///   miss the copy of the foreign key on the new ids, which has a different name.
-/// - Foreign keys that are checked immediately, but point to a [late](late_carriers) column. That
+/// - Foreign keys that are checked immediately, but point to a [late](is_late) column. That
 ///   column might get its new id only at commit, which is too late for the check.
 pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -55,14 +64,13 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
         )));
     }
 
-    let late = late_carriers(plan);
     for carrier in plan.carriers.iter().skip(1) {
         for (reference, to) in references_of(plan, carrier) {
             let Some(to) = to else { continue };
             let target = &plan.carriers[to];
 
             // A late NOT NULL column holds a placeholder, which a trigger replaces at commit.
-            let target_has_placeholder = late[to] && !target.column.nullable;
+            let target_has_placeholder = is_late(plan, to) && !target.column.nullable;
             if target_has_placeholder && !allows_late_change(reference) {
                 let what = format!(
                     "{name} is checked immediately, but points to {table}.{column}, which is a reference that \

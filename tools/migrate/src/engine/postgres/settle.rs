@@ -19,7 +19,7 @@
 //! outlive an upgrade. Apps match them to handle the errors.
 
 use super::keys::{SUBSCRIBED, UNSTABLE_KEY};
-use super::late::late_carriers;
+use super::late::is_late;
 use super::names::{create_function, settling_function, settling_trigger};
 use super::template::fill;
 use super::{Dialect, Postgres, names};
@@ -70,7 +70,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 /// deferrable foreign key do.
 pub(super) fn is_needed(plan: &Plan, i: usize, stage: Stage) -> bool {
     let is_reference = i != KEY;
-    is_reference && (stage != Stage::Filling || late_carriers(plan)[i])
+    is_reference && (stage != Stage::Filling || is_late(plan, i))
 }
 
 /// Returns SQL that creates the function of each AFTER trigger that is needed in `stage`.
@@ -105,7 +105,7 @@ pub(super) fn trigger(plan: &Plan, i: usize, stage: Stage) -> Option<String> {
     // Defer the trigger until commit if the referenced row can arrive in a later statement. That
     // happens with a deferrable foreign key. It also happens with logical replication, which
     // replays a statement's rows one at a time.
-    let is_deferred = late_carriers(plan)[i] || plan.has(SUBSCRIBED.of(carrier.table));
+    let is_deferred = is_late(plan, i) || plan.has(SUBSCRIBED.of(carrier.table));
     let when = if is_deferred { " DEFERRABLE INITIALLY DEFERRED" } else { "" };
     Some(format!(
         "CREATE CONSTRAINT TRIGGER {name} AFTER INSERT OR UPDATE ON {table}{when} FOR EACH ROW WHEN ({lacks}) \

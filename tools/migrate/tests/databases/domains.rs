@@ -75,8 +75,10 @@ async fn are_written_in_every_phase(domains: &[&str], key: &str, reference: &str
             ));
         }
         if *phase >= Phase::Swapped {
-            written.push(format!("INSERT INTO c (id_new) VALUES ({n})"));
-            written.push(format!("INSERT INTO o (n, c_id_new) VALUES ({}, {n})", n + 3));
+            // The last gate refuses a new id that is another row's old id.
+            let new = format!("90000000000{n}");
+            written.push(format!("INSERT INTO c (id_new) VALUES ({new})"));
+            written.push(format!("INSERT INTO o (n, c_id_new) VALUES ({}, {new})", n + 3));
         }
         for sql in written {
             let done = session.run(&sql).await;

@@ -34,14 +34,14 @@ pub(crate) struct Ids {
     pub(crate) ids: shared::Ids,
     pub(crate) id_type: IdType,
     options: Options,
-    source: Source,
+    source: HandleOrigin,
     /// `None` unless `with_field` has made this handle. It must be dropped after `ids`.
     derived: Option<Derived>,
 }
 
 /// Where a handle has come from.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Source {
+enum HandleOrigin {
     Opened { pickle_password: bool },
     Pickle,
     ForTest,
@@ -79,13 +79,18 @@ fn options(
 }
 
 impl Ids {
-    fn of(ids: shared::Ids, id_type: Option<IdType>, options: Options, source: Source) -> Self {
+    fn of(
+        ids: shared::Ids,
+        id_type: Option<IdType>,
+        options: Options,
+        source: HandleOrigin,
+    ) -> Self {
         let id_type = id_type.unwrap_or_else(|| IdType::default_of(&ids.scheme()));
         Self { ids, id_type, options, source, derived: None }
     }
 
     fn check_can_travel(&self) -> Result<()> {
-        if self.source == Source::ForTest {
+        if self.source == HandleOrigin::ForTest {
             let why = "cannot pickle a handle from for_test, because each copy would generate the same ids";
             return Err(PyTypeError::new_err(why).into());
         }
@@ -137,7 +142,7 @@ impl Ids {
         let opening = shared::Ids::open(options.clone()).within(process::prepare(py)?);
         let ids = wait(py, opening)?;
         process::flush_log(py);
-        Ok(Self::of(ids, id_type, options, Source::Opened { pickle_password }))
+        Ok(Self::of(ids, id_type, options, HandleOrigin::Opened { pickle_password }))
     }
 
     /// Opens a handle like `Ids(...)`, without blocking the event loop.
@@ -161,7 +166,7 @@ impl Ids {
         let id_type = IdType::of(id_type)?;
         let opening = shared::Ids::open(options.clone()).within(process::prepare(py)?);
         coroutine(py, opening, move |py, ids| {
-            Py::new(py, Self::of(ids, id_type, options, Source::Opened { pickle_password }))
+            Py::new(py, Self::of(ids, id_type, options, HandleOrigin::Opened { pickle_password }))
                 .map(Py::into_any)
         })
     }
@@ -172,7 +177,7 @@ impl Ids {
     fn for_test(scheme: PathBuf, seed: u64, id_type: Option<&Any<'_>>) -> Result<Self> {
         let options = Options::of(path_text(scheme)?);
         let ids = shared::Ids::for_test(&options.scheme, seed)?;
-        Ok(Self::of(ids, IdType::of(id_type)?, options, Source::ForTest))
+        Ok(Self::of(ids, IdType::of(id_type)?, options, HandleOrigin::ForTest))
     }
 
     /// Returns the next id, without blocking the event loop.
@@ -376,7 +381,10 @@ impl Ids {
     /// If this is a test handle, makes it supply `uuid4`, `uuid7` or `ulid`. Any other handle
     /// undoes that.
     fn _install(&self) {
-        stand_ins::set(&self.options.scheme, (self.source == Source::ForTest).then_some(&self.ids));
+        stand_ins::set(
+            &self.options.scheme,
+            (self.source == HandleOrigin::ForTest).then_some(&self.ids),
+        );
     }
 
     /// A pickle contains the arguments and the origin, but no lease state.
@@ -388,8 +396,8 @@ impl Ids {
         }
 
         let origin = match self.source {
-            Source::Pickle | Source::ForTest => options.origin.clone(),
-            Source::Opened { pickle_password } => wait(py, self.ids.origin(pickle_password))?,
+            HandleOrigin::Pickle | HandleOrigin::ForTest => options.origin.clone(),
+            HandleOrigin::Opened { pickle_password } => wait(py, self.ids.origin(pickle_password))?,
         };
 
         let Options { node, spread, declines_reserve, block_bits, .. } = *options;
@@ -412,7 +420,7 @@ impl Ids {
         let options = Options { declines_reserve: !reserve, block_bits, origin, ..options };
         let ids = wait(py, shared::Ids::open(options.clone()).within(process::prepare(py)?))?;
         process::flush_log(py);
-        Ok(Self::of(ids, None, options, Source::Pickle))
+        Ok(Self::of(ids, None, options, HandleOrigin::Pickle))
     }
 
     /// Returns another handle on this lease, or None if all of them were closed.
@@ -443,7 +451,7 @@ impl Drop for Ids {
     fn drop(&mut self) {
         // The next task will load the same pickle, so keep its lease. Release a fixed node id,
         // though, because the next task may run in another process.
-        if self.source == Source::Pickle && self.options.node.is_none() {
+        if self.source == HandleOrigin::Pickle && self.options.node.is_none() {
             return;
         }
 

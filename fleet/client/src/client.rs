@@ -14,7 +14,7 @@ use crate::fallback::{Fallback, Unstarted};
 use crate::ids::Ids;
 use crate::sequence::Sequence;
 use crate::settings::Settings;
-use crate::source::Source;
+use crate::source::Upstream;
 use crate::status::ServerStatus;
 use crate::supply::Supply;
 use crate::transport::{Credentials, Transport};
@@ -108,7 +108,7 @@ impl Client {
     pub fn sequence(&self, name: &str) -> Sequence {
         let settings = Settings { max_age: Duration::MAX, ..self.settings.clone() };
         let transport = Arc::clone(&self.transport);
-        Sequence::new(Supply::new(transport, settings, Source::sequence(name), None))
+        Sequence::new(Supply::new(transport, settings, Upstream::sequence(name), None))
     }
 
     /// What this process knows about each server, in the order of the addresses.
@@ -129,7 +129,7 @@ impl Client {
 
     fn new_ids<S: IdScheme>(&self, namespace: &str, fallback: Option<Arc<Fallback>>) -> Ids<S> {
         let watched = fallback.as_ref().map(Arc::downgrade).unwrap_or_default();
-        let source = Source::ids::<S>(namespace, watched);
+        let source = Upstream::ids::<S>(namespace, watched);
         Ids::new(Supply::new(Arc::clone(&self.transport), self.settings.clone(), source, fallback))
     }
 }

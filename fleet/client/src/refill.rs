@@ -24,7 +24,7 @@ const IDLE: Duration = Duration::from_secs(60);
 const NEVER: Duration = Duration::MAX;
 
 pub(crate) struct Refill {
-    state: Mutex<State>,
+    state: Mutex<Stock>,
     /// The servers, and which one to ask next. Only the fetcher uses this field. It is stored here
     /// so that it survives when an idle fetcher thread ends.
     rotation: Mutex<Rotation>,
@@ -36,7 +36,7 @@ pub(crate) struct Refill {
 }
 
 /// All instants are monotonic time.
-pub(crate) struct State {
+pub(crate) struct Stock {
     pub(crate) buffer: Buffer,
     /// The era in which the buffered values were requested. The era is a number that changes when
     /// the process may have been restored from a snapshot. Other copies of that snapshot would have
@@ -61,7 +61,7 @@ pub(crate) struct State {
 
 impl Refill {
     pub(crate) fn new(buffer: Buffer, rotation: Rotation, stamp: Arc<Stamp>) -> Self {
-        let state = State {
+        let state = Stock {
             buffer,
             era: restore::era(),
             order: None,
@@ -87,7 +87,7 @@ impl Refill {
 
     /// Locks the state, and empties the buffer if the process may be a restored snapshot.
     #[inline]
-    pub(crate) fn lock(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Stock> {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         let era = restore::era();
         if state.era != era {
@@ -101,7 +101,7 @@ impl Refill {
     /// Asks the fetcher thread for a batch. `missing` is how many values the caller still needs.
     pub(crate) fn order(
         self: &Arc<Self>,
-        state: &mut State,
+        state: &mut Stock,
         missing: usize,
         now: Duration,
     ) -> Result<(), Error> {
@@ -119,7 +119,7 @@ impl Refill {
     /// Tells the timer thread to revoke all lanes at this instant or earlier.
     pub(crate) fn revoke_lanes_by(
         self: &Arc<Self>,
-        state: &mut State,
+        state: &mut Stock,
         instant: Duration,
     ) -> Result<(), Error> {
         self.set_alarm(&mut state.timer_runs, &mut state.revoke_lanes_at, instant)
@@ -203,7 +203,7 @@ impl Refill {
 
     fn run_timer(&self) {
         loop {
-            let alarm = |state: &State| state.revoke_lanes_at.min(state.wake_callers_at);
+            let alarm = |state: &Stock| state.revoke_lanes_at.min(state.wake_callers_at);
             let (mut state, due) = self.sleep_until(&self.wake_timer, alarm);
             state.timer_runs = due.is_some();
             let Some(now) = due else { return };
@@ -229,8 +229,8 @@ impl Refill {
     fn sleep_until(
         &self,
         wake: &Condvar,
-        alarm: impl Fn(&State) -> Duration,
-    ) -> (MutexGuard<'_, State>, Option<Duration>) {
+        alarm: impl Fn(&Stock) -> Duration,
+    ) -> (MutexGuard<'_, Stock>, Option<Duration>) {
         let idle_at = SystemClock.monotonic() + IDLE;
         let mut state = self.lock();
 

@@ -11,7 +11,7 @@ use crate::batch::Batch;
 use crate::breaker::Breaker;
 use crate::ceiling::Ceiling;
 use crate::error::Error;
-use crate::source::Source;
+use crate::source::Upstream;
 use crate::transport::{Failure, Transport};
 
 /// How long a check of a server's scheme is trusted. A server may restart with other settings
@@ -25,7 +25,7 @@ const QUICK: u32 = 4;
 /// The state of all servers for one namespace or sequence.
 pub(crate) struct Rotation {
     transport: Arc<Transport>,
-    source: Source,
+    source: Upstream,
     servers: Vec<ServerState>,
     /// Index of the server whose turn is next, modulo the number of servers.
     turn: usize,
@@ -47,7 +47,7 @@ pub(crate) struct Outage {
 }
 
 impl Rotation {
-    pub(crate) fn new(transport: Arc<Transport>, source: Source) -> Self {
+    pub(crate) fn new(transport: Arc<Transport>, source: Upstream) -> Self {
         let server = ServerState {
             breaker: Breaker::default(),
             scheme_checked_until: Duration::ZERO,

@@ -20,7 +20,7 @@ type ReadIds = fn(&[u8], usize) -> Option<(Batch, u64)>;
 
 /// A namespace or a sequence on the servers.
 #[derive(Clone)]
-pub(crate) struct Source {
+pub(crate) struct Upstream {
     pub(crate) name: String,
     /// `None` for a sequence.
     ids: Option<ExpectedIds>,
@@ -37,7 +37,7 @@ struct ExpectedIds {
     fallback: Weak<Fallback>,
 }
 
-impl Source {
+impl Upstream {
     pub(crate) fn ids<S: IdScheme>(namespace: &str, fallback: Weak<Fallback>) -> Self {
         let ids = ExpectedIds { scheme: Scheme::of::<S>(), read: read_ids::<S>, fallback };
         Self { name: namespace.into(), ids: Some(ids) }

@@ -19,10 +19,10 @@ use crate::buffer::Buffer;
 use crate::error::Error;
 use crate::fallback::Fallback;
 use crate::lane::Stamp;
-use crate::refill::{Refill, State};
+use crate::refill::{Refill, Stock};
 use crate::rotation::Rotation;
 use crate::settings::Settings;
-use crate::source::Source;
+use crate::source::Upstream;
 use crate::status::Status;
 use crate::transport::Transport;
 
@@ -35,7 +35,7 @@ const CHUNK: usize = 1_024;
 
 pub(crate) struct Supply {
     pub(crate) stamp: Arc<Stamp>,
-    pub(crate) source: Source,
+    pub(crate) source: Upstream,
     transport: Arc<Transport>,
     settings: Settings,
     fallback: Option<Arc<Fallback>>,
@@ -63,7 +63,7 @@ impl Supply {
     pub(crate) fn new(
         transport: Arc<Transport>,
         settings: Settings,
-        source: Source,
+        source: Upstream,
         fallback: Option<Arc<Fallback>>,
     ) -> Self {
         let stamp = Arc::new(Stamp::new());
@@ -248,7 +248,7 @@ impl Supply {
     /// and the instant at which they expire.
     fn attempt(
         &self,
-        state: &mut State,
+        state: &mut Stock,
         out: &mut [u128],
         wanted: usize,
         now: Duration,
@@ -279,7 +279,7 @@ impl Supply {
     fn fall_back(
         &self,
         fallback: &Fallback,
-        state: &mut State,
+        state: &mut Stock,
         out: &mut [u128],
         now: Duration,
     ) -> Result<(usize, Duration), Empty> {
@@ -299,7 +299,7 @@ impl Supply {
         Ok((count, now.saturating_add(self.settings.max_age)))
     }
 
-    fn timeout_error(&self, state: &State, stall: Option<Stall>) -> Error {
+    fn timeout_error(&self, state: &Stock, stall: Option<Stall>) -> Error {
         let reasons = match state.outage.as_ref().map(|outage| &outage.error) {
             Some(Error::Unavailable(reasons)) => reasons.clone(),
             Some(refusal) => return refusal.clone(),

@@ -34,7 +34,7 @@ pub(crate) struct Claim {
     /// return later ones when it releases the block, and the store can then rightly grant them to
     /// the next holder. So only an overlap before this tick proves a conflict.
     pub(crate) settled: u64,
-    pub(crate) state: State,
+    pub(crate) state: Standing,
     /// If this member gave up the block because an older claim has it too: that claim's member id
     /// and serial number.
     pub(crate) yielded_to: Option<(u64, u64)>,
@@ -43,7 +43,7 @@ pub(crate) struct Claim {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum State {
+pub(crate) enum Standing {
     /// The member's store cannot have given the block to another process.
     Held,
     /// The member has no window and has not heard from its store, so it may have lost the block.
@@ -64,7 +64,7 @@ impl Claim {
             since,
             ticks: 0..0,
             settled: 0,
-            state: State::Held,
+            state: Standing::Held,
             yielded_to: None,
             rate: None,
         }
@@ -76,11 +76,11 @@ impl Claim {
     }
 
     pub(crate) fn is_held(&self) -> bool {
-        self.state == State::Held
+        self.state == Standing::Held
     }
 
     pub(crate) fn has_ended(&self) -> bool {
-        self.state == State::Ended
+        self.state == Standing::Ended
     }
 
     /// Whether both claims are about one id space: the same namespace, layout, tick and epoch.

@@ -16,7 +16,7 @@ use std::net::SocketAddr;
 use idgen_core::{UnixTime, Window};
 use idgen_lease::{Block, Realm};
 
-use crate::claim::{Claim, State};
+use crate::claim::{Claim, Standing};
 use crate::clock::Now;
 use crate::conflict::Conflict;
 use crate::message::Identity;
@@ -182,7 +182,7 @@ impl Ledger {
         self.claims.entry(serial).and_modify(|own| own.is_closed = true);
         let Some(claim) = self.open(serial) else { return };
         claim.ticks.end = reached.clamp(claim.ticks.start, claim.ticks.end);
-        claim.state = State::Ended;
+        claim.state = Standing::Ended;
         self.has_changed = true;
         self.update_conflicts(serial);
     }
@@ -242,7 +242,7 @@ impl Ledger {
 
             // Of two members that both hold the node id, the newer one gives way.
             if is_proven && Seniority::of(&ours, self.member) > Seniority::of(theirs, member.id) {
-                own.claim.state = State::Ended;
+                own.claim.state = Standing::Ended;
                 own.claim.yielded_to = Some((member.id, theirs.serial));
                 own.barred_by = Some(OlderClaim { holder: member.address, end: None });
                 self.has_changed = true;
@@ -325,7 +325,7 @@ impl Own {
         let passed = self.realm.tick_at(UnixTime::from_nanos(now.wall.as_nanos() - SETTLING));
         Claim {
             settled: passed.unwrap_or(0).clamp(ticks.start, ticks.end),
-            state: if is_held { State::Held } else { State::Unconfirmed },
+            state: if is_held { Standing::Held } else { Standing::Unconfirmed },
             ..self.claim.clone()
         }
     }

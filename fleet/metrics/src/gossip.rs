@@ -35,9 +35,9 @@ impl GossipSnapshot {
 }
 
 #[derive(Clone)]
-pub(crate) struct Source(pub(crate) Arc<dyn Fn() -> Option<GossipSnapshot> + Send + Sync>);
+pub(crate) struct GossipSource(pub(crate) Arc<dyn Fn() -> Option<GossipSnapshot> + Send + Sync>);
 
-impl fmt::Debug for Source {
+impl fmt::Debug for GossipSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Source").finish_non_exhaustive()
     }

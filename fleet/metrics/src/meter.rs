@@ -132,12 +132,12 @@ struct Calls {
     pending: PendingCalls,
     /// Counts the untimed calls of each thread.
     slots: Slots,
-    state: Mutex<State>,
+    state: Mutex<Measurements>,
 }
 
 /// The measurements of the calls that are no longer pending.
 #[derive(Debug, Default)]
-struct State {
+struct Measurements {
     history: History,
     /// Finds repeated ids.
     detector: Detector,
@@ -151,7 +151,7 @@ struct State {
     drained: Vec<PendingCall>,
 }
 
-impl State {
+impl Measurements {
     /// Records one call, which returned at least one id.
     ///
     /// This is always inlined, so that the compiler removes the loops and divisions for a single id.
@@ -401,7 +401,7 @@ impl Meter {
     }
 
     /// Locks the state, and records the pending calls in it.
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, Measurements> {
         let calls = self.0.calls.here();
         let mut state = lock(&calls.state);
 
@@ -415,7 +415,7 @@ impl Meter {
     }
 
     /// Like `state`, but also records the untimed calls of all threads.
-    fn complete_state(&self) -> MutexGuard<'_, State> {
+    fn complete_state(&self) -> MutexGuard<'_, Measurements> {
         let mut state = self.state();
         for slot in self.0.calls.here().slots.iter() {
             state.collect(slot);

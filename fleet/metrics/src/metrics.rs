@@ -17,7 +17,7 @@ use crate::clock::{ProcessClockIfStarted, ReportingClock, SampledClock};
 use crate::dual_write::{DualWriteSnapshot, DualWriteSource};
 use crate::exposition;
 use crate::failed_opens::FailedOpens;
-use crate::gossip::{GossipSnapshot, Source};
+use crate::gossip::{GossipSnapshot, GossipSource};
 use crate::inherited::Inherited;
 use crate::meter::{Meter, Meters, OpenedGenerator};
 use crate::metered::Metered;
@@ -47,7 +47,7 @@ pub struct Metrics {
 struct Sources {
     requests: BTreeMap<&'static str, Requests>,
     sequences: Option<Sequences>,
-    gossip: Option<Source>,
+    gossip: Option<GossipSource>,
     dual_writes: BTreeMap<String, DualWriteSource>,
 }
 
@@ -168,7 +168,7 @@ impl Metrics {
         &self,
         source: impl Fn() -> Option<GossipSnapshot> + Send + Sync + 'static,
     ) {
-        let source = Source(Arc::new(source));
+        let source = GossipSource(Arc::new(source));
         self.sources.lock().update(|sources| sources.gossip = Some(source.clone()));
     }
 

@@ -59,11 +59,11 @@ impl Outcome {
 pub struct Requests {
     clock: Arc<SampledClock>,
     protocol: &'static str,
-    state: Arc<PerProcess<Mutex<State>>>,
+    state: Arc<PerProcess<Mutex<RequestCounts>>>,
 }
 
 #[derive(Default)]
-struct State {
+struct RequestCounts {
     history: History,
     /// Indexed by `Outcome as usize`, so `OUTCOMES` must list the variants in declaration order.
     outcomes: [u64; OUTCOMES.len()],

@@ -19,7 +19,7 @@ pub(crate) struct Access {
     pub(crate) anonymous: Option<Anonymous>,
 }
 
-/// The permissions of clients without a token, for each [`Source`] that is not refused. Both
+/// The permissions of clients without a token, for each [`Provenance`] that is not refused. Both
 /// share one rate limit.
 pub(crate) struct Anonymous {
     direct: Arc<Caller>,
@@ -28,7 +28,7 @@ pub(crate) struct Anonymous {
 
 /// Where a request comes from, as far as its headers show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Source {
+pub(crate) enum Provenance {
     /// Nothing suggests a web page of another origin.
     Direct,
     /// The server listens on loopback, and a browser names another host. A proxy may have passed
@@ -84,9 +84,9 @@ impl Access {
     pub(crate) fn caller(
         &self,
         token: Option<&[u8]>,
-        source: Source,
+        source: Provenance,
     ) -> Result<&Arc<Caller>, Refusal> {
-        if source == Source::OtherSite {
+        if source == Provenance::OtherSite {
             return Err(Reason::Forbidden.because("pages from other sites may not use this server"));
         }
 
@@ -135,13 +135,13 @@ impl Anonymous {
         Self { direct: direct.into(), unknown_host: unknown_host.into() }
     }
 
-    fn caller(&self, source: Source) -> Result<&Arc<Caller>, Refusal> {
+    fn caller(&self, source: Provenance) -> Result<&Arc<Caller>, Refusal> {
         match source {
-            Source::Direct => Ok(&self.direct),
-            Source::UnknownHost => Ok(&self.unknown_host),
-            Source::RefusedHost => Err(Reason::Forbidden
+            Provenance::Direct => Ok(&self.direct),
+            Provenance::UnknownHost => Ok(&self.unknown_host),
+            Provenance::RefusedHost => Err(Reason::Forbidden
                 .because("the name in the Host header is not listed in --allow-host")),
-            Source::OtherOrigin | Source::OtherSite => Err(Reason::Forbidden.because(
+            Provenance::OtherOrigin | Provenance::OtherSite => Err(Reason::Forbidden.because(
                 "pages from other sites and ports need a token to use this server; if a proxy \
                  serves both, make it forward the Host header, or pass its name to --allow-host",
             )),

@@ -18,7 +18,7 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(15);
 const CERTIFICATE_INTERVAL: Duration = Duration::from_secs(3_600);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum State {
+pub(crate) enum Readiness {
     Ready,
     /// The server issues what its clients ask for, but something needs attention.
     Degraded,
@@ -32,12 +32,12 @@ pub(crate) enum State {
 }
 
 pub(crate) struct Report {
-    pub(crate) state: State,
+    pub(crate) state: Readiness,
     /// Empty only if the state is `Ready`.
     pub(crate) problems: Vec<String>,
 }
 
-impl State {
+impl Readiness {
     /// Whether a load balancer should send requests.
     pub(crate) const fn is_ready(self) -> bool {
         matches!(self, Self::Ready | Self::Degraded)
@@ -63,8 +63,8 @@ impl Report {
                 problems.insert(0, problem);
                 state
             }
-            None if problems.is_empty() => State::Ready,
-            None => State::Degraded,
+            None if problems.is_empty() => Readiness::Ready,
+            None => Readiness::Degraded,
         };
         Self { state, problems }
     }
@@ -97,9 +97,13 @@ fn logged_statuses(service: &Service) -> Vec<Status> {
 
 /// Returns the state and its explanation if the server is stopping, or for the first required
 /// generator that cannot issue ids.
-fn obstacle(service: &Service, sequences: &[Status], advice: &Advice) -> Option<(State, String)> {
+fn obstacle(
+    service: &Service,
+    sequences: &[Status],
+    advice: &Advice,
+) -> Option<(Readiness, String)> {
     if service.is_draining() {
-        return Some((State::Draining, "the server is stopping".into()));
+        return Some((Readiness::Draining, "the server is stopping".into()));
     }
 
     // If the operator has named no generator and no client has used one, the server may be meant
@@ -116,10 +120,10 @@ fn obstacle(service: &Service, sequences: &[Status], advice: &Advice) -> Option<
     service.generators.required().find_map(|generator| match generator {
         Ok(served) if served.can_issue() => None,
         Ok(served) => {
-            let state = if is_spare(served) { State::Degraded } else { State::Unavailable };
+            let state = if is_spare(served) { Readiness::Degraded } else { Readiness::Unavailable };
             Some((state, format!("{} cannot issue ids", served.scheme().name)))
         }
-        Err(refusal) => Some((State::Starting, refusal.told(advice.shows_store).message)),
+        Err(refusal) => Some((Readiness::Starting, refusal.told(advice.shows_store).message)),
     })
 }
 

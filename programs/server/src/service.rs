@@ -19,7 +19,7 @@ use sha2::{Digest, Sha256};
 use tokio::time::Instant;
 use tracing::{error, info, warn};
 
-use crate::access::{Caller, Source};
+use crate::access::{Caller, Provenance};
 use crate::advice::Advice;
 use crate::arguments::Arguments;
 use crate::config::{Config, Limits};
@@ -129,7 +129,7 @@ impl Service {
     pub(crate) fn caller(
         &self,
         token: Option<&[u8]>,
-        source: Source,
+        source: Provenance,
     ) -> Result<Arc<Caller>, Refusal> {
         self.config().access.caller(token, source).cloned()
     }

@@ -13,10 +13,10 @@ const NANOS_PER_MILLI: i128 = 1_000_000;
 
 #[napi]
 pub struct NativeScheme {
-    source: Source,
+    source: SchemeOrigin,
 }
 
-enum Source {
+enum SchemeOrigin {
     Fixed(Box<Scheme>),
     /// The scheme of a handle changes if the fleet changes its layout.
     Handle(Rc<Slot<Ids>>),
@@ -35,7 +35,7 @@ pub struct Inspection {
 
 #[napi]
 pub fn find_scheme(scheme: String) -> napi::Result<NativeScheme, Code> {
-    throwing(|| Ok(NativeScheme { source: Source::Fixed(Scheme::find(&scheme)?.into()) }))
+    throwing(|| Ok(NativeScheme { source: SchemeOrigin::Fixed(Scheme::find(&scheme)?.into()) }))
 }
 
 #[napi(catch_unwind)]
@@ -125,13 +125,13 @@ impl NativeScheme {
 
 impl NativeScheme {
     pub(crate) fn of_handle(handle: Rc<Slot<Ids>>) -> Self {
-        Self { source: Source::Handle(handle) }
+        Self { source: SchemeOrigin::Handle(handle) }
     }
 
     fn now(&self) -> Result<Scheme, Error> {
         match &self.source {
-            Source::Fixed(scheme) => Ok(**scheme),
-            Source::Handle(slot) => Ok(slot.get()?.scheme()),
+            SchemeOrigin::Fixed(scheme) => Ok(**scheme),
+            SchemeOrigin::Handle(slot) => Ok(slot.get()?.scheme()),
         }
     }
 }

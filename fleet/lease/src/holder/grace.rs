@@ -15,10 +15,10 @@ const LENGTH: Duration = Duration::from_secs(5);
 
 /// The grace period of one process. All times are monotonic.
 #[derive(Default)]
-pub(crate) struct Grace(Mutex<State>);
+pub(crate) struct Grace(Mutex<GracePeriod>);
 
 #[derive(Default)]
-struct State {
+struct GracePeriod {
     /// Whether the process was thawed, and has had neither a window nor a waiting call since.
     is_thawed: bool,
     /// The end of the latest period.
@@ -44,7 +44,7 @@ impl Grace {
     pub(crate) fn wait_limit(&self, stalled_at: Duration, now: Duration) -> Duration {
         let mut state = lock(&self.0);
         if state.is_thawed {
-            *state = State { is_thawed: false, end: Some(now + LENGTH) };
+            *state = GracePeriod { is_thawed: false, end: Some(now + LENGTH) };
         }
 
         // The call may have stalled before the process was frozen.

@@ -19,7 +19,7 @@ use crate::process::lock;
 pub(crate) fn on_thread<T: Send + 'static>(
     function: impl FnOnce(&AtomicBool) -> T + Send + 'static,
 ) -> io::Result<OnThread<T>> {
-    let state = Mutex::new(State { result: None, waker: None });
+    let state = Mutex::new(Completion { result: None, waker: None });
     let shared = Arc::new(Shared { state, is_dropped: AtomicBool::new(false) });
     let thread_shared = Arc::clone(&shared);
     let thread = idgen_fork::spawn("idgen-start", move || {
@@ -51,12 +51,12 @@ pub(crate) struct OnThread<T> {
 }
 
 struct Shared<T> {
-    state: Mutex<State<T>>,
+    state: Mutex<Completion<T>>,
     /// Set when the future is dropped. It guards no data, so relaxed ordering is enough.
     is_dropped: AtomicBool,
 }
 
-struct State<T> {
+struct Completion<T> {
     /// What the function returned, or what it panicked with.
     result: Option<thread::Result<T>>,
     waker: Option<Waker>,

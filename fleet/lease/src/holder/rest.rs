@@ -55,12 +55,12 @@ pub(crate) struct Activity {
 /// store.
 #[derive(Default)]
 pub(crate) struct Rest {
-    state: Mutex<State>,
+    state: Mutex<Idleness>,
     woken: Condvar,
 }
 
 #[derive(Default)]
-struct State {
+struct Idleness {
     phase: Phase,
     /// The sample that was taken when the lease was last seen in use. Idle time counts from it.
     last_active: Option<Activity>,
@@ -146,7 +146,7 @@ impl Rest {
     /// Blocks while the lease is `Waking`: until the keeper thread has a new window, or `at_most`
     /// has passed.
     pub(crate) fn wait_until_awake(&self, at_most: Duration) {
-        let is_waking = |state: &mut State| state.phase == Phase::Waking;
+        let is_waking = |state: &mut Idleness| state.phase == Phase::Waking;
         let waited = self.woken.wait_timeout_while(lock(&self.state), at_most, is_waking);
         let (mut state, wait) = waited.unwrap_or_else(PoisonError::into_inner);
         if wait.timed_out() {
@@ -157,7 +157,7 @@ impl Rest {
     }
 }
 
-impl State {
+impl Idleness {
     fn end_rest(&mut self) {
         self.last_active = None;
         if self.phase == Phase::Resting {

@@ -174,13 +174,13 @@ struct Sleeper {
 
 #[derive(Default)]
 struct Timer {
-    state: Mutex<State>,
+    state: Mutex<Alarms>,
     /// Notified when a sleep becomes the first to end.
     changed: Condvar,
 }
 
 #[derive(Default)]
-struct State {
+struct Alarms {
     sleepers: BTreeMap<Key, Sleeper>,
     last_number: u64,
     is_running: bool,

@@ -29,7 +29,7 @@ pub struct Following(Arc<Stores>);
 struct Stores {
     from: Arc<dyn Records>,
     to: Client,
-    /// A packed [`State`].
+    /// A packed [`MoveProgress`].
     state: AtomicU64,
     has_ever_moved: AtomicBool,
 }
@@ -56,13 +56,13 @@ impl Side {
 
 /// What this process knows of the move.
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct State {
+struct MoveProgress {
     in_use: Side,
     /// The seal that this process has seen on the store in use, or 0. A seal has 63 bits.
     seal: u64,
 }
 
-impl State {
+impl MoveProgress {
     /// No move is under way, and the fleet is on the first store.
     const UNMOVED: Self = Self { in_use: Side::First, seal: 0 };
 
@@ -83,7 +83,7 @@ impl State {
 impl Following {
     /// Creates the store. Sends nothing yet.
     pub fn new(from: Arc<dyn Records>, to: Client) -> Self {
-        let state = AtomicU64::new(State::UNMOVED.pack());
+        let state = AtomicU64::new(MoveProgress::UNMOVED.pack());
         Self(Arc::new(Stores { from, to, state, has_ever_moved: AtomicBool::new(false) }))
     }
 
@@ -98,7 +98,7 @@ impl Following {
     /// # Errors
     /// If that store cannot be reached.
     pub fn is_sealed(&self) -> Result<bool, StoreError> {
-        Ok(self.has_moved() || self.refresh_seal()? != State::UNMOVED)
+        Ok(self.has_moved() || self.refresh_seal()? != MoveProgress::UNMOVED)
     }
 
     /// Asks both stores whether the fleet has moved, and changes to the other store if it has.
@@ -120,7 +120,7 @@ impl Following {
 
                 // If the fleet is moving back, that store's client still remembers its old seal.
                 other_store.reopen();
-                self.replace_state(seen, State { in_use: seen.in_use.other(), seal: 0 });
+                self.replace_state(seen, MoveProgress { in_use: seen.in_use.other(), seal: 0 });
             }
             // Without a sign of a move, a failure of the other store must not stop ids.
             _ if !seen.has_seal() => {}
@@ -155,7 +155,7 @@ impl Following {
     }
 
     /// Whether the other store shows the end of a move from the store in use.
-    fn has_arrived(&self, seen: State) -> Result<bool, StoreError> {
+    fn has_arrived(&self, seen: MoveProgress) -> Result<bool, StoreError> {
         let current_store = self.store(seen.in_use);
         let other_store = self.store(seen.in_use.other());
 
@@ -178,22 +178,22 @@ impl Following {
     }
 
     /// Looks for a seal on the store in use, and returns the state.
-    fn refresh_seal(&self) -> Result<State, StoreError> {
+    fn refresh_seal(&self) -> Result<MoveProgress, StoreError> {
         let old = self.state();
         if !old.has_seal()
             && let Door::Sealed { seal, .. } = self.store(old.in_use).fleet()?.door
         {
-            self.replace_state(old, State { seal, ..old });
+            self.replace_state(old, MoveProgress { seal, ..old });
         }
         Ok(self.state())
     }
 
-    fn state(&self) -> State {
-        State::unpack(self.0.state.load(Ordering::Relaxed))
+    fn state(&self) -> MoveProgress {
+        MoveProgress::unpack(self.0.state.load(Ordering::Relaxed))
     }
 
     /// Does nothing if another thread has changed the state since `old` was read.
-    fn replace_state(&self, old: State, new: State) {
+    fn replace_state(&self, old: MoveProgress, new: MoveProgress) {
         let state = &self.0.state;
         _ = state.compare_exchange(old.pack(), new.pack(), Ordering::Relaxed, Ordering::Relaxed);
     }
@@ -342,7 +342,7 @@ impl FollowingHold {
     /// Whether this process already knows that the fleet is leaving the hold's store, or has left it.
     fn is_store_outdated(&self) -> bool {
         match self.side {
-            Side::First => self.stores.state() != State::UNMOVED,
+            Side::First => self.stores.state() != MoveProgress::UNMOVED,
             Side::Next => !self.stores.has_moved(),
         }
     }

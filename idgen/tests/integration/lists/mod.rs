@@ -160,7 +160,10 @@ fn each_kind_of_store_has_a_feature_in_all_stores() {
             panic!("add {kind:?} to of_address in fleet/store/src/connect.rs: {error}");
         }
     }
-    for feature in features.keys().filter(|name| name.starts_with("store-")) {
+
+    // The app chooses its TLS provider.
+    let is_store = |name: &&String| name.starts_with("store-") && !name.starts_with("store-tls-");
+    for feature in features.keys().filter(is_store) {
         let is_in_all = has(&features["all-stores"], feature);
         assert!(is_in_all, "add {feature} to the feature all-stores in idgen/Cargo.toml");
     }

@@ -69,7 +69,7 @@ pub(crate) struct NodeIds {
     #[command(flatten)]
     custom: Custom,
     #[command(flatten)]
-    pub(crate) state: state::State,
+    pub(crate) state: state::StoreFlags,
     /// The scheme that the flags select. It is cached, because the configuration file may be a
     /// pipe, which can be read only once.
     #[arg(skip)]

@@ -11,7 +11,7 @@ use idgen::lease::Realm;
 use idgen::{AnyIds, Recipe, Scheme};
 
 use crate::exit::Failure;
-use crate::leases::state::{State, failure, is_built_in};
+use crate::leases::state::{StoreFlags, failure, is_built_in};
 
 /// Returns the scheme and the namespace under which node ids are leased.
 ///
@@ -20,7 +20,7 @@ use crate::leases::state::{State, failure, is_built_in};
 pub(crate) fn realm(
     scheme: Scheme,
     original: Option<Scheme>,
-    state: &State,
+    state: &StoreFlags,
 ) -> Result<Realm, Failure> {
     let own = if original.is_some() { Realm::by_layout(scheme) } else { Realm::of(scheme) };
     if let Some(namespace) = state.namespace {
@@ -53,7 +53,7 @@ pub(crate) fn realm(
 pub(crate) fn lease(
     recipe: Recipe,
     original: Option<Scheme>,
-    state: &State,
+    state: &StoreFlags,
     window: Option<Duration>,
 ) -> Result<AnyIds, Failure> {
     let realm = realm(recipe.scheme, original, state)?;

@@ -14,7 +14,7 @@ use crate::leases::{copies, folders};
 use crate::scheme::choice;
 
 #[derive(Args, Clone, Debug)]
-pub(crate) struct State {
+pub(crate) struct StoreFlags {
     /// Store for node ids: a shared one such as redis://cache or postgres://app@db/shop, or
     /// this-machine for the state folder [default: $IDGEN_STORE]
     #[arg(long, value_name = "URL", conflicts_with_all = ["state", "replica"])]
@@ -70,7 +70,7 @@ pub(crate) fn is_server(address: &str) -> bool {
     !["", THIS_MACHINE].contains(&address.trim())
 }
 
-impl State {
+impl StoreFlags {
     /// Returns the server of `--store`, the folder of `--state`, or the default store.
     pub(crate) fn place(&self) -> Result<Place, Failure> {
         if let Some(address) = self.address() {

@@ -15,7 +15,7 @@ use idgen::lease::choice::database_nodes;
 use idgen::lease::fleet::{Records, held_in, may_grant};
 
 use crate::exit::{Failure, note, without_passwords};
-use crate::leases::state::{self, State};
+use crate::leases::state::{self, StoreFlags};
 
 /// The flags that say which node ids are safe for a database.
 #[derive(Args, Debug)]
@@ -100,7 +100,7 @@ impl Unleased {
     /// Asks the store about each node id. A store that cannot be read is an error only if a flag
     /// names it, because the default may be a lender, or unreachable from here.
     fn verdicts(&self, realm: Realm, nodes: &[u64]) -> Result<Vec<Verdict>, Failure> {
-        let state = State {
+        let state = StoreFlags {
             store: self.store.clone(),
             state: self.state.clone(),
             replica: None,

@@ -15,7 +15,7 @@ use serde_json::{Map, Value};
 use tokio::time::timeout;
 
 use super::source;
-use crate::access::{Caller, Source};
+use crate::access::{Caller, Provenance};
 use crate::data::Parameter;
 use crate::refusal::{Reason, Refusal};
 use crate::service::Service;
@@ -27,7 +27,7 @@ const MAX_BODY_BYTES: usize = 4 * 1_024;
 pub(super) struct Call {
     pub(super) service: Arc<Service>,
     head: Parts,
-    source: Source,
+    source: Provenance,
 }
 
 /// The name of a namespace or a sequence, from the path.

@@ -8,7 +8,7 @@ use std::net::IpAddr;
 
 use axum::http::HeaderMap;
 
-use crate::access::Source;
+use crate::access::Provenance;
 use crate::arguments::Arguments;
 
 /// The headers that matter here. A value that is not text is empty, and so matches no name.
@@ -24,7 +24,7 @@ struct Seen<'a> {
     agent: Option<&'a str>,
 }
 
-pub(super) fn of(headers: &HeaderMap, arguments: &Arguments) -> Source {
+pub(super) fn of(headers: &HeaderMap, arguments: &Arguments) -> Provenance {
     let seen = Seen::read(headers);
     let hosts = &arguments.allowed_hosts;
     let is_listed = |name: &str| hosts.iter().any(|host| name_of(host).eq_ignore_ascii_case(name));
@@ -33,19 +33,19 @@ pub(super) fn of(headers: &HeaderMap, arguments: &Arguments) -> Source {
     // The first matching arm wins, so the sources that are refused come first, and the most trusted
     // one comes last.
     match seen.fetch_site {
-        Some("cross-site") => Source::OtherSite,
-        Some("same-site") => Source::OtherOrigin,
-        None if seen.names_other_origin(hosts) => Source::OtherOrigin,
-        _ if is_unknown && !hosts.is_empty() => Source::RefusedHost,
+        Some("cross-site") => Provenance::OtherSite,
+        Some("same-site") => Provenance::OtherOrigin,
+        None if seen.names_other_origin(hosts) => Provenance::OtherOrigin,
+        _ if is_unknown && !hosts.is_empty() => Provenance::RefusedHost,
         // Suspect DNS rebinding only on loopback. A server on a public address cannot know all the
         // names under which clients legitimately reach it.
         _ if is_unknown
             && seen.is_from_browser()
             && arguments.listen.ip().to_canonical().is_loopback() =>
         {
-            Source::UnknownHost
+            Provenance::UnknownHost
         }
-        _ => Source::Direct,
+        _ => Provenance::Direct,
     }
 }
 

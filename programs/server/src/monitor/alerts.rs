@@ -4,7 +4,7 @@
 use idgen_metrics::{Severity, Snapshot};
 use serde::Serialize;
 
-use super::fleet::{self, State};
+use super::fleet::{self, NodeHealth};
 use super::lending::Accounts;
 use super::survey::Survey;
 use crate::advice::Advice;
@@ -110,7 +110,7 @@ pub(super) fn firing(
         alerts.push(Alert { detail: survey.error.clone(), ..STORE_UNREADABLE });
     }
     if !report.state.is_ready() {
-        let alert = if report.state == health::State::Starting { STARTING } else { NOT_READY };
+        let alert = if report.state == health::Readiness::Starting { STARTING } else { NOT_READY };
         alerts.push(Alert { detail: report.problems.first().cloned(), ..alert });
     }
 
@@ -133,8 +133,8 @@ pub(super) fn firing(
 
     let place = &service.place;
     let of_fleet = [
-        Alert { subjects: fleet::nodes_in(State::Damaged, survey, place), ..RECORD_DAMAGED },
-        Alert { subjects: fleet::nodes_in(State::Silent, survey, place), ..HOLDER_SILENT },
+        Alert { subjects: fleet::nodes_in(NodeHealth::Damaged, survey, place), ..RECORD_DAMAGED },
+        Alert { subjects: fleet::nodes_in(NodeHealth::Silent, survey, place), ..HOLDER_SILENT },
         Alert { subjects: fleet::crowded(survey), ..NODE_IDS_LOW },
         Alert { subjects: accounts.near_cap(), ..TOKEN_NEAR_CAP },
         Alert {

@@ -25,7 +25,7 @@ const SILENT_SECONDS: f64 = 25.0;
 /// The state of a node id. The variants are ordered from most to least urgent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(super) enum State {
+pub(super) enum NodeHealth {
     /// The record cannot be read.
     Damaged,
     /// The holder's heartbeat is overdue.
@@ -63,7 +63,7 @@ pub(super) fn describe(
 }
 
 /// Lists the node ids that are in the state `wanted`, each as a label such as `snowflake 7`.
-pub(super) fn nodes_in(wanted: State, survey: &Survey, place: &Place) -> Vec<String> {
+pub(super) fn nodes_in(wanted: NodeHealth, survey: &Survey, place: &Place) -> Vec<String> {
     let names = survey.namespaces.iter().flat_map(|records| {
         let nodes = records.nodes.iter().filter(move |node| records.state(node, place) == wanted);
         nodes.map(|node| format!("{} {}", records.scheme.name, node.block.first()))
@@ -86,11 +86,14 @@ fn namespace(records: &Records, place: &Place, own: Option<Block>) -> Value {
 
     // Hide node ids that have been free for long. One without a write time stays, because `None` is
     // less than any `Some`. Then list this replica's node id first, and the rest by urgency.
-    nodes.retain(|&(state, node)| state != State::Free || records.age(node) < Some(FREE_SECONDS));
+    nodes.retain(|&(state, node)| {
+        state != NodeHealth::Free || records.age(node) < Some(FREE_SECONDS)
+    });
     nodes.sort_by_key(|&(state, node)| (Reverse(own == Some(node.block)), state));
 
     let listed = nodes.iter().take(MAX_NODES).map(|&(state, node)| {
-        let window_left = if state == State::Active { records.window_left(node) } else { None };
+        let window_left =
+            if state == NodeHealth::Active { records.window_left(node) } else { None };
         json!({
             "first": node.block.first().to_string(),
             "last": node.block.last().to_string(),
@@ -112,17 +115,19 @@ fn namespace(records: &Records, place: &Place, own: Option<Block>) -> Value {
 }
 
 impl Records {
-    fn state(&self, node: &NodeState, place: &Place) -> State {
+    fn state(&self, node: &NodeState, place: &Place) -> NodeHealth {
         // The first matching arm wins.
         match (self.age(node), self.window_left(node)) {
-            _ if node.damaged => State::Damaged,
-            _ if node.holder != Some(node.block) => State::Free,
-            (None, _) => State::Starting,
+            _ if node.damaged => NodeHealth::Damaged,
+            _ if node.holder != Some(node.block) => NodeHealth::Free,
+            (None, _) => NodeHealth::Starting,
             // A holder in a state folder is never silent: its file lock proves that it is alive.
-            _ if self.lag(node) > Some(SILENT_SECONDS) && place.folder().is_none() => State::Silent,
-            (_, None) => State::Held,
-            (_, Some(left)) if left > 0.0 => State::Active,
-            _ => State::Idle,
+            _ if self.lag(node) > Some(SILENT_SECONDS) && place.folder().is_none() => {
+                NodeHealth::Silent
+            }
+            (_, None) => NodeHealth::Held,
+            (_, Some(left)) if left > 0.0 => NodeHealth::Active,
+            _ => NodeHealth::Idle,
         }
     }
 

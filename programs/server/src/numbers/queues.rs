@@ -67,11 +67,11 @@ pub(super) struct Take {
 pub(super) struct Queues {
     pub(super) sequences: Sequences,
     pub(super) creations: Creations,
-    state: Mutex<State>,
+    state: Mutex<WaitingJobs>,
 }
 
 #[derive(Default)]
-struct State {
+struct WaitingJobs {
     /// A subject is here while it has a thread, or is in `turns`.
     waiting: HashMap<Subject, VecDeque<Job>>,
     /// The queues that wait for a thread, in the order of their turns.
@@ -213,12 +213,12 @@ impl Queues {
         }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, WaitingJobs> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl State {
+impl WaitingJobs {
     fn check_no_pause(&self) -> Result<(), Refusal> {
         match &self.pause {
             Some((began, refusal)) if began.elapsed() < PAUSE => Err(refusal.clone()),

@@ -11,7 +11,7 @@ use tracing::info;
 use super::command::{Command, OK};
 use super::transaction::{Effect, Reads};
 use super::wire;
-use crate::access::{Caller, Source};
+use crate::access::{Caller, Provenance};
 use crate::log::ACCESS;
 use crate::memory::{Reservation, UNCOUNTED};
 use crate::refusal::{Reason, Refusal};
@@ -72,7 +72,7 @@ pub(super) fn refuse(out: &mut Vec<u8>, refusal: &Refusal) {
 
 impl<'a> Session<'a> {
     pub(super) fn new(service: &'a Service, requests: &'a Requests, peer: SocketAddr) -> Self {
-        let caller = service.caller(None, Source::Direct);
+        let caller = service.caller(None, Provenance::Direct);
         Self {
             service,
             requests,
@@ -92,7 +92,7 @@ impl<'a> Session<'a> {
     pub(super) fn begin_batch(&mut self) {
         // Check the client's token again. Since the last batch, the server may have reloaded its
         // configuration, and the token may have been changed or removed.
-        self.caller = self.service.caller(self.token.as_deref(), Source::Direct);
+        self.caller = self.service.caller(self.token.as_deref(), Provenance::Direct);
         self.began = Instant::now();
         self.served = 0;
     }
@@ -343,7 +343,7 @@ impl<'a> Session<'a> {
 
     /// Returns whether the token is valid. If it is not, writes the error.
     fn log_in(&mut self, token: &[u8], out: &mut Vec<u8>) -> bool {
-        let caller = self.service.caller(Some(token), Source::Direct);
+        let caller = self.service.caller(Some(token), Provenance::Direct);
         if let Err(refusal) = caller {
             wire::error(out, "WRONGPASS", &refusal.message);
             self.requests.record(Outcome::Denied, self.began.elapsed());

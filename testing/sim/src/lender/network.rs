@@ -148,13 +148,13 @@ pub(crate) struct Wire {
     /// Says whether the borrower is dead or cut off.
     process: SimDisk,
     true_time: Arc<TrueTime>,
-    state: Mutex<State>,
+    state: Mutex<FaultPlan>,
     /// Whether the borrower waits for an answer. It then holds the lock of its node id.
     is_waiting: AtomicBool,
 }
 
 #[derive(Default)]
-struct State {
+struct FaultPlan {
     next_fault: Duration,
     /// If set, the next request fails at the store, and the borrower is then cut off for this long.
     stumble: Option<Duration>,

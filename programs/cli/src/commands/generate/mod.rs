@@ -106,7 +106,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "DURATION", value_parser = idgen::config::parse_window)]
     pub(crate) window: Option<Duration>,
     #[command(flatten)]
-    pub(crate) state: state::State,
+    pub(crate) state: state::StoreFlags,
     /// Record nothing. The ids are then unique only if no other process uses the same node id, and
     /// if the clock is never set back between runs
     #[arg(long, conflicts_with_all = ["store", "state", "replica", "namespace", "window"])]

@@ -8,7 +8,7 @@ use idgen::Place;
 use idgen::sequence::{Error, Kind, MAX_NUMBER, Options, Period, Sequences, Stride};
 
 use crate::exit::{Failure, note};
-use crate::leases::state::{self, State};
+use crate::leases::state::{self, StoreFlags};
 
 #[derive(Args, Debug)]
 pub(crate) struct Location {
@@ -49,7 +49,7 @@ impl Location {
             return Err(Failure::Usage("pass either --store or --state, not both".into()));
         }
 
-        let state = State {
+        let state = StoreFlags {
             store: self.store.clone(),
             state: self.state.clone(),
             replica: None,

@@ -9,7 +9,7 @@ use idgen::store::check::{self, Finding, Level};
 use serde_json::json;
 
 use crate::exit::Failure;
-use crate::leases::state::{State, is_built_in};
+use crate::leases::state::{StoreFlags, is_built_in};
 use crate::output::stdout;
 use crate::text::width::{columns, hanging};
 
@@ -20,7 +20,7 @@ const TOPIC: usize = 12;
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
     #[command(flatten)]
-    state: State,
+    state: StoreFlags,
     /// Print the report as JSON
     #[arg(long)]
     json: bool,

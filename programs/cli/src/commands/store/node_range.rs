@@ -8,7 +8,7 @@ use idgen::lease::fleet::{self, Effect, Nodes};
 
 use super::{deployed, deployment, print};
 use crate::exit::{Failure, note};
-use crate::leases::state::{self, State};
+use crate::leases::state::{self, StoreFlags};
 use crate::text::count::counted;
 
 #[derive(Args, Debug)]
@@ -33,7 +33,7 @@ pub(super) struct Arguments {
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { nodes, yes, store, state, replica } = arguments;
-    let state = State {
+    let state = StoreFlags {
         store: store.clone(),
         state: state.clone(),
         replica: replica.clone(),

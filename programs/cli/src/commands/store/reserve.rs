@@ -9,7 +9,7 @@ use idgen::store::RemoteStore;
 use super::node_range::consequences;
 use super::{deployed, deployment, print};
 use crate::exit::{Failure, note};
-use crate::leases::state::{State, failure};
+use crate::leases::state::{StoreFlags, failure};
 
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
@@ -42,7 +42,7 @@ fn parse_outage(text: &str) -> Result<Outage, String> {
 }
 
 pub(super) fn run(Arguments { outage, percent, yes, store }: &Arguments) -> Result<(), Failure> {
-    let state = State { store: store.clone(), state: None, replica: None, namespace: None };
+    let state = StoreFlags { store: store.clone(), state: None, replica: None, namespace: None };
     let store = state.real_store()?.remote().cloned().ok_or_else(|| {
         Failure::usage("a reserve needs a server; a state folder needs none")
             .tip("pass --store URL, or set IDGEN_STORE")

@@ -33,13 +33,13 @@ pub(super) struct Connections {
 #[derive(Debug)]
 struct Load {
     /// In the order of the clients.
-    states: Vec<State>,
+    states: Vec<ConnectionUse>,
     /// When the next spare connection may be opened. `None` while a thread opens one.
     next_opening: Option<Duration>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-struct State {
+struct ConnectionUse {
     /// How many requests use the connection, or wait for it.
     running: usize,
     open_until: Duration,
@@ -96,7 +96,10 @@ impl Connections {
 
 impl Load {
     fn new(connections: usize) -> Self {
-        Self { states: vec![State::default(); connections], next_opening: Some(Duration::ZERO) }
+        Self {
+            states: vec![ConnectionUse::default(); connections],
+            next_opening: Some(Duration::ZERO),
+        }
     }
 
     /// Returns the connection for a request, and a spare one that the caller must open.

@@ -47,6 +47,7 @@
 //! | `counter` | a clock that reads the CPU's timestamp counter |
 //! | `js` | JavaScript's clock and random source, on `wasm32-unknown-unknown` |
 //! | `random` | random bits, and the generators of schemes with random bits |
+//! | `public` | encrypted ids for use in URLs |
 //! | `serde` | `Serialize` and `Deserialize` for ids |
 //! | `jiff1`, `jiff` | conversions to and from `Timestamp` in jiff 1 or jiff 0.2 |
 //! | `schemars`, `utoipa` | schemas of ids, for JSON (schemars 1) and OpenAPI (utoipa 6) |
@@ -103,6 +104,8 @@ mod line;
 pub mod literal;
 mod name;
 pub mod observer;
+#[cfg(feature = "public")]
+pub mod public;
 pub mod random;
 mod range;
 #[cfg(feature = "std")]
@@ -110,6 +113,9 @@ pub mod restore;
 #[cfg(any(feature = "schemars", feature = "utoipa"))]
 mod schema;
 mod scheme;
+#[cfg(feature = "std")]
+#[doc(hidden)]
+pub mod scriptable;
 #[doc(hidden)]
 pub mod sequencer;
 #[cfg(feature = "serde")]
@@ -135,6 +141,8 @@ mod value_error;
 mod window;
 mod windowed;
 mod word;
+#[doc(hidden)]
+pub mod wrapper;
 mod wraps;
 
 pub use error::{

@@ -42,10 +42,12 @@ pub use adapter::{bytes, signed, text, text_or_number};
 
 use core::fmt;
 use core::marker::PhantomData;
+use core::str::FromStr;
 
 use ::serde::de::{Error, Expected, Unexpected, Visitor};
 use ::serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::text::Form;
 use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme, IntegerError, Word};
 
@@ -101,7 +103,7 @@ impl<E: Entity, S: IdScheme> Visitor<'_> for TypedVisitor<E, S> {
     }
 
     fn visit_str<F: Error>(self, text: &str) -> Result<TypedId<E, S>, F> {
-        text.parse().map_err(F::custom)
+        parse(text)
     }
 
     fn visit_bytes<F: Error>(self, bytes: &[u8]) -> Result<TypedId<E, S>, F> {
@@ -119,12 +121,26 @@ impl<S: IdScheme> Visitor<'_> for TextVisitor<S> {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<Id<S>, E> {
-        text.parse().map_err(E::custom)
+        parse(text)
     }
 
     fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<Id<S>, E> {
         read_buffered_number(bytes, &self)
     }
+}
+
+/// Parses the string of an id. During a migration, clients send their old UUIDs in the same field.
+pub(crate) fn parse<T: FromStr<Err: fmt::Display>, E: Error>(text: &str) -> Result<T, E> {
+    text.parse().map_err(|error| {
+        let is_uuid = text.contains('-') && Form::Uuid.decode::<u128>(text).is_ok();
+        if !is_uuid {
+            return E::custom(error);
+        }
+        E::custom(format_args!(
+            "found a UUID that is not an id of this field's type ({error}); to accept old and new \
+             ids, use `Either`"
+        ))
+    })
 }
 
 /// Reads a `u128` that MessagePack stored as 16 bytes, which serde's buffer passes on instead of a

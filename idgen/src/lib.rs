@@ -200,6 +200,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
+//! To run the handle itself through clock jumps and crashes, use the testkit's `Machine`.
 //! If your own property tests need ids as input, the `proptest` feature provides `any::<Id<S>>()`.
 //!
 //! # Other tasks
@@ -244,7 +245,7 @@
 //! | `store-idgen` | `Lender`: node ids from `idgen serve` |
 //! | `store-tls-aws-lc-rs`, `store-tls-ring` | encrypted connections to these servers, with the provider that your app's rustls uses |
 //! | `all-stores` | all of these stores; it needs one of the TLS features |
-//! | `sequence` | the `sequence` module: named sequences of plain numbers |
+//! | `sequence` | `Sequence` and the `sequence` module: named sequences of plain numbers |
 //! | `sequence-zones` | time zones, for sequences that restart each day, month or year |
 //! | `public` | the `public` module: encrypted ids for use in URLs |
 //! | `metrics` | the `metrics` module: rate, latency and clock skew, for Prometheus |
@@ -272,6 +273,8 @@
 
 #[cfg(feature = "config")]
 pub mod config;
+#[cfg(feature = "sequence")]
+mod counter;
 mod factory;
 #[cfg(feature = "gossip")]
 pub mod gossip;
@@ -284,8 +287,6 @@ mod open_error;
 #[cfg(feature = "lease")]
 mod place;
 pub mod prelude;
-#[cfg(feature = "public")]
-pub mod public;
 mod recipe;
 mod schemes;
 #[cfg(feature = "sql")]
@@ -309,6 +310,9 @@ pub use idgen_core::{
 #[cfg(feature = "__db")]
 #[doc(no_inline)]
 pub use idgen_core::db;
+#[cfg(feature = "public")]
+#[doc(inline)]
+pub use idgen_core::public;
 #[cfg(feature = "serde")]
 #[doc(no_inline)]
 pub use idgen_core::serde;
@@ -331,6 +335,8 @@ pub use place::{check_absolute, check_state_folder};
 #[cfg(feature = "config")]
 #[doc(inline)]
 pub use config::validate_config;
+#[cfg(feature = "sequence")]
+pub use counter::{Sequence, SequenceBuilder, Serial};
 #[cfg(all(feature = "dual", feature = "metrics"))]
 pub use ids::measure_dual;
 #[cfg(feature = "lease")]
@@ -594,6 +600,11 @@ pub struct Readme;
 #[cfg(all(doctest, feature = "default"))]
 #[doc = include_str!("../../docs/reference/ids.md")]
 pub struct IdsPage;
+
+/// Runs the examples in the page on sequences as doctests.
+#[cfg(all(doctest, feature = "sequence"))]
+#[doc = include_str!("../../docs/guides/sequences.md")]
+pub struct SequencesPage;
 
 #[cfg(all(doctest, feature = "default", feature = "public", feature = "serde"))]
 #[doc = include_str!("../../docs/guides/public-ids.md")]

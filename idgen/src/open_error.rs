@@ -8,8 +8,8 @@ use idgen_lease::{ErrorKind, LeaseError, StoreError};
 
 use crate::state::{STATE_VARIABLE, is_in_state_folder};
 
-/// An error from opening an [`Ids`](crate::Ids) or [`AnyIds`](crate::AnyIds), or from choosing or
-/// configuring a store.
+/// An error from opening an [`Ids`](crate::Ids), an [`AnyIds`](crate::AnyIds) or a `Sequence`, or
+/// from choosing or configuring a store.
 #[non_exhaustive]
 pub enum OpenError {
     /// A scheme name, configuration file, address, setting or environment variable is invalid,
@@ -17,6 +17,15 @@ pub enum OpenError {
     Setting(String),
     /// The generator could not be built, or could not get a node id.
     Lease(LeaseError),
+    /// The sequence could not be opened or created.
+    #[cfg(feature = "sequence")]
+    #[non_exhaustive]
+    Sequence {
+        /// The cause.
+        error: idgen_range::Error,
+        /// Its message, with the store in each command that it advises.
+        message: String,
+    },
 }
 
 impl OpenError {
@@ -26,6 +35,8 @@ impl OpenError {
         match self {
             Self::Setting(_) => ErrorKind::Invalid,
             Self::Lease(error) => error.kind(),
+            #[cfg(feature = "sequence")]
+            Self::Sequence { error, .. } => error.kind(),
         }
     }
 }
@@ -49,6 +60,8 @@ impl fmt::Display for OpenError {
                 write!(f, "set {STATE_VARIABLE} to a writable folder that survives restarts")
             }
             Self::Lease(error) => fmt::Display::fmt(error, f),
+            #[cfg(feature = "sequence")]
+            Self::Sequence { message, .. } => f.write_str(message),
         }
     }
 }
@@ -74,6 +87,8 @@ impl Error for OpenError {
         match self {
             Self::Setting(_) => None,
             Self::Lease(error) => error.source(),
+            #[cfg(feature = "sequence")]
+            Self::Sequence { error, .. } => error.source(),
         }
     }
 }

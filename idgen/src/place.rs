@@ -10,6 +10,8 @@ mod leases;
 mod lender;
 #[cfg(feature = "store")]
 mod moving;
+#[cfg(feature = "sequence")]
+mod sequences;
 #[cfg(feature = "store")]
 mod server;
 

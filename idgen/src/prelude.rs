@@ -21,6 +21,8 @@
 //! | choose a 64-bit scheme that fits a `BIGINT` | [`Snowflake`], [`Sonyflake`], or [`Sharded`] to embed a shard |
 //! | order events causally across processes | [`Lamport`], [`Hlc`] |
 //! | give order ids and user ids different types | [`TypedId`], [`Entity`] |
+//! | count 1, 2, 3 across replicas | `Sequence`, with the `sequence` feature |
+//! | encrypt ids in URLs | `Public` and `PublicIds`, with the `public` feature |
 //! | write code for any scheme or generator | [`IdScheme`], [`Generator`] |
 //!
 //! Each scheme is available only if its Cargo feature is enabled. If another glob import, such as
@@ -35,10 +37,13 @@ pub use idgen_core::{Id, IdScheme};
 
 #[cfg(feature = "public")]
 #[doc(no_inline)]
-pub use crate::public::PublicIds;
+pub use crate::public::{Public, PublicIds};
 #[cfg(feature = "lease")]
 #[doc(no_inline)]
 pub use crate::{AnyIds, Ids};
+#[cfg(feature = "sequence")]
+#[doc(no_inline)]
+pub use crate::{Sequence, Serial};
 #[cfg(feature = "wide")]
 #[doc(no_inline)]
 pub use idgen_128::{Nano128, Ulid};

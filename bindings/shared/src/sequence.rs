@@ -69,21 +69,11 @@ impl Sequence {
         let home = Home::new(store)?;
         let place = store.map_or_else(Place::from_env, Place::at)?;
         let place = place.following().map_err(OpenError::from)?;
+        let all = place.sequences(Options::new());
 
-        // With a server, also pass the state folder, which may hold sequences from before.
-        let store = place.sequence_store();
-        let all = match idgen::state_folder() {
-            Some(folder) if place.folder().is_none() => {
-                Sequences::after_folder(folder, store, Options::new())
-            }
-            _ => Sequences::new(store, Options::new()),
-        };
-
-        let sequence = match (all.open(name), create_at) {
-            (Err(sequence::Error::Unknown { .. }), Some(first)) => {
-                all.create_if_new(name, first).and_then(|_| all.open(name))
-            }
-            (opened, _) => opened,
+        let sequence = match create_at {
+            Some(first) => all.open_or_create_at(name, first),
+            None => all.open(name),
         };
         if sequence.as_ref().is_err_and(|error| error.kind() != ErrorKind::Invalid) {
             metrics::of_process().sequence_open_failed(name);
@@ -91,8 +81,7 @@ impl Sequence {
         let sequence = sequence.map_err(|error| {
             // A missing IDGEN_STORE is likelier than a missing sequence, so name the place.
             if matches!(error, sequence::Error::Unknown { .. }) {
-                let flag = if place.folder().is_some() { "--state" } else { "--store" };
-                return Error::invalid(error.message_for(flag, &place.to_string()));
+                return Error::invalid(place.explain(&error));
             }
 
             let is_disk =

@@ -11,7 +11,7 @@ mod keeper;
 pub(crate) mod lease;
 pub(crate) mod leased;
 mod node;
-mod on_thread;
+pub(crate) mod on_thread;
 mod reserve;
 pub(crate) mod rest;
 mod start;

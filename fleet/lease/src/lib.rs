@@ -79,6 +79,8 @@ mod text;
 pub use holder::interval::Interval;
 pub use holder::lease::Lease;
 pub use holder::leased::Leased;
+#[doc(hidden)]
+pub use holder::on_thread::on_thread;
 pub use holder::rest::Idle;
 pub use holder::timer::pause;
 pub use idgen_core::ErrorKind;
@@ -104,7 +106,7 @@ pub use stores::folder::FileStore;
 #[doc(hidden)]
 pub use stores::folder::LockoutCheck;
 #[doc(hidden)]
-pub use stores::folder::{Disk, Folder, Lock, SystemDisk};
+pub use stores::folder::{Disk, Folder, Lock, MemoryDisk, SystemDisk};
 #[doc(hidden)]
 pub use stores::remote;
 #[doc(hidden)]

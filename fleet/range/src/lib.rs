@@ -1,5 +1,8 @@
 //! Named sequences of plain numbers, reserved in ranges from a store and issued from memory.
-//! Most programs use this crate through the `sequence` feature of `idgen`.
+//!
+//! A service needs only `idgen::Sequence`, from the `sequence` feature of `idgen`, which opens a
+//! sequence in the store that its replicas share. This crate also creates, sets and recovers
+//! sequences. The example uses a folder, which serves only the processes of one machine:
 //!
 //! ```
 //! use idgen_range::{FileSequences, Options, Sequences};
@@ -7,8 +10,8 @@
 //!
 //! # let folder = tempfile::tempdir()?;
 //! let sequences = Sequences::new(Arc::new(FileSequences::new(folder.path())), Options::new());
-//! let invoices = sequences.create("invoices", 1_000)?;
-//! assert!(invoices.take(3)?.numbers().eq([1_000, 1_001, 1_002]));
+//! let tickets = sequences.create("tickets", 1_000)?;
+//! assert!(tickets.take(3)?.numbers().eq([1_000, 1_001, 1_002]));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
@@ -76,6 +79,8 @@ pub use name::{MAX_NAME_BYTES, check_name};
 pub use options::Options;
 pub use run::{MAX_NUMBER, Run};
 pub use sequence::Sequence;
+#[doc(hidden)]
+pub use sequence::check_count;
 #[doc(hidden)]
 pub use sequences::Reviewer;
 pub use sequences::Sequences;

@@ -22,10 +22,10 @@ const PARTS: [&str; 3] = ["{year}", "{month}", "{day}"];
 ///
 /// # let folder = tempfile::tempdir()?;
 /// let sequences = Sequences::new(std::sync::Arc::new(FileSequences::new(&folder)), Options::new());
-/// let format = "INV-{date}-{n:05}".into();
+/// let format = "T-{date}-{n:05}".into();
 /// let zone = "UTC".into();
 /// let kind = Kind::Dated { format, period: Period::Day, zone, is_ordered: false };
-/// let texts = sequences.create_with("invoices", &kind, None)?.take_texts(2)?;
+/// let texts = sequences.create_with("tickets", &kind, None)?.take_texts(2)?;
 /// assert!(texts.iter().last().is_some_and(|text| text.ends_with("-00002")));
 /// # }
 /// # Ok::<(), Box<dyn std::error::Error>>(())

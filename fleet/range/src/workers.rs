@@ -21,8 +21,8 @@ struct Queue {
 
 impl Workers {
     /// Runs a job in the background. If no thread can be started, the job stays in the queue, and
-    /// the next call to `run` tries again to start one.
-    pub(crate) fn run(&self, job: impl FnOnce() + Send + 'static) {
+    /// the next call to `run` tries again to start one. Returns whether a thread will run the job.
+    pub(crate) fn run(&self, job: impl FnOnce() + Send + 'static) -> bool {
         let mut queue = self.queue();
         queue.jobs.push_back(Box::new(job));
         if queue.threads < MAX_THREADS {
@@ -38,6 +38,7 @@ impl Workers {
                 queue.threads += 1;
             }
         }
+        queue.threads > 0
     }
 
     fn next_job_or_leave(&self) -> Option<Box<dyn FnOnce() + Send>> {

@@ -33,6 +33,17 @@ static HAS_STATIC: AtomicBool = AtomicBool::new(false);
 /// The clocks for server leases and folder leases, once they have diverged from the process clock.
 static SEPARATE_CLOCKS: [OnceBox<ProcessClock>; 2] = [const { OnceBox::new() }; 2];
 
+impl ProcessClock {
+    /// Returns the latest time that the process clock or a copy of it shows, or `None` if no
+    /// generator has used it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn latest_shown() -> Option<UnixTime> {
+        let copies = SEPARATE_CLOCKS.iter().filter_map(OnceBox::get);
+        copies.chain(Self::if_started()).map(Clock::wall_or_estimate).max()
+    }
+}
+
 /// The process clock, as seen by one kind of generator.
 pub(super) struct ProcessClockView(pub(super) OnJump);
 

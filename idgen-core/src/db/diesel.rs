@@ -4,14 +4,14 @@
 //! and `Unsigned` only for MySQL, SQLite needs a C library, and each database encodes values
 //! differently.
 //!
-//! diesel's derives are applied where `Id` and `TypedId` are defined. They cannot be here with
+//! diesel's derives are applied where the types are defined. They cannot be here with
 //! `foreign_derive`, because since diesel 2.4 that also implements traits for `Rc` and `Arc`, which
 //! the orphan rule forbids outside diesel.
 
 use diesel::backend::Backend;
 use diesel::deserialize::{self, FromSql};
 use diesel::serialize::{self, Output, ToSql};
-use diesel::sql_types::{BigInt, Binary};
+use diesel::sql_types::{BigInt, Binary, Integer, Text};
 
 use super::column;
 use crate::typed::{Entity, TypedId};
@@ -46,6 +46,38 @@ typed!(Binary);
 typed!(diesel::sql_types::Unsigned<BigInt>);
 #[cfg(feature = "diesel-postgres")]
 typed!(diesel::sql_types::Uuid);
+
+/// A wrapper supports the usual types of keys, as far as the value inside does. `wrapper.rs` lists
+/// the same types.
+macro_rules! transparent {
+    ($Wrapper:ident $(: $Bound:path)?) => {
+        transparent!(BigInt => $Wrapper $(: $Bound)?);
+        transparent!(Binary => $Wrapper $(: $Bound)?);
+        transparent!(Integer => $Wrapper $(: $Bound)?);
+        transparent!(Text => $Wrapper $(: $Bound)?);
+        #[cfg(feature = "diesel-mysql")]
+        transparent!(diesel::sql_types::Unsigned<BigInt> => $Wrapper $(: $Bound)?);
+        #[cfg(feature = "diesel-mysql")]
+        transparent!(diesel::sql_types::Unsigned<Integer> => $Wrapper $(: $Bound)?);
+        #[cfg(feature = "diesel-postgres")]
+        transparent!(diesel::sql_types::Uuid => $Wrapper $(: $Bound)?);
+    };
+    ($Sql:ty => $Wrapper:ident $(: $Bound:path)?) => {
+        impl<T: ToSql<$Sql, DB> $(+ $Bound)?, DB: Backend> ToSql<$Sql, DB> for $Wrapper<T> {
+            fn to_sql<'b>(&'b self, out: &mut Output<'b, '_, DB>) -> serialize::Result {
+                self.0.to_sql(out)
+            }
+        }
+
+        impl<T: FromSql<$Sql, DB> $(+ $Bound)?, DB: Backend> FromSql<$Sql, DB> for $Wrapper<T> {
+            fn from_sql(value: DB::RawValue<'_>) -> deserialize::Result<Self> {
+                T::from_sql(value).map(Self)
+            }
+        }
+    };
+}
+
+each_wrapper!(transparent);
 
 #[cfg(feature = "diesel-postgres")]
 mod postgres {

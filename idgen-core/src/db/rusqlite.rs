@@ -76,3 +76,27 @@ impl<E: Entity, S: IdScheme> FromSql for TypedId<E, S> {
         Id::column_result(value).map(Self::new)
     }
 }
+
+macro_rules! transparent {
+    ($Wrapper:ident $(: $Bound:path)?) => {
+        impl<T: ToSql $(+ $Bound)?> ToSql for $Wrapper<T> {
+            #[cfg(feature = "rusqlite")]
+            fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
+                self.0.to_sql()
+            }
+
+            #[cfg(not(feature = "rusqlite"))]
+            fn to_sql(&self, value: Assign<'_>) -> rusqlite::Result<()> {
+                self.0.to_sql(value)
+            }
+        }
+
+        impl<T: FromSql $(+ $Bound)?> FromSql for $Wrapper<T> {
+            fn column_result(value: ValueRef<'_>) -> FromSqlResult<Self> {
+                T::column_result(value).map(Self)
+            }
+        }
+    };
+}
+
+each_wrapper!(transparent);

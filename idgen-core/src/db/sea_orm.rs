@@ -121,3 +121,59 @@ macro_rules! value_type {
 
 value_type!(Id<S>);
 value_type!(TypedId<E, S>, E);
+
+macro_rules! transparent {
+    ($Wrapper:ident $(: $Bound:path)?) => {
+        impl<T: Into<Self> $(+ $Bound)?> From<$Wrapper<T>> for Value {
+            fn from(id: $Wrapper<T>) -> Self {
+                id.0.into()
+            }
+        }
+
+        impl<T: TryGetable $(+ $Bound)?> TryGetable for $Wrapper<T> {
+            fn try_get_by<I: ColIdx>(row: &QueryResult, index: I) -> Result<Self, TryGetError> {
+                T::try_get_by(row, index).map(Self)
+            }
+        }
+
+        impl<T: ValueType $(+ $Bound)?> ValueType for $Wrapper<T> {
+            fn try_from(value: Value) -> Result<Self, ValueTypeErr> {
+                <T as ValueType>::try_from(value).map(Self)
+            }
+
+            fn type_name() -> String {
+                T::type_name()
+            }
+
+            fn array_type() -> ArrayType {
+                T::array_type()
+            }
+
+            fn column_type() -> ColumnType {
+                T::column_type()
+            }
+        }
+
+        impl<T: Nullable $(+ $Bound)?> Nullable for $Wrapper<T> {
+            fn null() -> Value {
+                T::null()
+            }
+        }
+
+        impl<T: TryFromU64 $(+ $Bound)?> TryFromU64 for $Wrapper<T> {
+            fn try_from_u64(number: u64) -> Result<Self, DbErr> {
+                T::try_from_u64(number).map(Self)
+            }
+        }
+
+        impl<T: Into<Value> $(+ $Bound)?> IntoActiveValue<Self> for $Wrapper<T> {
+            fn into_active_value(self) -> ActiveValue<Self> {
+                ActiveValue::Set(self)
+            }
+        }
+
+        impl<T: NotU8 $(+ $Bound)?> NotU8 for $Wrapper<T> {}
+    };
+}
+
+each_wrapper!(transparent);

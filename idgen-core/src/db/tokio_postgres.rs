@@ -71,3 +71,35 @@ impl<E: Entity, S: IdScheme> FromSql<'_> for TypedId<E, S> {
         is_column_of::<S>(ty)
     }
 }
+
+macro_rules! transparent {
+    ($Wrapper:ident $(: $Bound:path)?) => {
+        impl<T: ToSql $(+ $Bound)?> ToSql for $Wrapper<T> {
+            fn to_sql(&self, ty: &Type, out: &mut BytesMut) -> Result<IsNull, Failure> {
+                self.0.to_sql(ty, out)
+            }
+
+            fn accepts(ty: &Type) -> bool {
+                T::accepts(ty)
+            }
+
+            to_sql_checked!();
+        }
+
+        impl<'a, T: FromSql<'a> $(+ $Bound)?> FromSql<'a> for $Wrapper<T> {
+            fn from_sql(ty: &Type, raw: &'a [u8]) -> Result<Self, Failure> {
+                T::from_sql(ty, raw).map(Self)
+            }
+
+            fn from_sql_null(ty: &Type) -> Result<Self, Failure> {
+                T::from_sql_null(ty).map(Self)
+            }
+
+            fn accepts(ty: &Type) -> bool {
+                T::accepts(ty)
+            }
+        }
+    };
+}
+
+each_wrapper!(transparent);

@@ -273,7 +273,7 @@ impl<T: From<Id<S>> + FromStr<Err: fmt::Display>, S: IdScheme> Visitor<'_> for B
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<T, E> {
-        text.parse().map_err(E::custom)
+        super::parse(text)
     }
 
     fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<T, E> {
@@ -309,7 +309,7 @@ impl<T: From<Id<S>> + FromStr<Err: fmt::Display>, S: IdScheme> Visitor<'_>
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<T, E> {
-        text.parse().map_err(E::custom)
+        super::parse(text)
     }
 
     fn visit_i64<E: Error>(self, number: i64) -> Result<T, E> {

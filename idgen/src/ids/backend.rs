@@ -41,6 +41,13 @@ impl<G: ErasedGenerator + From<AnyGenerator> + 'static> Backend<G> {
         Self::Unleased { generator: Arc::new(ids), tasks, observer }
     }
 
+    /// Wraps a generator that has no lease, and reads a scripted clock.
+    pub(super) fn scripted(ids: G) -> Self {
+        let mut tasks = AsyncWaits::new(ids.scheme(), None);
+        tasks.is_scripted = true;
+        Self::Unleased { generator: Arc::new(ids), tasks: tasks.into(), observer: Observer::Line }
+    }
+
     pub(super) fn repeatable(recipe: &Recipe, seed: u64) -> Self {
         let repeatable = Repeatable::new(recipe, seed);
         let generator: Box<dyn ErasedGenerator> = Box::new(repeatable.clone());
@@ -78,6 +85,15 @@ impl<G: ErasedGenerator + 'static> Backend<G> {
 
     pub(super) const fn is_for_test(&self) -> bool {
         matches!(self, Self::Unleased { observer: Observer::Repeatable(_), .. })
+    }
+
+    /// Whether the clock is scripted. Async calls must then wait as blocking calls do, because only
+    /// that advances the clock. It takes no real time.
+    fn is_scripted(&self) -> bool {
+        match self {
+            Self::Leased(leased) => leased.is_scripted(),
+            Self::Unleased { tasks, .. } => tasks.is_scripted,
+        }
     }
 
     pub(super) fn node(&self) -> Option<u64> {
@@ -122,6 +138,7 @@ impl<G: ErasedGenerator + 'static> Backend<G> {
     pub(super) async fn word_async(&self) -> Result<u128, GenerateError> {
         let mut word = [0];
         match self {
+            _ if self.is_scripted() => return self.word(),
             Self::Leased(leased) => word[0] = leased.generate_word_async().await?,
             Self::Unleased { .. } => {
                 self.fill_async(&mut word).await.map_err(|failed| failed.error)?;
@@ -140,6 +157,7 @@ impl<G: ErasedGenerator + 'static> Backend<G> {
 
     pub(super) async fn fill_async(&self, out: &mut [u128]) -> Result<(), FillError> {
         match self {
+            _ if self.is_scripted() => Element::fill(self, out),
             Self::Leased(leased) => leased.fill_words_async(out).await,
             Self::Unleased { generator, tasks, .. } => tasks.fill(&**generator, out).await,
         }

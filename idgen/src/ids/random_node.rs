@@ -87,7 +87,7 @@ impl RandomNode {
 
     #[cold]
     fn draw(&self) {
-        let [drawn, _] = SystemRandom.word().halves();
+        let drawn = draw_node();
         // If another thread has drawn first, its node id stays.
         let _ = self.0.node.compare_exchange(0, drawn, Ordering::Relaxed, Ordering::Relaxed);
     }
@@ -102,6 +102,11 @@ impl RandomNode {
         let node = self.node();
         words.iter_mut().for_each(|word| *word |= node);
     }
+}
+
+pub(super) fn draw_node() -> u64 {
+    let [drawn, _] = SystemRandom.word().halves();
+    drawn
 }
 
 /// Async tasks do not join the clock's queue, because waiting threads would serve them ids that

@@ -17,6 +17,8 @@ pub(super) struct AsyncWaits {
     /// For a generator that has no queue of its own.
     queue: Queue,
     max_wait: Duration,
+    /// Whether the generator reads a scripted clock.
+    pub(super) is_scripted: bool,
 }
 
 impl AsyncWaits {
@@ -24,6 +26,7 @@ impl AsyncWaits {
         Self {
             queue: Queue::new(),
             max_wait: max_wait.unwrap_or(default_max_wait(scheme.timebase)),
+            is_scripted: false,
         }
     }
 

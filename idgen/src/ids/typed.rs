@@ -1,6 +1,7 @@
 //! `Ids<S>`: the handle for a scheme that is known at compile time.
 
 mod opening;
+mod scripted;
 #[cfg(test)]
 #[cfg(all(feature = "all-schemes", feature = "config"))]
 mod tests;

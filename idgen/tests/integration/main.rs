@@ -13,10 +13,13 @@ mod first_tries;
 mod fork;
 mod ids;
 mod lists;
+mod machine;
 mod operations;
 mod postgres;
 #[cfg(feature = "public")]
 mod public;
 mod ranges;
+#[cfg(feature = "sequence")]
+mod sequence;
 #[cfg(all(feature = "arbitrary", feature = "proptest"))]
 mod test_data;

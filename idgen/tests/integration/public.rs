@@ -1,6 +1,8 @@
 //! Public ids. `bindings/vectors.json` has their reference strings.
 
-use idgen::public::{Error, Numbers, PublicIds};
+use idgen::dual::{Either, New};
+use idgen::prelude::*;
+use idgen::public::{Error, Numbers};
 use proptest::prelude::*;
 
 const OLD: &str = "000102030405060708090a0b0c0d0e0f";
@@ -66,9 +68,85 @@ fn wrong_settings_are_refused_at_the_start() {
     assert_eq!([error("", OLD), error(OLD, "order")], [Error::Prefix; 2]);
 }
 
+enum Order {}
+
+impl Entity for Order {
+    const PREFIX: &'static str = "order";
+}
+
+/// An entity for which no test installs keys.
+enum Keyless {}
+
+impl Entity for Keyless {
+    const PREFIX: &'static str = "keyless";
+}
+
+type PublicId<E> = Public<TypedId<E, Snowflake>>;
+
+fn public_id<E: Entity>() -> PublicId<E> {
+    orders(OLD).install();
+    Ids::for_test(7).generate().unwrap().into()
+}
+
 #[test]
-#[cfg(feature = "serde")]
 fn debug_output_hides_the_id() {
-    let id = idgen::Ids::<idgen::snowflake::Snowflake>::for_test(7).generate().unwrap();
-    assert_eq!(format!("{:?}", idgen::public::Public(id)), "Public(..)");
+    assert_eq!(format!("{:?}", public_id::<Order>()), "Public(..)");
+}
+
+#[test]
+fn a_public_id_is_encrypted_as_text() {
+    let id = public_id::<Order>();
+    let text = orders(OLD).encode(id.0.id().word());
+    assert_eq!((id.to_string(), text.parse()), (text.clone(), Ok(id)));
+    assert_eq!(id.0.to_string().parse::<PublicId<Order>>(), Err(Error::Text));
+    assert_eq!(text.parse(), Ok(Either::<Id<UuidV4>, _>::New(New(id))));
+}
+
+#[test]
+fn without_keys_the_text_is_fixed_and_never_parses() {
+    let text = public_id::<Keyless>().to_string();
+    assert_eq!(text, "<public id without keys; call PublicIds::install>");
+    assert_eq!(text.parse::<PublicId<Keyless>>(), Err(Error::NotInstalled("keyless")));
+    assert_eq!(text.parse::<PublicId<Order>>(), Err(Error::Text));
+}
+
+#[cfg(feature = "serde")]
+#[test]
+fn serde_uses_the_public_text_and_fails_without_keys() {
+    use serde_json::{from_value, json, to_value};
+    type Link<E> = Either<Id<UuidV4>, PublicId<E>>;
+
+    let id = public_id::<Order>();
+    let text = json!(id.to_string());
+    assert_eq!(to_value(id).unwrap(), text);
+    assert_eq!(to_value(Link::New(New(id))).unwrap(), text);
+    assert_eq!(from_value::<PublicId<Order>>(text.clone()).unwrap(), id);
+    assert_eq!(from_value::<Link<Order>>(text.clone()).unwrap(), Link::New(New(id)));
+
+    let keyless = public_id::<Keyless>();
+    for error in [
+        to_value(keyless).unwrap_err(),
+        to_value(Link::New(New(keyless))).unwrap_err(),
+        from_value::<PublicId<Keyless>>(text.clone()).unwrap_err(),
+        from_value::<Link<Keyless>>(text).unwrap_err(),
+    ] {
+        assert!(error.to_string().contains("call PublicIds::install"), "{error}");
+    }
+}
+
+#[cfg(feature = "serde")]
+#[test]
+fn a_uuid_in_the_field_of_a_new_id_names_either() {
+    use serde_json::{from_value, json};
+
+    let uuid = json!(UuidV4::generate());
+    for error in [
+        from_value::<Id<Snowflake>>(uuid.clone()).unwrap_err(),
+        from_value::<Id<UuidV7>>(uuid.clone()).unwrap_err(),
+        from_value::<TypedId<Order, Snowflake>>(uuid.clone()).unwrap_err(),
+        from_value::<PublicId<Order>>(uuid).unwrap_err(),
+    ] {
+        assert!(error.to_string().ends_with("use `Either`"), "{error}");
+    }
+    assert!(!from_value::<Id<Snowflake>>(json!("x")).unwrap_err().to_string().contains("Either"));
 }

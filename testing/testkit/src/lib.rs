@@ -22,6 +22,7 @@
 //! | to check | call |
 //! |---|---|
 //! | any function that returns ids, from multiple threads | [`unique`] |
+//! | an `Ids` and your code around it, under clock jumps and crashes | [`Machine`] |
 //! | a scheme of any layout, with its generators | [`any_scheme`] |
 //! | a scheme's layout, bounds, text forms and times | [`scheme`] |
 //! | a generator under scripted clocks, restarts and threads | [`generator`] |
@@ -36,7 +37,7 @@
 //! that led to the failure. [`replay`] runs the schedule of a given seed again. If the generator
 //! passes, the suite prints a [`Report`] of what it could and could not test.
 //!
-//! To test an application, use [`create_test_generator`], which is deterministic.
+//! For deterministic ids on a clock that the test moves, use [`create_test_generator`].
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 
@@ -60,6 +61,7 @@ mod fork;
 mod grid;
 mod interrupt;
 mod log;
+mod machine;
 mod oracle;
 mod overtake;
 mod pause;
@@ -91,6 +93,7 @@ pub use drawn::drawn;
 pub use executor::block_on;
 #[cfg(all(unix, feature = "fork"))]
 pub use fork::{alone, end_child, in_child};
+pub use machine::{Fault, Machine};
 pub use oracle::Oracle;
 pub use promise::{Order, Promise, Setup};
 pub use random::SplitMix64;

@@ -3,22 +3,13 @@
 use std::fmt;
 use std::str::FromStr;
 
-/// An id of the old scheme.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
-#[cfg_attr(feature = "serde", serde(transparent))]
-pub struct Old<T>(pub T);
-
-/// An id of the new scheme.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
-#[cfg_attr(feature = "serde", serde(transparent))]
-pub struct New<T>(pub T);
+pub use idgen_core::wrapper::{New, Old};
 
 /// An id of either scheme, such as one received from a client.
 ///
 /// A string parses as an `Either` only if exactly one of the two types accepts it. If both can, call
-/// [`parse_with`](Self::parse_with).
+/// [`parse_with`](Self::parse_with). With the `serde` feature, it is serialised as that string. It
+/// is not a database column: bind the [`Old`] or [`New`] inside.
 ///
 /// # Example
 /// ```
@@ -128,6 +119,20 @@ pub struct Known<O, N> {
     pub old: Option<Old<O>>,
     /// The entity's new id, if it is known.
     pub new: Option<New<N>>,
+}
+
+impl<O, N> Known<O, N> {
+    /// Creates the ids from a row's two nullable columns.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_dual::{Known, Old};
+    ///
+    /// assert_eq!(Known::new(Some(7), None::<u64>), Old(7).into());
+    /// ```
+    pub fn new(old: Option<O>, new: Option<N>) -> Self {
+        Self { old: old.map(Old), new: new.map(New) }
+    }
 }
 
 impl<O, N> From<Old<O>> for Known<O, N> {

@@ -71,6 +71,8 @@ mod operator;
 mod phase;
 mod phase_store;
 mod record;
+#[cfg(feature = "serde")]
+mod serialising;
 mod shadow;
 mod source;
 mod update;
@@ -83,6 +85,7 @@ pub use error::PhaseError;
 #[doc(hidden)]
 pub use freshness::Freshness;
 pub use freshness::Stale;
+#[doc(inline)]
 pub use ids::{Either, Known, New, Old, ParseEitherError};
 pub use lookup::Lookup;
 pub use memory::MemoryPhase;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen_core::catalog::Settings;
-use idgen_core::clock::{Clock, SystemClock};
+use idgen_core::clock::{Clock, ProcessClock, SystemClock};
 use idgen_core::generator::wait::{DEFAULT_MAX_WAIT, default_max_wait};
 use idgen_core::succession::Succession;
 use idgen_core::{IdScheme, Scheme, UnixTime};
@@ -68,6 +68,8 @@ pub struct Lease {
     pub(crate) signal_mask: Option<SignalMask>,
     /// Whether a background thread renews the windows.
     pub(crate) has_keeper: bool,
+    /// Whether a call that has no window renews it, in place of the keeper thread.
+    pub(crate) is_scripted: bool,
     pub(crate) takes_reserve: bool,
     pub(crate) idle: Idle,
     pub(crate) rest_after: Duration,
@@ -113,6 +115,7 @@ impl Lease {
             watch: None,
             signal_mask: None,
             has_keeper: true,
+            is_scripted: false,
             takes_reserve: true,
             idle: Idle::Auto,
             rest_after: REST_AFTER,
@@ -241,6 +244,13 @@ impl Lease {
     pub fn without_keeper(mut self) -> Self {
         self.has_keeper = false;
         self
+    }
+
+    /// Prepares the lease for a scripted clock, which no background thread can wait for. A call that
+    /// has no window then renews it.
+    #[doc(hidden)]
+    pub fn scripted(self) -> Self {
+        Self { is_scripted: true, ..self.without_keeper() }
     }
 
     pub(crate) fn wanted(&self) -> Result<Wanted, LeaseError> {
@@ -402,7 +412,10 @@ impl Lease {
         static HAS_WARNED: AtomicBool = AtomicBool::new(false);
 
         let Some(base) = self.realm.scheme().timebase else { return };
-        let lead_millis = base.time_of(now).as_millis() - SystemClock.wall().as_millis();
+        // A generator with a clock of its own, as in a test, has not moved the process's clock.
+        let Some(process_time) = ProcessClock::latest_shown() else { return };
+        let shown = base.time_of(now).min(process_time);
+        let lead_millis = shown.as_millis() - SystemClock.wall().as_millis();
 
         if lead_millis <= 1_000 || self.is_quiet || HAS_WARNED.swap(true, Ordering::Relaxed) {
             return;

@@ -178,6 +178,13 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         self.state().keep();
     }
 
+    /// Whether the lease is [scripted](crate::Lease::scripted).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_scripted(&self) -> bool {
+        self.state().lease().is_scripted
+    }
+
     /// The old and the new scheme, if the lease has followed a [change](crate::change) of the layout.
     #[must_use]
     pub fn succession(&self) -> Option<&Succession> {

@@ -16,7 +16,10 @@ use crate::process::lock;
 ///
 /// Dropping the future sets the flag that the function receives. A result that was never taken is
 /// dropped on the function's thread, because dropping it may block.
-pub(crate) fn on_thread<T: Send + 'static>(
+///
+/// # Errors
+/// If the thread cannot be started.
+pub fn on_thread<T: Send + 'static>(
     function: impl FnOnce(&AtomicBool) -> T + Send + 'static,
 ) -> io::Result<OnThread<T>> {
     let state = Mutex::new(Completion { result: None, waker: None });
@@ -45,7 +48,8 @@ pub(crate) fn on_thread<T: Send + 'static>(
 }
 
 /// The future result of a function that runs on another thread.
-pub(crate) struct OnThread<T> {
+#[expect(missing_debug_implementations, reason = "callers only await it")]
+pub struct OnThread<T> {
     shared: Arc<Shared<T>>,
     thread: Thread,
 }

@@ -8,6 +8,7 @@
 //! *era* changes when the process may have been restored from a snapshot; other copies of the
 //! process would then have the same numbers.
 
+mod asynchronous;
 mod kinds;
 
 use core::convert::Infallible;
@@ -29,6 +30,8 @@ use crate::status::Status;
 use crate::workers::Workers;
 
 /// A handle on a sequence, for any number of threads. Its clones share one buffer.
+///
+/// A service uses `idgen::Sequence` instead, which opens this from the environment.
 #[derive(Clone)]
 pub struct Sequence(Arc<Shared>);
 
@@ -423,15 +426,19 @@ impl Sequence {
         local: MutexGuard<'a, Local>,
         since: Duration,
     ) -> Result<MutexGuard<'a, Local>, Error> {
-        let name = self.name();
-        let timeout = self.0.ledger.options.timeout;
-        let left = timeout.checked_sub(now().saturating_sub(since)).ok_or_else(|| {
-            Error::unavailable(format!("the store sent no range for '{name}' within {timeout:?}"))
-        })?;
-
+        let left = self.time_left(since)?;
         let woken = self.process_state().turn_ended.wait_timeout(local, left);
         let (local, _) = woken.unwrap_or_else(PoisonError::into_inner);
         Ok(local)
+    }
+
+    /// Returns how much longer a call may wait that began at `since`. Fails after the timeout.
+    fn time_left(&self, since: Duration) -> Result<Duration, Error> {
+        let name = self.name();
+        let timeout = self.0.ledger.options.timeout;
+        timeout.checked_sub(now().saturating_sub(since)).ok_or_else(|| {
+            Error::unavailable(format!("the store sent no range for '{name}' within {timeout:?}"))
+        })
     }
 
     /// The state of the current process. A forked child creates it on first use.
@@ -509,7 +516,11 @@ impl Drop for Turn<'_> {
     }
 }
 
-pub(crate) fn check_count(count: u64) -> Result<(), Error> {
+/// Checks the size of a request.
+///
+/// # Errors
+/// If `count` is 0.
+pub fn check_count(count: u64) -> Result<(), Error> {
     match count {
         0 => Err(Error::BadValue { why: "cannot take 0 numbers; take at least 1".into() }),
         _ => Ok(()),

@@ -111,8 +111,18 @@ impl Sequences {
     /// As for `open`. Also [`Error::Stopped`] if the sequence is missing and the store is unconfirmed
     /// or may have lost data, because the sequence may then have existed before.
     pub fn open_or_create(&self, name: &str) -> Result<Sequence, Error> {
+        self.open_or_create_at(name, 1)
+    }
+
+    /// Like [`open_or_create`](Self::open_or_create), but a new sequence begins at `first`.
+    ///
+    /// # Errors
+    /// As for [`create_if_new`](Self::create_if_new).
+    pub fn open_or_create_at(&self, name: &str, first: u64) -> Result<Sequence, Error> {
         match self.open(name) {
-            Err(Error::Unknown { .. }) => self.create_if_new(name, 1).and_then(|_| self.open(name)),
+            Err(Error::Unknown { .. }) => {
+                self.create_if_new(name, first).and_then(|_| self.open(name))
+            }
             opened => opened,
         }
     }

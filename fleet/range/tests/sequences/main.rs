@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
 mod advice;
+mod asynchronous;
 mod cycles;
 #[cfg(feature = "zones")]
 mod dates;

@@ -16,9 +16,9 @@ mod v08 {
     mod postgres;
     #[cfg(feature = "sqlx-sqlite")]
     mod sqlite;
+    mod wrappers;
 
-    #[cfg(feature = "sqlx-sqlite")]
-    type SqliteArguments<'q> = <sqlx::Sqlite as sqlx::Database>::ArgumentBuffer<'q>;
+    type Arguments<'q, DB> = <DB as sqlx::Database>::ArgumentBuffer<'q>;
 }
 
 #[cfg(any(feature = "sqlx09-mysql", feature = "sqlx09-postgres", feature = "sqlx09-sqlite"))]
@@ -32,7 +32,7 @@ mod v09 {
     mod postgres;
     #[cfg(feature = "sqlx09-sqlite")]
     mod sqlite;
+    mod wrappers;
 
-    #[cfg(feature = "sqlx09-sqlite")]
-    type SqliteArguments<'q> = <sqlx::Sqlite as sqlx::Database>::ArgumentBuffer;
+    type Arguments<'q, DB> = <DB as sqlx::Database>::ArgumentBuffer;
 }

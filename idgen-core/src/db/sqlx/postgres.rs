@@ -81,3 +81,19 @@ impl<'r, E: Entity, S: IdScheme> Decode<'r, Postgres> for TypedId<E, S> {
         <Id<S> as Decode<Postgres>>::decode(value).map(Self::new)
     }
 }
+
+macro_rules! array_of_wrapper {
+    ($Wrapper:ident $(: $Bound:path)?) => {
+        impl<T: PgHasArrayType $(+ $Bound)?> PgHasArrayType for $Wrapper<T> {
+            fn array_type_info() -> PgTypeInfo {
+                T::array_type_info()
+            }
+
+            fn array_compatible(ty: &PgTypeInfo) -> bool {
+                T::array_compatible(ty)
+            }
+        }
+    };
+}
+
+each_wrapper!(array_of_wrapper);

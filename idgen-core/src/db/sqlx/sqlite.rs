@@ -4,7 +4,7 @@
 //! Without this check, SQLite would silently convert the value: it reads NULL and most strings as
 //! the integer 0, and any string as bytes.
 
-use super::SqliteArguments;
+use super::Arguments;
 use super::sqlx::encode::IsNull;
 use super::sqlx::error::BoxDynError;
 use super::sqlx::sqlite::{Sqlite, SqliteTypeInfo, SqliteValueRef};
@@ -33,7 +33,7 @@ impl<S: IdScheme> Type<Sqlite> for Id<S> {
 
 /// Returns an error if a 64-bit id is 2^63 or more.
 impl<'q, S: IdScheme> Encode<'q, Sqlite> for Id<S> {
-    fn encode_by_ref(&self, arguments: &mut SqliteArguments<'q>) -> Result<IsNull, BoxDynError> {
+    fn encode_by_ref(&self, arguments: &mut Arguments<'q, Sqlite>) -> Result<IsNull, BoxDynError> {
         if column::is_integer::<S>() {
             Encode::<Sqlite>::encode(column::signed(*self)?, arguments)
         } else {
@@ -77,7 +77,7 @@ impl<E: Entity, S: IdScheme> Type<Sqlite> for TypedId<E, S> {
 
 /// Returns an error if a 64-bit id is 2^63 or more.
 impl<'q, E: Entity, S: IdScheme> Encode<'q, Sqlite> for TypedId<E, S> {
-    fn encode_by_ref(&self, arguments: &mut SqliteArguments<'q>) -> Result<IsNull, BoxDynError> {
+    fn encode_by_ref(&self, arguments: &mut Arguments<'q, Sqlite>) -> Result<IsNull, BoxDynError> {
         Encode::<Sqlite>::encode_by_ref(&self.id, arguments)
     }
 }

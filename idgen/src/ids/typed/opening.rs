@@ -198,7 +198,7 @@ impl<S: IdScheme> Ids<S> {
         }))
     }
 
-    fn with_backend(backend: Backend<Inlined<S>>) -> Self {
+    pub(super) fn with_backend(backend: Backend<Inlined<S>>) -> Self {
         Self(Handle::new(backend, Self::SCHEME, Data::of(&Self::SCHEME.layout)))
     }
 }

@@ -1,6 +1,8 @@
 //! Tests storing and loading ids with rusqlite.
 
+use idgen::dual::{New, Old};
 use idgen::each_scheme;
+use idgen::public::Public;
 use idgen::snowflake::Snowflake;
 use idgen::typed::TypedId;
 use idgen::uuid::UuidV7;
@@ -45,6 +47,16 @@ fn each_scheme_in_its_column() {
     each_scheme!(narrow S => all::<S>("INTEGER"));
     each_scheme!(full S => all::<S>("INTEGER"));
     each_scheme!(wide S => all::<S>("BLOB"));
+}
+
+#[test]
+fn a_wrapper_is_stored_as_the_value_inside() {
+    let db = Connection::open_in_memory().unwrap();
+    let id = edges::<Snowflake>()[1];
+    let wrapped = (Old(7), New(id), Public::<TypedId<Order, _>>::from(id));
+    let sql = "SELECT ?, ?, ?";
+    assert_eq!(db.query_row(sql, wrapped, |row| row.try_into()), Ok((7, id, id)));
+    assert_eq!(db.query_row(sql, (7, id, id), |row| row.try_into()), Ok(wrapped));
 }
 
 #[test]

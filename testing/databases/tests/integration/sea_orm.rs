@@ -1,5 +1,7 @@
 //! Tests ids as columns and primary keys of sea-orm, on PostgreSQL, MariaDB and SQLite.
 
+use idgen::dual::{New, Old};
+use idgen::public::Public;
 use idgen::snowflake::{Discord, Snowflake};
 use idgen::typed::TypedId;
 use idgen::uuid::UuidV7;
@@ -54,6 +56,11 @@ macro_rules! entity {
                 ActiveModel { id: Set(ids[2]), parent: Set(parent) }.update(db).await.unwrap();
                 let found = Entity::find_by_id(ids[2]).one(db).await.unwrap();
                 assert_eq!(found, Some(Model { id: ids[2], parent }));
+
+                let public = New(Public(Parent::new(ids[1])));
+                let wrapped = Entity::find().filter(Column::Id.eq(Old(ids[2])));
+                let found = wrapped.filter(Column::Parent.eq(public)).into_tuple().one(db).await;
+                assert_eq!(found.unwrap(), Some((Old(ids[2]), Some(public))));
             }
         }
     };

@@ -2,7 +2,9 @@
 
 use std::error::Error;
 
+use idgen::dual::{New, Old};
 use idgen::each_scheme;
+use idgen::public::Public;
 use idgen::snowflake::Snowflake;
 use idgen::typed::TypedId;
 use idgen::uuid::UuidV7;
@@ -42,6 +44,11 @@ async fn all<S: IdScheme>(db: &Client, column: &str) {
     let sql = "SELECT array_agg(id ORDER BY id) FROM item WHERE id = ANY($1)";
     let row = db.query_one(sql, &[&&ids[1..7]]).await.unwrap();
     assert_eq!(row.get::<_, Vec<Id<S>>>(0), ids[1..7]);
+
+    let public = Public::<TypedId<Order, S>>::from(ids[1]);
+    let sql = "SELECT id, id, id FROM item WHERE id = $1 AND id = $2 AND id = $3";
+    let row = db.query_one(sql, &[&Old(ids[1]), &New(ids[1]), &public]).await.unwrap();
+    assert_eq!((row.get(0), row.get(1), row.get(2)), (Old(ids[1]), New(ids[1]), public));
     db.batch_execute("DROP TABLE item").await.unwrap();
 }
 

@@ -43,3 +43,24 @@ fn a_text_that_does_not_parse_is_invalid() {
         assert_eq!(error.kind(), idgen_core::ErrorKind::Invalid);
     }
 }
+
+#[test]
+fn old_and_new_have_the_text_of_the_id_inside() {
+    assert_eq!(format!("{:>3} {}", Old(7), New('x')), "  7 x");
+    assert_eq!(("7".parse(), "x".parse()), (Ok(Old(7)), Ok(New('x'))));
+}
+
+#[cfg(feature = "serde")]
+#[test]
+fn an_either_is_serialised_as_its_text_and_refuses_an_ambiguous_one() {
+    type Link = Either<char, u64>;
+
+    for (link, json) in [(Link::Old(Old('x')), r#""x""#), (Link::New(New(42)), r#""42""#)] {
+        assert_eq!(serde_json::to_string(&link).unwrap(), json);
+        assert_eq!(serde_json::from_str::<Link>(json).unwrap(), link);
+    }
+
+    let error = |json| serde_json::from_str::<Link>(json).unwrap_err().to_string();
+    assert!(error(r#""4""#).contains("Either::parse_with"));
+    assert!(error(r#""xy""#).contains("as a new id: invalid digit"));
+}

@@ -102,6 +102,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
             if self.state().health().is_good() {
                 self.state().wake();
             }
+        } else if self.is_scripted() {
+            self.keep();
         }
     }
 

@@ -8,6 +8,8 @@ macro_rules! checks {
             use diesel::connection::SimpleConnection;
             use diesel::prelude::*;
             use diesel::sql_types::*;
+            use idgen::dual::{New, Old};
+            use idgen::public::Public;
             use idgen::typed::TypedId;
             use idgen::{Id, IdScheme};
             use idgen_databases::columns::{Engine, Reads, cases};
@@ -87,6 +89,10 @@ macro_rules! checks {
                 let found: Typed<S> = item::table.find(order).first(db).unwrap();
                 assert_eq!((found.id, found.parent), (order, parent));
                 assert_eq!(item::table.select(item::id).first::<Id<S>>(db).unwrap(), id);
+
+                let wrapped = item::table.find(Old(id)).filter(item::parent.eq(New(Public(order))));
+                let found: (Old<Id<S>>, Option<New<Public<_>>>) = wrapped.first(db).unwrap();
+                assert_eq!(found, (Old(id), Some(New(Public(order)))));
             }
 
             pub fn order<S: IdScheme<Word = $Word>>(

@@ -3,7 +3,9 @@
 
 use std::fmt::Debug;
 
+use idgen::dual::{New, Old};
 use idgen::each_scheme;
+use idgen::public::Public;
 use idgen::snowflake::{Discord, Snowflake};
 use idgen::typed::TypedId;
 use idgen::uuid::UuidV7;
@@ -79,6 +81,7 @@ macro_rules! checks {
         }
 
         /// A `TypedId` is stored like the plain id inside it, and can be read back as a `TypedId`.
+        /// The same holds for the wrappers.
         pub async fn typed<S: IdScheme>(db: &mut Db, column: &str, id: Id<S>) {
             create(db, column).await;
             let order = TypedId::<Order, S>::new(id);
@@ -86,8 +89,10 @@ macro_rules! checks {
             let parent = Some(order);
             sqlx::query(dynamic(&sql)).bind(order).bind(parent).execute(&mut *db).await.unwrap();
             let sql = $sql("SELECT id, parent FROM item WHERE id = ?");
-            let row = sqlx::query(dynamic(&sql)).bind(order).fetch_one(db).await.unwrap();
+            let row = sqlx::query(dynamic(&sql)).bind(New(Public(order)));
+            let row = row.fetch_one(db).await.unwrap();
             assert_eq!((row.get("id"), row.get("parent")), (order, parent));
+            assert_eq!((row.get("id"), row.get("parent")), (Old(id), Some(New(Public(order)))));
             assert_eq!(row.get::<Id<S>, _>("id"), id);
         }
 

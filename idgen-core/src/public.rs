@@ -1,6 +1,6 @@
 //! Public ids: encrypted ids for use in URLs, which reveal neither their timestamp nor their order.
 //!
-//! Use [`PublicIds`] to encode and decode them.
+//! Use [`PublicIds`] to encode and decode them, or wrap a typed id in [`Public`].
 //!
 //! # Format
 //!
@@ -13,20 +13,23 @@
 //! 3. The string starts with the prefix and `_`. If there are 24 bytes, the first 8 follow as 11
 //!    [`Form::Base62`] digits. The last 16 bytes follow as 22 digits.
 
+mod typed;
+
 use std::fmt;
 use std::marker::PhantomData;
 
 use aes_kw::{KeyInit, KwpAes128, KwpAes192};
 use hkdf::Hkdf;
-use idgen_core::environment::Environment;
-use idgen_core::layout::{Field, Kind, Layout};
-use idgen_core::text::Form;
-use idgen_core::typed::Prefix;
-use idgen_core::{Id, IdScheme, Name, Scheme, Word};
 use sha2::Sha256;
 
-#[cfg(feature = "serde")]
+#[doc(hidden)]
+pub use self::typed::Prefixed;
 pub use self::typed::Public;
+use crate::environment::Environment;
+use crate::layout::{Field, Kind, Layout};
+use crate::text::Form;
+use crate::typed::Prefix;
+use crate::{Id, IdScheme, Name, Scheme, Word};
 
 /// The environment variable that holds the keys: hexadecimal, comma-separated, newest first.
 pub const KEYS_VARIABLE: &str = "IDGEN_PUBLIC_KEYS";
@@ -40,11 +43,11 @@ const TAIL_DIGITS: usize = 22;
 ///
 /// # Example
 /// ```
-/// use idgen::public::{Numbers, PublicIds};
+/// use idgen_core::public::{Numbers, PublicIds};
 ///
-/// let invoices = PublicIds::<Numbers>::new("invoice", "000102030405060708090a0b0c0d0e0f")?;
-/// assert_eq!(invoices.decode(&invoices.encode(42_u64)), Ok(42_u64));
-/// # Ok::<(), idgen::public::Error>(())
+/// let tickets = PublicIds::<Numbers>::new("ticket", "000102030405060708090a0b0c0d0e0f")?;
+/// assert_eq!(tickets.decode(&tickets.encode(42_u64)), Ok(42_u64));
+/// # Ok::<(), idgen_core::public::Error>(())
 /// ```
 pub struct PublicIds<S> {
     prefix: String,
@@ -67,6 +70,8 @@ pub enum Error {
     Prefix,
     /// The public id was altered, guessed, or created with a different prefix, key or scheme.
     Text,
+    /// [`Public`] needs keys for this prefix, but [`PublicIds::install`] was not called.
+    NotInstalled(&'static str),
 }
 
 impl<S> PublicIds<S> {
@@ -238,6 +243,12 @@ impl fmt::Display for Error {
                 "invalid prefix; use 1 to 63 characters of a-z and '_', with a letter at both ends",
             ),
             Self::Text => f.write_str("not a valid public id"),
+            Self::NotInstalled(prefix) => {
+                write!(
+                    f,
+                    "no keys are installed for '{prefix}'; call PublicIds::install at startup"
+                )
+            }
         }
     }
 }
@@ -284,66 +295,4 @@ fn passes_rfc_5649() -> bool {
         Some(cipher.wrap_key(&hex(plain)?, &mut [0; 32]).ok()? == hex(expected)?)
     };
     examples.into_iter().all(|(plain, expected)| agrees(plain, expected) == Some(true))
-}
-
-#[cfg(feature = "serde")]
-mod typed {
-    use std::sync::{PoisonError, RwLock};
-
-    use idgen_core::typed::{Entity, TypedId};
-    use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
-
-    use super::{Error, Id, IdScheme, Numbers, PublicIds};
-
-    static INSTALLED: RwLock<Vec<PublicIds<Numbers>>> = RwLock::new(Vec::new());
-
-    /// A typed id that serde serialises as its public string. Call [`PublicIds::install`] first.
-    ///
-    /// `{:?}` prints `Public(..)`, so that it cannot reveal the id.
-    #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-    pub struct Public<T>(pub T);
-
-    impl<T> std::fmt::Debug for Public<T> {
-        fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-            f.debug_tuple("Public").finish_non_exhaustive()
-        }
-    }
-
-    impl<S> PublicIds<S> {
-        /// Installs these keys for [`Public`] to use for the entity with this prefix, replacing any
-        /// earlier ones.
-        pub fn install(&self) {
-            let mut all = INSTALLED.write().unwrap_or_else(PoisonError::into_inner);
-            all.retain(|other| other.prefix != self.prefix);
-            all.push(self.for_scheme());
-        }
-    }
-
-    fn with_keys<T>(
-        prefix: &str,
-        call: impl FnOnce(&PublicIds<Numbers>) -> T,
-    ) -> Result<T, String> {
-        let all = INSTALLED.read().unwrap_or_else(PoisonError::into_inner);
-        let found = all.iter().find(|ids| ids.prefix == prefix).map(call);
-        found.ok_or_else(|| {
-            format!("no keys are installed for '{prefix}'; call PublicIds::install at startup")
-        })
-    }
-
-    impl<E: Entity, S: IdScheme> Serialize for Public<TypedId<E, S>> {
-        fn serialize<To: Serializer>(&self, to: To) -> Result<To::Ok, To::Error> {
-            let text = with_keys(E::PREFIX, |ids| ids.encode(self.0.id().word()));
-            to.serialize_str(&text.map_err(ser::Error::custom)?)
-        }
-    }
-
-    impl<'de, E: Entity, S: IdScheme> Deserialize<'de> for Public<TypedId<E, S>> {
-        fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-            let text = String::deserialize(from)?;
-            let id = with_keys(E::PREFIX, |ids| Id::from_word(ids.decrypt(&text)?).ok());
-            let id =
-                id.map_err(de::Error::custom)?.ok_or_else(|| de::Error::custom(Error::Text))?;
-            Ok(Self(TypedId::new(id)))
-        }
-    }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use idgen_core::UnixTime;
 use idgen_range::{Entry, Error, SequenceStore, moving};
 
-use crate::connection::StoredSequences;
+use crate::connection::{StoredSequences, settings};
 use crate::store::RemoteStore;
 
 impl RemoteStore {
@@ -17,8 +17,8 @@ impl RemoteStore {
     /// A leased counter without time, such as Lamport's, may then also get ahead of the
     /// microseconds since 1970.
     ///
-    /// A restore that the server's evidence shows still stops sequences. So does a restart, if the
-    /// server's settings before or after it can lose writes.
+    /// A restore that the server's evidence shows still stops sequences. While the server's
+    /// settings can lose writes, no number is reserved, and a restart stops sequences too.
     ///
     /// If the declaration is wrong, numbers of sequences and such counters can repeat.
     #[must_use]
@@ -78,6 +78,11 @@ impl SequenceStore for RemoteStore {
 
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
         self.client.admit_place().map_err(Error::unavailable)?;
+        // A write to a record that the settings have stopped only notes that, or is an operator's.
+        if self.is_durable() && !read.is_unsafe {
+            settings::require_safe(&self.connection).map_err(Error::unavailable)?;
+        }
+
         let is_written = self.stored_sequences().replace(read, text)?;
         if is_written {
             // Note that the fleet uses this run of the server, which distinguishes it from a copy.

@@ -61,6 +61,8 @@ pub(crate) struct SharedClient {
     pub(crate) last_success: Arc<LastSuccess>,
     /// When the server was last asked for its role, by the monotonic clock.
     role_asked: Mutex<Option<Duration>>,
+    /// When the server last showed settings that lose no write, by the same clock.
+    pub(crate) found_safe: Mutex<Option<Duration>>,
 }
 
 /// A client, with the secrets from which it was made.

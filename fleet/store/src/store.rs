@@ -17,7 +17,7 @@ use idgen_lease::{Block, Event, Hold, NodeState, Realm, ReserveStore, Store, Sto
 use idgen_range::{Options, SequenceStore, Sequences, moving};
 
 use crate::client::{Fault, StoreClient};
-use crate::connection::{Connection, settings};
+use crate::connection::Connection;
 use crate::request::MissingTables;
 
 /// How many connections [`RemoteStore::lending`] uses at most.
@@ -384,10 +384,6 @@ impl RemoteStore {
         };
         warnings.extend(found);
         warnings.extend(self.clock_warning().unwrap_or_default());
-
-        if self.client.terms.is_durable {
-            warnings.extend(settings::warning(&self.connection));
-        }
         warnings
     }
 

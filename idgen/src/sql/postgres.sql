@@ -167,3 +167,4 @@ COMMENT ON FUNCTION {{function}}() IS
 
 -- Another role needs: GRANT USAGE ON SCHEMA {{schema}} TO role;
 --                     GRANT USAGE, UPDATE ON SEQUENCE {{position}}, {{era}} TO role;
+-- A column's default may need one more grant, which the script names below.

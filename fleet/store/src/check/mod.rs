@@ -60,7 +60,11 @@ pub fn folder(store: &FileStore) -> Vec<Finding> {
     let mut findings = vec![
         Finding::ok("server", "none: a folder serves the processes of one machine"),
         Finding::ok("durability", "each write waits for the disk"),
-        undetected_restore_finding("the folder"),
+        Finding::ok(
+            "losses",
+            "a crash loses nothing; a new process notices restored sequences if the file system \
+             has birth times",
+        ),
     ];
     findings.extend(files::folder_findings(path));
     findings.extend(fleet::findings(store, None));

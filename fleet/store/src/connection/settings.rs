@@ -4,6 +4,10 @@
 //! server forgets its earlier settings, so the store records the last *run* (see `crate::visit`) in
 //! which a process found unsafe ones. If an operator corrects them within that run, nothing was lost.
 
+use core::time::Duration;
+use std::sync::PoisonError;
+
+use idgen_core::clock::{Clock, SystemClock};
 use idgen_lease::StoreError;
 use idgen_lease::remote::Server;
 use idgen_range::{Entry, moving};
@@ -15,8 +19,11 @@ use crate::visit::run_of;
 const UNSAFE_RUN: &str = "unsafe-run";
 const NO_RUN: &str = "1.none";
 
-const WARNING: &str = "the address says durable=true, but the server's settings can lose writes, so \
-    sequences will stop at its next restart; `idgen store check` names the settings";
+const REFUSAL: &str = "the address says durable=true, but the server has settings that can lose \
+    writes; correct those that `idgen store check` names, or remove durable=true";
+
+/// How long a process relies on having found safe settings.
+const TRUSTED_FOR: Duration = Duration::from_secs(1);
 
 fn text(identity: &str) -> String {
     format!("1.{}", run_of(identity))
@@ -72,7 +79,18 @@ pub(crate) fn review(
     server.replace_note(UNSAFE_RUN, old.as_deref(), &new).map(drop)
 }
 
-/// The warning for a starting process whose address has `durable=true`. A failed request gives none.
-pub(crate) fn warning(server: &Connection) -> Option<String> {
-    are_unsafe(server, "").ok()?.then(|| WARNING.into())
+/// Refuses a write to a sequence while the settings are unsafe. A crash could lose that write and
+/// the note together, and bring back the safe settings of the server's configuration file.
+pub(crate) fn require_safe(server: &Connection) -> Result<(), StoreError> {
+    let found_safe = || server.shared().found_safe.lock().unwrap_or_else(PoisonError::into_inner);
+    let now = SystemClock.monotonic();
+    if found_safe().is_some_and(|found| now < found + TRUSTED_FOR) {
+        return Ok(());
+    }
+
+    if are_unsafe(server, "")? {
+        return Err(server.failed("write a sequence", REFUSAL.into()));
+    }
+    *found_safe() = Some(now);
+    Ok(())
 }

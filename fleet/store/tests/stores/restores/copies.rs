@@ -21,7 +21,7 @@ fn store(address: &str) -> RemoteStore {
 
 /// Sets a store up with a sequence, and returns the address to deploy.
 fn set_up(address: &str) -> String {
-    let store = store(address).durable();
+    let store = store(address);
     store.set_up(&[realm()], &[], None).unwrap();
     Sequences::new(Arc::new(store.clone()), Options::new()).create("orders", 1).unwrap();
     store.address_to_deploy().unwrap()

@@ -73,7 +73,7 @@ fn follows_the_table(
         usual.sequences().declare_nothing_lost().unwrap();
         let is_harmless =
             matches!(event, Event::Crash | Event::Restart | Event::Switchover | Event::UnsafeCrash);
-        assert_eq!(durable.next().unwrap() > last.get(), is_harmless, "{event:?}: what it loses");
+        assert_eq!(usual.next().unwrap() > last.get(), is_harmless, "{event:?}: what it loses");
     }
 }
 

@@ -220,7 +220,8 @@ pub(super) fn outcome(
             &format!("  each namespace waits for a window of at least {seconds} s; see --window\n");
     }
     if !answers.none_missing {
-        text += "  new sequences cannot be created until you recover with --none-missing\n";
+        text += "  new sequences cannot be created until you recover with --none-missing; first bring \
+                 back each lost one, as in --issued 'NAME=N --plain'\n";
     }
     text
 }

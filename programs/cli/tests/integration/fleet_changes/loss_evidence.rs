@@ -68,7 +68,7 @@ fn settings_that_are_no_longer_safe_overrule_durable() {
     let store = lose_the_settings(&machine, &mut redis);
     machine.refuses(&format!("sequence next orders {store}"), "settings that can lose writes");
     make_safe(&redis);
-    for line in ["next orders", "next idle", "resume"] {
+    for line in ["next orders", "next idle"] {
         machine.refuses(&format!("sequence {line} {store}"), "settings that can lose writes");
     }
     let answers = "--issued orders=100 --issued idle=0 --all-stopped --none-missing";
@@ -93,42 +93,24 @@ fn a_process_that_only_makes_ids_records_unsafe_settings() {
 
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
-fn unsafe_settings_stop_nothing_before_a_crash_or_if_they_never_were_safe() {
-    let (machine, mut redis) = (Machine::new(), Redis::durable());
-    let store = set_up(&machine, &format!("{} --durable", redis.address()));
-    machine.ok(&format!("sequence create idle {store}"));
-    redis.restart();
-    machine.ok(&format!("sequence next orders {store}"));
-    redis.send("CONFIG SET appendfsync everysec");
-    machine.ok(&format!("sequence next idle {store}"));
-
-    let mut redis = Redis::start();
-    let store = set_up(&machine, &redis.address()) + "&durable=true";
-    redis.send("SAVE");
-    redis.restart();
-    machine.warns(&format!("sequence next orders {store}"), "settings can lose writes");
-}
-
-#[test]
-#[ignore = "needs a Redis: scripts/test stores"]
-fn numbers_under_unsafe_settings_get_the_advice_to_recover_after_the_next_restart() {
+fn no_number_is_issued_under_unsafe_settings_so_a_crash_repeats_none() {
     let (machine, mut redis) = (Machine::new(), Redis::durable());
     let store = set_up(&machine, &format!("{} --durable", redis.address()));
     let next = format!("sequence next orders {store}");
-    machine.ok(&next);
+    assert_eq!(machine.ok(&next), "1\n");
+
     redis.send("CONFIG SET appendonly no");
-    for command in [&next, &next, &format!("generate {store}")] {
-        machine.warns(command, "run `idgen store recover` after its next restart");
-    }
+    machine.refuses(&next, "settings that can lose writes");
+    machine.ok(&format!("generate {store}"));
+
     redis.restart();
     wait_until("Redis has loaded its log", || redis.send("PING") == "PONG");
-    machine.ok(&format!("store recover --issued orders=3 --none-missing --yes {store}"));
-    assert!(parsed(&machine.ok(&next))[0] > 3);
+    assert_eq!(machine.ok(&next), "2\n");
 }
 
 #[test]
 #[ignore = "needs MariaDB: scripts/test stores"]
-fn mariadb_is_safe_if_it_flushes_twice_and_warns_if_it_stops_flushing() {
+fn mariadb_is_safe_if_it_flushes_twice_and_refused_if_it_stops_flushing() {
     let (machine, mut mariadb) = (Machine::new(), MySql::mariadb(&["--skip-log-bin"]));
     let store = set_up(&machine, &format!("{} --durable", mariadb.empty_database("shop")));
     let next = format!("sequence next orders {store}");
@@ -139,7 +121,7 @@ fn mariadb_is_safe_if_it_flushes_twice_and_warns_if_it_stops_flushing() {
     machine.ok(&format!("store check {store}"));
     machine.ok(&format!("store setup {}", store.trim_start_matches("--store ")));
     mariadb.execute("SET GLOBAL innodb_flush_log_at_trx_commit = 2");
-    machine.warns(&next, "run `idgen store recover` after its next restart");
+    machine.refuses(&next, "settings that can lose writes");
 }
 
 #[test]

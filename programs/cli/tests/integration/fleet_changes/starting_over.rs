@@ -119,26 +119,6 @@ fn bare_commands_do_not_resume_a_crashed_redis() {
 }
 
 #[test]
-#[ignore = "needs Redis: scripts/test stores"]
-fn durable_does_not_cover_a_restart_with_unsafe_settings_before_or_after_it() {
-    let stops = |mut redis: Redis, setting: &str| {
-        let machine = Machine::new();
-        let flag = format!("--store {}&durable=true", machine.setup(&redis.address()));
-        redis.send(setting);
-        machine.ok(&format!("sequence create orders {flag}"));
-        redis.send("SAVE");
-        machine.ok(&format!("sequence next orders -n 3 {flag}"));
-
-        redis.restart();
-        machine.run(&format!("sequence next orders {flag}")).is_err()
-    };
-
-    assert!(stops(Redis::start(), "PING"), "never safe");
-    assert!(stops(Redis::durable(), "CONFIG SET appendfsync no"), "safe only after the restart");
-    assert!(!stops(Redis::durable(), "PING"), "always safe");
-}
-
-#[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
 fn a_running_copy_is_refused_with_any_address_but_a_used_proxy_outlasts_a_crash() {
     let (machine, original) = (Machine::new(), Postgres::start());

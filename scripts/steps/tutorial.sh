@@ -1,90 +1,105 @@
 # The step `tutorial`: the service of docs/start/tutorial.md, built outside the checkout with the newest
-# crates. Sourced by scripts/test.
+# crates, and migrated with the page's commands. Sourced by scripts/test.
 
 step_tutorial() {
-    local shop=$scratch/shop redis first second id store
-    local -x CARGO_TARGET_DIR DATABASE_URL
-    CARGO_TARGET_DIR=$target_dir/tutorial
+    local shop=$scratch/shop scheme
+    check_tutorial_page
     need_debian curl curl
-    need_debian git git
-    mkdir -p "$shop/src"
-    printf '[package]\nname = "shop"\nedition = "2024"\n\n[dependencies]\n' >"$shop/Cargo.toml"
-    tutorial_block toml | sed "s|REPOSITORY|file://$PWD|" >>"$shop/Cargo.toml"
-    tutorial_block rust >"$shop/src/main.rs"
-    (cd "$shop" && run cargo test && run cargo build)
-
+    need_idgen
     start_postgres
-    DATABASE_URL=$IDGEN_TEST_POSTGRES
-    first=$(free_port)
-    start_shop alone "$first"
-    id=$(order "$first")
-    [[ $(curl -fsS "127.0.0.1:$first/orders/$id") == tea ]] || fail "the service lost $id"
-    stop "${started[-1]}"
 
-    start_redis
-    redis=$(redis-cli -u "$IDGEN_TEST_REDIS" info server | sed -n 's/^process_id:\([0-9]*\).*/\1/p')
-    [[ " ${started[*]} " == *" $redis "* ]] || fail "this step freezes its Redis; unset IDGEN_TEST_REDIS"
-    store=IDGEN_STORE=$IDGEN_TEST_REDIS
-    first=$(free_port) && start_shop first "$first" "$store"
-    second=$(free_port) && start_shop second "$second" "$store"
-    # The table's primary key refuses a duplicate.
-    for _ in {1..50}; do order "$first" && order "$second"; done >/dev/null
-    cat "$scratch/first.log"
-    shop_without_store "$first" "$redis"
+    local -x CARGO_TARGET_DIR=$target_dir/tutorial
+    mkdir "$shop"
+    cp -rp examples/service/{benches,src,tests} "$shop"
+    sed "s|\"\.\./\.\./|\"$PWD/|" examples/service/Cargo.toml >"$shop/Cargo.toml"
+    run cargo fmt --manifest-path examples/service/Cargo.toml --check
+    (cd "$shop" && run cargo clippy --all-targets -- -D warnings)
 
-    sed -i 's/= Snowflake;/= UuidV7;/; s/id bigint/id uuid/; s/\(TABLE IF NOT EXISTS\|INTO\|FROM\) orders/&_v7/' \
-        "$shop/src/main.rs"
-    (cd "$shop" && run cargo build)
-    first=$(free_port) && start_shop uuid "$first"
-    id=$(order "$first")
-    [[ $(curl -fsS "127.0.0.1:$first/orders/$id") == tea ]] || fail "the service lost $id"
-}
-
-# tutorial_block LANGUAGE: prints the tutorial's code in this language.
-tutorial_block() {
-    sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/{/^\`\`\`/!p}" docs/start/tutorial.md
-}
-
-# start_shop NAME PORT [VARIABLE=VALUE]: runs the service on one worker thread, so that a call that
-# blocks would stop all other requests.
-start_shop() {
-    start "$1" env PORT="$2" TOKIO_WORKER_THREADS=1 "${@:3}" "$CARGO_TARGET_DIR/debug/shop"
-    wait_for "$1" listens "$2"
-}
-
-# order PORT: creates an order, and prints its id.
-order() {
-    curl -fsS -d tea "127.0.0.1:$1/orders" | tr -d '"'
-}
-
-refuses_orders() {
-    [[ $(curl -s -o /dev/null -w '%{http_code}' -d tea "127.0.0.1:$1/orders") == 503 ]]
-}
-
-reports_failing_lease() {
-    [[ $(curl -fsS "127.0.0.1:$1/metrics") == *'idgen_lease_healthy{generator="orders"} 0'* ]]
-}
-
-# shop_without_store PORT PID: freezes the store. An unrelated route must answer while orders wait.
-shop_without_store() {
-    local orders=() waiting
-    kill -STOP "$2"
-    wait_for first refuses_orders "$1"
-    wait_for first reports_failing_lease "$1"
-    # Each order waits a second for its id. If it blocked the worker, a ping would queue behind all
-    # of them.
-    for _ in {1..8}; do
-        (for _ in {1..5}; do refuses_orders "$1"; done) &
-        orders+=($!)
+    for scheme in snowflake sonyflake; do
+        run_shop "$scheme"
     done
-    for _ in {1..21}; do
-        curl -fsS -o /dev/null -w '%{time_total}\n' "127.0.0.1:$1/ping"
-    done | sort -n >"$scratch/pings"
-    waiting=$(jobs -rp | grep -cxF -f <(printf '%s\n' "${orders[@]}")) || true
-    wait "${orders[@]}"
-    kill -CONT "$2"
-    echo "a ping beside waiting orders: median $(sed -n 11p "$scratch/pings") s," \
-        "slowest $(tail -n 1 "$scratch/pings") s"
-    ((waiting == ${#orders[@]})) || fail "the pings waited for the orders"
-    wait_for first order "$1"
+}
+
+# The page shows only parts of the example. Each of its lines of code must be one of the example's.
+check_tutorial_page() {
+    local anywhere='s/^ *//; s/\(git = "REPOSITORY"\|path = "[^"]*"\)/SOURCE/' missing
+    missing=$(sed -n '/^```\(rust\|toml\)/,/^```$/{/^```/!p}' docs/start/tutorial.md | sed "$anywhere" |
+        grep -vxF -f <(sed "$anywhere" examples/service/{Cargo.toml,{benches,src,tests}/*.rs})) || true
+    [[ -z $missing ]] || fail "examples/service lacks these lines of the tutorial:" "$missing"
+}
+
+# run_shop SCHEME: follows the tutorial in a new database, with two replicas.
+run_shop() {
+    local scheme=$1 database=shop_$1_$$ receipts=$scratch/$1.receipts ports=() replicas=() line pid
+    local -x DATABASE_URL=${IDGEN_TEST_POSTGRES%/*}/$database IDGEN_STORE IDGEN_DATABASE IDGEN_PUBLIC_KEYS
+    local idgen=$IDGEN_TEST_PROGRAM
+
+    run psql -q "$IDGEN_TEST_POSTGRES" -c "CREATE DATABASE $database"
+    run psql -q "$DATABASE_URL" -f examples/service/schema.sql
+    eval "$("$idgen" store setup "$DATABASE_URL" --schema idgen)"
+    run "$idgen" sequence create order-numbers --first 1000
+    IDGEN_PUBLIC_KEYS=$("$idgen" public key)
+    IDGEN_DATABASE=$DATABASE_URL
+
+    # This also builds the service, and runs the benchmark once without timing it.
+    (cd "$shop" && run cargo test --no-default-features --features "$scheme" --test no_repeats --bench ids)
+
+    for _ in 1 2; do
+        ports+=("$(free_port)")
+        start "shop-${ports[-1]}" env PORT="${ports[-1]}" "$CARGO_TARGET_DIR/debug/shop"
+        replicas+=("${started[-1]}")
+        wait_for "shop-${ports[-1]}" curl -fs "127.0.0.1:${ports[-1]}/ready"
+    done
+
+    use_shop
+    while read -r -u 3 line; do
+        # shellcheck disable=SC2086 # the line has several arguments
+        run "$idgen" ${line/snowflake/$scheme}
+        use_shop
+    done 3< <(sed -n 's/ *#.*//; s/^idgen \(migrate .*\)/\1/p' docs/start/tutorial.md)
+
+    [[ $(head -n 1 "$receipts") =~ ^\{\"id\":\"[0-9a-f-]{36}\",\"number\":\"1000\" ]] ||
+        fail "the first order has no UUID: $(head -n 1 "$receipts")"
+    [[ $(tail -n 1 "$receipts") == '{"id":"order_'* ]] || fail "the last order has no public id"
+    ! psql "$DATABASE_URL" -c 'SELECT id FROM orders' &>/dev/null || fail "the old ids were not dropped"
+    for line in 'idgen_ids_total{generator="orders"}' '{sequence="order-numbers"}'; do
+        [[ $(curl -fsS "127.0.0.1:${ports[0]}/metrics") == *"$line"* ]] || fail "the metrics lack $line"
+    done
+
+    use_shop_with_frozen_store
+
+    for pid in "${replicas[@]}"; do
+        kill "$pid"
+        wait "$pid" || fail "a replica did not exit normally after SIGTERM"
+    done
+    # The second replica has reserved the last range, from 2000 on, and has given the rest of it back.
+    line=$("$idgen" sequence next order-numbers)
+    ((line == 2000 + $(wc -l <"$receipts") / 2)) || fail "after a clean shutdown, the next number is $line"
+    run psql -q "$IDGEN_TEST_POSTGRES" -c "DROP DATABASE $database WITH (FORCE)"
+}
+
+# use_shop: creates an order on each replica. Then each replica must find every order by its first link.
+use_shop() {
+    local port receipt found
+    for port in "${ports[@]}"; do
+        curl -fsS -w '\n' -d tea "127.0.0.1:$port/orders" >>"$receipts" || fail "$(tail "$scratch/shop-$port.log")"
+    done
+    for port in "${ports[@]}"; do
+        while read -r receipt; do
+            found=$(curl -fsS "127.0.0.1:$port/orders/$(cut -d '"' -f 4 <<<"$receipt")") || true
+            [[ ${found#*,} == "${receipt#*,}" ]] || fail "the link of $receipt finds '$found'"
+        done <"$receipts"
+    done
+}
+
+# use_shop_with_frozen_store: locks the store's tables. Ids and numbers must then come from memory.
+use_shop_with_frozen_store() {
+    local tables locker="FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'"
+    tables=$(psql -At "$DATABASE_URL" -c "SELECT string_agg('idgen.' || tablename, ', ') FROM pg_tables
+        WHERE schemaname = 'idgen'")
+    start locker psql "$DATABASE_URL" -c "LOCK $tables; SELECT pg_sleep(600)"
+    # The division fails until the session has its locks.
+    wait_for locker psql "$DATABASE_URL" -c "SELECT 1 / count(*) $locker" &>/dev/null
+    use_shop
+    psql "$DATABASE_URL" -c "SELECT pg_terminate_backend(pid, 10000) $locker" >/dev/null
 }

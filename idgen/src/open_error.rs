@@ -22,7 +22,7 @@ pub enum OpenError {
     #[non_exhaustive]
     Sequence {
         /// The cause.
-        error: idgen_range::Error,
+        error: Box<idgen_range::Error>,
         /// Its message, with the store in each command that it advises.
         message: String,
     },

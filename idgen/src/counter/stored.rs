@@ -49,7 +49,7 @@ impl Unopened {
         };
         let sequence = opened.map_err(|error| {
             let message = place.explain(&error);
-            OpenError::Sequence { error, message }
+            OpenError::Sequence { error: error.into(), message }
         })?;
 
         Ok(Stored {

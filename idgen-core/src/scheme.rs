@@ -65,17 +65,24 @@ pub trait IdScheme: Sized + 'static {
     const TEXT: Form;
 
     /// Set only if the scheme's standard makes the node id optional, and replaces it with random
-    /// bits. The function builds the generator for ids that have a node id, whether given or drawn.
+    /// bits.
     #[cfg(feature = "std")]
     #[doc(hidden)]
-    const OPTIONAL_NODE: Option<BuildShared<Self>> = None;
+    const OPTIONAL_NODE: Option<OptionalNode> = None;
 }
 
-/// Builds a generator with a node id.
+/// How a scheme whose node id is optional makes ids that have one, whether given or drawn.
 #[cfg(feature = "std")]
-pub type BuildShared<S> = fn(
-    &crate::generator::settings::Settings,
-) -> Result<crate::generator::Shared<S>, crate::generator::BuildError>;
+#[derive(Clone, Copy, Debug)]
+pub struct OptionalNode {
+    /// The layout on which the generator counts.
+    pub line: Layout,
+    /// Returns the node id in that layout, from the one that was given, if any.
+    pub node: fn(Option<u64>) -> u64,
+    /// The scheme's own default. A generator with a given node id begins that far ahead of the
+    /// clock, and then waits for it.
+    pub max_drift: Option<core::time::Duration>,
+}
 
 /// A scheme as a run-time value. Create it from an [`IdScheme`] type, or from your configuration.
 ///

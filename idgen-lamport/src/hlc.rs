@@ -9,13 +9,11 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 #[cfg(feature = "std")]
 use idgen_core::Window;
 #[cfg(feature = "std")]
-use idgen_core::blueprint::BuildShared;
-#[cfg(feature = "std")]
-use idgen_core::catalog::Settings;
+use idgen_core::blueprint::OptionalNode;
 #[cfg(feature = "std")]
 use idgen_core::clock::Ticks;
 #[cfg(feature = "std")]
-use idgen_core::generator::{BuildError, Builder, Shared, Start};
+use idgen_core::generator::{BuildError, Builder, Shared};
 #[cfg(feature = "std")]
 use idgen_core::observer::Observer;
 #[cfg(feature = "std")]
@@ -73,7 +71,11 @@ impl IdScheme for Hlc {
     const TEXT: Form = Form::Hex;
 
     #[cfg(feature = "std")]
-    const OPTIONAL_NODE: Option<BuildShared<Self>> = Some(generator);
+    const OPTIONAL_NODE: Option<OptionalNode> = Some(OptionalNode {
+        line: Self::LAYOUT,
+        node: |given| given.unwrap_or_else(random_node),
+        max_drift: Some(Self::MAX_OFFSET),
+    });
 }
 
 impl Hlc {
@@ -130,13 +132,7 @@ impl Hlc {
     /// # Ok::<(), Box<dyn core::error::Error>>(())
     /// ```
     pub fn settle<T: Ticks, O: Observer>(clock: &Shared<Self, T, O>) {
-        let line = clock.line();
-        let tick = line.axis().tick_of(line.next());
-        let millis = tick.saturating_sub(line.ticks().read());
-        // A clock that was built without a window starts `max_drift + 1` milliseconds ahead of real
-        // time. Wait no longer than that.
-        let at_most = Duration::from_millis(millis.min(line.max_drift().saturating_add(1)));
-        line.ticks().wait_for(tick, at_most);
+        clock.settle();
     }
 }
 
@@ -145,22 +141,4 @@ fn random_node() -> u64 {
     let bytes = SystemRandom.word().to_ne_bytes();
     let (halves, _) = bytes.as_chunks();
     u64::from_ne_bytes(halves[0])
-}
-
-/// Builds the catalog's generator, with the given node id or a random one.
-#[cfg(feature = "std")]
-fn generator(settings: &Settings) -> Result<Shared<Hlc>, BuildError> {
-    let builder = Hlc::builder().settings(settings);
-    if settings.node.is_some() {
-        let clock = builder.shared()?;
-        Hlc::settle(&clock);
-        return Ok(clock);
-    }
-
-    let builder = builder.node(random_node());
-    let builder = match settings.start {
-        Start::Static => builder.window(Window::from_start(0)),
-        _ => builder,
-    };
-    builder.shared()
 }

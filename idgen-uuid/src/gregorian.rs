@@ -6,12 +6,7 @@ use idgen_core::layout::{Field, Kind, Layout, MAX_FIELDS};
 use idgen_core::{Timebase, UnixTime};
 
 #[cfg(feature = "std")]
-use idgen_core::{
-    IdScheme, Scheme,
-    catalog::Settings,
-    generator::{BuildError, Builder, Shared},
-    layout::Parts,
-};
+use idgen_core::blueprint::OptionalNode;
 
 /// Ticks of 100 ns since 1582-10-15T00:00:00Z, the first day of the Gregorian calendar. They have
 /// 60 bits and last until 5236-03-31.
@@ -73,17 +68,14 @@ pub(crate) fn with_random_clock(node: u64) -> u64 {
     u64::from(u16::from_be_bytes([high, low])) % CLOCKS * NODES + node
 }
 
-/// Builds the generator for the node id in `settings`. `time` has the version's first fields.
+/// Describes the ids that have a node id. `time` has the version's first fields.
 #[cfg(feature = "std")]
-pub(crate) fn with_node<S: IdScheme>(
-    time: &[Field; 5],
-    settings: &Settings,
-) -> Result<Shared<S>, BuildError> {
-    let node = settings.node.unwrap_or(0);
-    Scheme::of::<S>().pack(Parts { node, ..Parts::default() })?;
-
-    let builder = Builder::new().settings(settings).refined(layout(time, COUNTED_OF_NODE));
-    builder.node(with_random_clock(node)).shared()
+pub(crate) const fn optional_node(time: &[Field; 5]) -> OptionalNode {
+    OptionalNode {
+        line: layout(time, COUNTED_OF_NODE),
+        node: |given| with_random_clock(given.unwrap_or(0)),
+        max_drift: None,
+    }
 }
 
 /// Converts an IEEE 802 (MAC) address to a number.

@@ -7,7 +7,7 @@ use idgen_core::{Id, IdScheme, Timebase};
 use crate::{UuidV1, gregorian};
 
 #[cfg(feature = "std")]
-use idgen_core::blueprint::BuildShared;
+use idgen_core::blueprint::OptionalNode;
 #[cfg(feature = "std")]
 use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
 
@@ -48,8 +48,7 @@ impl IdScheme for UuidV6 {
     const TEXT: Form = Form::Uuid;
 
     #[cfg(feature = "std")]
-    const OPTIONAL_NODE: Option<BuildShared<Self>> =
-        Some(|settings| gregorian::with_node(&TIME, settings));
+    const OPTIONAL_NODE: Option<OptionalNode> = Some(gregorian::optional_node(&TIME));
 }
 
 /// The first 66 bits: time, version and variant.

@@ -6,7 +6,7 @@
 use std::boxed::Box;
 
 use super::method::is_wide;
-use super::{Blueprint, Method, Shape};
+use super::{Blueprint, Method, Shape, optional_node};
 use crate::catalog::Settings;
 use crate::clock::{SystemClock, Timeless};
 use crate::generator::engine::id_of;
@@ -91,11 +91,11 @@ impl<S: IdScheme> Inlined<S> {
     /// Returns an error if no generator suits the layout, a setting is invalid for the scheme, or
     /// the clock is outside the scheme's time range.
     pub fn new(settings: &Settings) -> Result<Self, BuildError> {
-        if let Some(with_node) = S::OPTIONAL_NODE {
+        if let Some(optional) = S::OPTIONAL_NODE {
             return if gets!(Tailed) && settings.node.is_none() {
                 Builder::new().settings(settings).refined(S::LINE).tailed().map(Self::Tailed)
             } else {
-                with_node(settings).map(Self::Shared)
+                optional_node::generator(optional, settings).map(Self::Shared)
             };
         }
 

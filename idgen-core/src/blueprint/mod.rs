@@ -8,6 +8,8 @@ mod building;
 #[cfg(feature = "random")]
 mod inlined;
 mod method;
+#[cfg(feature = "random")]
+mod optional_node;
 mod risks;
 mod shape;
 mod uuid;
@@ -17,7 +19,7 @@ pub use inlined::Inlined;
 pub use method::Method;
 pub use shape::Shape;
 
-pub use crate::scheme::BuildShared;
+pub use crate::scheme::OptionalNode;
 
 use self::method::{is_wide, unsupported_field};
 use crate::generator::BuildError;

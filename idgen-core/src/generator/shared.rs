@@ -52,6 +52,20 @@ impl<S: IdScheme, T: Ticks, O: Observer> Shared<S, T, O> {
     pub fn line(&self) -> &Line<T, O> {
         &self.engine.line
     }
+
+    /// Waits until the clock has reached the counter. A generator that was built without a window
+    /// starts `max_drift + 1` ticks ahead of the clock, and this waits no longer than that.
+    #[cfg(feature = "std")]
+    #[doc(hidden)]
+    pub fn settle(&self) {
+        let line = self.line();
+        let tick = line.axis().tick_of(line.next());
+        let ahead = tick.saturating_sub(line.ticks().read());
+        let ticks = ahead.min(line.max_drift().saturating_add(1));
+        let tick_nanos = S::TIMEBASE.map_or(0, |timebase| timebase.tick_nanos());
+        let at_most = core::time::Duration::from_nanos(ticks.saturating_mul(tick_nanos));
+        line.ticks().wait_for(tick, at_most);
+    }
 }
 
 impl<S: IdScheme, T: Ticks, O: Observer> Generator for Shared<S, T, O> {

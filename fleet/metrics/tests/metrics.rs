@@ -350,6 +350,10 @@ impl SequenceStore for TracedFolder {
     fn entries(&self) -> Result<Vec<Entry>, Error> {
         self.files.entries()
     }
+
+    fn is_new_if_blank(&self) -> bool {
+        self.files.is_new_if_blank()
+    }
 }
 
 /// Opens 20 sequences, each with its own handle, as the language packages do.

@@ -134,20 +134,23 @@ fn the_error_for_an_identity_column_names_a_statement_that_helps() {
 
 #[test]
 #[ignore = "needs a server: scripts/test postgres"]
-fn a_default_from_other_flags_gets_a_warning() {
+fn a_default_from_other_flags_is_refused() {
     let mut sandbox = Sandbox::new("other flags");
     let path = format!(r#"SET search_path = "{}""#, sandbox.schema);
-    sandbox.run(&format!("{path}; CREATE TABLE t (id bigint)"));
+    sandbox.run(&format!("{path}; CREATE TABLE t (id bigint); INSERT INTO t VALUES (1)"));
     let js53 = Scheme::of::<Js53>();
     let named = |name, scheme| Scheme { name: Name::new(name), ..scheme };
-    let warns = |function: idgen::sql::Postgres| {
+    let refuses = |function: idgen::sql::Postgres| {
         let script = function.column("t", "id").script().unwrap();
-        warnings_of(&format!("{path}; {script}")).unwrap().contains("the new ids can repeat them")
+        let error = warnings_of(&format!("{path}; {script}")).err();
+        error
+            .inspect(|it| assert!(format!("{it:?}").contains("could repeat them"), "{it:?}"))
+            .is_some()
     };
 
     // Neither a name nor a node id changes the layout.
-    assert!(!warns(sandbox.function(js53, 5)));
-    assert!(!warns(sandbox.function(named("js53-0000aaaa", js53), 6)));
+    assert!(!refuses(sandbox.function(js53, 5)));
+    assert!(!refuses(sandbox.function(named("js53-0000aaaa", js53), 6)));
 
     let base = js53.timebase.unwrap();
     let timed = |epoch, tick| Scheme { timebase: Some(idgen::Timebase::new(epoch, tick)), ..js53 };
@@ -156,11 +159,11 @@ fn a_default_from_other_flags_gets_a_warning() {
         timed(base.epoch(), base.tick() * 2),
         Scheme { layout: "41:10:12".parse().unwrap(), ..js53 },
     ] {
-        assert!(warns(sandbox.function(named("custom-0000bbbb", other), 6)));
-        assert!(warns(sandbox.function(js53, 6)));
+        assert!(refuses(sandbox.function(named("custom-0000bbbb", other), 6)));
+        assert!(!refuses(sandbox.function(js53, 6)));
     }
-    assert!(!warns(sandbox.function(Scheme::of::<Instagram>(), 6).successor_of(js53)));
-    assert!(warns(
+    assert!(!refuses(sandbox.function(Scheme::of::<Instagram>(), 6).successor_of(js53)));
+    assert!(refuses(
         sandbox.function(Scheme::of::<idgen::snowflake::Snowflake>(), 6).successor_of(js53)
     ));
 
@@ -169,7 +172,7 @@ fn a_default_from_other_flags_gets_a_warning() {
         "CREATE FUNCTION idgen_js53_0000cccc_6() RETURNS bigint LANGUAGE plpgsql AS 'BEGIN END';
         ALTER TABLE t ALTER id SET DEFAULT idgen_js53_0000cccc_6()",
     );
-    assert!(warns(sandbox.function(js53, 6)));
+    assert!(refuses(sandbox.function(js53, 6)));
 }
 
 #[test]

@@ -189,8 +189,8 @@ fn the_function_of_another_role_is_not_called() {
     installed.sandbox.run(&format!("ALTER FUNCTION {} OWNER TO pg_monitor", installed.call()));
     installed.assert_refused(variant("41:12:10", EPOCH, 1), "its calls would fail");
     let counter = installed.counter();
-    let warnings = installed.replace(variant("41:10:12", EPOCH - 86_400, 1)).unwrap();
-    assert!(warnings.contains("could not be compared"), "{warnings}");
+    let error = installed.replace(variant("41:10:12", EPOCH - 86_400, 1)).unwrap_err();
+    assert!(error.as_db_error().unwrap().message().contains("could not be compared"), "{error:?}");
     assert_eq!(installed.counter(), counter);
 }
 
@@ -213,6 +213,9 @@ fn an_ordinary_owner_is_checked_if_it_may_use_the_sequences() {
     installed
         .sandbox
         .run(&format!("REVOKE ALL ON ALL SEQUENCES IN SCHEMA {schema} FROM pg_monitor"));
-    let warnings = warnings_of(&script).unwrap();
-    assert!(warnings.contains("cannot read the counter"), "{warnings}");
+    let error = warnings_of(&script).unwrap_err();
+    assert!(
+        error.as_db_error().unwrap().message().contains("cannot read the counter"),
+        "{error:?}"
+    );
 }

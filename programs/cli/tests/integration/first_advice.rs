@@ -151,5 +151,10 @@ fn a_client_of_a_replaced_primary_is_sent_to_the_new_one() {
     old.send("CONFIG SET min-replicas-to-write 2");
     let parts = ["use the new primary", "repeat", "only if", "lower its min-replicas-to-write"];
     assert_advises(&generate_on(&old), &parts);
+
+    // At an address that the fleet has never used, the new primary could be a copy.
+    assert_advises(&generate_on(&new), &["--moved-here"]);
+    let recover = format!("store recover --moved-here --yes --store {}?window=2s", new.address());
+    run_in(folder.path(), &recover).ok();
     assert!(number(generate_on(&new)) > first);
 }

@@ -121,17 +121,11 @@ fn only_confirm_lets_names_begin_on_an_empty_redis() {
     let (state, store) = (tempdir().unwrap(), format!("{url}?idgen=empty_{}", std::process::id()));
     let run = |line, code| on_server(&state, &store, line, code);
     let advice = format!("`idgen store recover --store '{store}'`");
-    for (line, code) in [
-        ("list", 0),
-        ("show orders", 1),
-        ("resume", 1),
-        ("next orders", 1),
-        ("create other --first 7", 0),
-        ("resume", 1),
-        ("create orders", 1),
-    ] {
-        assert!(run(line, code).stderr.contains(&advice), "{line}");
+    run("create other --first 7", 0);
+    for line in ["next orders", "create orders"] {
+        assert!(run(line, 1).stderr.contains(&advice), "{line}");
     }
+
     run("confirm --none-missing", 0);
     run("create orders", 0);
 }
@@ -146,16 +140,6 @@ fn a_takeover_checks_first_and_happens_once() {
     assert_eq!(incr(), "1\n");
 
     assert!(sequence(&state, &format!("{take_over} --dry-run"), 0).ends_with("continues at 2\n"));
-    for (variable, warns) in [("XDG_STATE_HOME", true), ("IDGEN_STATE", false)] {
-        let mut command = program::process();
-        command.env_remove("IDGEN_STATE").env(variable, state.path());
-        let notes = command
-            .args(format!("sequence {take_over} --dry-run").split(' '))
-            .run()
-            .exits(0)
-            .stderr;
-        assert_eq!(notes.contains("would restart the counter at 1"), warns, "{notes}");
-    }
     sequence(&state, &format!("{take_over} --limit 1"), 1);
     sequence(&other, "create orders", 0);
     assert!(sequence(&other, &take_over, 1).contains("already"));
@@ -196,6 +180,7 @@ fn all_sequences_resume_after_a_restart() {
             .env("IDGEN_STATE", state.path());
         command.arg("sequence").args(line.split(' ')).run()
     };
+    run("confirm --none-missing").exits(0);
     run("create a --first 7").exits(0);
     run("create b").exits(0);
     // Simulate a crash of the server, which would empty this table.
@@ -206,7 +191,7 @@ fn all_sequences_resume_after_a_restart() {
         let text = run(line).text();
         assert!(text.contains("stopped") && !text.contains(" 7"), "{text}");
     }
-    assert_eq!(run("resume").stdout, "a continues at 7\nb continues at 1\n");
+    assert_eq!(run("resume --nothing-was-lost").stdout, "a continues at 7\nb continues at 1\n");
     assert_eq!(run("next a").stdout, "7\n");
     run("create c").exits(0);
 }
@@ -218,6 +203,7 @@ fn after_a_restore_only_the_flags_declare() {
         (env::var("IDGEN_TEST_POSTGRES").unwrap(), format!("restore_{}", std::process::id()));
     let (state, store) = (tempdir().unwrap(), format!("{url}?idgen={prefix}"));
     let run = |line, code| on_server(&state, &store, line, code);
+    run("confirm --none-missing", 0);
     run("create orders --first 7", 0);
     let restore = format!("d=$(pg_dump -c -t '{prefix}_*' {url}); psql {url} <<<\"$d\"");
     assert_cmd::Command::new("bash").args(["-ec", &restore]).run().exits(0);

@@ -183,7 +183,7 @@ async fn postgres_users_of_the_old_sequence_are_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_lastval_returns_the_new_key() {
     let schema = "CREATE TABLE shelves (id serial PRIMARY KEY, label text); \
         CREATE TABLE logs (id serial); INSERT INTO shelves (label) VALUES ('old')";

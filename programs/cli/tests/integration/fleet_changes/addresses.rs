@@ -30,10 +30,11 @@ fn check_all(table: &[(String, Option<&str>)]) {
     for (address, refusal) in table {
         for line in [
             "sequence list --store ADDRESS",
-            "sequence from-database ADDRESS counter --dry-run",
-            "sequence from-leaf ADDRESS --dry-run",
+            "sequence from-database ADDRESS counter --greatest 0 --dry-run --state FOLDER",
+            "sequence from-leaf ADDRESS --dry-run --state FOLDER",
             "migrate plan customers --to uuid-v7 --database ADDRESS",
         ] {
+            let line = line.replace("FOLDER", &machine.folder());
             let line = line.replace("ADDRESS", &address.replace(' ', "·"));
             match (machine.run(&line), refusal) {
                 (Ok(_), None) => {}
@@ -130,7 +131,9 @@ fn every_command_reads_the_addresses_of_postgres() {
         (system.clone(), Some("UnknownIssuer")),
     ]);
     for line in [
-        format!("sequence from-database {system} counter --dry-run"),
+        format!(
+            "sequence from-database {system} counter --greatest 0 --dry-run --state {at}/state"
+        ),
         format!("migrate plan customers --to uuid-v7 --database {system}"),
     ] {
         let trusting =
@@ -211,9 +214,10 @@ fn a_takeover_stops_the_counter_that_the_app_s_option_selects() {
     redis.send("SET hits 100");
     redis.send("-n 3 SET hits 5000");
     let staging = format!("{}?schema=staging", postgres.address());
-    machine.ok(&format!("sequence from-database {staging} counter"));
-    machine.ok(&format!("sequence from-leaf {staging}"));
-    machine.ok(&format!("sequence from-redis {}?db=3 hits", redis.address()));
+    let state = format!("--state {}", machine.folder());
+    machine.ok(&format!("sequence from-database {staging} counter --greatest 0 {state}"));
+    machine.ok(&format!("sequence from-leaf {staging} {state}"));
+    machine.ok(&format!("sequence from-redis {}?db=3 hits {state}", redis.address()));
     for name in ["counter", "tag", "hits"] {
         assert_eq!(machine.ok(&format!("sequence next {name}")), "5001\n", "{name}");
     }
@@ -228,7 +232,9 @@ fn redis_accepts_an_unknown_certificate_only_if_the_address_says_so() {
     let at = secrets.path().display();
     let redis = redis_with_tls(secrets.path(), port);
     redis.send("SET hits 100");
-    for line in ["sequence list --store ADDRESS", "sequence from-redis ADDRESS hits --dry-run"] {
+    let takeover =
+        format!("sequence from-redis ADDRESS hits --dry-run --state {}", machine.folder());
+    for line in ["sequence list --store ADDRESS", &takeover] {
         let with = |end: &str| line.replace("ADDRESS", &format!("rediss://127.0.0.1:{port}{end}"));
         machine.refuses(&with(""), "UnknownIssuer");
         let lenient = |authority| with(&format!("?ssl_cert_reqs=none&ssl-ca={at}/{authority}.pem"));

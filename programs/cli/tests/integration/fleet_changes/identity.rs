@@ -66,22 +66,22 @@ fn init_does_not_let_the_numbers_of_an_emptied_redis_begin_again() {
     machine.init(&store);
     machine.ok(&format!("sequence create orders --store {store}"));
     redis.restart();
-    machine.refuses(&format!("sequence next orders --store {store}"), "may have lost");
+    machine.refuses(&format!("sequence next orders --store {store}"), "was emptied");
     machine.ok(&format!("store init leaf --store {store}"));
-    machine.refuses(&format!("sequence create orders --store {store}"), "may have lost");
+    machine.refuses(&format!("sequence create orders --store {store}"), "store recover");
 }
 
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn init_with_a_fleet_restores_the_identity_and_keeps_the_wait() {
     let (machine, mut redis) = (Machine::new(), Redis::start());
-    let store = machine.init(&format!("{}?durable=true", redis.address()));
+    let store = machine.init(&redis.address());
     redis.restart();
     let lost_at = now();
     machine.refuses(&format!("generate --store {store}"), "run `idgen store recover --store");
     assert_eq!(redis.send("DBSIZE"), "0", "the refused process has written something");
     assert_eq!(machine.init(&store), store);
-    machine.refuses(&format!("sequence create orders --store {store}"), "may have lost");
+    machine.refuses(&format!("sequence create orders --store {store}"), "store recover");
     let id = parsed(&machine.ok(&format!("generate --store {store}")))[0];
     assert!(millis_of(id) >= lost_at + 12_000);
 }

@@ -52,7 +52,7 @@ fn a_store_whose_clock_disagrees_records_no_loss() {
         let error = output.stderr;
         assert!(output.stdout.is_empty() && error.contains(&format!("s {way} this")), "{error}");
     }
-    assert_eq!(redis.send("DBSIZE"), "0");
+    assert_eq!(redis.send("KEYS *"), "{idgen}:fleet.d");
 }
 
 #[test]
@@ -111,15 +111,16 @@ fn a_holder_is_the_witness_of_a_restored_folder() {
 
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
-fn after_a_restart_of_redis_resume_and_confirm_warn() {
+fn after_a_restart_of_redis_resume_and_confirm_need_a_declaration() {
     let (machine, mut redis) = (Machine::new(), Redis::start());
     let store = format!("--store {}", machine.init(&redis.address()));
     machine.ok(&format!("sequence create orders {store}"));
     redis.send("SAVE");
     redis.restart();
     machine.refuses(&format!("sequence next orders {store}"), "stopped");
-    machine.warns(&format!("sequence confirm {store}"), "begins at 1 again");
-    machine.warns(&format!("sequence resume {store}"), "numbers now repeat");
+    machine.refuses(&format!("sequence confirm {store}"), "--none-missing");
+    machine.refuses(&format!("sequence resume {store}"), "--nothing-was-lost");
+    machine.ok(&format!("sequence resume --nothing-was-lost {store}"));
     assert_eq!(machine.ok(&format!("sequence next orders {store}")), "1\n");
 }
 

@@ -73,7 +73,8 @@ fn a_setup_creates_the_schema_and_a_pooler_needs_no_setting() {
 
     // The fleet gets its schema back after a loss.
     database.run("DROP SCHEMA ids CASCADE");
-    assert_eq!(machine.setup(&store), store);
+    machine.refuses(&format!("store setup {store}"), "store recover");
+    machine.ok(&format!("store recover --yes --store {store}"));
     assert_schemas(&database, "ids");
 }
 

@@ -168,6 +168,15 @@ fn outlasts(address: &str, mut cause: impl FnMut(Event)) {
     assert_unique(&numbers);
 }
 
+/// Makes the server the standby of a copy of itself, and promotes it once it has streamed a write.
+const FAILOVER: &str = r#"stop; cp -a data other
+    pg_ctl -D other -l other.log -o "-h '' -k $PWD -p 1" start
+    echo "primary_conninfo = 'host=$PWD port=1 user=idgen'" >>data/postgresql.auto.conf
+    touch data/standby.signal; start
+    psql -h "$PWD" -p 1 -c 'CREATE TABLE streamed ()'
+    until psql -c 'SELECT FROM streamed'; do sleep 0.1; done
+    pg_ctl -D other stop; pg_ctl promote"#;
+
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
 fn a_fleet_outlasts_the_faults_of_postgres() {
@@ -176,7 +185,7 @@ fn a_fleet_outlasts_the_faults_of_postgres() {
         postgres.run(match event {
             Event::Stop => "stop",
             Event::Crash => "crash",
-            Event::Failover => "stop; touch data/standby.signal; start; pg_ctl promote",
+            Event::Failover => FAILOVER,
             Event::Start => "pg_ctl status || start",
         });
     });

@@ -66,8 +66,8 @@ impl Pair {
                 pg_ctl start -l {at}/{name}.log -o '-h localhost -k {at} -c log_connections=on {settings}'"#
             ));
             let store = format!("postgres://app:{}@127.0.0.1:{}/shop", escaped(PASSWORD), server.port);
-            machine.ok(&format!("sequence create in_public --store {store}"));
-            machine.ok(&format!("sequence create in_ids --store {store}?options[search_path]=ids"));
+            machine.ok(&format!("sequence create in_public --first 1 --store {store}"));
+            machine.ok(&format!("sequence create in_ids --first 1 --store {store}?options[search_path]=ids"));
             server
         });
         let ports = servers.each_ref().map(|server| server.port);

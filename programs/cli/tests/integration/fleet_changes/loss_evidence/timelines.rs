@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use idgen_rig::Postgres;
 use tempfile::{TempDir, tempdir};
 
-use self::Outcome::{GoesOn, Stops, Warns};
+use self::Outcome::{GoesOn, Stops};
 use self::Step::{First, Second, Take};
 use super::set_up;
 use crate::fleet_changes::machine::Machine;
@@ -25,7 +25,6 @@ enum Step {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Outcome {
     GoesOn,
-    Warns,
     Stops,
 }
 
@@ -45,13 +44,13 @@ const LOSSLESS: [Event; 7] = [
     ], GoesOn),
     ("a failover of a standby that restarts without its primary's address", &[
         STANDBY, SYNCHRONOUS, Take, CRASH, Second("crash; forget_settings; start; promote"),
-    ], Warns),
+    ], Stops),
     ("a failover of a standby that restarts and finds no primary", &[
         STANDBY, SYNCHRONOUS, Take, CRASH, Second("crash; read_archive; start; promote"),
-    ], Warns),
+    ], Stops),
     ("a primary that restarts as a standby", &[
         Take, First("stop; touch data/standby.signal; read_archive; start; promote"),
-    ], Warns),
+    ], Stops),
     ("a failover with an archive and no stream", &[
         STANDBY, SYNCHRONOUS, Take, CRASH,
         Second("crash; forget_settings; read_archive; start; promote"),
@@ -61,7 +60,7 @@ const LOSSLESS: [Event; 7] = [
 const POINT: Step = First("psql -c \"SELECT pg_create_restore_point('early')\"");
 const ARCHIVE: Step = First("archive_log");
 
-/// The manual names each of these events that goes on without a warning.
+/// The manual names each of these events that goes on.
 #[rustfmt::skip]
 const LOSSY: [Event; 10] = [
     ("a restored base backup", &[Second("back_up"), Take, CRASH, Second("start")], GoesOn),
@@ -89,13 +88,13 @@ const LOSSY: [Event; 10] = [
     ], Stops),
     ("a recovery from an archive, and a restart", &[
         Second("back_up"), Take, ARCHIVE, Take, CRASH, Second("recover; stop; start"),
-    ], Warns),
+    ], Stops),
     ("a recovery of a standby's backup from an archive", &[
         Second("back_up -R"), Take, ARCHIVE, Take, CRASH, Second("read_archive; start; promote"),
-    ], Warns),
+    ], Stops),
     ("a recovery from an archive without a later commit", &[
         Second("back_up"), Take, CRASH, Second("recover"),
-    ], Warns),
+    ], Stops),
 ];
 
 /// Two servers with one archive, and a store whose address names both.
@@ -180,7 +179,6 @@ impl Pair {
         let notes = &output.stderr;
         let number = output.stdout.trim().parse().ok();
         let outcome = match number {
-            Some(_) if notes.contains("idgen store recover") => Warns,
             Some(_) => GoesOn,
             None if notes.contains("is stopped") => Stops,
             _ => panic!("{output:?}"),
@@ -211,26 +209,26 @@ fn lossless_events_stop_sequences_only_if_they_look_like_a_recovery() {
 
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
-fn lossy_events_stop_sequences_or_warn_unless_they_look_like_a_crash_or_a_failover() {
+fn lossy_events_stop_sequences_unless_they_look_like_a_crash_or_a_failover() {
     have_their_outcomes(&LOSSY, true);
 }
 
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
-fn the_warning_lasts_until_the_operator_recovers() {
+fn the_stop_lasts_until_the_operator_recovers() {
     let pair = Pair::start();
     let (machine, store) = (&pair.machine, &pair.store);
-    let check = || machine.ok(&format!("store check {store}"));
+    let check = || machine.command(&format!("store check {store}")).run();
     let recovery = [Second("back_up"), Take, CRASH, Second("recover")];
 
     pair.undergo(&recovery);
-    assert!(check().contains("--nothing-was-lost"), "{}", check());
-    assert_eq!(pair.next().0, Warns);
+    assert!(check().exits(1).stdout.contains("store recover"));
+    assert_eq!(pair.next().0, Stops);
     pair.servers[1].run("crash; start");
-    assert_eq!(pair.next().0, Warns);
+    assert_eq!(pair.next().0, Stops);
     machine.ok(&format!("store recover --nothing-was-lost --yes {store}"));
-    assert_eq!(pair.next(), (GoesOn, Some(3)));
-    assert!(!check().contains("--nothing-was-lost"), "{}", check());
+    assert_eq!(pair.next(), (GoesOn, Some(1)));
+    check().exits(0);
 
     // Here the recovery is the first to write.
     pair.undergo(&recovery);

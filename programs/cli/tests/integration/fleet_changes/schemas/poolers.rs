@@ -60,7 +60,7 @@ fn a_search_path_that_a_pooler_sets_begins_no_second_set() {
     machine.setup(&database.address);
     database.run("CREATE SCHEMA app");
     let pooler = pooler(&database.address, "connect_query='SET search_path = app'", "");
-    let create = format!("sequence create orders --store {}", pooler.address);
+    let create = format!("sequence create orders --first 1 --store {}", pooler.address);
     machine.refuses(&create, "add options[search_path]=public");
     machine.ok(&format!("{create}?options[search_path]=public"));
     assert_schemas(&database, "public");

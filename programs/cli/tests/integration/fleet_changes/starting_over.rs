@@ -148,6 +148,9 @@ fn a_running_copy_is_refused_with_any_address_but_a_used_proxy_outlasts_a_crash(
 fn a_running_process_leaves_moved_tables_missing_and_uses_its_reserve() {
     let (machine, mariadb) = (Machine::new(), MySql::mariadb(&[]));
     let store = machine.setup(&mariadb.empty_database("shop"));
+    // Only an admin sees the store's errors.
+    let config = "[anonymous]\nnamespaces = ['*']\nadmin = true";
+    fs::write(machine.path("server.toml"), config).unwrap();
     let server = Replica::start(&mut machine.serve(&format!("--store {store}")));
     let holders = "SELECT count(*) FROM shop.idgen_nodes WHERE stamp <> 0";
     wait_until("it has a reserve", || server.ids().is_some() && mariadb.query(holders) == "2");

@@ -62,11 +62,10 @@ fn a_part_of_a_held_block_is_not_reported_as_released() {
 #[ignore = "needs a Redis: scripts/test stores"]
 fn init_does_not_let_the_numbers_of_an_emptied_redis_begin_again() {
     let (machine, mut redis) = (Machine::new(), Redis::start());
-    let store = redis.address();
-    machine.init(&store);
+    let store = machine.init(&redis.address());
     machine.ok(&format!("sequence create orders --store {store}"));
     redis.restart();
-    machine.refuses(&format!("sequence next orders --store {store}"), "was emptied");
+    machine.refuses(&format!("sequence next orders --store {store}"), "store recover");
     machine.ok(&format!("store init leaf --store {store}"));
     machine.refuses(&format!("sequence create orders --store {store}"), "store recover");
 }

@@ -52,7 +52,7 @@ fn a_store_whose_clock_disagrees_records_no_loss() {
         let error = output.stderr;
         assert!(output.stdout.is_empty() && error.contains(&format!("s {way} this")), "{error}");
     }
-    assert_eq!(redis.send("KEYS *"), "{idgen}:fleet.d");
+    assert_eq!(redis.send("KEYS *"), "idgen:fleet.d");
 }
 
 #[test]

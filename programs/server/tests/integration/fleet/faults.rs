@@ -15,6 +15,7 @@ use idgen::lease::Realm;
 use idgen::prelude::*;
 use idgen::store::RemoteStore;
 use idgen_client::{Client, Ids};
+use idgen_range::{Options, Sequences};
 use idgen_rig::{PATIENCE, Redis, Signal, wait_until};
 
 use super::load::{Load, Taken};
@@ -84,6 +85,7 @@ fn set_up(store: &Redis) -> String {
     let remote = RemoteStore::connect(&address).unwrap();
     let realm = Realm::of(Scheme::of::<Snowflake>());
     wait_until("the store is set up", || remote.declare_unused(&realm).is_ok());
+    Sequences::new(Arc::new(remote), Options::new()).confirm().unwrap();
     address
 }
 

@@ -10,6 +10,9 @@ from pathlib import Path
 import idgen
 import pytest
 
+# `cargo build` makes the command.
+COMMAND = os.environ.get("IDGEN_TEST_COMMAND", str(Path(__file__).parents[3] / "target/debug/idgen"))
+
 
 @pytest.fixture(scope="session", autouse=True)
 def state(tmp_path_factory):

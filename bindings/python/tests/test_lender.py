@@ -10,11 +10,9 @@ from typing import Any
 
 import idgen
 import pytest
-from conftest import free_port, until
+from conftest import COMMAND, free_port, until
 
 TOKEN = "the-token-of-the-borrowers"
-# `cargo build` makes the command.
-COMMAND = os.environ.get("IDGEN_TEST_COMMAND", str(Path(__file__).parents[3] / "target/debug/idgen"))
 
 
 class Lender:

@@ -56,7 +56,8 @@ def test_a_copy_stays_in_the_fleet_of_the_environment(redis, worker, monkeypatch
 
 def test_a_copy_uses_the_same_folder_or_refuses(worker, monkeypatch, tmp_path):
     monkeypatch.setenv("IDGEN_STATE", str(folder := tmp_path / "first"))
-    with idgen.Ids("snowflake") as ids, idgen.Sequence("n", create_at=1) as numbers:
+    idgen.Sequence("n", folder, create_at=1).close()
+    with idgen.Ids("snowflake") as ids, idgen.Sequence("n") as numbers:
         pickles = pickle.dumps(ids), pickle.dumps(numbers)
         assert int(worker(pickles[0])) != ids.health().node
     # Another machine has no such folder, or one of its own.

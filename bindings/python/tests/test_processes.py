@@ -6,6 +6,7 @@ import multiprocessing
 import os
 import re
 import signal
+import subprocess
 import threading
 import time
 from concurrent.futures import ProcessPoolExecutor
@@ -13,7 +14,7 @@ from pathlib import Path
 
 import idgen
 import pytest
-from conftest import Redis, listens, until
+from conftest import COMMAND, Redis, listens, until
 
 
 class Interrupt(Exception):
@@ -198,6 +199,7 @@ def test_all_sequences_are_closed_within_one_deadline(python, tmp_path):
     redis = Redis(tmp_path, "--appendonly", "yes", "--appendfsync", "always")
     try:
         until(lambda: listens(redis.port))
+        subprocess.run([COMMAND, "sequence", "confirm", "--none-missing", "--store", redis.address], check=True)
         stopped = float(python(program, redis.address + "&durable=true", str(redis.process.pid)))
         assert time.monotonic() - stopped < 20
     finally:

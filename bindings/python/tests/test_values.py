@@ -86,8 +86,8 @@ def test_a_restore_drops_buffered_numbers(python, tmp_path):
 
 @pytest.mark.parametrize("open", [lambda: idgen.Ids("snowflake"), lambda: idgen.Sequence("n", create_at=1)])
 def test_a_replaced_environ_counts_and_an_unusable_folder_has_a_remedy(open, monkeypatch):
-    monkeypatch.setattr(os, "environ", {"IDGEN_STATE": "/sys/idgen"})
-    with pytest.raises(idgen.Error, match=r"/sys/idgen.*set IDGEN_STATE"):
+    monkeypatch.setattr(os, "environ", {"IDGEN_STATE": "/dev/null/idgen"})
+    with pytest.raises(idgen.Error, match=r"/dev/null/idgen.*set IDGEN_STATE"):
         open()
 
 

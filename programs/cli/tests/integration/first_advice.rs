@@ -132,6 +132,8 @@ fn a_full_state_folder_is_moved_with_its_contents() {
     let larger = tempdir().unwrap();
     let mut moving = std::process::Command::new("mv");
     moving.arg(disk.path().join("state")).arg(larger.path()).run().ok();
+    // A move to another file system copies the files, as a restore does.
+    run_in(larger.path(), "store recover --nothing-was-lost --yes").ok();
     assert!(number(run_in(larger.path(), "sequence next orders")) > first_number);
     assert!(number(run_in(larger.path(), "generate")) > first_id);
 }

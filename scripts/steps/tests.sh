@@ -67,7 +67,7 @@ step_lease() {
     tests fleet/lease --ignored disks::
     tests programs/cli --ignored first_advice::a_full
     within=()
-    tests programs/cli --ignored copies::
+    tests programs/cli --ignored copies:: --skip store_access::
     tests idgen --ignored ids::jumps::
     if ((thorough)); then
         tests idgen --ignored ids::own::

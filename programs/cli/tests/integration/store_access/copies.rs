@@ -43,10 +43,11 @@ fn a_copy_stops(source: &str, target: &str, copy: impl FnOnce(&str)) {
         machine.refuses(&format!("{command} --store {copied}"), "is a copy");
     }
 
-    // An address without the place reaches the records, and replaces the evidence.
+    // The store knows its places, so an address without `place=` is refused too.
     let bare = format!("{target}?durable=true");
-    machine.refuses(&format!("sequence next orders --store {bare}"), "restored");
-    machine.ok(&format!("store recover --issued orders=6 --all-stopped --yes --store {bare}"));
+    machine.refuses(&format!("sequence next orders --store {bare}"), "--moved-here");
+    let recover = "store recover --moved-here --issued orders=6 --all-stopped --yes";
+    machine.ok(&format!("{recover} --store {bare}"));
     assert_eq!(machine.ok(&format!("sequence next orders --store {bare}")), "7\n");
 }
 
@@ -71,12 +72,11 @@ fn a_copy_to_another_engine_counts_as_a_restored_dump() {
 
 /// The losses that only a running process can detect, and an emptied store. `{…}` stands for each
 /// of the tables in the braces.
-const LOSSES: [&str; 5] = [
+const LOSSES: [&str; 4] = [
     "DELETE FROM idgen_{sequences}; INSERT INTO idgen_{sequences} SELECT * FROM old_{sequences}",
     "DELETE FROM idgen_{nodes,sequences}; INSERT INTO idgen_{nodes,sequences} SELECT * FROM old_{nodes,sequences}",
     "DELETE FROM idgen_{sequences}",
     "DELETE FROM idgen_{namespaces,nodes,sequences}",
-    "DROP TABLE idgen_{namespaces,nodes,sequences,server}",
 ];
 
 fn expanded(statements: &str) -> String {

@@ -52,7 +52,9 @@ impl Column {
                 }
                 found += 1;
             });
-            selected.filter(|_| found == count && quotes != Quotes::Open)
+
+            let is_whole_row = found == count && quotes != Quotes::Open;
+            if is_whole_row { selected } else { None }
         };
 
         match cell(line) {

@@ -92,7 +92,8 @@ struct Named<'a> {
 impl Read for Named<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.decoder.read(buffer).map_err(|error| {
-            let (name, why) = (self.name, idgen_support::escape::excerpt(&error.to_string()));
+            let name = self.name;
+            let why = idgen_support::escape::excerpt(&error.to_string());
             let message = match error.kind() {
                 io::ErrorKind::OutOfMemory => format!(
                     "its {name} window is above the memory limit of {} MiB; decompress it first",

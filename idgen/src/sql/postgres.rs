@@ -65,7 +65,7 @@ const LOCK_CLASS: u32 = u32::from_be_bytes(*b"idgn");
 /// let function = Postgres::new(scheme, 1_341).schema("app").column("photos", "id");
 /// assert_eq!(function.name()?, r#""app"."idgen_photo_1341""#);
 /// let script = function.script()?;
-/// assert!(script.contains(r#"ALTER COLUMN "id" SET DEFAULT "app"."idgen_photo_1341"();"#));
+/// assert!(script.contains(r#"ALTER TABLE "photos" ALTER COLUMN "id" SET DEFAULT"#));
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 ///

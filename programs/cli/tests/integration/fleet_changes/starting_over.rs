@@ -163,7 +163,7 @@ fn a_running_process_leaves_moved_tables_missing_and_uses_its_reserve() {
     wait_until("it reports the cause", || {
         server.ids();
         assert_eq!(mariadb.query("SHOW TABLES FROM shop"), "");
-        server.page("/v1/status").is_some_and(|page| page.contains("doesn't exist"))
+        server.page("/v1/status").is_some_and(|page| page.contains("tables are missing"))
     });
     let usual = server.ids().map(|ids| super::machine::node_of(ids[0]));
     wait_until("the reserve takes over", || {

@@ -38,10 +38,9 @@ pub const UUID: Layout = Layout::new(
     ],
 );
 
-/// The scheme of UUIDs in the layout [`UUID`], for the generators of an app.
+/// The scheme of UUIDs in the layout [`UUID`], for an app that wants a node id in its UUIDs.
 ///
-/// To make these ids in an app, build a [`Tailed`](idgen_core::generator::Tailed) generator, which
-/// ends each id in random bits. Give each generator its own node id.
+/// Other apps can use an ordinary UUIDv7 generator, such as `Ids<UuidV7>`.
 #[derive(Clone, Copy, Debug)]
 pub enum LanedUuid {}
 

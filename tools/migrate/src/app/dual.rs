@@ -44,7 +44,8 @@ where
     /// `new`.
     ///
     /// The generator must not use the node ids that the plan's [`Target`](crate::target::Target)
-    /// reserves for the backfill and the triggers. By default, these are the two greatest.
+    /// reserves for the backfill and the triggers. By default, these are the two greatest. A
+    /// migration to UUIDs takes an ordinary UUIDv7 generator, such as `Ids<UuidV7>`.
     pub fn new(live: Arc<Live>, old: F, new: G) -> Self {
         Self { live, old, new }
     }

@@ -12,7 +12,7 @@ use idgen_core::generator::Generator;
 use idgen_core::{GenerateError, Id, IdScheme};
 
 use super::{Live, New, Stale};
-use crate::target::Maker;
+use crate::target::{Maker, UUID};
 use crate::{Phase, Writes};
 
 /// The longest time that a request waits for the clock to reach the first tick that apps may use.
@@ -62,8 +62,8 @@ pub(super) async fn new_id_for_async<G: Generator>(
     }
 }
 
-/// Checks that an id has the migration's scheme and an unreserved node id. If its tick lies before
-/// the fence, returns how long to wait before generating another id, and adds that to `waited`.
+/// Checks that an id has the migration's scheme and an unreserved node id. If the caller must
+/// generate another id, returns how long to wait first, and adds that to `waited`.
 fn pause_after<S: IdScheme>(
     id: Id<S>,
     live: &Live,
@@ -76,13 +76,17 @@ fn pause_after<S: IdScheme>(
         return Ok(None);
     }
 
-    if lanes.scheme().layout != S::LAYOUT || lanes.scheme().timebase != S::TIMEBASE {
-        return Err(MintError::Scheme {
-            generator: S::NAME,
-            target: lanes.scheme().name.to_string(),
-        });
+    let target = lanes.scheme();
+    let is_plain_uuid = target.layout == UUID && is_plain_uuid_v7::<S>();
+    if !(is_plain_uuid || target.layout == S::LAYOUT) || target.timebase != S::TIMEBASE {
+        return Err(MintError::Scheme { generator: S::NAME, target: target.name.to_string() });
     }
+
     if lanes.maker(id.word().into()) != Maker::App {
+        // A plain UUID has random bits in place of a node id, so the next one is likely to do.
+        if is_plain_uuid {
+            return Ok(Some(Duration::ZERO));
+        }
         return Err(MintError::Reserved { node: id.node() });
     }
     if id.tick() >= fence {
@@ -96,6 +100,12 @@ fn pause_after<S: IdScheme>(
         return Err(MintError::BeforeFence { tick: id.tick(), fence });
     }
     Ok(Some(left))
+}
+
+/// Whether `S` is the ordinary UUIDv7, which has no node id.
+fn is_plain_uuid_v7<S: IdScheme>() -> bool {
+    let time_and_version = &UUID.fields()[..2];
+    S::LAYOUT.fields().starts_with(time_and_version) && S::LAYOUT.node_bits() == 0
 }
 
 /// Why a new row gets no ids.

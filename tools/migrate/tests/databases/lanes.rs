@@ -1,10 +1,12 @@
-//! Tests a migration whose node ids are not the two greatest.
+//! Tests that an app stays clear of the node ids of the backfill and the triggers.
 
 use std::sync::Arc;
 
+use idgen::prelude::{Ids, UuidV4, UuidV7};
 use idgen_core::generator::Builder;
 use idgen_migrate::app::{Counted, Live, MintError};
 use idgen_migrate::session::Engine;
+use idgen_migrate::target::{Maker, Target};
 use idgen_migrate::{Migration, Phase};
 
 use crate::course::advance_to;
@@ -39,4 +41,26 @@ async fn every_maker_follows_the_node_ids_of_the_target(engine: Engine) {
     assert_eq!(ids.map(|id| layout.unpack(id).node).collect::<Vec<_>>(), [1, 1, 0]);
 }
 
-every_engine!(every_maker_follows_the_node_ids_of_the_target);
+async fn a_plain_uuid_v7_never_looks_like_the_databases_own(engine: Engine) {
+    let lanes = Target::uuid().lanes().unwrap();
+    let trial = Trial::of(engine, PAIR, "p", Target::uuid()).await;
+    let plan = trial.plan().await;
+    let mut migration =
+        Migration::begin(&trial.database.address, &plan, quick_options()).await.unwrap();
+    advance_to(&mut migration, Phase::DualWrite).await;
+
+    let live = Arc::new(Live::join(&trial.database.address, "p", "web-1").await.unwrap());
+    let ids = Counted::new(Arc::clone(&live), Ids::<UuidV7>::from_env().unwrap());
+    for _ in 0..20_000 {
+        let id = ids.mint().unwrap().written().unwrap().0;
+        assert_eq!(lanes.maker(id.word()), Maker::App, "{id}");
+    }
+
+    let random = Counted::new(live, Ids::<UuidV4>::from_env().unwrap());
+    assert!(matches!(random.mint(), Err(MintError::Scheme { .. })));
+}
+
+every_engine!(
+    every_maker_follows_the_node_ids_of_the_target,
+    a_plain_uuid_v7_never_looks_like_the_databases_own
+);

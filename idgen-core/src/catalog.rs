@@ -3,6 +3,8 @@
 use alloc::boxed::Box;
 
 #[cfg(feature = "std")]
+use crate::blueprint::{Blueprint, Shape};
+#[cfg(feature = "std")]
 use crate::generator::{AnyGenerator, Builder};
 use crate::generator::{BuildError, ErasedGenerator};
 use crate::{IdScheme, Scheme};
@@ -41,7 +43,7 @@ pub struct Entry {
     pub rests_on: &'static str,
     type_name: fn() -> &'static str,
     make: Option<Make>,
-    /// Whether `make` builds a plain `Shared` generator, which `Builder::of` can replace.
+    /// Whether `make` builds a plain `Shared` generator, which its run-time twin can replace.
     is_positional: bool,
     needs_node: bool,
     successor: Option<Successor>,
@@ -90,6 +92,11 @@ impl Entry {
         source: &'static str,
         rests_on: &'static str,
     ) -> Self {
+        const {
+            let is_shared = matches!(Shape::of_type::<S>(), Some(Shape::Shared));
+            assert!(is_shared, "this layout needs another generator; use `new` and `made_by`");
+        }
+
         let entry = Self::new::<S>(about, source, rests_on)
             .made_by(|settings| Ok(Box::new(Builder::<S>::new().settings(settings).shared()?)));
         Self { is_positional: true, ..entry }
@@ -162,7 +169,7 @@ impl Entry {
     #[must_use]
     pub fn any_generator(&self, settings: &Settings) -> Option<Result<AnyGenerator, BuildError>> {
         if self.is_positional && self.scheme.layout.width() == 64 {
-            return Some(Builder::of(self.scheme).settings(settings).any());
+            return Some(Blueprint::new(self.scheme).and_then(|made| made.generator(settings)));
         }
         self.generator(settings).map(|made| made.map(AnyGenerator::from))
     }

@@ -7,11 +7,13 @@ use idgen_core::{IdScheme, Timebase};
 #[cfg(feature = "std")]
 use idgen_core::Scheme;
 #[cfg(feature = "std")]
+use idgen_core::blueprint::{Blueprint, Inlined};
+#[cfg(feature = "std")]
+use idgen_core::catalog::Settings;
+#[cfg(feature = "std")]
 use idgen_core::clock::{SystemClock, Timeless};
 #[cfg(feature = "std")]
 use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Start};
-#[cfg(feature = "std")]
-use idgen_core::{blueprint::Inlined, catalog::Settings};
 
 /// A Lamport clock id: a zero sign bit, a 53-bit counter and a 10-bit node id. Comparing ids as
 /// integers gives Lamport's total order of events.
@@ -100,5 +102,5 @@ pub(crate) fn generator(settings: &Settings) -> Result<Box<dyn ErasedGenerator>,
     }
 
     let timed = Scheme { timebase: Some(Timebase::UNIX_MICROS), ..Scheme::of::<Lamport>() };
-    Builder::of(timed).settings(settings).erased()
+    Ok(Blueprint::new(timed)?.generator(settings)?.into_box())
 }

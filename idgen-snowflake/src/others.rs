@@ -38,8 +38,8 @@ macro_rules! schemes {
                 /// The scheme's catalog entry.
                 pub const ENTRY: Entry = Entry::new::<Self>($about, $source, crate::NODE_AND_WINDOW)
                     .made_by(|settings| {
-                        let scheme = idgen_core::Scheme::of::<Self>();
-                        idgen_core::generator::Builder::of(scheme).settings(settings).erased()
+                        let blueprint = idgen_core::blueprint::Blueprint::of::<Self>()?;
+                        Ok(blueprint.generator(settings)?.into_box())
                     });
             }
         )*

@@ -6,7 +6,7 @@
 use std::boxed::Box;
 
 use super::method::is_wide;
-use super::{Blueprint, Method, Shape, optional_node};
+use super::{Blueprint, Shape, optional_node};
 use crate::catalog::Settings;
 use crate::clock::{SystemClock, Timeless};
 use crate::generator::engine::id_of;
@@ -69,13 +69,7 @@ macro_rules! return_if_inlined {
 impl<S: IdScheme> Inlined<S> {
     /// The scheme's generator, or `None` if no generator suits its layout. If the node id is
     /// optional, this is the generator for ids without one.
-    pub const SHAPE: Option<Shape> = {
-        let layout = if S::OPTIONAL_NODE.is_some() { S::LINE } else { S::LAYOUT };
-        match Method::of(&Scheme { layout, ..Scheme::of::<S>() }) {
-            Ok(method) => Some(Shape::of(method, &layout)),
-            Err(_) => None,
-        }
-    };
+    pub const SHAPE: Option<Shape> = Shape::of_type::<S>();
 
     /// Whether the generator uses a node id, if it is given one.
     pub const TAKES_NODE: bool = !Self::IS_RANDOM || S::OPTIONAL_NODE.is_some();

@@ -2,6 +2,7 @@
 
 use super::method::{Method, is_wide};
 use crate::layout::{Kind, Layout};
+use crate::{IdScheme, Scheme};
 
 /// A kind of generator. A type gets it with the layout compiled in, and a scheme file gets its twin
 /// that reads the layout at run time.
@@ -26,6 +27,15 @@ pub enum Shape {
 }
 
 impl Shape {
+    /// Returns the generator of a scheme type, or `None` if no generator suits its layout.
+    pub(crate) const fn of_type<S: IdScheme>() -> Option<Self> {
+        let layout = if S::OPTIONAL_NODE.is_some() { S::LINE } else { S::LAYOUT };
+        match Method::of(&Scheme { layout, ..Scheme::of::<S>() }) {
+            Ok(method) => Some(Self::of(method, &layout)),
+            Err(_) => None,
+        }
+    }
+
     /// Chooses the generator that fills in this layout by this method.
     pub(super) const fn of(method: Method, layout: &Layout) -> Self {
         let is_wide = is_wide(layout);

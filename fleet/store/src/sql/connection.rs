@@ -20,12 +20,12 @@ use tokio::sync::{Mutex, MutexGuard, OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use super::engine::{Batch, Ending, NO_VALUES, is_read_only};
+use super::engine::{Batch, Ending, NO_VALUES, is_missing_table, is_read_only};
 use super::leftovers::{Leftovers, MOST_BACKENDS, UNSEEN_FOR};
 use super::opening::{
     OPEN_WITHIN, Open, OpenConnection, connect_with_retries, open, recording_errors,
 };
-use super::{Engine, Row};
+use super::{Engine, MISSING_TABLES, Row};
 use crate::client::{Fault, Refusal};
 use crate::request::{self, LastConnectError};
 
@@ -248,7 +248,7 @@ impl<'a, DB: Engine> Lent<'a, DB> {
     }
 
     /// Passes on the result of a write. If the server is read-only, returns an error that also
-    /// causes the connection to be closed.
+    /// causes the connection to be closed. If a table is missing, the error has our advice.
     pub(super) fn after_write<T>(
         &mut self,
         result: Result<T, impl Into<Fault>>,
@@ -256,6 +256,9 @@ impl<'a, DB: Engine> Lent<'a, DB> {
         match result.map_err(Into::into) {
             Err(error) if error.downcast_ref().is_some_and(is_read_only) => {
                 Err(self.leave_read_only_server())
+            }
+            Err(error) if error.downcast_ref().is_some_and(is_missing_table) => {
+                Err(MISSING_TABLES.into())
             }
             result => result,
         }

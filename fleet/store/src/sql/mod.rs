@@ -314,10 +314,6 @@ impl<DB: Engine> SqlClient<DB> {
             // Another client came first.
             Err(sqlx::Error::Database(error)) if error.is_unique_violation() => None,
             Err(error) if is_conflict(&error) => None,
-            Err(error) if is_missing_table(&error) => {
-                self.identity().clear_cache();
-                return Err(MISSING_TABLES.into());
-            }
             changed => {
                 connection.after_write(changed).inspect_err(|_| self.identity().clear_cache())?
             }

@@ -10,6 +10,7 @@ use crate::{Id, IdScheme, IntegerError, Name, Word};
 
 /// An error for a column value that is not a valid id of the scheme.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(dead_code, reason = "some libraries check a value's type and NULL themselves")]
 pub(super) enum ColumnError {
     /// The integer is negative.
     Negative {

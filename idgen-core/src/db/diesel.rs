@@ -88,7 +88,7 @@ mod postgres {
 
     use super::{BigInt, FromSql, Id, IdScheme, Output, ToSql, column, deserialize, serialize};
     use crate::Name;
-    use crate::db::ColumnError;
+    use crate::db::column::ColumnError;
 
     /// Returns an error if the id is 2^63 or more.
     impl<S: IdScheme<Word = u64>> ToSql<BigInt, Pg> for Id<S> {
@@ -148,7 +148,7 @@ mod mysql {
         BigInt, Binary, FromSql, Id, IdScheme, Output, ToSql, column, deserialize, serialize,
     };
     use crate::Name;
-    use crate::db::ColumnError;
+    use crate::db::column::ColumnError;
 
     /// Returns an error if the id is 2^63 or more. An `Unsigned<BigInt>` holds such ids.
     impl<S: IdScheme<Word = u64>> ToSql<BigInt, Mysql> for Id<S> {
@@ -232,7 +232,7 @@ mod sqlite {
         BigInt, Binary, FromSql, Id, IdScheme, Output, ToSql, column, deserialize, serialize,
     };
     use crate::Name;
-    use crate::db::ColumnError;
+    use crate::db::column::ColumnError;
 
     type Value<'a> = <Sqlite as Backend>::RawValue<'a>;
 

@@ -44,5 +44,3 @@ mod sea_orm;
 mod sqlx;
 #[cfg(feature = "tokio-postgres")]
 mod tokio_postgres;
-
-use column::ColumnError;

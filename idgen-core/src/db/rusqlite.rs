@@ -9,7 +9,7 @@ use rusqlite::types::Assign;
 use rusqlite::types::ToSqlOutput;
 use rusqlite::types::{FromSql, FromSqlError, FromSqlResult, ToSql, ValueRef};
 
-use super::{ColumnError, column};
+use super::column::{self, ColumnError};
 use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme, Name};
 

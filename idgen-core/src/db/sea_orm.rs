@@ -14,7 +14,7 @@ use sea_orm::{
 };
 use uuid::Uuid;
 
-use super::{ColumnError, column};
+use super::column::{self, ColumnError};
 use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme};
 

@@ -10,7 +10,7 @@ use super::sqlx::error::BoxDynError;
 use super::sqlx::sqlite::{Sqlite, SqliteTypeInfo, SqliteValueRef};
 use super::sqlx::{Decode, Encode, Type, TypeInfo, ValueRef};
 
-use crate::db::{ColumnError, column};
+use crate::db::column::{self, ColumnError};
 use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme, Name};
 

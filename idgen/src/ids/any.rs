@@ -13,7 +13,7 @@ use idgen_core::generator::{AnyGenerator, ErasedGenerator};
 use idgen_core::hint::cold_path;
 use idgen_core::succession::Succession;
 use idgen_core::{FillError, GenerateError, Scheme, Stall};
-use idgen_lease::{Health, ReserveHealth};
+use idgen_lease::{Health, Leased, ReserveHealth};
 
 use super::any_id::AnyId;
 use super::backend::Backend;
@@ -46,6 +46,9 @@ use super::installed;
 #[derive(Clone)]
 pub struct AnyIds {
     pub(super) handle: Handle<AnyGenerator>,
+    /// The handle's generator, if it has no lease, no meter and no data. The fast path of a UUID
+    /// tests this field instead of those three.
+    bare: Option<Arc<AnyGenerator>>,
     /// The old and the new scheme, if the handle was opened with a successor's file.
     configured: Option<Arc<Succession>>,
 }
@@ -289,32 +292,36 @@ impl AnyIds {
     #[must_use]
     #[inline(always)]
     pub fn try_generate_word_now(&self) -> Option<u128> {
-        if self.handle.data.is_needed() {
-            cold_path();
-            return None;
-        }
-        self.handle.unmeasured()?.try_word_now()
+        // Both arms share one call, so that the generator is inlined only once.
+        let generator = match self.plain_lease() {
+            Some(leased) => leased.generator(),
+            None => self.bare.as_deref()?,
+        };
+        generator.try_word()
     }
 
     /// The fast path for one id, which also finds the id's scheme.
     #[inline(always)]
     fn at_once(&self) -> Option<AnyId> {
+        let opened = self.handle.scheme;
+        match self.plain_lease() {
+            Some(leased) => {
+                let word = leased.generator().try_word()?;
+                Some(AnyId::unchecked(word, leased.later_scheme(word).unwrap_or(opened)))
+            }
+            None => Some(AnyId::unchecked(self.bare.as_deref()?.try_word()?, opened)),
+        }
+    }
+
+    /// Returns the lease, if the handle has no meter and no data.
+    #[inline(always)]
+    fn plain_lease(&self) -> Option<&Leased<AnyGenerator>> {
+        let leased = self.handle.unmeasured_lease()?;
         if self.handle.data.is_needed() {
             cold_path();
             return None;
         }
-
-        let opened = self.handle.scheme;
-        match self.handle.unmeasured()? {
-            Backend::Leased(leased) => {
-                let word = leased.generator().try_word()?;
-                Some(AnyId::unchecked(word, leased.later_scheme(word).unwrap_or(opened)))
-            }
-            Backend::Unleased { generator, .. } => {
-                cold_path();
-                Some(AnyId::unchecked(generator.try_word()?, opened))
-            }
-        }
+        Some(leased)
     }
 
     #[inline(always)]
@@ -340,8 +347,18 @@ impl AnyIds {
         self.untimed().map_or_else(|| self.handle.try_word(), Ok)
     }
 
+    fn new(handle: Handle<AnyGenerator>, configured: Option<Arc<Succession>>) -> Self {
+        let bare = match handle.unmeasured() {
+            Some(Backend::Unleased { generator, .. }) if !handle.data.is_needed() => {
+                Some(Arc::clone(generator))
+            }
+            _ => None,
+        };
+        Self { handle, bare, configured }
+    }
+
     pub(super) fn with_handle(&self, handle: Handle<AnyGenerator>) -> Self {
-        Self { handle, configured: self.configured.clone() }
+        Self::new(handle, self.configured.clone())
     }
 
     #[inline(always)]

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use idgen_core::generator::ErasedGenerator;
+use idgen_core::hint::cold_path;
 use idgen_core::{FillError, GenerateError, Scheme, Stall};
+use idgen_lease::Leased;
 #[cfg(feature = "metrics")]
 use idgen_metrics::{Call, Meter};
 
@@ -79,10 +81,20 @@ impl<G: ErasedGenerator + 'static> Handle<G> {
             Route::Direct(backend) => Some(backend),
             #[cfg(feature = "metrics")]
             Route::Measured(_) => {
-                idgen_core::hint::cold_path();
+                cold_path();
                 None
             }
         }
+    }
+
+    /// Like `unmeasured`, but only for a leased backend, which takes a single comparison.
+    #[inline(always)]
+    pub(super) fn unmeasured_lease(&self) -> Option<&Leased<G>> {
+        if let Route::Direct(Backend::Leased(leased)) = &self.route {
+            return Some(leased);
+        }
+        cold_path();
+        None
     }
 
     /// The fast path of a measured handle, which counts an id without timing it. `attempt` must not

@@ -192,7 +192,7 @@ impl AnyIds {
             Backend::Unleased { generator, .. } => generator.scheme(),
         });
         let handle = Handle::new(backend, scheme, Data::of(&scheme.layout));
-        Self { handle, configured: configured.map(Arc::new) }
+        Self::new(handle, configured.map(Arc::new))
     }
 }
 

@@ -1,6 +1,6 @@
 //! The methods of `AnyIds` that take data, such as a shard.
 
-use idgen_core::generator::AnyGenerator;
+use idgen_core::generator::ErasedGenerator;
 use idgen_core::{GenerateError, Word};
 
 use super::AnyIds;
@@ -51,8 +51,8 @@ impl AnyIds {
     /// otherwise the same errors as [`generate`](Self::generate).
     #[inline(always)]
     pub fn generate_for(&self, shard: u64) -> Result<AnyId, GenerateError> {
-        match self.try_word_for(shard) {
-            Some(word) => Ok(self.id(word)),
+        match self.at_once_for(shard) {
+            Some(id) => Ok(id),
             None => self.wait_for_word_for(shard).map(|word| self.id(word)),
         }
     }
@@ -77,7 +77,11 @@ impl AnyIds {
     #[must_use]
     #[inline(always)]
     pub fn try_word_for(&self, shard: u64) -> Option<u128> {
-        self.attempt_for(self.handle.unmeasured()?, shard)
+        self.attempt_for(
+            shard,
+            #[inline(always)]
+            || self.handle.unmeasured()?.try_word_now(),
+        )
     }
 
     /// Tries once to generate an id for the shard, also on a measured handle. If this returns
@@ -89,13 +93,27 @@ impl AnyIds {
     }
 
     #[inline(always)]
-    fn attempt_for(&self, backend: &Backend<AnyGenerator>, shard: u64) -> Option<u128> {
+    fn attempt_for(&self, shard: u64, attempt: impl FnOnce() -> Option<u128>) -> Option<u128> {
         let shards = self.handle.data.shards().filter(|shards| shard <= shards.last)?;
-        Some(backend.try_word_now()? | shards.others | u128::place(shard, shards.offset.into()))
+        Some(attempt()? | shards.others | u128::place(shard, shards.offset.into()))
+    }
+
+    /// The fast path for one id, which also finds the id's scheme.
+    #[inline(always)]
+    fn at_once_for(&self, shard: u64) -> Option<AnyId> {
+        let Some(leased) = self.handle.unmeasured_lease() else {
+            return Some(AnyId::unchecked(self.try_word_for(shard)?, self.handle.scheme));
+        };
+        let word = self.attempt_for(
+            shard,
+            #[inline(always)]
+            || leased.generator().try_word(),
+        )?;
+        Some(AnyId::unchecked(word, leased.later_scheme(word).unwrap_or(self.handle.scheme)))
     }
 
     fn untimed_for(&self, shard: u64) -> Option<u128> {
-        self.handle.untimed(|backend| self.attempt_for(backend, shard))
+        self.attempt_for(shard, || self.handle.untimed(Backend::try_word_now))
     }
 
     #[cold]

@@ -24,9 +24,14 @@ class Lender:
         store = f"sqlite:ids.db?mode=rwc&window={window}"
         (folder / "key").write_text("k" * 32)
         self.configure(TOKEN)
-        subprocess.run([COMMAND, "store", "setup", store, "--no-reserve"], check=True, capture_output=True, cwd=folder)
-        flags = ["--listen", str(port), "--store", store, "--lend-key-file", "key", "--config", "server.toml"]
+
         variables = {name: value for name, value in os.environ.items() if not name.startswith("IDGEN_TOKEN")}
+        # Setup does not declare a store new while the state folder has sequences, as that of the tests does.
+        variables["IDGEN_STATE"] = str(folder / "state")
+        setup = [COMMAND, "store", "setup", store, "--no-reserve"]
+        subprocess.run(setup, check=True, capture_output=True, cwd=folder, env=variables)
+
+        flags = ["--listen", str(port), "--store", store, "--lend-key-file", "key", "--config", "server.toml"]
         self.process = subprocess.Popen(
             [COMMAND, "serve", *flags], cwd=folder, env=variables, stdout=subprocess.PIPE, text=True
         )

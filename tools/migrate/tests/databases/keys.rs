@@ -107,7 +107,13 @@ async fn sqlite_rows_are_ordered_by_times_of_any_column() {
             continue;
         }
         let plan = plan.unwrap();
-        let options = Options { chunk_rows: 7, ..quick_options() };
+        let mut options = Options { chunk_rows: 7, ..quick_options() };
+        if kinds == 2 {
+            let refused = Migration::begin(&database.address, &plan, options.clone()).await;
+            assert!(refused.unwrap_err().to_string().contains("has 2 formats"));
+            options.accepted.push("times".into());
+        }
+
         let mut migration = Migration::begin(&database.address, &plan, options).await.unwrap();
         advance_to(&mut migration, Phase::Verified).await;
         let filled = "SELECT count(*) FROM c WHERE id_new IS NOT NULL";

@@ -228,8 +228,13 @@ async fn mariadb_wordpress_keeps_its_answers_with_the_references_that_the_plan_n
     let probes = "SELECT p.ID, user_login, post_parent FROM wp_posts p LEFT JOIN wp_users u ON u.ID = post_author; \
         SELECT comment_ID, post_author, user_id FROM wp_comments JOIN wp_posts ON ID = comment_post_ID";
     let function = "CREATE FUNCTION tagged() RETURNS BIGINT READS SQL DATA RETURN (SELECT count(*) FROM wp_term_relationships)";
-    for (table, references) in [
-        ("wp_users", &["wp_comments.user_id", "wp_posts.post_author"][..]),
+    // Small ids of posts look like those of users, so the operator must dismiss such a column.
+    for (table, references, lookalikes) in [
+        (
+            "wp_users",
+            &["wp_comments.user_id", "wp_posts.post_author"][..],
+            &["wp_term_relationships.object_id"][..],
+        ),
         (
             "wp_posts",
             &[
@@ -237,6 +242,7 @@ async fn mariadb_wordpress_keeps_its_answers_with_the_references_that_the_plan_n
                 "wp_posts.post_parent",
                 "wp_term_relationships.object_id",
             ],
+            &[],
         ),
     ] {
         for target in [Target::bigint(), flakes()] {
@@ -247,8 +253,10 @@ async fn mariadb_wordpress_keeps_its_answers_with_the_references_that_the_plan_n
                 target,
             )
             .await;
-            assert_eq!(stopping(&trial).await, references);
+            assert_eq!(stopping(&trial).await, [references, lookalikes].concat());
+
             let links = references.iter().fold(Links::default(), |links, it| links.reference(it));
+            let links = lookalikes.iter().fold(links, |links, column| links.dismiss(column));
             let report = rehearse(&trial, &links, probes).await;
             assert!(report.is_clean() && report.same == 3, "{report:#?}");
         }

@@ -263,9 +263,11 @@ def staging() -> None:
     holder.kill()
     server.control("stop", "-m", "immediate")
     server.start()
-    renamed = User(printed_address(follow(alias.finding("warning", "may be a copy").remedy or "", "store setup")))
-    assert not any("may be a copy" in finding.fact for finding in renamed.check())
-    report("the setup prints the address for a new host name")
+    alias.finding("fault", "may be a copy.*first start one process with an address that the fleet has used")
+    production.ok("generate")
+    alias.ok("generate")
+    assert not any("may be a copy" in finding.fact for finding in alias.check())
+    report("after a crash, a new host name works once a process has used the old one")
 
 
 SCENARIOS: list[Callable[[], None]] = [postgres, postgres_connected, mariadb, sqlite, wrecked, staging]

@@ -209,7 +209,9 @@ fn connector() -> Result<Connector, Fault> {
     }
 
     let limit = request::connect_timeout(CONNECT_WITHIN);
-    Ok(Session::connector().with_connection_timeout(limit).with_fail_eagerly())
+    // The library ignores a connection timeout above three fifths of the session's.
+    let connector = Session::connector().with_session_timeout(limit.saturating_mul(3));
+    Ok(connector.with_connection_timeout(limit).with_fail_eagerly())
 }
 
 fn create_options(acl: &[Acl]) -> CreateOptions<'_> {

@@ -54,7 +54,13 @@ pub(crate) fn is_run_visited(server: &Connection) -> Result<bool, StoreError> {
     let server_state = server_state(server)?;
     let note = server.note(VISIT)?;
     let visit = note.as_deref().and_then(Visit::parse);
-    Ok(visit.is_some_and(|visit| visit.run == run_of(&server_state.incarnation)))
+    let is_visited = visit.is_some_and(|visit| visit.run == run_of(&server_state.incarnation));
+
+    // A replica looks like another run, and the advice for a copy would harm its primary.
+    if !is_visited {
+        server.query("read sequences", StoreClient::refuse_split_reads)?;
+    }
+    Ok(is_visited)
 }
 
 /// See [`Server::record_visit`].

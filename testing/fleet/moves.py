@@ -33,8 +33,8 @@ from shops import (
 )
 
 
-def move(source: User, target: str) -> Done:
-    return shell(shlex.join(["idgen", "store", "move", source.place, target]))
+def move(source: User, target: str, *flags: str) -> Done:
+    return shell(shlex.join(["idgen", "store", "move", source.place, target, *flags]))
 
 
 def see_refused(source: User, target: str, cause: str) -> None:
@@ -43,9 +43,9 @@ def see_refused(source: User, target: str, cause: str) -> None:
     source.works(f"a move is refused: {cause}")
 
 
-def see_moved(source: User, target: str) -> Done:
+def see_moved(source: User, target: str, *flags: str) -> Done:
     last = int(source.ok("sequence", "next", "busy"))
-    done = move(source, target)
+    done = move(source, target, *flags)
     moved = User(printed_address(done))
     assert int(moved.ok("sequence", "next", "busy")) == last + 1
     assert "is sealed" in source.failure()
@@ -91,7 +91,8 @@ def subscriber() -> None:
     source = deploy(old)
     subscribe(new, old)
     old.ask(f"DROP PUBLICATION upgrade; CREATE PUBLICATION upgrade FOR TABLE {TABLES[0]}")
-    see_moved(source, new.address)
+    see_refused(source, new.address, "--detached")
+    see_moved(source, new.address, "--detached")
 
 
 def both_sealed() -> None:
@@ -102,15 +103,17 @@ def both_sealed() -> None:
         assert source.ok("sequence", "next", "busy") == "1\n"
         subscribe(new, old)
 
+        # The operator declares a subscription detached that is only paused.
         if name == "complete":
             new.ask("ALTER SUBSCRIPTION upgrade DISABLE")
-            assert "is set up as a replica" in succeeded(move(source, new.address)).stderr
+            assert "is set up as a replica" in move(source, new.address).stderr
+            succeeded(move(source, new.address, "--detached"))
             new.ask("ALTER SUBSCRIPTION upgrade ENABLE")
         else:
             # The source refuses the write that names the target.
             old.ask_store("""ALTER TABLE idgen_namespaces ADD CONSTRAINT cut CHECK (realm !~ '"arrival":[0-9]')""")
             new.ask("ALTER SUBSCRIPTION upgrade DISABLE")
-            assert move(source, new.address).returncode == 1
+            assert move(source, new.address, "--detached").returncode == 1
             old.ask_store("ALTER TABLE idgen_namespaces DROP CONSTRAINT cut")
             new.ask("ALTER SUBSCRIPTION upgrade ENABLE")
         moved = lead_out(source, new, is_complete=name == "complete")
@@ -165,10 +168,11 @@ def replica() -> None:
     new.ask("STOP SLAVE; SET GLOBAL replicate_ignore_db = ''; START SLAVE")
     unlogged = deploy(MariaDatabase(old, "unlogged"))
     catch_up()
-    see_moved(unlogged, MariaDatabase(new, "unlogged").address)
+    see_moved(unlogged, MariaDatabase(new, "unlogged").address, "--detached")
 
     new.ask(from_guide("STOP SLAVE; RESET SLAVE ALL", "fleet-changes.md"))
-    done = see_moved(source, target)
+    see_refused(source, target, "does not show whether it is a replica")
+    done = see_moved(source, target, "--detached")
     assert "durable" not in printed_address(done)
     assert "durable=true" in printed_address(follow(done.stderr, "store setup --durable"))
 

@@ -55,7 +55,7 @@ def widen(queries):
     from people.models import User
 
     User.objects.bulk_create(User(username=f"old {number}") for number in range(10_000))
-    plan = migrate_json("start", "users", "--to", "bigint", "--reference=history.user_id")
+    plan = migrate_json("start", "users", "--to", "bigint", "--reference=history.user_id", "--accept=orm")
     shared = [query for query in queries if query.__name__ not in NEED_ONE_CLIENT]
     with ThreadPoolExecutor(1 + CLIENTS) as threads:
         for phase in (leg["phase"] for leg in plan["course"]):

@@ -131,20 +131,22 @@ fn after_restarts_of_redis() {
         let mut redis = Redis::start();
         script.variable = Some(("IDGEN_STORE", redis.address()));
         script.run("store init; generate --json; sequence create orders");
-        for (line, instead) in [
-            ("sequence set orders 1", "sequence set orders 2"),
-            ("sequence resume", "sequence resume --nothing-was-lost"),
-            ("sequence confirm", "sequence confirm --none-missing"),
+        for line in [
+            "sequence set orders 2",
+            "sequence resume --nothing-was-lost",
+            "sequence confirm --none-missing",
         ] {
             redis.send("SAVE");
             redis.restart();
             script.run(&format!("sequence next orders; {LOOK}"));
-            script.run_or(line, instead);
+            script.run(line);
+            script.assert_success();
             script.run(&format!("sequence next orders; {LOOK}"));
         }
         redis.send("FLUSHALL");
         script.run(&format!("sequence next orders; sequence create orders; {LOOK}"));
-        script.run("sequence set orders 900; sequence confirm; sequence create other");
+        script
+            .run("sequence set orders 900; sequence confirm --none-missing; sequence create other");
     });
 }
 

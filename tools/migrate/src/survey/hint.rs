@@ -4,7 +4,8 @@
 //! The *root* is the migrated table.
 
 use super::naming::{
-    TablesByName, is_named_after, is_named_after_noun, is_named_after_user, names_whole_table, role,
+    TablesByName, begins_with_noun_of, is_named_after, is_named_after_noun, is_named_after_user,
+    names_whole_table, role,
 };
 use super::polymorphic::type_column;
 use super::sample::is_list;
@@ -24,7 +25,7 @@ pub(super) enum Hint {
         type_column: Column,
         undeclared_rows: String,
     },
-    /// It refers to some table, as `created_by` does.
+    /// It refers to some table, as `created_by` does, or is the key of a table like `user_profiles`.
     NamedLikeReference,
     /// It is named after another table, or counts its own rows.
     IdOfOtherTable,
@@ -53,6 +54,9 @@ pub(super) fn hint(
     }
     if numbers_own_rows(catalog, plan, table, column) {
         return Hint::IdOfOtherTable;
+    }
+    if shares_the_key(catalog, plan, table, column) {
+        return Hint::NamedLikeReference;
     }
     if let Some(types) = type_column(catalog, table, column) {
         return Hint::Polymorphic { type_column: types.clone(), undeclared_rows: "1 = 1".into() };
@@ -118,6 +122,25 @@ fn numbers_own_rows(catalog: &Catalog, plan: &Plan, table: &Table, column: &Colu
     let is_own_key =
         catalog.is_primary_key(table, column) && is_named_after(&column.name, &table.name, "id");
     has_own_counter || is_own_key
+}
+
+/// Whether a column is the key of a table that adds details to the migrated rows, as `id` is in
+/// `user_profiles`. Such a table is named after the migrated one, and has no other link to it.
+fn shares_the_key(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> bool {
+    let root = plan.root();
+    if !catalog.is_primary_key(table, column) || !begins_with_noun_of(&table.name, &root.name) {
+        return false;
+    }
+
+    let has_other_link = catalog
+        .all_columns_of(table)
+        .any(|own| is_carrier(plan, table, own) || is_named_after(&own.name, &root.name, "id"));
+    if has_other_link {
+        return false;
+    }
+
+    // A foreign key to the table shows that it has ids of its own, as `product_categories` has.
+    !catalog.references.iter().any(|key| catalog.tables[key.to].is_same(table))
 }
 
 /// Whether a column of `table` that is named after `other` stands for a row of it.

@@ -125,6 +125,10 @@ pub(super) async fn record(
             }
         };
 
+        if when.is_none() {
+            found.extend(foreign_key_elsewhere(catalog, plan, carrier));
+        }
+
         let zero = zero_is_none(session, plan, carrier).await?;
         let declared = Declared { when, zero };
         plan.set_json(DECLARED.of(carrier.table, &carrier.column.name), &declared)?;
@@ -286,6 +290,25 @@ async fn mixed_types(
          accept this if every row refers to {root}"
     );
     Ok(Some(Finding::stop(TYPES, what)))
+}
+
+/// Stops the plan if a declared column is a foreign key to another table, whose ids it then holds.
+fn foreign_key_elsewhere(catalog: &Catalog, plan: &Plan, carrier: &Carrier) -> Option<Finding> {
+    let table = &plan.tables[carrier.table];
+    let column = &carrier.column.name;
+    let key = catalog
+        .references
+        .iter()
+        .find(|key| catalog.tables[key.table].is_same(table) && key.columns == [column.as_str()])?;
+
+    let what = format!(
+        "{table}.{column} is declared, but has a foreign key to {other}: its ids would be replaced \
+         as if they were ids of {root}; remove the declaration, or accept this if they are",
+        table = table.name,
+        other = catalog.tables[key.to].name,
+        root = plan.root().name
+    );
+    Some(Finding::stop(TYPES, what))
 }
 
 /// Returns findings about declared types that name another table, or that no row has.

@@ -95,6 +95,13 @@ pub(super) fn names_whole_table(column: &str, table: &Table) -> bool {
     fit(&without_id(column), table).is_some_and(|fit| fit.is_whole_name)
 }
 
+/// Whether a table's name adds words to another's, as `user_profiles` does to `users`.
+pub(super) fn begins_with_noun_of(table: &str, other: &str) -> bool {
+    let words = words_of(table);
+    let beginnings = Vec::from_iter((1..words.len()).map(|count| words[..count].concat()));
+    singulars(&words_of(other).concat()).any(|noun| beginnings.contains(&noun))
+}
+
 /// Whether the table holds users and the column names one, as `created_by` and `reviewer_ids` do.
 pub(super) fn is_named_after_user(column: &str, table: &str) -> bool {
     let noun = words_of(table).pop().unwrap_or_default();

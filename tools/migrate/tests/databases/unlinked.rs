@@ -1,5 +1,7 @@
 //! Tests that columns which hold old ids without a foreign key close a gate.
 
+use idgen_core::clock::SystemClock;
+use idgen_migrate::plan::{Links, survey_with};
 use idgen_migrate::session::Engine;
 use idgen_migrate::{Migration, Phase};
 
@@ -64,6 +66,23 @@ async fn small_numbers_stop_the_plan_only_under_a_telling_name(engine: Engine) {
         assert_eq!(stopping(&trial).await, ["e.created_by"]);
         trial.assert_finding("", "e.id may hold").await;
     }
+}
+
+async fn a_table_of_details_may_share_the_key(engine: Engine) {
+    let schema = "CREATE TABLE users (id INT PRIMARY KEY); INSERT INTO users VALUES (1), (2), (3); \
+        CREATE TABLE user_profiles (id INT PRIMARY KEY); INSERT INTO user_profiles VALUES (2); \
+        CREATE TABLE user_roles (id INT PRIMARY KEY); INSERT INTO user_roles VALUES (1); \
+        CREATE TABLE user_grants (id INT PRIMARY KEY, holder INT, role INT, \
+        FOREIGN KEY (holder) REFERENCES users (id), FOREIGN KEY (role) REFERENCES user_roles (id)); \
+        INSERT INTO user_grants VALUES (1, 1, 1)";
+    let mut trial = Trial::of(engine, schema, "users", crate::shop::flakes()).await;
+    assert_eq!(stopping(&trial).await, ["user_profiles.id"]);
+
+    // The operator declares that key, and by mistake also a column with the ids of roles.
+    let links = Links::default().reference("user_profiles.id").reference("user_grants.role");
+    let plan = survey_with(&mut trial.session, &trial.wish, &links, &SystemClock).await.unwrap();
+    let wrong: Vec<_> = plan.findings.iter().filter(|finding| finding.name == "types").collect();
+    assert!(matches!(wrong[..], [one] if one.what.contains("key to user_roles")), "{wrong:?}");
 }
 
 async fn flags_and_counts_are_no_references(engine: Engine) {
@@ -165,6 +184,7 @@ async fn a_reference_that_appears_later_closes_the_last_gate(engine: Engine) {
 
 every_engine!(
     schemas:
+    a_table_of_details_may_share_the_key,
     flags_and_counts_are_no_references,
     the_name_of_a_join_table_hides_no_reference,
     a_table_that_gives_users_a_role_hides_no_reference,

@@ -6,9 +6,9 @@
 
 use super::{Blueprint, Method, Shape};
 use crate::Scheme;
-use crate::catalog::Setting::{Block, MaxDrift, MaxWait, Node};
-use crate::catalog::Settings;
 use crate::clock::{SystemClock, Ticks, Timeless};
+use crate::generator::settings::Setting::{Block, MaxDrift, MaxWait, Node};
+use crate::generator::settings::Settings;
 use crate::generator::{AnyGenerator, AtRunTime, BuildError, Builder};
 #[cfg(feature = "random")]
 use crate::generator::{CustomRandom, ErasedGenerator, WithRandomBits};

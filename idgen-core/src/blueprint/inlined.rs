@@ -7,10 +7,10 @@ use std::boxed::Box;
 
 use super::method::is_wide;
 use super::{Blueprint, Shape, optional_node};
-use crate::catalog::Settings;
 use crate::clock::{SystemClock, Timeless};
 use crate::generator::engine::id_of;
 use crate::generator::queue::Queue;
+use crate::generator::settings::Settings;
 use crate::generator::{
     AnyGenerator, BuildError, Builder, Drawn, ErasedGenerator, Generator, Shared, Tailed, Ticked,
     WithRandomBits,

@@ -1,6 +1,6 @@
 //! Builds the generator for ids with a node id, in a scheme that can also do without one.
 
-use crate::catalog::Settings;
+use crate::generator::settings::Settings;
 use crate::generator::{BuildError, Builder, Shared, Start};
 use crate::layout::Parts;
 use crate::scheme::OptionalNode;

@@ -131,6 +131,7 @@ pub(crate) async fn fill(
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
     let plan = &state.plan;
+    let mut worker_session = None;
     for number in columns_to_fill(plan) {
         if copies_existing_ids(plan, number) {
             // The chunks for generated ids were planned on entering `backfilling`. All others are
@@ -138,7 +139,7 @@ pub(crate) async fn fill(
             planning::plan_reference(session, plan, number, options).await?;
         }
         options.crash_point("pass planned")?;
-        run_pass(session, address, state, number, options).await?;
+        run_pass(session, &mut worker_session, address, state, number, options).await?;
 
         if generates_ids(plan, number) {
             // Rows that were inserted while the key's trigger was missing are in no chunk.
@@ -231,8 +232,12 @@ pub(crate) fn describe_unfilled(plan: &Plan, number: usize, missing: i64) -> Str
 }
 
 /// Fills the unfinished chunks of the column `plan.carriers[number]`.
+///
+/// SQLite parses the whole schema for each new connection. So its only worker keeps
+/// `worker_session` from one pass to the next.
 async fn run_pass(
     session: &mut Session,
+    worker_session: &mut Option<Session>,
     address: &str,
     state: &MigrationState,
     number: usize,
@@ -241,11 +246,17 @@ async fn run_pass(
     let chunks = store::chunks(session, &state.plan.name, stored_pass_number(number)).await?;
     let pass = Pass::new(address, state, number, options, chunks)?;
 
+    // A single chunk needs a session with another timeout.
+    let writes_alone = dialect(pass.plan.engine).facts().writes_alone;
+    if writes_alone && !pass.is_single_chunk() {
+        return Box::pin(worker::work(&pass, worker_session)).await;
+    }
+
     let mut workers = JoinSet::new();
-    let workers_at_once =
-        if dialect(pass.plan.engine).facts().writes_alone { 1 } else { options.workers.max(1) };
+    let workers_at_once = if writes_alone { 1 } else { options.workers.max(1) };
     for _ in 0..workers_at_once {
-        workers.spawn(worker::work(Arc::clone(&pass)));
+        let pass = Arc::clone(&pass);
+        workers.spawn(async move { worker::work(&pass, &mut None).await });
     }
     join_workers(session, workers).await
 }

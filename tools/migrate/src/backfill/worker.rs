@@ -28,12 +28,11 @@ enum Part<'a> {
     Leftovers(&'a mut u64),
 }
 
-/// Fills chunks until none is left.
-pub(super) async fn work(pass: Arc<Pass>) -> Result<(), Error> {
-    let mut session = None;
-    let mut pace = Pace::new(duty(&pass));
+/// Fills chunks until none is left. Connects first if `session` is `None`.
+pub(super) async fn work(pass: &Pass, session: &mut Option<Session>) -> Result<(), Error> {
+    let mut pace = Pace::new(duty(pass));
     while let Some(mut chunk) = pass.next_chunk() {
-        let took = fill_with_retries(&pass, &mut session, Part::Chunk(&mut chunk)).await?;
+        let took = fill_with_retries(pass, session, Part::Chunk(&mut chunk)).await?;
         pass.report_filled(chunk.rows);
         rest(&mut pace, took).await;
     }

@@ -1,6 +1,9 @@
 //! Our speed goals. Each is a ratio to the time of another library or of a baseline, so that it
 //! means the same on every machine.
 
+/// The `uuid` crate, in the groups that generate ids.
+const UUID: &str = crate::uuid_row!("uuid");
+
 /// A goal for one of our implementations.
 pub struct Goal {
     /// A description of the task.
@@ -27,9 +30,10 @@ const fn beside(job: &'static str, ours: &'static str, peer: &'static str) -> Go
 pub const GOALS: &[Goal] = &[
     goal("`Ids`, snowflake", "wide/leased-one/shared/idgen-ids", "ferroid-atomic", 0.85),
     goal("`Ids`, UUID v7", "uuid-v7/one/1-thread/idgen-ids", "fast-uuid-v7", 1.0),
-    goal("`Ids`, UUID v4", "uuid-v4/one/1-thread/idgen-ids", "uuid", 0.6),
-    goal("`Ids`, UUID v1", "uuid-v1/one/1-thread/idgen-ids", "uuid", 0.4),
-    goal("`Ids`, UUID v6", "uuid-v6/one/1-thread/idgen-ids", "uuid", 0.4),
+    beside("`Ids`, UUID v7", "uuid-v7/one/1-thread/idgen-ids", UUID),
+    goal("`Ids`, UUID v4", "uuid-v4/one/1-thread/idgen-ids", UUID, 0.6),
+    goal("`Ids`, UUID v1", "uuid-v1/one/1-thread/idgen-ids", UUID, 0.4),
+    goal("`Ids`, UUID v6", "uuid-v6/one/1-thread/idgen-ids", UUID, 0.4),
     goal("`Ids`, ULID", "ulid/one/monotonic/idgen-ids", "ferroid-lock", 1.0),
     goal("`Ids`, ULID", "ulid/one/monotonic/idgen-ids", "ferroid-unordered", 1.0),
     beside("`Ids`, ULID", "ulid/one/monotonic/idgen-ids", "ferroid"),
@@ -41,6 +45,7 @@ pub const GOALS: &[Goal] = &[
     goal("cost of `Ids`", "uuid-v4/one/1-thread/idgen-ids", "idgen-generate", 1.1),
     goal("cost of `Ids`", "ulid/one/monotonic/idgen-ids", "idgen-generate", 1.1),
     goal("cost of `Ids`", "uuid-v4/fill/1024/idgen-ids", "idgen", 1.1),
+    goal("cost of metrics", "uuid-v4/one/1-thread/idgen-metered", "idgen-ids", 2.0),
     goal("cost of metrics", "uuid-v7/metrics/1-thread/idgen-metered", "idgen-ids", 2.0),
     goal("cost of metrics", "uuid-v7/metrics/2-threads/idgen-metered", "idgen-ids", 2.0),
     goal("cost of metrics", "uuid-v7/metrics/8-threads/idgen-metered", "idgen-ids", 2.0),
@@ -72,17 +77,17 @@ pub const GOALS: &[Goal] = &[
     goal("fill", "roomy/fill/256-MiB/idgen", "memset", 1.0),
     goal("41/10/12, block of 32", "snowflake/fill/block-of-32-on-2-threads/idgen", "limit", 1.3),
     goal("41/10/12, one worker", "snowflake/fill/one-worker-on-2-threads/idgen", "limit", 1.01),
-    goal("UUID v4, one", "uuid-v4/one/1-thread/idgen", "uuid", 0.6),
+    goal("UUID v4, one", "uuid-v4/one/1-thread/idgen", UUID, 0.6),
     goal("UUID v4, one call", "uuid-v4/one/1-thread/idgen-generate", "idgen", 1.05),
-    beside("UUID v4, bulk", "uuid-v4/fill/1024/idgen", "uuid"),
+    beside("UUID v4, bulk", "uuid-v4/fill/1024/idgen", UUID),
     goal("UUID v4, bulk", "uuid-v4/fill/1024/idgen", "aes-128-ctr", 1.0),
     goal("UUID v7, monotonic", "uuid-v7/one/1-thread/idgen", "fast-uuid-v7", 0.8),
-    beside("UUID v7, monotonic", "uuid-v7/one/1-thread/idgen", "uuid"),
+    beside("UUID v7, monotonic", "uuid-v7/one/1-thread/idgen", UUID),
     goal("UUID v7, one call", "uuid-v7/one/1-thread/idgen-generate", "idgen", 1.05),
     goal("own scheme, a type", "uuid-v7/one/1-thread/idgen-own-type", "idgen-ids", 1.2),
     goal("own scheme, a file", "uuid-v7/one/1-thread/idgen-own-file", "idgen-ids", 2.0),
-    goal("UUID v1", "uuid-v1/one/1-thread/idgen", "uuid", 0.2),
-    goal("UUID v6", "uuid-v6/one/1-thread/idgen", "uuid", 0.2),
+    goal("UUID v1", "uuid-v1/one/1-thread/idgen", UUID, 0.2),
+    goal("UUID v6", "uuid-v6/one/1-thread/idgen", UUID, 0.2),
     goal("ULID, one owner", "ulid/one/monotonic/idgen", "ferroid", 1.0),
     beside("ULID, one owner", "ulid/one/monotonic/idgen", "ulid"),
     goal("ULID, one call", "ulid/one/monotonic/idgen-generate", "ferroid-lock", 1.0),

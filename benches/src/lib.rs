@@ -21,6 +21,8 @@ pub mod texts;
 pub mod ulids;
 pub mod uuids;
 
+use std::collections::BTreeSet;
+
 pub use case::Case;
 
 /// Runs the examples of the library comparison pages as tests.
@@ -52,4 +54,42 @@ pub fn version(package: &str) -> &'static str {
     let entry = format!("name = \"{package}\"\nversion = \"");
     let found = lock.rsplit_once(&entry).and_then(|(_, rest)| rest.split_once('"'));
     found.map_or("?", |(version, _)| version)
+}
+
+/// Returns a sentence that names the features that this build adds to the defaults of these
+/// libraries.
+#[must_use]
+pub fn optional_features<'a>(packages: impl IntoIterator<Item = &'a str>) -> String {
+    let manifest: toml::Table = include_str!("../Cargo.toml").parse().expect("a manifest");
+    let peers = BTreeSet::from_iter(packages.into_iter().filter(|package| *package != "idgen"));
+
+    let mut entries = Vec::new();
+    for peer in peers {
+        let Some(features) = manifest["dependencies"][peer].get("features") else { continue };
+        let features: Vec<String> = features.clone().try_into().expect("a list of features");
+        entries.push(format!("{peer} with `{}`", features.join("`, `")));
+    }
+    format!(
+        "Features beyond each library's defaults: {}. Rows marked `+fast-rng` also enable that \
+         feature of uuid.",
+        entries.join("; ")
+    )
+}
+
+/// Appends `+fast-rng` to the name of a row, if `uuid` is built with that feature.
+#[cfg(feature = "fast-rng")]
+#[macro_export]
+macro_rules! uuid_row {
+    ($name:literal) => {
+        concat!($name, "+fast-rng")
+    };
+}
+
+/// Appends `+fast-rng` to the name of a row, if `uuid` is built with that feature.
+#[cfg(not(feature = "fast-rng"))]
+#[macro_export]
+macro_rules! uuid_row {
+    ($name:literal) => {
+        $name
+    };
 }

@@ -17,10 +17,20 @@ use idgen_bench::{Contender, look, on_threads, timed};
 use uuid::Uuid;
 
 use crate::case::{Case, Made, TOGETHER, millis, sample_on};
+use crate::uuid_row;
 
 const HANDLE: &str = "like `idgen`, through the handle `Ids`";
+const METERED: &str =
+    "like `idgen-ids`; each call is counted, and a sample is timed and checked for collisions";
 const BATCH: usize = 1_024;
 const NODE: [u8; 6] = [0x9f, 0x6b, 0xde, 0xce, 0xd8, 0x46];
+
+/// Where the `uuid` crate gets its random bits.
+const UUID_BITS: &str = if cfg!(feature = "fast-rng") {
+    "random bits come from a CSPRNG in each thread; a forked child repeats the parent's bits"
+} else {
+    "asks the operating system for the random bits of each id; a forked child gets different bits"
+};
 
 /// A user's scheme that works like version 7.
 enum Event {}
@@ -38,7 +48,7 @@ impl IdScheme for Event {
 
 pub fn cases() -> Vec<Case> {
     let v4_handle = Case::handle::<UuidV4>("uuid-v4/one/1-thread", HANDLE, Made::Random);
-    let mut cases = vec![v4_handle, v4(), v4_in_one_call(), uuid_v4()];
+    let mut cases = vec![v4_handle, v4(), v4_in_one_call(), v4_with_metrics(), uuid_v4()];
     cases.extend(v4_bulk());
     cases.extend(v7());
     cases.extend(v7_and_own_scheme());
@@ -74,14 +84,16 @@ fn v4_in_one_call() -> Case {
     )
 }
 
+fn v4_with_metrics() -> Case {
+    let ids = Ids::<UuidV4>::from_env().expect("a handle").measured(&Metrics::new(), "orders");
+    let make = move || ids.generate().expect("an id");
+    Case::one("uuid-v4/one/1-thread/idgen-metered", METERED, Made::Random, make, Into::into)
+}
+
 fn uuid_v4() -> Case {
-    Case::one(
-        "uuid-v4/one/1-thread/uuid",
-        "122 bits from a CSPRNG (feature fast-rng); a forked child repeats the parent's bits",
-        Made::Random,
-        Uuid::new_v4,
-        |id| id.as_u128(),
-    )
+    Case::one(uuid_row!("uuid-v4/one/1-thread/uuid"), UUID_BITS, Made::Random, Uuid::new_v4, |id| {
+        id.as_u128()
+    })
 }
 
 fn v4_fill(maker: &str, ids: impl Generator<Scheme = UuidV4> + 'static) -> Case {
@@ -99,13 +111,14 @@ fn v4_fill(maker: &str, ids: impl Generator<Scheme = UuidV4> + 'static) -> Case 
 
 fn v4_bulk() -> [Case; 4] {
     let mut peers = vec![Uuid::nil(); BATCH];
-    let theirs = Contender::timing("uuid-v4/fill/1024/uuid", BATCH as u64, move |calls| {
-        timed(|| {
-            for _ in 0..calls {
-                black_box(&mut peers).iter_mut().for_each(|slot| *slot = Uuid::new_v4());
-            }
-        })
-    });
+    let theirs =
+        Contender::timing(uuid_row!("uuid-v4/fill/1024/uuid"), BATCH as u64, move |calls| {
+            timed(|| {
+                for _ in 0..calls {
+                    black_box(&mut peers).iter_mut().for_each(|slot| *slot = Uuid::new_v4());
+                }
+            })
+        });
     [
         v4_fill("idgen", UuidV4::generator()),
         v4_fill("idgen-ids", Ids::from_env().expect("a handle")),
@@ -150,9 +163,9 @@ fn v7() -> Vec<Case> {
             |id| id.into(),
         ),
         Case::one(
-            "uuid-v7/one/1-thread/uuid",
+            uuid_row!("uuid-v7/one/1-thread/uuid"),
             "reads the clock for each id; a lock keeps ids in order across all threads; random \
-             bits come from a CSPRNG; a forked child repeats the parent's bits",
+             bits as in `uuid-v4/one`",
             ordered,
             Uuid::now_v7,
             |id| id.as_u128(),
@@ -194,13 +207,11 @@ fn v7_and_own_scheme() -> [Case; 3] {
 fn v7_with_metrics(threads: u32) -> [Case; 2] {
     let bare = Ids::<UuidV7>::from_env().expect("a handle");
     let measured = bare.clone().measured(&Metrics::new(), "orders");
-    let carries =
-        "like `idgen-ids`; each call is counted, and a sample is timed and checked for collisions";
     [
         v7_shared(threads, "idgen-ids", "the handle `Ids`, without metrics", move || {
             bare.generate().expect("an id").into()
         }),
-        v7_shared(threads, "idgen-metered", carries, move || {
+        v7_shared(threads, "idgen-metered", METERED, move || {
             measured.generate().expect("an id").into()
         }),
     ]
@@ -259,7 +270,7 @@ fn timed_versions<S: IdScheme<Word = u128>>(
         // The `uuid` crate does not always return version 6 ids in order. So this case uses
         // `timed`, which requires distinct ids but not increasing ones.
         Case::one(
-            &name("uuid"),
+            &name(uuid_row!("uuid")),
             "reads the clock for each id; the caller chooses the node; all threads share one \
              counter",
             timed,

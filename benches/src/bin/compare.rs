@@ -10,11 +10,25 @@ use std::collections::BTreeMap;
 
 use idgen_bench::{Contender, Machine, Plan, compare, digits, median};
 use idgen_benches::goals::{GOALS, Goal};
-use idgen_benches::{FAMILIES, version};
+use idgen_benches::{FAMILIES, optional_features, version};
 use idgen_stream::cpu::Feature;
 
 /// How often the whole measurement is repeated.
 const RUNS: usize = 3;
+
+/// The libraries in these tables.
+const PACKAGES: [&str; 10] = [
+    "idgen",
+    "ferroid",
+    "snowflake_me",
+    "uuid",
+    "uuid-simd",
+    "fast-uuid-v7",
+    "ulid",
+    "nulid",
+    "itoa",
+    "sqids",
+];
 
 /// The results, with one value for each run. `nanos` has the times of each implementation, by its
 /// full name. `ratios` compares the times of each pair of implementations in the same group.
@@ -56,7 +70,8 @@ fn main() {
     }
     println!("{}.\n", Machine::here());
     println!("Optional instructions in use: {}.\n", instructions());
-    println!("{}.\n", versions());
+    println!("{}.\n", PACKAGES.map(|package| format!("{package} {}", version(package))).join(", "));
+    println!("{}\n", optional_features(PACKAGES));
     results.print_goals();
     results.print_all();
 }
@@ -116,21 +131,4 @@ fn instructions() -> String {
     let used = Feature::ALL.iter().filter(|feature| feature.is_used());
     let names: Vec<_> = used.map(|feature| feature.name()).collect();
     if names.is_empty() { "none".into() } else { names.join(", ") }
-}
-
-/// The versions of the libraries in these tables.
-fn versions() -> String {
-    let packages = [
-        "idgen",
-        "ferroid",
-        "snowflake_me",
-        "uuid",
-        "uuid-simd",
-        "fast-uuid-v7",
-        "ulid",
-        "nulid",
-        "itoa",
-        "sqids",
-    ];
-    packages.map(|package| format!("{package} {}", version(package))).join(", ")
 }

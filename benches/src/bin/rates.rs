@@ -27,6 +27,7 @@ use idgen::{IdScheme, Ids};
 use idgen_bench::{Machine, digits, median, verify};
 use idgen_benches::case::{Made, millis};
 use idgen_benches::snowflake::{FerroidWide, Wide};
+use idgen_benches::uuid_row;
 
 /// Ids a second, and the length of a measurement in milliseconds.
 const RATES: [(u64, u64); 4] = [(10, 6_000), (1_000, 3_000), (100_000, 3_000), (10_000_000, 400)];
@@ -39,7 +40,7 @@ const GOALS: [(u64, &str, &str, f64); 11] = [
     (100_000, "uuid-v7/idgen-ids", "uuid-v7/fast-uuid-v7", 1.3),
     (100_000, "uuid-v7/idgen", "uuid-v7/fast-uuid-v7", 1.3),
     (100_000, "ulid/idgen-monotonic", "uuid-v7/fast-uuid-v7", 1.3),
-    (100_000, "uuid-v6/idgen-ids", "uuid-v6/uuid", 1.0),
+    (100_000, "uuid-v6/idgen-ids", uuid_row!("uuid-v6/uuid"), 1.0),
     (100_000, "nano128/idgen-ids", "nano128/nulid", 1.0),
     (1_000, "uuid-v7/idgen-ids", "uuid-v7/fast-uuid-v7", 1.2),
     (1_000, "ulid/idgen-ids", "ulid/ulid", 1.2),
@@ -79,18 +80,22 @@ const SUBJECTS: &[Subject] = &[
     }),
     ("uuid-v4/idgen-ids", u64::MAX, |pace| pace.measure_handle::<UuidV4>(Made::Random)),
     ("uuid-v4/idgen", u64::MAX, |pace| pace.measure(Made::Random, || UuidV4::generate().into())),
-    ("uuid-v4/uuid", u64::MAX, |pace| {
+    (uuid_row!("uuid-v4/uuid"), u64::MAX, |pace| {
         pace.measure(Made::Random, || uuid::Uuid::new_v4().as_u128())
     }),
     ("uuid-v6/idgen-ids", u64::MAX, |pace| pace.measure_handle::<UuidV6>(V6)),
-    ("uuid-v6/uuid", u64::MAX, |pace| pace.measure(V6, || uuid::Uuid::now_v6(&[1; 6]).as_u128())),
+    (uuid_row!("uuid-v6/uuid"), u64::MAX, |pace| {
+        pace.measure(V6, || uuid::Uuid::now_v6(&[1; 6]).as_u128())
+    }),
     ("uuid-v7/idgen-ids", u64::MAX, |pace| pace.measure_handle::<UuidV7>(V7)),
     ("uuid-v7/idgen-metered", u64::MAX, |pace| {
         let ids = Ids::<UuidV7>::from_env().expect("a handle").measured(&Metrics::new(), "orders");
         pace.measure(V7, || ids.generate().expect("an id").into())
     }),
     ("uuid-v7/idgen", u64::MAX, |pace| pace.measure(V7, || UuidV7::generate().into())),
-    ("uuid-v7/uuid", u64::MAX, |pace| pace.measure(V7, || uuid::Uuid::now_v7().as_u128())),
+    (uuid_row!("uuid-v7/uuid"), u64::MAX, |pace| {
+        pace.measure(V7, || uuid::Uuid::now_v7().as_u128())
+    }),
     ("uuid-v7/fast-uuid-v7", u64::MAX, |pace| pace.measure(V7, fast_uuid_v7::gen_id_with_count)),
     ("ulid/idgen-ids", u64::MAX, |pace| pace.measure_handle::<Ulid>(ULID)),
     ("ulid/idgen-generate", u64::MAX, |pace| pace.measure(ULID, || Ulid::generate().into())),

@@ -49,8 +49,8 @@ fn main() {
         steps("UUID v7", UuidV7::generate),
         steps("ULID", Ulid::generate),
         steps("typed UUID v7", || TypedId::<OfOrder, _>::new(UuidV7::generate())),
-        steps("crate uuid, v4", uuid::Uuid::new_v4),
-        steps("crate uuid, v7", uuid::Uuid::now_v7),
+        steps("uuid with fast-rng, v4", uuid::Uuid::new_v4),
+        steps("uuid with fast-rng, v7", uuid::Uuid::now_v7),
         steps("no id: the number 0", || 0_i64),
     ];
     let mut contenders: Vec<_> = rows.into_iter().flatten().collect();

@@ -8,6 +8,7 @@ use ferroid::generator::{
 use ferroid::id::{SnowflakeTwitterId, ULID};
 use ferroid::rand::ThreadRandom;
 use ferroid::time::{CachedClock, TWITTER_EPOCH};
+use idgen_benches::uuid_row;
 use idgenerator::{IdGeneratorOptions, IdInstance};
 
 use crate::subject::{Copying, End, IsClone, Next, Nodes, Not, Subject};
@@ -266,10 +267,22 @@ fn snowflakes() -> Vec<Subject> {
 
 fn uuids() -> Vec<Subject> {
     vec![
-        wide("uuid v4", "uuid", || always(|| uuid::Uuid::new_v4().as_u128()), None, false),
-        wide("uuid v7", "uuid", || always(|| uuid::Uuid::now_v7().as_u128()), Some(first_48), true),
         wide(
-            "uuid v6",
+            uuid_row!("uuid v4"),
+            "uuid",
+            || always(|| uuid::Uuid::new_v4().as_u128()),
+            None,
+            false,
+        ),
+        wide(
+            uuid_row!("uuid v7"),
+            "uuid",
+            || always(|| uuid::Uuid::now_v7().as_u128()),
+            Some(first_48),
+            true,
+        ),
+        wide(
+            uuid_row!("uuid v6"),
             "uuid",
             || always(|| uuid::Uuid::now_v6(&[1, 2, 3, 4, 5, 6]).as_u128()),
             Some(|word| {

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
-use idgen_benches::version;
+use idgen_benches::{optional_features, version};
 use serde_json::json;
 
 use crate::clock;
@@ -141,7 +141,7 @@ fn print_table(rows: &[Row<'_>]) {
         let cells: Vec<_> = cells.collect();
         println!("| {} | {} | {} |", subject.name, version(subject.package), cells.join(" | "));
     }
-    println!();
+    println!("\n{}\n", optional_features(rows.iter().map(|(subject, _)| subject.package)));
     for (fault, about) in FAULTS {
         println!("- *{fault}*: {about}");
     }

@@ -14,15 +14,18 @@ GROUPS = {
     "UUIDv7": [
         ("idgen, Ids", "uuid-v7/one/1-thread/idgen-ids", "idgen uuid-v7"),
         ("fast-uuid-v7", "uuid-v7/one/1-thread/fast-uuid-v7", "fast-uuid-v7"),
-        ("uuid, fast-rng", "uuid-v7/one/1-thread/uuid", "uuid v7"),
+        ("uuid", "uuid-v7/one/1-thread/uuid", "uuid v7"),
+        ("uuid + fast-rng", "uuid-v7/one/1-thread/uuid+fast-rng", "uuid v7+fast-rng"),
     ],
     "UUIDv4": [
         ("idgen, Ids", "uuid-v4/one/1-thread/idgen-ids", "idgen uuid-v4"),
-        ("uuid, fast-rng", "uuid-v4/one/1-thread/uuid", "uuid v4"),
+        ("uuid", "uuid-v4/one/1-thread/uuid", "uuid v4"),
+        ("uuid + fast-rng", "uuid-v4/one/1-thread/uuid+fast-rng", "uuid v4+fast-rng"),
     ],
     "UUIDv6": [
         ("idgen, Ids", "uuid-v6/one/1-thread/idgen-ids", "idgen uuid-v6"),
         ("uuid", "uuid-v6/one/1-thread/uuid", "uuid v6"),
+        ("uuid + fast-rng", "uuid-v6/one/1-thread/uuid+fast-rng", "uuid v6+fast-rng"),
     ],
     "ULID": [
         ("idgen, Ids", "ulid/one/monotonic/idgen-ids", "idgen ulid"),
@@ -32,6 +35,10 @@ GROUPS = {
     ],
 }
 FAULTS = {"fork": "a fork", "restart": "restart, clock back", "frozen": "a frozen clock"}
+NOTE = [
+    "Features beyond the defaults: uuid has v1, v4, v6 and v7, and fast-rng where shown.",
+    "ferroid has std, alloc, snowflake, ulid, thread-local, base32, basic, atomic and lock. The others have none.",
+]
 ROW, GAP, BARS, BAR_WIDTH, MARKS, COLUMN = 18, 8, 196, 230, 520, 116
 OURS, THEIRS, BAD = "#0b62c4", "#8b949e", "#c4231b"
 
@@ -66,7 +73,11 @@ def shapes() -> Iterator[str]:
                 word, style = ("yes", f"{bold}fill:{BAD}") if repeats else ("no", "")
                 yield text(MARKS + COLUMN * at, y, word, middle + style)
 
+    for line in NOTE:
+        y += ROW
+        yield text(12, y + GAP, line, "fill:#57606a")
 
-height = 54 + sum(GAP + ROW * len(rows) for rows in GROUPS.values())
+
+height = 54 + GAP + ROW * len(NOTE) + sum(GAP + ROW * len(rows) for rows in GROUPS.values())
 print(f'<svg xmlns="http://www.w3.org/2000/svg" width="822" height="{height}" font-family="sans-serif" font-size="12">')
 print('<rect width="100%" height="100%" rx="6" fill="white"/>', *shapes(), "</svg>", sep="\n")

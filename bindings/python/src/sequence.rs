@@ -127,12 +127,23 @@ impl Sequence {
     /// Returns `count` numbers as strings. This is the only way to read a sequence that restarts
     /// each day, month or year.
     fn take_texts(&self, py: Python<'_>, count: i64) -> Result<Vec<String>> {
-        wait(py, self.sequence.take_texts(batch_size(count)?))
+        let count = batch_size(count)?;
+        match self.sequence.try_take_texts(count) {
+            Some(texts) => Ok(texts),
+            None => wait(py, self.sequence.take_texts(count)),
+        }
     }
 
     /// Returns `count` numbers as strings, without blocking the event loop.
     fn take_texts_async<'py>(&self, py: Python<'py>, count: i64) -> Result<Any<'py>> {
-        let call = self.sequence.take_texts(batch_size(count)?);
+        let count = batch_size(count)?;
+        let sequence = self.sequence.clone();
+        let call = Pending::new(async move {
+            match sequence.try_take_texts(count) {
+                Some(texts) => Ok(texts),
+                None => sequence.take_texts(count).await,
+            }
+        });
         coroutine(py, call, |py, texts| texts.into_py_any(py))
     }
 

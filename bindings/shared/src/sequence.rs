@@ -8,7 +8,7 @@ use std::time::Duration;
 use idgen::clock::{Clock, SystemClock};
 use idgen::lease::PerProcess;
 use idgen::metrics::WatchedSequence;
-use idgen::sequence::{self, Options, Sequences};
+use idgen::sequence::{self, Options, Sequences, Texts};
 use idgen::{ErrorKind, OpenError, Place};
 
 use crate::advice::Advice;
@@ -163,6 +163,13 @@ impl Sequence {
                 _ => error.into(),
             })
         })
+    }
+
+    /// Takes `count` numbers as strings if they are in memory, and the sequence is a plain one. After
+    /// `None`, call [`take_texts`](Self::take_texts).
+    #[must_use]
+    pub fn try_take_texts(&self, count: usize) -> Option<Vec<String>> {
+        Some(Texts::from(self.try_take(count as u64)?).iter().collect())
     }
 
     /// Takes `count` numbers as strings. A dated sequence has only strings, such as

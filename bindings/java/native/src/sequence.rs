@@ -66,7 +66,12 @@ pub fn next_texts<'local>(
     count: jint,
 ) -> Strings<'local> {
     run(env, |env| {
-        let texts = wait(env, sequence.sequence()?.get()?.take_texts(batch_size(count.into())?))?;
+        let sequence = sequence.sequence()?.get()?;
+        let count = batch_size(count.into())?;
+        let texts = match sequence.try_take_texts(count) {
+            Some(texts) => texts,
+            None => wait(env, sequence.take_texts(count))?,
+        };
         strings(env, texts.into_iter().map(Some).collect())
     })
 }

@@ -20,3 +20,4 @@ mod log;
 mod scheme;
 mod sequence;
 mod slot;
+mod stripe;

@@ -4,21 +4,23 @@
 //! often is *pinned*: calls borrow it without a lock, and only the garbage collector frees it. A
 //! program that opens and closes many handles uses each of them too little to pin it.
 //!
-//! A measured call costs far more than a lock, and most Spring applications are measured. So a busy
-//! measured handle is *striped* instead: calls borrow one of several clones under a lock that
-//! threads rarely share, and `close` frees them all.
+//! Most Spring applications are measured, and closing their context must close the connection. So a
+//! busy measured handle is *striped* instead: calls borrow one of several clones, which threads
+//! rarely share, and `close` frees them all.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use idgen_binding::{Error, Ids};
 use once_cell::race::OnceBox;
+
+use crate::stripe::Stripe;
 
 /// The number of calls after which a handle is pinned or striped.
 const CALLS_TO_PIN: u32 = 100_000;
 
 /// The number of clones of a striped handle. Further threads share them.
-const STRIPES: usize = 16;
+const STRIPES: usize = 64;
 
 pub(crate) struct Slot<T> {
     pinned: OnceBox<T>,
@@ -27,10 +29,6 @@ pub(crate) struct Slot<T> {
     /// The handle and the number of its calls, until it is closed.
     open: Mutex<Option<(T, u32)>>,
 }
-
-/// A clone of the handle, until it is closed. The alignment keeps two locks out of one cache line.
-#[repr(align(128))]
-struct Stripe<T>(RwLock<Option<T>>);
 
 impl Slot<Ids> {
     pub(crate) fn of_ids(ids: Ids) -> Self {
@@ -75,9 +73,7 @@ impl<T: Clone> Slot<T> {
     /// Takes the handle out, for the caller to close. `None` if that was done before.
     pub(crate) fn take(&self) -> Option<T> {
         let (handle, _) = self.lock().take()?;
-        for stripe in self.stripes.get().into_iter().flatten() {
-            *stripe.0.write().unwrap_or_else(PoisonError::into_inner) = None;
-        }
+        self.stripes.get().into_iter().flatten().for_each(Stripe::clear);
         Some(handle)
     }
 
@@ -85,7 +81,7 @@ impl<T: Clone> Slot<T> {
         if self.may_pin {
             self.pinned.get_or_init(|| Box::new(handle.clone()));
         } else {
-            let stripes = std::array::from_fn(|_| Stripe(RwLock::new(Some(handle.clone()))));
+            let stripes = std::array::from_fn(|_| Stripe::new(handle.clone()));
             self.stripes.get_or_init(|| Box::new(stripes));
         }
     }
@@ -98,8 +94,7 @@ impl<T: Clone> Slot<T> {
             static INDEX: usize = THREADS.fetch_add(1, Ordering::Relaxed) % STRIPES;
         }
 
-        let stripe = &self.stripes.get()?[INDEX.with(|index| *index)];
-        call(stripe.0.read().unwrap_or_else(PoisonError::into_inner).as_ref()?)
+        self.stripes.get()?[INDEX.with(|index| *index)].try_with(call)
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<(T, u32)>> {

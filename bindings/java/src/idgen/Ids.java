@@ -353,7 +353,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         }
 
         /**
-         * Counts and times the handle's calls for the metrics. Each call then takes a lock and reads the clock. The
+         * Counts and times the handle's calls for the metrics. Of a busy thread's calls, only a sample is timed. The
          * default is true only if {@code IDGEN_METRICS} is {@code 1} or {@code true}.
          */
         public Builder measured(boolean measured) {

@@ -107,23 +107,27 @@ class IdsTest {
 
     @Test
     void closingStopsThreadsThatUseTheHandle() throws InterruptedException {
-        // The native library frees a handle in another way after 100,000 calls.
+        // The native library frees a handle in another way after 100,000 calls, and in a third if it is measured.
         for (int calls : new int[] {10, 1_000, 60_000, 150_000}) {
-            Ids ids = Ids.open("uuid-v7");
-            var busy = new CountDownLatch(2);
-            Callable<Object> use = () -> {
-                ids.nextUuids(calls);
-                busy.countDown();
-                return Stream.generate(ids::nextUuid).allMatch(id -> id.version() == 7);
-            };
-            List<Future<Object>> threads = List.of(inThread(use), inThread(use));
-            busy.await();
-            ids.close();
-            System.gc();
-            for (Future<Object> thread : threads) {
-                Throwable ended = assertThrows(ExecutionException.class, thread::get).getCause();
-                assertInstanceOf(IllegalStateException.class, ended);
-            }
+            closeWhileInUse(Ids.builder("uuid-v7").measured(false).open(), calls);
+            closeWhileInUse(Ids.builder("uuid-v7").measured(true).open(), calls);
+        }
+    }
+
+    private static void closeWhileInUse(Ids ids, int calls) throws InterruptedException {
+        var busy = new CountDownLatch(2);
+        Callable<Object> use = () -> {
+            ids.nextUuids(calls);
+            busy.countDown();
+            return Stream.generate(ids::nextUuid).allMatch(id -> id.version() == 7);
+        };
+        List<Future<Object>> threads = List.of(inThread(use), inThread(use));
+        busy.await();
+        ids.close();
+        System.gc();
+        for (Future<Object> thread : threads) {
+            Throwable ended = assertThrows(ExecutionException.class, thread::get).getCause();
+            assertInstanceOf(IllegalStateException.class, ended);
         }
     }
 

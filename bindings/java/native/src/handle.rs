@@ -64,10 +64,19 @@ impl Address {
     }
 
     pub(crate) fn scheme(&self) -> Result<Scheme, Error> {
+        self.with_scheme(|scheme| Ok(*scheme))
+    }
+
+    /// Runs a call on the scheme, which is too large to copy for each id.
+    #[inline]
+    pub(crate) fn with_scheme<R>(
+        &self,
+        call: impl FnOnce(&Scheme) -> Result<R, Error>,
+    ) -> Result<R, Error> {
         match self.handle() {
-            Handle::Scheme(scheme) => Ok(**scheme),
-            Handle::Public(ids) => Ok(ids.scheme),
-            _ => Ok(self.ids()?.get()?.scheme()),
+            Handle::Scheme(scheme) => call(scheme),
+            Handle::Public(ids) => call(&ids.scheme),
+            _ => call(&self.ids()?.get()?.scheme()),
         }
     }
 

@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use idgen_binding::{Error, Ids, Options, guard};
-use jni::objects::{JByteBuffer, JClass, JLongArray, JString};
+use jni::objects::{JClass, JLongArray, JString};
 use jni::sys::{jboolean, jint, jlong};
 use jni::{Env, EnvUnowned, jni_mangle};
 
@@ -13,33 +13,8 @@ use crate::call::{
     Failure, Strings, halves, longs, optional_text, run, strings, text, wait, whole,
 };
 use crate::handle::{Address, Handle};
+use crate::scratch::Scratch;
 use crate::slot::Slot;
-
-/// The address of a slot of the class `Scratch`: [`Self::BYTES`] bytes that Java reads after the call.
-/// Writing there is much faster than a call to the JVM.
-#[derive(Clone, Copy)]
-#[repr(transparent)]
-pub(crate) struct Scratch(jlong);
-
-impl Scratch {
-    const BYTES: usize = 64;
-
-    #[inline(always)]
-    fn write(self, bytes: &[u8]) {
-        let length = bytes.len().min(Self::BYTES);
-        // SAFETY: `scratch_address` has checked the size. This thread has locked the slot, and the
-        // class keeps the buffer reachable.
-        unsafe { (self.0 as *mut u8).copy_from_nonoverlapping(bytes.as_ptr(), length) };
-    }
-}
-
-#[jni_mangle("idgen.Native")]
-pub fn scratch_address(env: EnvUnowned<'_>, _: JClass<'_>, buffer: JByteBuffer<'_>) -> jlong {
-    run(env, |env| {
-        assert!(env.get_direct_buffer_capacity(&buffer)? >= Scratch::BYTES);
-        Ok(env.get_direct_buffer_address(&buffer)? as jlong)
-    })
-}
 
 /// A negative `node` or `max_wait_nanos` means the default.
 #[jni_mangle("idgen.Native")]
@@ -116,11 +91,7 @@ pub fn next_halves<'local>(
 /// Writes the text to `scratch`, and returns its length.
 #[jni_mangle("idgen.Native")]
 pub fn next_text(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, scratch: Scratch) -> jint {
-    next(env, ids, move |ids, id| {
-        let text = ids.text(id);
-        scratch.write(text.as_bytes());
-        text.as_bytes().len().try_into().unwrap_or_default()
-    })
+    next(env, ids, move |ids, id| scratch.write_text(&ids.text(id)))
 }
 
 #[jni_mangle("idgen.Native")]

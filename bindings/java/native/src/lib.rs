@@ -18,6 +18,7 @@ mod handle;
 mod ids;
 mod log;
 mod scheme;
+mod scratch;
 mod sequence;
 mod slot;
 mod stripe;

@@ -1,12 +1,17 @@
 //! The methods behind the classes `Scheme`, `PublicIds` and `Uuids`.
 
-use idgen_binding::{Form, PublicIds, Scheme};
+use idgen_binding::{Error, Form, PublicIds, Scheme, guard};
 use jni::objects::{JByteArray, JClass, JLongArray, JString};
-use jni::sys::{jint, jlong};
-use jni::{Env, EnvUnowned, jni_mangle};
+use jni::sys::{jboolean, jint, jlong};
+use jni::{EnvUnowned, jni_mangle};
 
-use crate::call::{Failure, Strings, halves, longs, optional_text, run, strings, text, whole};
+use crate::call::{Strings, halves, longs, optional_text, run, strings, text, whole};
 use crate::handle::{Address, Handle};
+use crate::scratch::Scratch;
+
+/// The constants of the enum `Form`, in its order.
+const FORMS: [Form; 6] =
+    [Form::Decimal, Form::Hex, Form::Base32, Form::Base58, Form::Base62, Form::Uuid];
 
 #[jni_mangle("idgen.Native")]
 pub fn find_scheme(env: EnvUnowned<'_>, _: JClass<'_>, scheme: JString<'_>) -> Address {
@@ -28,18 +33,52 @@ pub fn bits(env: EnvUnowned<'_>, _: JClass<'_>, of: Address) -> jint {
     run(env, |_| Ok(of.scheme()?.bits().into()))
 }
 
+/// Replaces the text in `scratch` with the halves of its id. After `false`, `parse` reports the cause.
+#[jni_mangle("idgen.Native")]
+pub fn try_parse(
+    _: EnvUnowned<'_>,
+    _: JClass<'_>,
+    of: Address,
+    scratch: Scratch,
+    length: jint,
+    form: jint,
+) -> jboolean {
+    let parsed = guard(|| {
+        let bytes = scratch.read();
+        let length = usize::try_from(length).map_err(Error::invalid)?;
+        let text = str::from_utf8(&bytes[..length]).map_err(Error::invalid)?;
+        of.with_scheme(|scheme| scheme.parse(text, form_at(form)))
+    });
+    parsed.map(|id| scratch.write(halves(id).map(jlong::to_ne_bytes).as_flattened())).is_ok()
+}
+
 #[jni_mangle("idgen.Native")]
 pub fn parse<'local>(
     env: EnvUnowned<'local>,
     _: JClass<'local>,
     of: Address,
     id: JString<'local>,
-    form: JString<'local>,
+    form: jint,
 ) -> JLongArray<'local> {
     run(env, |env| {
-        let id = of.scheme()?.parse(&text(env, &id)?, form_named(env, &form)?)?;
+        let id = of.scheme()?.parse(&text(env, &id)?, form_at(form))?;
         longs(env, &halves(id))
     })
+}
+
+/// Writes the text to `scratch`, and returns its length. After 0, `format` reports the cause.
+#[jni_mangle("idgen.Native")]
+pub fn try_format(
+    _: EnvUnowned<'_>,
+    _: JClass<'_>,
+    of: Address,
+    high: jlong,
+    low: jlong,
+    form: jint,
+    scratch: Scratch,
+) -> jint {
+    let text = guard(|| of.with_scheme(|scheme| scheme.format(whole(high, low), form_at(form))));
+    text.map_or(0, |text| scratch.write_text(&text))
 }
 
 #[jni_mangle("idgen.Native")]
@@ -49,10 +88,10 @@ pub fn format<'local>(
     of: Address,
     high: jlong,
     low: jlong,
-    form: JString<'local>,
+    form: jint,
 ) -> JString<'local> {
     run(env, |env| {
-        let text = of.scheme()?.format(whole(high, low), form_named(env, &form)?)?;
+        let text = of.scheme()?.format(whole(high, low), form_at(form))?;
         Ok(env.new_string(text.as_str())?)
     })
 }
@@ -160,6 +199,7 @@ pub fn decode<'local>(
     })
 }
 
-fn form_named(env: &Env<'_>, form: &JString<'_>) -> Result<Option<Form>, Failure> {
-    Ok(optional_text(env, form)?.as_deref().map(idgen_binding::form).transpose()?)
+/// Returns the form with this ordinal. A negative one means the scheme's default.
+fn form_at(ordinal: jint) -> Option<Form> {
+    FORMS.get(usize::try_from(ordinal).ok()?).copied()
 }

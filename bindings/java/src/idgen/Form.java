@@ -2,6 +2,8 @@ package idgen;
 
 /** A string encoding for ids. */
 public enum Form {
+    // The native library lists these in the same order.
+
     /** Digits, without a sign. */
     DECIMAL,
     /** Hexadecimal digits. */

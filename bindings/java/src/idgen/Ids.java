@@ -119,7 +119,7 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
         int slot = Scratch.lock();
         if (slot == Scratch.NONE) {
             long[] id = handle.call(Native::nextHalves);
-            return handle.call(ids -> Native.format(ids, id[0], id[1], null));
+            return handle.call(ids -> Native.format(ids, id[0], id[1], Scheme.DEFAULT_FORM));
         }
         try {
             return Scratch.text(slot, Native.nextText(handle.address, Scratch.address(slot)));

@@ -78,9 +78,13 @@ final class Native {
 
     static native int bits(long scheme);
 
-    static native long[] parse(long scheme, String text, String form);
+    static native boolean tryParse(long scheme, long scratch, int length, int form);
 
-    static native String format(long scheme, long high, long low, String form);
+    static native long[] parse(long scheme, String text, int form);
+
+    static native int tryFormat(long scheme, long high, long low, int form, long scratch);
+
+    static native String format(long scheme, long high, long low, int form);
 
     static native String[] inspect(long scheme, long high, long low);
 

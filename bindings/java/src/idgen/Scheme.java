@@ -1,9 +1,9 @@
 package idgen;
 
+import java.lang.ref.Reference;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
@@ -16,6 +16,9 @@ import java.util.UUID;
  * an {@link IllegalArgumentException}.
  */
 public final class Scheme {
+    /** Takes the place of a {@link Form}'s ordinal in a native call. */
+    static final int DEFAULT_FORM = -1;
+
     private final Handle handle;
     private final int bits;
 
@@ -46,42 +49,42 @@ public final class Scheme {
 
     /** Parses a 64-bit id in the scheme's default encoding. */
     public long parseLong(String text) {
-        return parse(Long.SIZE, text, null)[1];
+        return parse(Long.SIZE, text, DEFAULT_FORM)[1];
     }
 
     /** Parses a 64-bit id in the given encoding. */
     public long parseLong(String text, Form form) {
-        return parse(Long.SIZE, text, nameOf(form))[1];
+        return parse(Long.SIZE, text, form.ordinal())[1];
     }
 
     /** Parses a 128-bit id in the scheme's default encoding. */
     public UUID parseUuid(String text) {
-        return uuid(parse(2 * Long.SIZE, text, null), 0);
+        return uuid(parse(2 * Long.SIZE, text, DEFAULT_FORM), 0);
     }
 
     /** Parses a 128-bit id in the given encoding. */
     public UUID parseUuid(String text, Form form) {
-        return uuid(parse(2 * Long.SIZE, text, nameOf(form)), 0);
+        return uuid(parse(2 * Long.SIZE, text, form.ordinal()), 0);
     }
 
     /** Formats a 64-bit id in the scheme's default encoding. */
     public String format(long id) {
-        return write(halves(id), null);
+        return write(halves(id), DEFAULT_FORM);
     }
 
     /** Formats a 64-bit id in the given encoding. */
     public String format(long id, Form form) {
-        return write(halves(id), nameOf(form));
+        return write(halves(id), form.ordinal());
     }
 
     /** Formats a 128-bit id in the scheme's default encoding. */
     public String format(UUID id) {
-        return write(halves(id), null);
+        return write(halves(id), DEFAULT_FORM);
     }
 
     /** Formats a 128-bit id in the given encoding. */
     public String format(UUID id, Form form) {
-        return write(halves(id), nameOf(form));
+        return write(halves(id), form.ordinal());
     }
 
     /** Decodes a 64-bit id into its timestamp, node id, sequence number and other fields. */
@@ -131,14 +134,41 @@ public final class Scheme {
         }
     }
 
-    private long[] parse(int width, String text, String form) {
+    private long[] parse(int width, String text, int form) {
         require(width);
         Objects.requireNonNull(text, "text");
+
+        int slot = text.length() <= Scratch.CAPACITY ? Scratch.lock() : Scratch.NONE;
+        if (slot != Scratch.NONE) {
+            try {
+                if (Native.tryParse(handle.address, Scratch.address(slot), Scratch.putText(slot, text), form)) {
+                    return new long[] {Scratch.firstLong(slot), Scratch.secondLong(slot)};
+                }
+            } finally {
+                Scratch.unlock(slot);
+                Reference.reachabilityFence(handle);
+            }
+        }
         return handle.call(scheme -> Native.parse(scheme, text, form));
     }
 
-    private String write(long[] id, String form) {
-        return handle.call(scheme -> Native.format(scheme, id[0], id[1], form));
+    private String write(long[] id, int form) {
+        long high = id[0];
+        long low = id[1];
+
+        int slot = Scratch.lock();
+        if (slot != Scratch.NONE) {
+            try {
+                int length = Native.tryFormat(handle.address, high, low, form, Scratch.address(slot));
+                if (length > 0) {
+                    return Scratch.text(slot, length);
+                }
+            } finally {
+                Scratch.unlock(slot);
+                Reference.reachabilityFence(handle);
+            }
+        }
+        return handle.call(scheme -> Native.format(scheme, high, low, form));
     }
 
     private Inspection takeApart(long[] id) {
@@ -153,7 +183,7 @@ public final class Scheme {
     }
 
     long[] halves(String text) {
-        return parse(bits, text, null);
+        return parse(bits, text, DEFAULT_FORM);
     }
 
     long[] halves(long id) {
@@ -168,9 +198,5 @@ public final class Scheme {
 
     private static UUID uuid(long[] halves, int at) {
         return new UUID(halves[at], halves[at + 1]);
-    }
-
-    private static String nameOf(Form form) {
-        return form.name().toLowerCase(Locale.ROOT);
     }
 }

@@ -4,18 +4,21 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
 
 /**
- * Slots of memory, in which the native library returns what does not fit into a long. A thread locks
- * one for a call, so their number does not grow with the threads.
+ * Slots of memory, through which Java and the native library pass what does not fit into a long. A thread
+ * locks one for a call, so their number does not grow with the threads.
  */
 final class Scratch {
     static final int NONE = -1;
+    /** How many bytes of a slot the library reads or writes. */
+    static final int CAPACITY = 64;
 
     private static final int SLOTS = 256;
-    /** The library writes up to 64 bytes. The rest keeps two slots out of one cache line. */
+    /** The bytes after the lock keep two slots out of one cache line. */
     private static final int BYTES = 192;
-    private static final int LOCK = 64;
+    private static final int LOCK = CAPACITY;
     private static final int TEXT_BYTES = 40;
     private static final ByteBuffer BUFFER = ByteBuffer.allocateDirect(SLOTS * BYTES).order(ByteOrder.nativeOrder());
     private static final long ADDRESS = Native.scratchAddress(BUFFER);
@@ -44,6 +47,20 @@ final class Scratch {
 
     static long firstLong(int slot) {
         return BUFFER.getLong(slot);
+    }
+
+    static long secondLong(int slot) {
+        return BUFFER.getLong(slot + Long.BYTES);
+    }
+
+    /**
+     * Writes a text of at most {@link #CAPACITY} characters, and returns the number of bytes. A character that is not
+     * ASCII becomes a byte that no id contains.
+     */
+    static int putText(int slot, String text) {
+        byte[] bytes = text.getBytes(StandardCharsets.US_ASCII);
+        BUFFER.put(slot, bytes);
+        return bytes.length;
     }
 
     @SuppressWarnings("deprecation") // This constructor is right for ASCII, and small enough to be inlined.

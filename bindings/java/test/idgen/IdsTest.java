@@ -25,6 +25,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -128,6 +129,32 @@ class IdsTest {
         for (Future<Object> thread : threads) {
             Throwable ended = assertThrows(ExecutionException.class, thread::get).getCause();
             assertInstanceOf(IllegalStateException.class, ended);
+        }
+    }
+
+    @Test
+    void aTextIsNotCutToFitAScratchSlot() {
+        Scheme scheme = Scheme.of("snowflake");
+        // The low byte of U+0131 is the digit 1.
+        for (String text : List.of("1\u0131", "1\u00b2", "1\ud83e\udd80", "0".repeat(Scratch.CAPACITY) + "x", "")) {
+            assertThrows(IllegalArgumentException.class, () -> scheme.parseLong(text), text);
+        }
+    }
+
+    @Test
+    void callsWorkWhileTheirScratchSlotIsTaken() {
+        Ids ids = Ids.forTest("ulid", 1);
+        String expected = Ids.forTest("ulid", 1).nextString();
+        UUID id = ids.scheme().parseUuid(expected);
+
+        // Another test's thread can have the same slot for a moment.
+        int slot = IntStream.generate(Scratch::lock).filter(locked -> locked != Scratch.NONE).findFirst().orElseThrow();
+        try {
+            assertEquals(expected, ids.nextString());
+            assertEquals(id, ids.scheme().parseUuid(expected));
+            assertEquals(id.toString(), ids.scheme().format(id, Form.UUID));
+        } finally {
+            Scratch.unlock(slot);
         }
     }
 

@@ -128,11 +128,8 @@ java_benchmark() {
     maven -f bindings/java/bench org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath \
         -Dmdep.outputFile="$scratch/peers"
     libraries=$jar:$(<"$scratch/peers")
-    run javac -processorpath "$libraries" -cp "$libraries" -d "$scratch/bench" bindings/java/bench/Compare.java
-    run java -cp "$libraries:$scratch/bench" org.openjdk.jmh.Main -foe true -v SILENT -rf json -rff "$scratch/times"
-    need_debian jq jq
-    jq -r '.[] | .benchmark as $name | .primaryMetric |
-        "\($name): median \(.scorePercentiles["50.0"] * 10 | round / 10) \(.scoreUnit)"' "$scratch/times"
+    run javac -processorpath "$libraries" -cp "$libraries" -d "$scratch/bench" bindings/java/bench/*.java
+    run java -cp "$libraries:$scratch/bench" bench.Rounds
 }
 
 # Tests and measures the function for Spark. It needs SPARK_HOME, and a server in IDGEN_STORE.

@@ -2,9 +2,11 @@ package bench;
 
 import com.fasterxml.uuid.Generators;
 import com.fasterxml.uuid.NoArgGenerator;
+import com.github.f4b6a3.ulid.Ulid;
 import com.github.f4b6a3.ulid.UlidCreator;
 import com.github.f4b6a3.uuid.UuidCreator;
 import idgen.Ids;
+import idgen.Scheme;
 import idgen.Sequence;
 import idgen.Uuids;
 import io.hypersistence.tsid.TSID;
@@ -30,27 +32,35 @@ import org.openjdk.jmh.annotations.TearDown;
 import org.openjdk.jmh.annotations.Threads;
 import org.openjdk.jmh.annotations.Warmup;
 
-/** idgen beside its peers. Both snowflakes have 18 sequence bits, so neither waits for the clock. */
+/**
+ * idgen beside its peers. Both snowflakes have 18 sequence bits, so neither waits for the clock. {@link Rounds} runs
+ * the cases.
+ */
 @State(Scope.Benchmark)
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.NANOSECONDS)
-@Warmup(iterations = 2, time = 1)
-@Measurement(iterations = 7, time = 300, timeUnit = TimeUnit.MILLISECONDS)
-@Fork(1)
+@Warmup(iterations = 0)
+@Measurement(iterations = 1, time = 100, timeUnit = TimeUnit.MILLISECONDS)
+@Fork(0)
 public class Compare {
     private static final int BATCH = 64;
 
-    private final Ids snowflakes = Ids.open("bindings/roomy.toml");
-    private final Ids measured = Ids.builder("bindings/roomy.toml").measured(true).open();
-    private final Ids ulids = Ids.open("ulid");
-    private final Ids uuids = Ids.open("uuid-v7");
-    private final Sequence numbers = Sequence.builder("bench").createAt(1).open();
-    private final long[] batch = new long[BATCH];
-    private final IdGenerator cosId = new MillisecondSnowflakeId(CosId.COSID_EPOCH, 41, 4, 18, 1);
+    // JMH creates a state for each case in each round. These are static, so that they are opened and warmed up once.
+    private static Ids snowflakes = Ids.open("bindings/roomy.toml");
+    private static Ids measured = Ids.builder("bindings/roomy.toml").measured(true).open();
+    private static Ids ulids = Ids.open("ulid");
+    private static Ids uuids = Ids.open("uuid-v7");
+    private static Scheme ulidScheme = Scheme.of("ulid");
+    private static Sequence numbers = Sequence.builder("bench").createAt(1).open();
+    private static IdGenerator cosId = new MillisecondSnowflakeId(CosId.COSID_EPOCH, 41, 4, 18, 1);
     /** Its segments come from memory, and ours from a folder. */
-    private final IdGenerator chain = new SegmentChainId(new Segments("bench", "bench", 100_000, new AtomicLong()));
-    private final TSID.Factory tsids = TSID.Factory.builder().withNodeBits(4).withNode(1).build();
-    private final NoArgGenerator generator = Generators.timeBasedEpochGenerator();
+    private static IdGenerator chain = new SegmentChainId(new Segments("bench", "bench", 100_000, new AtomicLong()));
+    private static TSID.Factory tsids = TSID.Factory.builder().withNodeBits(4).withNode(1).build();
+    private static NoArgGenerator generator = Generators.timeBasedEpochGenerator();
+
+    private final long[] batch = new long[BATCH];
+    private final String ulidText = ulids.nextString();
+    private final UUID ulid = ulids.nextUuid();
 
     private record Segments(String getNamespace, String getName, long getStep, AtomicLong last)
         implements IdSegmentDistributor {
@@ -159,6 +169,31 @@ public class Compare {
     @Threads(2)
     public String ulidTwoThreadsUlidCreator() {
         return ulidUlidCreator();
+    }
+
+    @Benchmark
+    public UUID ulidParseIdgen() {
+        return ulidScheme.parseUuid(ulidText);
+    }
+
+    @Benchmark
+    public UUID ulidParseUlidCreator() {
+        return Ulid.from(ulidText).toUuid();
+    }
+
+    @Benchmark
+    public String ulidFormatIdgen() {
+        return ulidScheme.format(ulid);
+    }
+
+    @Benchmark
+    public String ulidFormatUlidCreator() {
+        return Ulid.from(ulid).toString();
+    }
+
+    @Benchmark
+    public String sequenceTextIdgen() {
+        return numbers.nextString();
     }
 
     @Benchmark

@@ -14,6 +14,7 @@ from pathlib import Path
 from statistics import median
 from typing import Annotated
 
+import fastuuidv7
 import idgen
 import numpy
 import sonyflake_turbo
@@ -39,6 +40,9 @@ NAMES = {
     "their_uuid7": uuid_utils.compat.uuid7,
     "their_uuid4": uuid_utils.compat.uuid4,
     "their_own_uuid7": uuid_utils.uuid7,
+    # The function's ids have no order within a millisecond. The generator's do, but it serves one thread at a time.
+    "unordered_uuid7": fastuuidv7.uuid7_str,
+    "sequential": fastuuidv7.SequentialGenerator(),
     "their_ulid": ulid_transform.ulid_now,
 }
 # The task, idgen's expression, the peer, its expression, and the type that both return.
@@ -47,6 +51,8 @@ CASES = [
     ("v7 as `uuid.UUID`", "uuid7()", "uuid-utils", "their_uuid7()", uuid.UUID),
     ("v4 as `uuid.UUID`", "uuid4()", "uuid-utils", "their_uuid4()", uuid.UUID),
     ("v7 as `str`", "v7_texts.generate()", "uuid-utils", "str(their_own_uuid7())", str),
+    ("v7 as `str`", "v7_texts.generate()", "fastuuidv7, unordered", "unordered_uuid7()", str),
+    ("v7 as `str`", "v7_texts.generate()", "fastuuidv7, ordered for one thread", "sequential.next_id_str()", str),
     ("v7 through `str()`", "str(uuid7())", "uuid-utils", "str(their_own_uuid7())", str),
     ("ULID as `str`", "ulid()", "ulid-transform", "their_ulid()", str),
 ]
@@ -75,7 +81,7 @@ def paced(expression: str) -> float:
 
 
 def medians(measure: Callable[[str], float], rounds: int) -> dict[str, float]:
-    expressions = ["None", *(expression for case in CASES for expression in (case[1], case[3]))]
+    expressions = ["None", *dict.fromkeys(expression for case in CASES for expression in (case[1], case[3]))]
     taken = [[measure(expression) for expression in expressions] for _ in range(rounds)]
     return dict(zip(expressions, map(median, zip(*taken, strict=True)), strict=True))
 

@@ -50,6 +50,7 @@ check_unit() {
     start unit "${as_server[@]}" env -i "${variables[@]}" IDGEN_LISTEN="$port" IDGEN_STORE=this-machine \
         strace -D -f -qq -o "$scratch/unit/calls" "${command[@]}"
     wait_for unit answers 200 "127.0.0.1:$port/health/ready"
+    run "${as_server[@]}" "$scratch/bin/idgen" sequence confirm --none-missing --state "$scratch/unit/state"
     kill -HUP "${started[-1]}"
     for path in ids sequences/orders/numbers status; do
         expect_status 200 "127.0.0.1:$port/v1/$path"

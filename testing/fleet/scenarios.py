@@ -111,13 +111,14 @@ class Takeover(Scenario):
         database.ask(
             "CREATE TABLE leaf_alloc (biz_tag char(20) PRIMARY KEY, max_id bigint);"
             "INSERT INTO leaf_alloc VALUES ('a', 10), ('b', 20), ('c', 30);"
-            "CREATE SEQUENCE invoices START WITH 500 CACHE 1"
+            "CREATE SEQUENCE invoices START WITH 500 CACHE 1;"
+            "CREATE TABLE bills (number bigint); INSERT INTO bills VALUES (499)"
         )
 
     def play(self) -> object:
         store = set_up(f"sqlite:{self.database.name}.db")
         run("idgen", "sequence", "from-leaf", self.address, "--store", store)
-        run("idgen", "sequence", "from-database", self.address, "invoices", "--store", store)
+        run("idgen", "sequence", "from-database", self.address, "invoices", "--column", "bills.number", "--store", store)
         return sequences(store), self.database.schema()
 
 

@@ -98,7 +98,7 @@ fn has_escape(name: &[u8]) -> bool {
 
 fn is_whole_row(line: &str) -> bool {
     // URLs and distinguished names have commas of their own.
-    let has_columns = line.contains(['\t', ',', ';']) && !line.contains(['=', '/']);
+    let has_columns = line.contains(['\t', ',', ';', '|']) && !line.contains(['=', '/']);
     has_columns || line.starts_with(['"', '{', '['])
 }
 

@@ -176,6 +176,9 @@ pub enum Fault {
         "a quoted cell makes this row longer than the limit of 1 MiB, or its quote is not closed"
     )]
     LongCell,
+    /// The row is a second header with other columns, as where different files were concatenated.
+    #[error("a second header with other columns, so the rows below it may be read wrongly")]
+    OtherHeader,
 }
 
 fn no_column(wanted: Option<&str>, found: &[String], has_header: bool) -> String {

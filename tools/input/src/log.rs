@@ -4,7 +4,8 @@ use std::collections::VecDeque;
 
 use crate::error::Fault;
 use crate::json::Json;
-use crate::number::decimal;
+use crate::name::is_same_name;
+use crate::number::{decimal, is_digits};
 use crate::options::Content;
 use crate::record::{Record, Sink, deliver};
 use crate::time::leading_time;
@@ -57,15 +58,57 @@ fn lacks_key(record: &Record) -> bool {
 pub(crate) fn values_of<'a>(key: &str, line: &'a str, content: Content) -> Vec<&'a str> {
     let mut values = Vec::new();
     for (at, _) in line.to_ascii_lowercase().match_indices(&key.to_ascii_lowercase()) {
-        let is_end_of_other_key = line[..at].ends_with(|last| is_word_char(last) || last == '.');
-        if !is_end_of_other_key
-            && let Some(rest) = after_separator(&line[at + key.len()..])
-            && let Some(value) = leading_value(rest, content)
-        {
-            values.push(value);
+        if !line[..at].ends_with(is_key_char) {
+            push_values(&line[at + key.len()..], content, &mut values);
+        }
+    }
+
+    // The services that write to one log may spell the key differently: `request_id`, `requestId`.
+    if values.is_empty() {
+        let initial = key.bytes().next().map(|byte| byte.to_ascii_lowercase());
+        let mut end = 0;
+        for piece in line.split_inclusive(|next| !is_key_char(next)) {
+            let word = piece.trim_end_matches(|last| !is_key_char(last));
+            if word.bytes().next().map(|byte| byte.to_ascii_lowercase()) == initial
+                && is_same_name(word, key)
+            {
+                push_values(&line[end + word.len()..], content, &mut values);
+            }
+            end += piece.len();
         }
     }
     values
+}
+
+fn is_key_char(character: char) -> bool {
+    is_word_char(character) || character == '.'
+}
+
+/// Adds the value that follows a key. If it begins a list, adds the second item too.
+fn push_values<'a>(after_key: &'a str, content: Content, values: &mut Vec<&'a str>) {
+    let Some(rest) = after_separator(after_key) else { return };
+    let Some(value) = leading_value(rest, content) else { return };
+    values.push(value);
+
+    if content != Content::Times
+        && let Some((_, after_value)) = rest.split_once(value)
+    {
+        values.extend(second_item(value.trim_start_matches('['), after_value));
+    }
+}
+
+/// The item after `first` in a list such as `7,8`. After a comma and a blank, the message may
+/// continue instead, as in `id=7, 3 items`, so there the item must be as long as a long id.
+fn second_item<'a>(first: &str, after_first: &'a str) -> Option<&'a str> {
+    const LONG_ID: usize = 8;
+
+    let rest = after_first.strip_prefix(',')?;
+    let item = rest.trim_start().split(|next| !is_word_char(next)).next()?;
+    let is_key = rest.trim_start()[item.len()..].starts_with(['=', ':']);
+    let is_adjacent_number = rest.starts_with(item) && is_digits(first) && is_digits(item);
+    let is_alike =
+        item.len() == first.len() && item.len() >= LONG_ID && item.contains(char::is_numeric);
+    (!is_key && (is_adjacent_number || is_alike)).then_some(item)
 }
 
 /// Skips the `=`, `:` or `|` that follows a key. Returns `None` if there is none.
@@ -101,8 +144,21 @@ fn leading_value(rest: &str, content: Content) -> Option<&str> {
         return Some(grouped);
     }
 
-    let ends = |next: char| next.is_whitespace() || ",;&=)]}\"'\\".contains(next);
-    rest.split(ends).next().map(|value| value.trim_end_matches(['.', ':']))
+    // A literal such as `UUID('…')` includes its quotes.
+    let after_word = rest.trim_start_matches(is_key_char);
+    if after_word.len() < rest.len()
+        && (after_word.starts_with("('") || after_word.starts_with("(\""))
+    {
+        return rest.split_inclusive(')').next();
+    }
+
+    let is_end = |&(at, next): &(usize, char)| match next {
+        // An apostrophe as in `o'brien` is part of the value.
+        '\'' => !rest[at + 1..].starts_with(char::is_alphanumeric),
+        _ => next.is_whitespace() || ",;&=)]}\"\\".contains(next),
+    };
+    let end = rest.char_indices().find(is_end).map_or(rest.len(), |(at, _)| at);
+    Some(rest[..end].trim_end_matches(['.', ':']))
 }
 
 /// Whether a pair such as `level=info` follows the first word of the text.

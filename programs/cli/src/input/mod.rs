@@ -208,6 +208,7 @@ pub(crate) fn advice(fault: &Fault, is_selected: bool) -> &'static str {
         Fault::LongId if is_selected => "",
         Fault::LongId => "if this is a log line, select a value with --key",
         Fault::LikeSkipped(_) => "if this is a header, pass the column's name with --column",
+        Fault::OtherHeader => "pass the tables as separate files",
         Fault::NoKey(_) => "check the name that you passed to --key",
         _ => "",
     }

@@ -60,6 +60,22 @@ fn a_marker_of_mysql_overrules_a_table_name() {
     assert_eq!(notes_about(&insert("`shop`.`users`", r"'CORP\\alice'"), r"CORP\alice"), "");
 }
 
+#[test]
+fn a_name_is_not_taken_from_another_column_or_a_whole_row() {
+    expect(LOGIN, "login,city\nann,Rome\ncity,login\nOslo,bob\n", 1, "as separate files");
+    expect(NAME, "1|ann\n2|bob\n", 1, "may be a whole row");
+}
+
+#[test]
+fn an_apostrophe_does_not_end_a_value_in_a_log() {
+    run("verify --scheme text --key user", "got user=o'brien\ngot user=o'neil\n").exits(0);
+}
+
+#[test]
+fn twelve_digits_with_a_short_year_are_not_a_time_in_a_far_century() {
+    expect("generate uuid-v7 --times -", "240301091530\n", 1, "--time-format");
+}
+
 /// Returns the table as CSV, with its ids repeated in a new column.
 #[track_caller]
 fn with_column(table: &str) -> String {

@@ -178,7 +178,15 @@ impl Times {
                 return number.ambiguity(text, time).map_or(Ok(Reading::exact(time)), Err);
             }
             let why = || partial_date(text).unwrap_or_else(|| number.refusal());
-            return self.placed(&Written::compact(text).ok_or_else(why)?);
+            let written = Written::compact(text).ok_or_else(why)?;
+            // `240301091530` is more likely from 2024 than from 2403.
+            if text.len() == 12 && !text.starts_with("19") && !text.starts_with("20") {
+                return Err(refusal(
+                    "is ambiguous, because its year may have two digits or four",
+                    "pass --time-format %y%m%d%H%M%S or --time-format %Y%m%d%H%M",
+                ));
+            }
+            return self.placed(&written);
         }
 
         if let Some(written) = scanner::scan(text, &self.rules.format) {

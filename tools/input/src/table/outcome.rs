@@ -23,6 +23,10 @@ pub(super) struct Judge {
     pub(super) options: Options,
     /// The selected cell of the header.
     name: Option<String>,
+    /// All cells of the header, or only the selected one if the header is a guess.
+    names: Vec<String>,
+    /// The union of their [`length_bit`]s, which rules out most cells without comparing them.
+    name_lengths: u64,
     /// The selected cells of the titles and of a guessed header. A row that repeats one of them is
     /// refused, because the skipped line may have been a row, and so a duplicate.
     guessed: Vec<Guessed>,
@@ -48,9 +52,18 @@ struct Guessed {
 
 impl Judge {
     pub(super) fn new(column: &Column, options: &Options) -> Self {
+        let name =
+            column.header.as_ref().and_then(|header| header.cells.get(column.index).cloned());
+        let names = match &column.header {
+            Some(header) if !header.is_guess => header.cells.clone(),
+            _ => Vec::from_iter(name.clone()),
+        };
+
         Self {
             options: options.clone(),
-            name: column.header.as_ref().and_then(|header| header.cells.get(column.index).cloned()),
+            name,
+            name_lengths: names.iter().fold(0, |bits, name| bits | length_bit(name.as_bytes())),
+            names,
             guessed: Vec::new(),
             cells_above: Vec::new(),
             last_header: 0,
@@ -84,8 +97,13 @@ impl Judge {
     #[inline]
     fn is_new(&self, cell: &[u8]) -> bool {
         let cell = cell.trim_ascii();
-        self.name.as_ref().is_none_or(|name| name.as_bytes() != cell)
-            && self.guessed(cell).is_none()
+        !self.is_in_header(cell) && self.guessed(cell).is_none()
+    }
+
+    #[inline]
+    fn is_in_header(&self, cell: &[u8]) -> bool {
+        self.name_lengths & length_bit(cell) != 0
+            && self.names.iter().any(|name| name.as_bytes() == cell)
     }
 
     pub(super) fn outcome<'r>(&mut self, column: &Column, row: &Row<'r>) -> Outcome<'r> {
@@ -187,6 +205,19 @@ impl Judge {
         has_name && !may_be_row && column.separator.cells(text) == header.cells
     }
 
+    /// Whether the row names the selected column and another one, but differs from the header.
+    fn is_other_header(&self, column: &Column, row: &Row<'_>) -> bool {
+        let Some(name) = &self.name else { return false };
+        if row.cell.is_empty() || !self.is_in_header(row.cell.trim_ascii()) {
+            return false;
+        }
+
+        let cells = column.separator.cells(&lossy(row.unit.raw));
+        let is_other_name =
+            |cell: &String| !cell.is_empty() && cell != name && self.is_in_header(cell.as_bytes());
+        cells.contains(name) && cells.iter().any(is_other_name) && cells != self.names
+    }
+
     /// Returns the kind of a line that is, as a whole, empty, a border, a count of rows or the like.
     fn decoration(&mut self, column: &Column, number: u64, text: &str) -> Option<Skip> {
         let is_below_header = self.last_header > 0 && number == self.last_header + 1;
@@ -253,6 +284,9 @@ impl Judge {
         if row.fault.is_some() || filled == 0 {
             return row.fault.clone();
         }
+        if self.is_other_header(column, row) {
+            return Some(Fault::OtherHeader);
+        }
 
         // In a row with too many cells, the selected column may hold some other value. For example,
         // an unquoted `Smith, John` in CSV shifts all later cells by one, and so does a label in
@@ -292,6 +326,11 @@ impl Judge {
     fn guessed(&self, cell: &[u8]) -> Option<&Guessed> {
         self.guessed.iter().find(|guessed| guessed.cell.as_bytes() == cell)
     }
+}
+
+#[inline]
+const fn length_bit(cell: &[u8]) -> u64 {
+    1 << (cell.len() % 64)
 }
 
 /// Returns why the selected name may differ from the value that was exported.

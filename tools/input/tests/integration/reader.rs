@@ -101,8 +101,17 @@ fn keys_are_selected() {
         "INFO {\"user\":{\"no\":5},\"no\":@}\nINFO no=% again no=%",
         "No   : @\nName : a\n\nNo   : %\nName : b\n",
         "-[ RECORD 1 ]--\nno | @\n-[ RECORD 2 ]--\nno | %\n",
+        "got no=Long('@')\ngot no=%, 3 items\n",
     ] {
         assert_eq!(ids(text, &Options::ids().key("no")), "@ / %", "{text}");
+    }
+}
+
+#[test]
+fn a_log_may_spell_its_key_in_several_ways() {
+    let text = "got order_id=@\ngot orderId=%\ngot sub.order-id=7\n";
+    for key in ["order_id", "orderId", "order-id"] {
+        assert_eq!(ids(text, &Options::ids().key(key)), "@ / %", "{key}");
     }
 }
 
@@ -126,6 +135,9 @@ fn doubtful_input_is_refused_with_its_cause() {
         (&column, "n\tid\n\"a\t@\nb\"\t%\n", "hides the rows up to line 3"),
         (&any, r#"{"id":7,"items":[{"id":@}]}"#, "key 'id' is ambiguous (keys: id, items.id)"),
         (&Options::ids().key("id"), "user id: 5, id: @", "has several values"),
+        (&Options::ids().key("id"), "got id=@\ngot id=@,% ok", "@ / 2: has several values"),
+        (&Options::ids().key("id"), "got id=@\ngot id=@, %", "@ / 2: has several values"),
+        (&column, "id,user\n@,7\nuser,id\n7,%\n", "@ / 3: a second header"),
         (&column, "id,id\n@,%\n", "several columns are named 'id'"),
         (&column, "no,name\n@,a\n", "column 'id' was not found"),
         (&column, "price,id\n1,50,@\n2,\n", "but this row has 3 / 3: the value is empty"),

@@ -222,6 +222,7 @@ check_manifests() {
     start first "${idgen[@]}" IDGEN_STORE="$store" "$scratch/bin/idgen" "${arguments[@]}"
     wait_for first answers 409 --oauth2-bearer $token "127.0.0.1:$port/v1/sequences/orders/numbers"
     store=$("${idgen[@]}" IDGEN_STORE="$store" "$scratch/bin/idgen" store setup | grep -o 'kubernetes:?fleet=[0-9a-f]*')
+    run "${idgen[@]}" IDGEN_STORE="$store" "$scratch/bin/idgen" sequence confirm --none-missing
     wait_for first answers 200 --oauth2-bearer $token "127.0.0.1:$port/v1/sequences/orders/numbers"
     kill -KILL "${started[-1]}"
     wait "${started[-1]}" || :

@@ -173,7 +173,7 @@ class Migration(Scenario):
             self.migrate("advance", "--to", self.turn, "--chunk-rows", "10", *ACCEPTED)
             self.migrate("rollback", "--to", "planned", "--yes")
             rolled_back = self.database.schema()
-            self.migrate("advance", "--to", self.turn, "--chunk-rows", "10", *ACCEPTED)
+            self.migrate("advance", "--to", self.turn, "--chunk-rows", "10", *ACCEPTED, "--accept", "reuse")
 
         self.migrate("advance", "--to", "contracted", "--yes", *ACCEPTED)
         pairs = len(self.migrate("export").splitlines()) - self.rows if self.suffix else None

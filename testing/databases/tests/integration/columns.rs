@@ -27,5 +27,6 @@ fn each_database_feature_reads_the_table() {
         include_str!("../../../../idgen-core/src/db/sqlx/mod.rs"),
     );
     let features = modules.split("feature = \"").skip(1).filter_map(|rest| rest.split('"').next());
-    assert_eq!(BTreeSet::from_iter(features), TESTED.into());
+    let databases = features.filter(|feature| *feature != "public");
+    assert_eq!(BTreeSet::from_iter(databases), TESTED.into());
 }

@@ -31,8 +31,9 @@ const ADVICE: &[(&[&str], Advice)] = &[
     (
         &["unable to open database file"],
         Text(
-            "correct the path, and make it absolute; a second store repeats ids, so only for a \
-             new fleet, create the folder, and use an address without fleet= and with ?mode=rwc",
+            "correct the path, and make it absolute; if the file is lost, run `idgen store \
+             recover` with mode=rwc in the address; a second store repeats ids, so only for a new \
+             fleet, create the folder, and use an address without fleet= and with ?mode=rwc",
         ),
     ),
     (

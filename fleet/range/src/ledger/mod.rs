@@ -192,8 +192,8 @@ impl Ledger {
         Ok(Examined { record, refusal })
     }
 
-    /// Creates a sequence. With `Creator::FirstUse`, fails if the store may have forgotten a
-    /// sequence of this name.
+    /// Creates a sequence. Fails if the store shows signs of having forgotten sequences, and with
+    /// `Creator::FirstUse` also if the store is unconfirmed.
     pub(crate) fn create(
         &self,
         name: &str,
@@ -221,14 +221,19 @@ impl Ledger {
                     History::begun_by_first_use(entry)?
                 }
             };
-            let store_loss = self.sync_store_record()?.loss;
+
+            // A deployment script that runs again after a loss would repeat its first number.
+            let store = self.sync_store_record()?;
+            if store.loss != Some(Loss::Unconfirmed) {
+                store.check_complete(name)?;
+            }
 
             // A cycle or a dated sequence must allow for numbers that were issued under this name
-            // before: by a record that the store has lost, or by the state folder. When it is given
-            // no first number, `check_folder` fails if the folder has used the name.
+            // before: in a store that was emptied, or in the state folder. When it is given no first
+            // number, `check_folder` fails if the folder has used the name.
             let folder_has_used_name = || self.check_folder(name, None).is_err();
             let may_be_in_use =
-                kind.reuses_numbers() && (store_loss.is_some() || folder_has_used_name());
+                kind.reuses_numbers() && (store.loss.is_some() || folder_has_used_name());
             let earlier_use = if may_be_in_use { EarlierUse::Possible } else { EarlierUse::None };
 
             let default_first = kind.as_cycle().map_or(1, |cycle| cycle.low);

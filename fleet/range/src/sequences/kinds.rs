@@ -33,8 +33,8 @@ impl Sequences {
     /// Creates a sequence of any [`Kind`]. It begins at `first`, or else at 1 or at the smallest
     /// number of its cycle. The later periods of a dated sequence always begin at 1.
     ///
-    /// If the store may have lost a sequence of this name, `first` is required, and a cycle issues
-    /// nothing until its wait is over.
+    /// If nothing shows whether the store is new or was emptied, `first` is required, and a cycle
+    /// issues nothing until its wait is over.
     ///
     /// # Errors
     /// As for [`create`](Self::create), and without `first` as for

@@ -146,7 +146,8 @@ impl Sequences {
     /// next of them. See [`Stride`](crate::Stride).
     ///
     /// # Errors
-    /// If the name is invalid or already exists, or `first` is greater than [`Options::limit`].
+    /// If the name is invalid or already exists, or `first` is greater than [`Options::limit`]. Also
+    /// if the store may have lost records: recover it, or call [`set_next`](Self::set_next).
     pub fn create(&self, name: &str, first: u64) -> Result<Sequence, Error> {
         self.create_as(Creator::Operator, name, &Kind::Plain, Some(first))
     }

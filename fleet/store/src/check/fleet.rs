@@ -441,7 +441,8 @@ fn all_ready(count: usize, survey: Survey, is_set_up: bool) -> Finding {
     } else if survey.loss.is_some() && !survey.is_sealed {
         let fact =
             format!("{count} ready; new names are refused, because sequences may be missing");
-        Finding::warning(SEQUENCES, fact, "run").with_command("store recover")
+        let remedy = "name each lost one with --issued, add --none-missing, and run";
+        Finding::warning(SEQUENCES, fact, remedy).with_command("store recover")
     } else if count == 0 {
         Finding::ok(SEQUENCES, "none yet")
     } else {

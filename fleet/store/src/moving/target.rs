@@ -31,6 +31,8 @@ pub(super) fn check(
     if let Source::Server(source) = from {
         // With two records for one key, the move could copy the outdated one.
         source.require_primary_keys()?;
+        // Sealing a copy would leave the real store granting the same node ids as the target.
+        source.client.check_is_original()?;
     }
 
     check_server(target, warn)?;

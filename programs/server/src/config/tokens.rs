@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 
 use super::limits::Limits;
-use super::text::{read, read_unnamed};
+use super::text::read_unnamed;
 use crate::access::{Access, Anonymous, Caller};
 use crate::arguments::Arguments;
 use crate::borrowers::LeaseRight;
@@ -172,7 +172,9 @@ impl Rights {
     fn secret(&self, folder: &Path) -> Result<String, String> {
         let text = match (&self.secret, &self.secret_file) {
             (Some(secret), None) => secret.clone(),
-            (None, Some(file)) => read(&folder.join(file)).map_err(|error| error.to_string())?,
+            (None, Some(file)) => {
+                read_unnamed(&folder.join(file)).map_err(|error| format!("secret-file: {error}"))?
+            }
             _ => return Err("set exactly one of secret and secret-file".into()),
         };
 

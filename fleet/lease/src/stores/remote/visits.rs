@@ -66,6 +66,15 @@ impl Client {
         Ok(is_refused.then(|| self.possible_copy_error()))
     }
 
+    /// Fails if the server is a copy of the store, or may be one. Writes nothing.
+    ///
+    /// # Errors
+    /// Also if the server cannot be reached.
+    pub fn check_is_original(&self) -> Result<(), StoreError> {
+        self.check_not_a_copy()?;
+        self.doubt_about_place()?.map_or(Ok(()), Err)
+    }
+
     /// Records the operator's declaration that this server is now the fleet's store.
     ///
     /// # Errors

@@ -6,9 +6,11 @@ pub(crate) mod site;
 mod takeover;
 
 use std::io::{BufWriter, Write};
+use std::path::Path;
 
 use clap::{Args, Subcommand};
 use idgen::lease::Remedy;
+use idgen::lease::folder_name::is_address;
 use idgen::sequence::recovery::Recovery;
 use idgen::sequence::{Error, Kind, Loss, Options, Sequences, State, Status, moving};
 
@@ -106,8 +108,8 @@ enum Action {
         #[arg(long)]
         json: bool,
     },
-    /// Confirm that no sequence is missing from a new or recovered store. Until you do, creating a
-    /// sequence needs --first
+    /// Confirm that no sequence is missing from a new or recovered store. Until you do, programs
+    /// cannot create sequences
     ///
     /// `idgen store setup` on a new server includes this step, and so does `idgen store recover`.
     Confirm {
@@ -271,17 +273,20 @@ fn create(
         return Err(Failure::Usage("--change-stride works only with `idgen sequence set`".into()));
     }
 
-    // After the store has lost data, this name may belong to a sequence that was lost, and starting
-    // at 1 would repeat its numbers. `create_with` fails in that case, so the operator has to
-    // pass `--first`.
+    check_new_name(name)?;
     let status = site.checked(sequences.create_with(name, kind, first))?.status();
     site.note_write();
-
-    if may_lack_sequences(site)? {
-        note(&may_lack(site));
-    }
     note_wait(&status);
     Ok(status)
+}
+
+/// Refuses the address of a store in the place of a name, which would store and print its password.
+fn check_new_name(name: &str) -> Result<(), Failure> {
+    if is_address(Path::new(name)) {
+        return Err(Failure::usage("the name of the sequence is the address of a store")
+            .tip("pass the address with --store"));
+    }
+    Ok(())
 }
 
 fn next(
@@ -315,6 +320,10 @@ fn set(
     kind: Option<&Kind>,
 ) -> Result<Status, Failure> {
     let before = sequences.status(name);
+    if matches!(before, Err(Error::Unknown { .. })) {
+        check_new_name(name)?;
+    }
+
     // After `set`, a stopped cycle waits before it issues numbers, because any of them may still be
     // in use. If the store may have lost nothing, `resume` avoids that wait. Find that out before
     // the write, so that we can suggest it afterwards.

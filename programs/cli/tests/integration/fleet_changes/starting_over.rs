@@ -134,6 +134,7 @@ fn a_running_copy_is_refused_with_any_address_but_a_used_proxy_outlasts_a_crash(
     }
     let plain = format!("{}?outage=1h", copy.address());
     machine.refuses(&format!("generate lamport --store {plain}"), "may be a copy");
+    machine.refuses(&format!("store move {copied} {}", machine.sqlite("next")), "may be a copy");
     machine.ok(&format!("sequence list --store {copied}"));
 
     machine.ok(&format!("store recover --new-fleet --yes --store {plain}"));
@@ -196,6 +197,7 @@ fn a_restored_folder_stops_its_sequences_but_a_renamed_one_does_not() {
     shell(&format!("rm -r {home}/ids; tar -C {home} -xf {home}/backup.tar"));
     machine.refuses(&format!("sequence next orders {flag}"), "restored or copied");
     machine.refuses(&format!("sequence create newer {flag}"), "store recover");
+    machine.refuses(&format!("sequence create newer --first 1 {flag}"), "store recover");
     machine
         .ok(&format!("store recover --issued orders=4 --all-stopped --none-missing --yes {flag}"));
     assert_eq!(machine.ok(&format!("sequence next orders {flag}")), "5\n");
@@ -248,6 +250,15 @@ fn a_takeover_needs_a_store_that_is_the_same_for_every_user() {
         machine.refuses(&line, "the store of the service");
     }
     assert!(redis.send("INCR counter").contains('8'));
+}
+
+#[test]
+fn an_address_does_not_become_the_name_of_a_sequence() {
+    let machine = Machine::new();
+    for line in ["create redis://:secret@cache", "set redis://:secret@cache 5"] {
+        let error = machine.run(&format!("sequence {line}")).unwrap_err();
+        assert!(error.contains("--store") && !error.contains("secret"), "{error}");
+    }
 }
 
 #[test]

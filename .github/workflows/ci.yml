@@ -21,7 +21,7 @@ jobs:
     # The script installs Debian's packages. Some tests need namespaces and mounts of their own.
     container:
       # Warnings are errors, so a new lint must not arrive by itself. The nightly run has the newest Rust.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v7

@@ -69,7 +69,7 @@ jobs:
       - if: endsWith(matrix.platform, 'musl')
         run: >-
           docker run --network host --env IDGEN_TEST_REDIS --volume "$PWD:/idgen" --workdir /idgen alpine
-          sh -c "apk add gcc musl-dev npm openjdk17-jdk py3-pip tzdata && $TRIAL"
+          sh -c "apk add gcc musl-dev npm openjdk25-jdk py3-pip tzdata && $TRIAL"
 
   release:
     if: github.ref_type == 'tag'

@@ -1,3 +1,3 @@
 module idgen.invalid/idgen
 
-go 1.22
+go 1.27

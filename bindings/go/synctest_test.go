@@ -1,8 +1,3 @@
-//go:build go1.25
-
-// The module's version of Go selects the old timers, which testing/synctest refuses.
-//go:debug asynctimerchan=0
-
 package idgen
 
 import (

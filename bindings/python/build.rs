@@ -3,15 +3,9 @@
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
     let system = std::env::var("CARGO_CFG_TARGET_OS").unwrap_or_default();
-    let c_library = std::env::var("CARGO_CFG_TARGET_ENV").unwrap_or_default();
 
     // The interpreter supplies Python's functions when it loads the module.
     if system == "macos" {
         println!("cargo::rustc-cdylib-link-arg=-Wl,-undefined,dynamic_lookup");
-    }
-
-    // See `src/parking.rs`.
-    if system == "linux" && c_library == "gnu" {
-        println!("cargo::rustc-cdylib-link-arg=-Wl,-wrap,_Unwind_GetLanguageSpecificData");
     }
 }

@@ -88,9 +88,8 @@ impl CurrentWindow {
     ///
     /// # Errors
     /// If the window starts before the highest end granted so far. The error is that end.
-    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     pub(crate) fn grant(&self, first: u64, past: u64, sequencer: &Sequencer) -> Result<(), u64> {
-        self.granted.fetch_update(Ordering::AcqRel, Ordering::Acquire, |granted| {
+        self.granted.try_update(Ordering::AcqRel, Ordering::Acquire, |granted| {
             (granted <= first).then_some(past)
         })?;
         let is_extension =

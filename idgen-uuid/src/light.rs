@@ -60,7 +60,6 @@ fn v7() -> Id<UuidV7> {
 }
 
 /// Returns the id that follows `last`. `millis` is `None` if the clock is before 1970.
-#[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
 fn next_v7(last: &AtomicU64, millis: Option<u128>, bits: u128) -> Id<UuidV7> {
     assert!(
         millis.is_some() || last.load(Ordering::Relaxed) != 0,
@@ -75,7 +74,7 @@ fn next_v7(last: &AtomicU64, millis: Option<u128>, bits: u128) -> Id<UuidV7> {
         _ => last.checked_add(1),
     };
 
-    let before = last.fetch_update(Ordering::Relaxed, Ordering::Relaxed, step);
+    let before = last.try_update(Ordering::Relaxed, Ordering::Relaxed, step);
     let Some(position) = before.ok().and_then(step) else {
         panic!("uuid-v7: the clock is past mid-2527, the last supported year; set the clock");
     };

@@ -2,8 +2,8 @@
 # the linker. Sourced by scripts/package.
 # shellcheck shell=bash disable=SC2154 # scripts/package sets the other variables
 
-# conda-forge has this version for the most targets.
-conda_rust=1.94.0
+# Used if rustup lacks a target. It is older than the manifest asks for.
+conda_rust=1.96.0
 
 # Installs the tools in $cross, and puts them first in PATH.
 enter_cross() {
@@ -19,7 +19,7 @@ enter_cross() {
     if [[ ! -x $cross/rust/bin/cargo ]]; then
         command -v micromamba >/dev/null || fail "run this, or install micromamba: rustup target add ${missing[*]}"
         micromamba create -q -y -p "$cross/rust" -c conda-forge \
-            rust{,-src,-std-aarch64-unknown-linux-gnu,-std-{aarch64,x86_64}-apple-darwin}="$conda_rust" >&2
+            rust{,-src,-std-aarch64-apple-darwin}="$conda_rust" >&2
     fi
     # Some targets must compile the standard library. If this changed between targets, Cargo would
     # compile all macros again.
@@ -48,9 +48,9 @@ compile() (
             ;;
     esac
     has_target || flags+=('-Zbuild-std=std,panic_unwind')
-    RUSTFLAGS=$rust_flags PYO3_NO_PYTHON=1 cargo zigbuild --locked --profile "$IDGEN_PROFILE" "${flags[@]}" \
-        --target-dir "$cross" -p idgen-command -p idgen-c -p idgen-python -p idgen-node -p idgen-java \
-        --features idgen-command/man
+    RUSTFLAGS=$rust_flags PYO3_NO_PYTHON=1 cargo zigbuild --locked --ignore-rust-version "${flags[@]}" \
+        --profile "$IDGEN_PROFILE" --target-dir "$cross" \
+        -p idgen-command -p idgen-c -p idgen-python -p idgen-node -p idgen-java --features idgen-command/man
 )
 
 # Prints the licences of the runtime code that Zig links into the binaries.

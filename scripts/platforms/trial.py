@@ -86,7 +86,7 @@ def install() -> dict[str, list[str]]:
         members["node"] = [*GIVEN["node"], "member.mjs"]
     if "java" in GIVEN:
         shutil.copy(package("idgen-rs-[0-9]*.jar"), "idgen.jar")
-        run("javac", "--release", "17", "-cp", "idgen.jar", "Member.java")
+        run("javac", "--release", "25", "-cp", "idgen.jar", "Member.java")
         members["java"] = [*GIVEN["java"], "-cp", "idgen.jar;." if EXE else "idgen.jar:.", "Member"]
     return {name: EMULATOR + command for name, command in members.items()}
 

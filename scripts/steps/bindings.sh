@@ -1,4 +1,4 @@
-# The steps `bindings`, `python`, `pythons`, `shipped` and `c`. Sourced by scripts/test.
+# The steps `bindings`, `python`, `nogil`, `shipped` and `c`. Sourced by scripts/test.
 
 step_bindings() {
     local name changed edges=(-e 'normal,build')
@@ -73,25 +73,21 @@ python_benchmark() {
 }
 
 # The same tests, without the frameworks. Free-threaded Python needs a wheel of its own.
-step_pythons() {
-    local programs wheel package
+step_nogil() {
+    local programs wheel
     need_debian redis-tools redis-check-rdb
-    for package in python=3.10 $(form '' python-freethreading=3.14); do
-        rm -rf "$scratch/conda" "$scratch/venv"
-        from_conda "$package"
-        if [[ $package == *freethreading* ]]; then build_wheel "$programs/python"; else build_wheel; fi
-        new_venv "$scratch/venv" "$programs/python" -c bindings/python/requirements.txt pytest "$wheel"
-        PYTHONPYCACHEPREFIX=$scratch/cache run timeout --foreground 600 "$scratch/venv/bin/pytest" --quiet \
-            bindings/python/tests/test_{vectors,ids,exit}.py $(form '' bindings/python/tests/test_processes.py)
-    done
+    from_conda 'python=3.15.*=*_cp315t'
+    build_wheel "$programs/python"
+    new_venv "$scratch/venv" "$programs/python" -c bindings/python/requirements.txt pytest "$wheel"
+    PYTHONPYCACHEPREFIX=$scratch/cache run timeout --foreground 600 "$scratch/venv/bin/pytest" --quiet \
+        bindings/python/tests/test_{vectors,ids,exit,processes}.py
 }
 
 step_shipped() {
     local wheel
-    need_debian uwsgi-plugin-python3 uwsgi_python3
     need_debian binutils objdump
     build_wheel
-    new_venv "$scratch/venv" /usr/bin/python3 -c bindings/python/requirements.txt pytest 'pyinstaller>=6,<7' "$wheel"
+    new_venv "$scratch/venv" python3 -c bindings/python/requirements.txt pytest pyinstaller==6.22.3 uwsgi==2.0.31 "$wheel"
     PYTHONPYCACHEPREFIX=$scratch/cache run "$scratch/venv/bin/pytest" --quiet bindings/python/shipped
 }
 
@@ -106,7 +102,7 @@ enter_c() {
 
 # compile_c SOURCE LINKER_ARGUMENT...: compiles with warnings denied, to $scratch/NAME.
 compile_c() {
-    run cc -std=c11 -O2 -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -pthread -I "$scratch" \
+    run cc -std=c23 -O2 -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -pthread -I "$scratch" \
         $(pkg-config --cflags idgen) -o "$scratch/$(basename "$1" .c)" "$@"
 }
 
@@ -122,7 +118,7 @@ step_c() {
     first_block c docs/guides/c.md >"$scratch/first.c"
     run cppcheck --quiet --error-exitcode=1 --enable=warning,portability,performance \
         -I bindings/c/include -I "$scratch" bindings/c scripts/platforms "$scratch/first.c"
-    run c++ -fsyntax-only -Wall -Wextra -Wpedantic -Werror -x c++ bindings/c/include/idgen.h
+    run c++ -std=c++23 -fsyntax-only -Wall -Wextra -Wpedantic -Werror -x c++ bindings/c/include/idgen.h
     # The header declares exactly what each library exports.
     grep -oP '^\w.*?\b\Kidgen_\w+(?=\()' bindings/c/include/idgen.h | sort >"$scratch/declared"
     nm -jD --defined-only "$LD_LIBRARY_PATH/libidgen.so" | grep -v '^__st\(art\|op\)_' | sort | run diff "$scratch/declared" -
@@ -148,7 +144,7 @@ step_c() {
 
 # Runs the Go program of the manual, and its tests.
 c_from_go() (
-    need_debian golang-go go
+    need_go
     mkdir "$scratch/go"
     first_block go bindings/c/README.md >"$scratch/go/main.go"
     cp bindings/c/tests/main_test.go "$scratch/go"

@@ -32,8 +32,7 @@ check_book() {
 
 step_book() {
     local folder=$scratch/browser port programs
-    need_debian nodejs node
-    need_debian npm npm
+    need_node
     need_debian chromium chromium
     build_book
     mkdir "$folder"

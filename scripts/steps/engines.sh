@@ -1,7 +1,7 @@
 # The step `engines`: Spark, Dask, pandas, Polars and DuckDB. Sourced by scripts/test.
 
 step_engines() {
-    need_debian default-jdk-headless javac
+    need_java
     start_redis
     enter_engines
     # A short window shortens the wait on a new server.
@@ -14,7 +14,7 @@ step_engines() {
 enter_engines() {
     local wheel
     build_wheel
-    new_venv "$scratch/engines" /usr/bin/python3 -r bindings/python/engines/requirements.txt "$wheel"
+    new_venv "$scratch/engines" python3 -r bindings/python/engines/requirements.txt "$wheel"
     export PATH=$scratch/engines/bin:$PATH
     SPARK_HOME=$(python -c 'import pyspark; print(pyspark.__path__[0])')
     export SPARK_HOME

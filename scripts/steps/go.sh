@@ -1,18 +1,9 @@
-# The steps `go` and `oldgo` test the package for Go. Sourced by scripts/test.
+# The step `go` tests the package for Go. Sourced by scripts/test.
 
-# The package itself needs the oldest Go. This version of staticcheck needs the newer one.
-oldest_go=1.22
-go_version=1.26
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
-# enter_go: puts a Go that is new enough first in PATH. Debian 12's is not.
 enter_go() {
-    local programs found
-    found=$(go env GOVERSION 2>/dev/null || true)
-    if ! printf '%s\n' "go$go_version" "$found" | sort -CV; then
-        from_conda "go-nocgo=$go_version"
-        PATH=$programs:$PATH
-    fi
+    need_go
     export GOTOOLCHAIN=local GOWORK=off GOFLAGS=-buildvcs=false
 }
 
@@ -34,6 +25,7 @@ step_go() {
     run go -C bindings/go/bench test ./...
     go_page
     ((thorough)) || return 0
+    in_shop go test idgen.invalid/idgen
     # These platforms read the clock in another way, or have words of 32 bits.
     GOOS=windows GOARCH=arm64 run go -C bindings/go vet ./...
     GOARCH=386 CGO_ENABLED=0 run go -C bindings/go test -count 1 ./...
@@ -44,18 +36,6 @@ check_go_module() {
     [[ -z $(gofmt -l "$1") ]] || fail "the Go code is not formatted:" "$(gofmt -d "$1")"
     run go -C "$1" vet -tags checkout ./...
     run env -C "$1" "$scratch/staticcheck" -tags checkout ./...
-}
-
-step_oldgo() {
-    local programs
-    need_idgen
-    from_conda "go-nocgo=$oldest_go"
-    PATH=$programs:$PATH
-    export GOTOOLCHAIN=local GOWORK=off GOFLAGS=-buildvcs=false CGO_ENABLED=0
-    [[ $(go env GOVERSION) == "go$oldest_go".* ]] || fail "the step has not got Go $oldest_go"
-    run go -C bindings/go test -count 1 -parallel 16 -tags checkout ./...
-    go_page
-    in_shop go test idgen.invalid/idgen
 }
 
 # Makes a module outside the checkout from the lines of the manual. It gets the package from a git URL.

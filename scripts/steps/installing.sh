@@ -30,6 +30,30 @@ is_installed() {
     if [[ $1 == /* ]]; then compgen -G "$1"; else command -v "$1"; fi >/dev/null
 }
 
+# The languages of the packages. Debian's versions are too old.
+need_go() { need_runtime go-nocgo=1.27 go env GOVERSION; }
+need_java() { need_runtime openjdk=25 javac --version; }
+need_maven() { need_java && need_runtime maven=3.10 mvn --version; }
+need_node() { need_runtime nodejs=26 node --version; }
+need_cpython() { need_runtime python=3.15 python3 --version; }
+
+# need_runtime PACKAGE=VERSION COMMAND...: installs the package from conda-forge, unless the command prints this
+# version or a later one.
+need_runtime() {
+    PATH=$common/runtimes/bin:$PATH
+    locked runtimes install_runtime "$@" >&2
+    hash -r
+}
+
+install_runtime() {
+    local found action=create
+    found=$("${@:2}" 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)*' | head -n 1) || true
+    printf '%s\n' "${1#*=}" "$found" | sort -CV && return
+    command -v micromamba >/dev/null || fail "put $2 ${1#*=} or later in PATH, or install micromamba"
+    [[ ! -d $common/runtimes ]] || action=install
+    run micromamba "$action" -q -y --always-copy -p "$common/runtimes" -c conda-forge "$1"
+}
+
 # need_cargo PACKAGE SUBCOMMAND: installs a subcommand of Cargo if it is missing.
 need_cargo() {
     cargo "$2" --version >/dev/null 2>&1 || run cargo install --locked "$1"
@@ -42,8 +66,8 @@ need_python() {
 }
 
 make_python() {
-    need_debian python3-venv '/usr/lib/python3.*/ensurepip/__init__.py'
-    new_venv "$common/venv" /usr/bin/python3 -r scripts/requirements.txt
+    need_cpython
+    new_venv "$common/venv" python3 -r scripts/requirements.txt
 }
 
 # new_venv FOLDER PYTHON PIP_ARGUMENT...: makes a virtual environment, and installs packages there.

@@ -1,4 +1,4 @@
-# The steps `java`, `spring` and `javas`, which test the jars outside the checkout, and Java's part of the step
+# The steps `java` and `spring`, which test the jars outside the checkout, and Java's part of the step
 # `engines`. Sourced by scripts/test.
 
 step_java() {
@@ -40,7 +40,7 @@ java_tests() {
 
 # Builds the jar in $scratch, and sets `jar` to its path.
 build_jar() {
-    need_debian default-jdk-headless javac
+    need_java
     jar=$(run bindings/java/package "$scratch")
 }
 
@@ -52,13 +52,13 @@ compile_java() {
 
 # Runs Maven with a repository of our own, so that the user's gets no test build.
 maven() {
-    need_debian maven mvn
+    need_maven
     CARGO_TARGET_DIR=$target_dir run mvn --batch-mode --quiet -Dmaven.repo.local="$target_dir/maven" "$@"
 }
 
 step_spring() {
     local boot redis shop=$scratch/shop
-    need_debian default-jdk-headless javac
+    need_java
     need_debian postgresql-client psql
     lint_python bindings/java/shop/replicas.py
     build_with_tests
@@ -111,15 +111,6 @@ java_install_lines() {
     (cd "$scratch" && maven "$install" -Dfile="$jar")
     run cmp "$jar" "$installed/idgen-rs/$version/idgen-rs-$version.jar"
     maven -f bindings/java install -pl '!core' -Dmaven.javadoc.skip
-}
-
-step_javas() {
-    local programs
-    [[ -n ${IDGEN_TEST_JAVA:-} ]] || from_conda 'openjdk=25.*'
-    export JAVA_HOME=${IDGEN_TEST_JAVA:-$programs/../lib/jvm}
-    PATH=$JAVA_HOME/bin:$PATH
-    thorough=1 run_step spring
-    thorough=0 step_java
 }
 
 java_benchmark() {

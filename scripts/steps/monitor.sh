@@ -50,9 +50,8 @@ TEXT
 }
 
 lint_scripts() {
-    need_debian nodejs node
-    need_debian npm npm
-    run npm exec --yes -- @biomejs/biome@2.6.11 lint --error-on-warnings --colors off \
+    need_node
+    run npm exec --yes -- @biomejs/biome@2.6.13 lint --error-on-warnings --colors off \
         programs/server/dashboard/*.js testing/apps/monitor/strangers.mjs testing/apps/clients/typed.ts
 }
 
@@ -60,8 +59,7 @@ lint_scripts() {
 # it pauses and resumes the store.
 browse_dashboard() {
     local folder=$scratch/browser port
-    need_debian nodejs node
-    need_debian npm npm
+    need_node
     need_debian chromium chromium
     need_debian redis-tools redis-check-rdb
     cp -r testing/apps/monitor "$folder"
@@ -128,7 +126,6 @@ step_hosts() {
     local shops=$scratch/shops
     ((EUID == 0)) || fail "the step hosts needs root, because its servers change their user"
     need_debian prometheus prometheus
-    need_debian uwsgi-plugin-python3 uwsgi_python3
     need_debian util-linux setpriv
     enter_redis
     build_with_tests
@@ -137,7 +134,7 @@ step_hosts() {
     run ruff check --no-cache --line-length 120 testing/apps/hosts
     mkdir "$shops"
     install_for_node "$shops"
-    run npm exec --yes -- @biomejs/biome@2.6.11 lint --error-on-warnings --colors off testing/apps/hosts/*.mjs
+    run npm exec --yes -- @biomejs/biome@2.6.13 lint --error-on-warnings --colors off testing/apps/hosts/*.mjs
 
     local pip=(pip install --quiet --disable-pip-version-check --no-compile)
     run "${pip[@]}" -c bindings/python/requirements.txt -r testing/apps/hosts/requirements.txt

@@ -13,7 +13,7 @@ step_node() {
     run "$tools/tsc" --noEmit --strict --checkJs --module node16 --types node bindings/node/build.mjs
     node_page "$scratch/test"
     node_block web.mjs >"$scratch/test/web.mjs"
-    run node --experimental-global-webcrypto "$scratch/test/web.mjs" | grep 2026-01-01 ||
+    run node "$scratch/test/web.mjs" | grep 2026-01-01 ||
         fail "the manual's program for browsers printed no time"
     node_tests "$scratch/test"
     ((thorough)) || return 0
@@ -66,8 +66,7 @@ node_block() {
 # install_for_node FOLDER: builds the package, and installs it into the folder's project.
 install_for_node() {
     local package
-    need_debian nodejs node
-    need_debian npm npm
+    need_node
     package=$(run bindings/node/package "$scratch")
     (cd "$1" && npm_install "idgen@file:$package")
 }

@@ -4,9 +4,8 @@
 step_orm() {
     local address app
     need_python
-    need_debian nodejs node
-    need_debian npm npm
-    need_debian default-jdk-headless javac
+    need_node
+    need_java
     need_debian postgresql-client psql
     need_debian mariadb-client-core mariadb
     need_debian ruby-activerecord '/usr/share/rubygems-integration/all/gems/activerecord-*'

@@ -9,7 +9,7 @@ step_packages() {
     need_debian valgrind valgrind
     run valgrind -q --tool=none "$scratch/installed/bin/idgen" generate uuid-v7
     need_python
-    need_debian npm npm
-    need_debian default-jdk-headless javac
+    need_node
+    need_java
     run scripts/package --try linux python node java
 }

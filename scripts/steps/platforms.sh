@@ -1,13 +1,15 @@
 # The step `platforms`: builds the packages for all platforms on x86-64, and runs them as far as this
 # machine can. Sourced by scripts/test.
 
+runtimes=(python=3.15 nodejs=26 openjdk=25)
+
 step_platforms() {
     local name dist=$target_dir/package/all platform triple in_jar wheel_tag programs
     IDGEN_PROFILE=$(form dev dist)
     source scripts/platforms/table.sh
-    need_debian python3-venv '/usr/lib/python3.*/ensurepip/__init__.py'
-    need_debian npm npm
-    need_debian default-jdk-headless javac
+    need_cpython
+    need_node
+    need_java
     need_debian binutils-aarch64-linux-gnu aarch64-linux-gnu-objcopy
     from_conda actionlint
     run "$programs/actionlint" .github/workflows/*.yml
@@ -76,28 +78,29 @@ try_on_linux() {
         linux-arm64-musl) once unpack_arm && trial "emulator=qemu-aarch64-static -L $root" ;;
         linux-arm64)
             once unpack_arm
-            trial "emulator=qemu-aarch64-static -L $root" "python=$root/usr/bin/python3" "node=$root/usr/bin/node" \
-                "java=$(echo "$root"/usr/lib/jvm/java-[1-9][0-9]-*/bin/java) -Xshare:off -XX:TieredStopAtLevel=1" \
+            trial "emulator=qemu-aarch64-static -L $root" "python=$root/opt/bin/python3" "node=$root/opt/bin/node" \
+                "java=$root/opt/lib/jvm/bin/java -Xshare:off -XX:TieredStopAtLevel=1" \
                 "pip=--platform ${wheel_tag%%.*}" npm=--force
             ;;
     esac
 }
 
-# Unpacks both libraries for C, and the three runtimes, from Debian for Arm.
+# Unpacks both libraries for C from Debian for Arm, and the three runtimes from conda-forge.
 unpack_arm() {
     local link root=$common/arm
     need_debian qemu-user-static qemu-aarch64-static
     need_debian mmdebstrap mmdebstrap
-    run mmdebstrap --quiet --variant=extract --architectures=arm64 --include=musl,python3,nodejs,default-jre-headless \
+    run mmdebstrap --quiet --variant=extract --architectures=arm64 --include=musl,libc6,libgcc-s1 \
         "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$root"
     find "$root" -lname '/*' | while read -r link; do
         ln -sfn "$root$(readlink "$link")" "$link"
     done
+    run micromamba create -q -y --no-pyc --platform linux-aarch64 -p "$root/opt" -c conda-forge "${runtimes[@]}"
 }
 
 try_on_win32() (
     programs=$scratch/windows
-    run micromamba create -q -y --no-pyc --platform win-64 -p "$programs" -c conda-forge python=3.11 nodejs=20 openjdk=17
+    run micromamba create -q -y --no-pyc --platform win-64 -p "$programs" -c conda-forge "${runtimes[@]}"
     export WINEPATH=$programs
     start_wine
     # Under Wine, Node cannot write a warning to a pipe, and Python does not start if its errors go to a file.

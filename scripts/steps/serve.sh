@@ -71,7 +71,7 @@ typed_client() (
 generated_client() {
     local folder=$scratch/generated token=open-sesame-for-all-routes port store
     lint_python testing/apps/clients/generated.py
-    new_venv "$folder" /usr/bin/python3 openapi-generator-cli==7.26.0 pydantic python-dateutil urllib3
+    new_venv "$folder" python3 openapi-generator-cli==7.29.0 pydantic python-dateutil urllib3
     store="sqlite:$folder/ids.db"
     run "$target_dir/debug/idgen" store setup "$store" --no-reserve
     "$target_dir/debug/idgen" generate uuid-v4 >"$folder/lend.key"
@@ -88,10 +88,9 @@ generated_client() {
 
 # install_clients FOLDER
 install_clients() {
-    need_debian nodejs node
-    need_debian npm npm
+    need_node
     need_python
-    need_debian default-jdk-headless javac
+    need_java
     cp -r testing/apps/clients "$1"
     (cd "$1" && run npm install --no-audit --no-fund --no-package-lock --loglevel=error)
     run javac "$1/LeafAndTinyid.java"

@@ -7,12 +7,12 @@ wine=/usr/lib/wine/wine64
 # sets `triple` and `target_flags`.
 cross_tools_for() {
     local wanted=("$1") cross=$target_dir/cross
-    need_debian python3-venv '/usr/lib/python3.*/ensurepip/__init__.py'
+    need_cpython
     source scripts/platforms/table.sh
     source scripts/platforms/compile.sh
     enter_cross
 
-    target_flags=(--target "$triple" --target-dir "$cross/tests")
+    target_flags=(--ignore-rust-version --target "$triple" --target-dir "$cross/tests")
     has_target || target_flags+=(-Zbuild-std)
 }
 

@@ -39,15 +39,13 @@ step_doctest() {
     on_libraries test --target-dir "$target_dir/libraries" --doc
 }
 
-# Runs `cargo test` in the folders of Rust 1.100 and later, as a user with a store and a state folder.
-step_layout() {
+# Runs `cargo test` as a user with a store and a state folder.
+step_untouched() {
     local user=$scratch/user before
-    export CARGO_TARGET_DIR=$target_dir/layout RUSTC_BOOTSTRAP=1 CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT=true
-    list_programs layout run cargo test --locked --no-run
-    ! grep /deps/ "$common/programs-layout" || fail "Cargo has not used the new layout"
+    once build_root
     mkdir "$user"
     export IDGEN_STORE=sqlite:$user/store.db IDGEN_STATE=$user/state
-    run "$CARGO_TARGET_DIR/debug/idgen" store setup "$IDGEN_STORE?mode=rwc" --no-reserve
+    run "$target_dir/debug/idgen" store setup "$IDGEN_STORE?mode=rwc" --no-reserve
     before=$(tar -cC "$user" . | cksum)
     run cargo test --locked --no-fail-fast
     [[ $(tar -cC "$user" . | cksum) == "$before" ]] || fail "a test has written to the user's store or state folder"
@@ -98,8 +96,7 @@ light_command() {
 
 step_readers() {
     local count=20000 idgen=$target_dir/light/idgen
-    need_debian nodejs node
-    need_debian npm npm
+    need_node
     need_python
     light_command
     cp -r testing/apps/readers "$scratch/readers"

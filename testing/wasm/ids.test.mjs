@@ -1,12 +1,9 @@
 // Checks the ids that WebAssembly makes in Node. Usage: node ids.test.mjs BINDINGS.js
 
 import assert from "node:assert/strict";
-import { webcrypto } from "node:crypto";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import test from "node:test";
-
-globalThis.crypto ??= webcrypto; // Node 18 has no such global
 
 /** Returns a new instance of the module, which shares no memory with earlier ones. */
 function instance() {

@@ -10,7 +10,7 @@ fn main() {
     let output = Command::new(rustc).arg("--version").output().ok();
     let version =
         output.and_then(|output| String::from_utf8(output.stdout).ok()).unwrap_or_default();
-    // `rustc 1.95.0 (59807616e 2026-04-14)`: the part in brackets is not needed.
+    // `rustc 1.100.1 (20ddd0171 2026-11-25)`: the part in brackets is not needed.
     let short = version.split(" (").next().unwrap_or_default().trim();
     println!("cargo:rustc-env=IDGEN_COMPILER={short}");
 }

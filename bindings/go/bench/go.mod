@@ -1,6 +1,6 @@
 module idgen.invalid/idgen/bench
 
-go 1.22
+go 1.27
 
 require (
 	github.com/bwmarrin/snowflake v0.3.0

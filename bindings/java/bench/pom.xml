@@ -13,7 +13,7 @@
       <groupId>io.hypersistence</groupId><artifactId>hypersistence-tsid</artifactId><version>2.1.4</version>
     </dependency>
     <dependency>
-      <groupId>com.fasterxml.uuid</groupId><artifactId>java-uuid-generator</artifactId><version>5.2.0</version>
+      <groupId>com.fasterxml.uuid</groupId><artifactId>java-uuid-generator</artifactId><version>5.3.0</version>
     </dependency>
     <dependency>
       <groupId>com.github.f4b6a3</groupId><artifactId>uuid-creator</artifactId><version>6.1.1</version>

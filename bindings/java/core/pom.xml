@@ -9,7 +9,7 @@
     <sourceDirectory>../src</sourceDirectory>
     <plugins>
       <plugin>
-        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.6.3</version>
+        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.8.1</version>
         <executions>
           <execution>
             <phase>process-classes</phase><goals><goal>exec</goal></goals>

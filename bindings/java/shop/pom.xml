@@ -20,7 +20,7 @@
       <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-web</artifactId>
     </dependency>
     <dependency>
-      <groupId>com.baomidou</groupId><artifactId>mybatis-plus-spring-boot4-starter</artifactId><version>3.5.17</version>
+      <groupId>com.baomidou</groupId><artifactId>mybatis-plus-spring-boot4-starter</artifactId><version>3.5.19</version>
     </dependency>
     <dependency>
       <groupId>io.micrometer</groupId><artifactId>micrometer-registry-prometheus</artifactId>
@@ -42,7 +42,7 @@
     </dependency>
     <!-- This module is not published in every version that Boot manages. -->
     <dependency>
-      <groupId>tools.jackson.datatype</groupId><artifactId>jackson-datatype-hibernate7</artifactId><version>3.1.5</version>
+      <groupId>tools.jackson.datatype</groupId><artifactId>jackson-datatype-hibernate7</artifactId><version>3.1.8</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

@@ -11,7 +11,7 @@
       <groupId>idgen</groupId><artifactId>idgen-rs</artifactId><version>${project.version}</version>
     </dependency>
     <dependency>
-      <groupId>org.apache.spark</groupId><artifactId>spark-sql_2.13</artifactId><version>4.0.1</version>
+      <groupId>org.apache.spark</groupId><artifactId>spark-sql_2.13</artifactId><version>4.3.0</version>
       <scope>provided</scope>
     </dependency>
   </dependencies>

@@ -42,7 +42,7 @@
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>com.baomidou</groupId><artifactId>mybatis-plus-core</artifactId><version>3.5.17</version>
+      <groupId>com.baomidou</groupId><artifactId>mybatis-plus-core</artifactId><version>3.5.19</version>
       <scope>provided</scope>
     </dependency>
     <dependency>

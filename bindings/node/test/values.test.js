@@ -1,7 +1,6 @@
 // The calls that users of the packages uuid and ulid know.
 
 import assert from "node:assert/strict";
-import { webcrypto } from "node:crypto";
 import { readFileSync } from "node:fs";
 import test from "node:test";
 import idgen from "idgen";
@@ -29,7 +28,6 @@ test("the arguments of a callback are no time", () => {
 });
 
 test("a lone index is no time, but a Date or an option can name the first day of 1970", () => {
-  globalThis.crypto ??= webcrypto;
   for (const make of [uuid7, ulid, web.uuid7, web.ulid]) {
     const made = [make(), ...lodash.times(3, make), make(86_399_999)];
     assert.deepEqual([...made].sort(), made);
@@ -45,7 +43,6 @@ test("conversions can be passed as callbacks", () => {
 });
 
 test("each time of a list gets its own id", () => {
-  globalThis.crypto ??= webcrypto;
   const times = [time, new Date("1999-01-01")];
   for (const make of [uuid7, ulid, web.uuid7, web.ulid]) {
     assert.deepEqual(times.map(make).map(timeOf), times);
@@ -54,7 +51,6 @@ test("each time of a list gets its own id", () => {
 });
 
 test("a time in another form is refused, but a row with a timestamp is no time", () => {
-  globalThis.crypto ??= webcrypto;
   const others = ["2020-01-01", 5n, { timestamp: 5 }, { epochMilliseconds: 5 }, Object(5)];
   for (const make of [uuid7, ulid, web.uuid7, web.ulid]) {
     for (const other of others) {

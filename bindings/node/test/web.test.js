@@ -1,7 +1,7 @@
 // The entry for browsers, in Node and beside the native library. `chromium.js` runs it in a browser.
 
 import assert from "node:assert/strict";
-import { createHash, webcrypto } from "node:crypto";
+import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import test from "node:test";
@@ -11,9 +11,6 @@ import native from "idgen";
 import * as web from "idgen/web";
 import { answers, questionsOn } from "./questions.js";
 import { code } from "./support.js";
-
-// Node 18 has no global for it.
-globalThis.crypto ??= webcrypto;
 
 const vectors = JSON.parse(readFileSync(process.env.IDGEN_TEST_VECTORS, "utf8"));
 

@@ -34,12 +34,12 @@ def test_a_frozen_program_needs_no_flags(tmp_path):
     assert run(tmp_path, tmp_path / "dist/shop/shop").stdout == "True 7\n"
 
 
-def test_a_second_interpreter_of_uwsgi_warns(tmp_path):
+def test_a_second_interpreter_of_uwsgi_is_refused(tmp_path):
     for name in ("one", "two"):
         (tmp_path / f"{name}.py").write_text(APP)
-    command = ["uwsgi_python3", "--virtualenv", sys.prefix, "--socket", tmp_path / "socket"]
+    command = [f"{sys.prefix}/bin/uwsgi", "--virtualenv", sys.prefix, "--socket", tmp_path / "socket"]
     command += ["--mount", "/one=one.py", "--mount", "/two=two.py", "--hook-post-app", "exit:0"]
     both = run(tmp_path, *command)
-    assert both.stderr.count("is a UUID: True") == 1 and both.stderr.count("--single-interpreter") == 1
+    assert both.stderr.count("is a UUID: True") == 1 and "support subinterpreters" in both.stderr
     single = run(tmp_path, *command, "--single-interpreter")
-    assert single.stderr.count("is a UUID: True") == 2 and "RuntimeWarning" not in single.stderr
+    assert single.stderr.count("is a UUID: True") == 2 and "ImportError" not in single.stderr

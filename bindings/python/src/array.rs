@@ -1,20 +1,21 @@
 //! Writes ids into a NumPy array, or any other writable buffer.
 
 use idgen_binding::Ids;
+use pyo3::buffer::PyUntypedBuffer;
 use pyo3::prelude::*;
 
 use crate::call::{Result, helper, invalid, wait};
 
 pub(crate) fn fill(ids: &Ids, array: &Bound<'_, PyAny>) -> Result<()> {
     let py = array.py();
-    // Python 3.10's stable ABI lacks the buffer protocol, so `memory_of` uses ctypes.
-    let (_export, address, count, is_signed): (Bound<'_, PyAny>, usize, usize, bool) =
+    let (view, count, is_signed): (Bound<'_, PyAny>, usize, bool) =
         helper(py, "memory_of")?.call1((array, ids.bits()))?.extract()?;
+    let buffer = PyUntypedBuffer::get(&view)?;
 
-    let mut next = std::ptr::with_exposed_provenance_mut::<u8>(address);
+    let mut next = buffer.buf_ptr().cast::<u8>();
     let write = |made: &[u128]| -> Result<()> {
         // SAFETY: the buffer is writable and has room for `count` ids, and `fill` passes exactly
-        // that many. While `_export` lives, the buffer is neither moved nor freed.
+        // that many. While `buffer` lives, its memory is neither moved nor freed.
         let all_bits = unsafe { write(made, ids.bits(), &mut next) };
         if is_signed && all_bits >> 63 != 0 {
             return Err(invalid("these ids do not fit a signed integer; use an array of uint64"));

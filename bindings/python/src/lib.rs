@@ -10,8 +10,6 @@ mod derived;
 mod fast;
 mod ids;
 mod json;
-#[cfg(all(target_os = "linux", target_env = "gnu"))]
-mod parking;
 mod process;
 mod public;
 mod scheme;

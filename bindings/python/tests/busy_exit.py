@@ -15,7 +15,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -25,7 +25,7 @@ FOLDER = Path(sys.argv[1])
 SILENT = sys.argv[2]
 OMITTED = sys.argv[3:]
 KEYS = "5a" * 16
-TIME = datetime(2026, 3, 1, tzinfo=timezone.utc)
+TIME = datetime(2026, 3, 1, tzinfo=UTC)
 ID = idgen.Ids.for_test("snowflake").generate()
 
 # A valid value for each parameter that has no default, by its name.

@@ -202,7 +202,7 @@ def test_the_workers_of_gunicorn_repeat_nothing_after_preload(tmp_path):
 def test_the_types_follow_the_scheme(tmp_path):
     program = """
         from uuid import UUID
-        from typing_extensions import assert_type
+        from typing import assert_type
         import idgen
         assert_type(idgen.Ids("snowflake").generate(), int)
         assert_type(idgen.Ids("uuid-v7").generate_batch(1), list[UUID])

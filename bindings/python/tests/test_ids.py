@@ -11,7 +11,7 @@ import sysconfig
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 import idgen
 import pytest
@@ -22,7 +22,7 @@ def test_the_example_of_the_module():
 
 
 def test_ids_increase_and_have_the_handles_node_and_time(ids):
-    before = datetime.now(timezone.utc) - timedelta(seconds=5)
+    before = datetime.now(UTC) - timedelta(seconds=5)
     made = [ids.generate(), *ids.generate_batch(20_000), ids.generate()]
     assert made == sorted(set(made)) and len(made) == 20_002
     assert {ids.inspect(id).node for id in made} == {ids.health().node}

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from decimal import Decimal
 from enum import IntEnum
 from itertools import product
-from typing import Annotated, Any, Generic, Literal, NamedTuple, TypeVar
+from typing import Annotated, Any, Literal, NamedTuple, TypedDict
 from uuid import UUID
 
 import numpy
@@ -15,10 +15,8 @@ import pydantic
 import pytest
 from idgen.pydantic import Id64
 from pydantic import BaseModel, Field, RootModel, TypeAdapter, create_model
-from typing_extensions import TypedDict
 
 ID = 2**62 + 5
-T = TypeVar("T")
 
 
 class Author(BaseModel):
@@ -26,7 +24,7 @@ class Author(BaseModel):
     note: str = Field("private", exclude=True)
 
 
-class Page(BaseModel, Generic[T]):
+class Page[T](BaseModel):
     item: T
 
 

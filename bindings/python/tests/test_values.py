@@ -4,7 +4,7 @@ import json
 import os
 import pickle
 import zipfile
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from uuid import UUID
 
@@ -12,7 +12,7 @@ import idgen
 import pytest
 
 # RFC 9562, appendix A.
-TIME = datetime(2022, 2, 22, 19, 22, 22, tzinfo=timezone.utc)
+TIME = datetime(2022, 2, 22, 19, 22, 22, tzinfo=UTC)
 V1, V7 = "C232AB00-9414-11EC-B3C8-9F6BDECED846", UUID("017F22E2-79B0-7CC3-98C4-DC0C0C07398F")
 
 

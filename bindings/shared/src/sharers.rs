@@ -13,15 +13,13 @@ impl Sharers {
     }
 
     /// Adds a handle. Returns `false` if the last one has left.
-    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     pub(crate) fn join(&self) -> bool {
-        self.0.fetch_update(Relaxed, Relaxed, |count| (count > 0).then_some(count + 1)).is_ok()
+        self.0.try_update(Relaxed, Relaxed, |count| (count > 0).then_some(count + 1)).is_ok()
     }
 
     /// Removes a handle, and returns whether it was the last one.
-    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     pub(crate) fn leave(&self) -> bool {
-        self.0.fetch_update(Relaxed, Relaxed, |count| count.checked_sub(1)) == Ok(1)
+        self.0.try_update(Relaxed, Relaxed, |count| count.checked_sub(1)) == Ok(1)
     }
 
     /// Removes all handles.

@@ -100,25 +100,20 @@ impl Kubernetes {
             return Err(Refusal(why).into());
         }
 
-        let http;
-        let default_kube_namespace;
-        let credentials;
-        if host.is_empty() {
-            http = api_server_of_pod(address)?;
-            default_kube_namespace = account_text("namespace")?;
-            credentials = Credentials::Pod;
+        let (http, default_kube_namespace, credentials) = if host.is_empty() {
+            (api_server_of_pod(address)?, account_text("namespace")?, Credentials::Pod)
         } else {
-            http = Http::new(
+            let http = Http::new(
                 vec![format!("{scheme}://{host}")],
                 &certificates,
                 address.connect_timeout(),
             )?;
-            default_kube_namespace = "default".to_owned();
-            credentials = match login {
+            let credentials = match login {
                 Some((_user, password)) => Credentials::Token(password),
                 None => Credentials::None,
             };
-        }
+            (http, "default".to_owned(), credentials)
+        };
 
         let kube_namespace = if kube_namespace.is_empty() {
             default_kube_namespace

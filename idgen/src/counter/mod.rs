@@ -229,7 +229,7 @@ fn take_for_test(next: &AtomicU64, count: u64) -> Result<Run, Error> {
     idgen_range::check_count(count)?;
 
     let end_of_run = |first: u64| first.checked_add(count).filter(|&end| end <= MAX_NUMBER + 1);
-    match next.fetch_update(Ordering::Relaxed, Ordering::Relaxed, end_of_run) {
+    match next.try_update(Ordering::Relaxed, Ordering::Relaxed, end_of_run) {
         Ok(first) => Ok(Run { first, count, step: 1 }),
         Err(_) => Err(Error::Exhausted { name: TEST_NAME.into(), limit: MAX_NUMBER }),
     }

@@ -31,10 +31,9 @@ impl Memory {
     }
 
     /// Reserves bytes, unless all reservations together would exceed `limit`.
-    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     pub(crate) fn reserve(&self, bytes: usize, limit: usize) -> Result<Reservation, Refusal> {
         let add = |reserved: usize| reserved.checked_add(bytes).filter(|sum| *sum <= limit);
-        match self.0.fetch_update(Relaxed, Relaxed, add) {
+        match self.0.try_update(Relaxed, Relaxed, add) {
             Ok(_) => Ok(Reservation { reserved: Arc::clone(&self.0), bytes }),
             Err(_) => Err(Reason::Busy.because(format!(
                 "all {} MiB of memory for large responses are in use; retry, or ask for fewer ids at once",

@@ -45,24 +45,22 @@ impl Rate {
     }
 
     /// If the bucket is empty, returns how long to wait.
-    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     fn take(&self, count: u64, now: Duration) -> Result<(), Duration> {
         let now = u64::try_from(now.as_nanos()).unwrap_or(u64::MAX);
         let cost = self.cost(count);
         let limit = now.saturating_add(SECOND_NANOS);
 
         let pay = |full_at: u64| (full_at < limit).then(|| full_at.max(now).saturating_add(cost));
-        match self.full_at.fetch_update(Relaxed, Relaxed, pay) {
+        match self.full_at.try_update(Relaxed, Relaxed, pay) {
             Ok(_) => Ok(()),
             Err(full_at) => Err(Duration::from_nanos(full_at - limit)),
         }
     }
 
     /// Puts ids that were taken, but not issued, back into the bucket.
-    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     pub(crate) fn refund(&self, count: u64) {
         let cost = self.cost(count);
-        _ = self.full_at.fetch_update(Relaxed, Relaxed, |at| Some(at.saturating_sub(cost)));
+        _ = self.full_at.try_update(Relaxed, Relaxed, |at| Some(at.saturating_sub(cost)));
     }
 
     /// In how many nanoseconds the bucket gains this many ids.

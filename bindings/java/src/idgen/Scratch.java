@@ -31,9 +31,8 @@ final class Scratch {
     }
 
     /** Returns a slot, or {@link #NONE} if another thread has it. */
-    @SuppressWarnings("deprecation") // Java 17 has no threadId.
     static int lock() {
-        int slot = ((int) Thread.currentThread().getId() & (SLOTS - 1)) * BYTES;
+        int slot = ((int) Thread.currentThread().threadId() & (SLOTS - 1)) * BYTES;
         return INTS.compareAndSet(BUFFER, slot + LOCK, 0, 1) ? slot : NONE;
     }
 

@@ -5,20 +5,17 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
-/** Makes ids on a million virtual threads, or before Java 21 on 3,000 others. Many live at once. */
+/** Makes ids on a million virtual threads. Many live at once. */
 final class Crowd {
     private Crowd() {
     }
 
     public static void main(String[] arguments) throws Exception {
-        boolean isVirtual = Runtime.version().feature() >= 21;
-        String kind = isVirtual ? "newVirtualThreadPerTaskExecutor" : "newCachedThreadPool";
-        var threads = (ExecutorService) Executors.class.getMethod(kind).invoke(null);
-        int together = isVirtual ? 10_000 : 3_000;
-        for (int round = 0; round < (isVirtual ? 100 : 1); round++) {
+        var threads = Executors.newVirtualThreadPerTaskExecutor();
+        int together = 10_000;
+        for (int round = 0; round < 100; round++) {
             Set<UUID> made = ConcurrentHashMap.newKeySet();
             var done = new CountDownLatch(together);
             threads.invokeAll(Collections.nCopies(together, () -> {

@@ -3,7 +3,6 @@
 import logging
 import os
 import sys
-import threading
 from collections import deque
 
 from idgen import _greenlets
@@ -22,21 +21,7 @@ def receive(level: int, message: str) -> None:
         waiting.append((level, message))
         _greenlets.run(deliver_in_order)
     else:
-        log_without_stand_in(level, message)
-
-
-def log_without_stand_in(level: int, message: str) -> None:
-    """`threading` creates a stand-in for each thread that logs, unless it has started that thread itself.
-
-    Before Python 3.13, the stand-in stays in `threading.enumerate()` for ever, and cannot be joined.
-    """
-    known_threads = vars(threading)["_active"] if sys.version_info < (3, 13) else {}
-    was_known = threading.get_ident() in known_threads
-    try:
         log(level, message)
-    finally:
-        if not was_known:
-            known_threads.pop(threading.get_ident(), None)
 
 
 def log(level: int, message: str) -> None:

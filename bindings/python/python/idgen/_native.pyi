@@ -4,10 +4,8 @@ from collections.abc import Callable
 from datetime import datetime, timedelta
 from os import PathLike
 from types import GenericAlias
-from typing import Any, Generic, Literal, SupportsIndex, TypeAlias, final, overload
+from typing import Any, Literal, Self, SupportsIndex, TypeVar, final, overload
 from uuid import UUID
-
-from typing_extensions import Self, TypeVar
 
 from idgen._types import Health, Inspection
 
@@ -34,14 +32,12 @@ __all__ = [
 ]
 __version__: str
 
-_T = TypeVar("_T")
 _U = TypeVar("_U", int, str, UUID)
-_Decoded = TypeVar("_Decoded", default=Any)
 _Array = TypeVar("_Array")
-_AnyId: TypeAlias = SupportsIndex | str | UUID
-_Form: TypeAlias = Literal["decimal", "hex", "base32", "base58", "base62", "uuid"]
-_Source: TypeAlias = str | PathLike[str]
-_IntScheme: TypeAlias = Literal[
+type _AnyId = SupportsIndex | str | UUID
+type _Form = Literal["decimal", "hex", "base32", "base58", "base62", "uuid"]
+type _Source = str | PathLike[str]
+type _IntScheme = Literal[
     "snowflake",
     "twitter",
     "discord",
@@ -62,7 +58,7 @@ _IntScheme: TypeAlias = Literal[
     "edb",
     "edb-timeshard",
 ]
-_UuidScheme: TypeAlias = Literal[
+type _UuidScheme = Literal[
     "uuid-v1",
     "uuid-v3",
     "uuid-v4",
@@ -71,14 +67,14 @@ _UuidScheme: TypeAlias = Literal[
     "uuid-v7",
     "uuid-v8",
 ]
-_StrScheme: TypeAlias = Literal[
+type _StrScheme = Literal[
     "nano128",
     "ulid",
     "hlc",
 ]
 
 @final
-class Ids(Generic[_T]):
+class Ids[T]:
     """A thread-safe id generator. Open one at startup and keep it; forked children can use it too.
 
     - `scheme`: a name such as "snowflake", or the path of a configuration file.
@@ -250,20 +246,20 @@ class Ids(Generic[_T]):
     @overload
     @staticmethod
     def for_test(scheme: _Source, seed: int = 0, *, id_type: None = None) -> Ids[Any]: ...
-    def generate(self) -> _T:
+    def generate(self) -> T:
         """Returns the next id. If none is available, waits for up to `max_wait`, and then raises UnavailableError."""
-    async def generate_async(self) -> _T:
+    async def generate_async(self) -> T:
         """Returns the next id, without blocking the event loop."""
-    def generate_for(self, shard: SupportsIndex) -> _T:
+    def generate_for(self, shard: SupportsIndex) -> T:
         """Returns the next id for the given shard, in a scheme such as "sharded"."""
-    async def generate_for_async(self, shard: SupportsIndex) -> _T:
+    async def generate_for_async(self, shard: SupportsIndex) -> T:
         """Returns the next id for the given shard, without blocking the event loop."""
-    def with_field(self, name: str, value: SupportsIndex) -> Ids[_T]:
+    def with_field(self, name: str, value: SupportsIndex) -> Ids[T]:
         """Returns a handle that shares this one's lease, and puts `value` into the data field `name`.
 
         You do not need to close it: it is closed together with the original handle.
         """
-    def for_shard(self, shard: SupportsIndex) -> Ids[_T]:
+    def for_shard(self, shard: SupportsIndex) -> Ids[T]:
         """Returns a handle for the given shard. It is short for `with_field("shard", shard)`."""
     def shard_of_key(self, key: str | bytes | bytearray) -> int:
         """Hashes a key to a shard, like `Scheme.shard_of_key`."""
@@ -271,9 +267,9 @@ class Ids(Generic[_T]):
         """Advances a "lamport" or "hlc" clock past an id from another process, so that all later ids are greater."""
     async def observe_async(self, id: _AnyId) -> None:
         """Observes an id like `observe`, without blocking the event loop."""
-    def generate_batch(self, count: int) -> list[_T]:
+    def generate_batch(self, count: int) -> list[T]:
         """Returns a list of `count` ids. The maximum is 10,000,000."""
-    async def generate_batch_async(self, count: int) -> list[_T]:
+    async def generate_batch_async(self, count: int) -> list[T]:
         """Returns a list of `count` ids, without blocking the event loop while it waits."""
     def fill(self, array: _Array) -> _Array:
         """Fills a NumPy array or another writable buffer with ids, and returns it.
@@ -281,18 +277,18 @@ class Ids(Generic[_T]):
         64-bit ids need uint64 or int64 items. Each 128-bit id takes 16 bytes, as in `UUID.bytes`.
         """
     @property
-    def scheme(self) -> Scheme[_T]:
+    def scheme(self) -> Scheme[T]:
         """The scheme of the ids that this handle currently generates."""
     @property
     def _source(self) -> str: ...
     def __class_getitem__(cls, key: Any) -> GenericAlias: ...
-    def parse(self, text: str, form: _Form | None = None) -> _T:
+    def parse(self, text: str, form: _Form | None = None) -> T:
         """Parses an id from a string in the encoding `form`, or in the scheme's default encoding."""
     def format(self, id: _AnyId, form: _Form | None = None) -> str:
         """Formats an id in the encoding `form`, or in the scheme's default encoding."""
     def inspect(self, id: _AnyId) -> Inspection:
         """Decodes an id into its timestamp, node id, sequence number and other fields."""
-    def between(self, start: datetime, end: datetime) -> tuple[_T, _T] | None:
+    def between(self, start: datetime, end: datetime) -> tuple[T, T] | None:
         """Returns the smallest and the largest id with `start <= time < end`, or None if there is none."""
     def health(self) -> Health:
         """Returns the state of the lease. It reports a failing store before generation stops."""
@@ -324,7 +320,7 @@ class Ids(Generic[_T]):
     def __deepcopy__(self, _memo: object) -> Self: ...
 
 @final
-class Scheme(Generic[_T]):
+class Scheme[T]:
     """Parses, formats and inspects the ids of a scheme. It needs no store.
 
     `scheme` is a name such as "twitter", or the path of a configuration file.
@@ -352,18 +348,18 @@ class Scheme(Generic[_T]):
     @property
     def _needs_data(self) -> bool: ...
     @property
-    def id_type(self) -> type[_T]:
+    def id_type(self) -> type[T]:
         """The type of the ids that the methods return."""
     def __class_getitem__(cls, key: Any) -> GenericAlias: ...
-    def parse(self, text: str, form: _Form | None = None) -> _T:
+    def parse(self, text: str, form: _Form | None = None) -> T:
         """Parses an id from a string in the encoding `form`, or in the scheme's default encoding."""
     def format(self, id: _AnyId, form: _Form | None = None) -> str:
         """Formats an id in the encoding `form`, or in the scheme's default encoding."""
     def inspect(self, id: _AnyId) -> Inspection:
         """Decodes an id into its timestamp, node id, sequence number and other fields."""
-    def between(self, start: datetime, end: datetime) -> tuple[_T, _T] | None:
+    def between(self, start: datetime, end: datetime) -> tuple[T, T] | None:
         """Returns the smallest and the largest id with `start <= time < end`, or None if there is none."""
-    def at(self, time: datetime) -> _T:
+    def at(self, time: datetime) -> T:
         """Returns an id with the given time and random bits, for a backfill. Of the built-in schemes, use "uuid-v7"
         or "ulid".
         """
@@ -373,7 +369,7 @@ class Scheme(Generic[_T]):
         """Returns whether the value is an id of this scheme."""
     def to_bytes(self, id: _AnyId) -> bytes:
         """Returns the id as 8 or 16 big-endian bytes."""
-    def from_bytes(self, data: bytes | bytearray | memoryview) -> _T:
+    def from_bytes(self, data: bytes | bytearray | memoryview) -> T:
         """Converts the result of `to_bytes` back to an id."""
 
 @final
@@ -429,7 +425,7 @@ class Sequence:
     def __deepcopy__(self, _memo: object) -> Self: ...
 
 @final
-class PublicIds(Generic[_Decoded]):
+class PublicIds[Decoded = Any]:
     """Encrypts the ids of one kind of entity, for use in URLs. It holds keys, so it cannot be pickled.
 
     `scheme` may also be "number" or "uuid". `keys` defaults to IDGEN_PUBLIC_KEYS.
@@ -450,7 +446,7 @@ class PublicIds(Generic[_Decoded]):
     def __class_getitem__(cls, key: Any) -> GenericAlias: ...
     def encode(self, id: _AnyId) -> str:
         """Encrypts an id, and returns its public string."""
-    def decode(self, text: str) -> _Decoded:
+    def decode(self, text: str) -> Decoded:
         """Decrypts a public string, and returns the id. Raises InvalidError if the string is invalid."""
 
 @final

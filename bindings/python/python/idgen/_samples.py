@@ -34,12 +34,12 @@ class Samples:
     old_collisions: list[tuple[str, float, float]] = field(default_factory=list)
 
     @classmethod
-    def from_json(cls, text: bytes) -> "Samples":
+    def from_json(cls, text: bytes) -> Samples:
         """Returns no samples if the text is damaged, or has another version."""
         try:
             stored = json.loads(text)
             return cls(**stored["samples"]) if stored["version"] == VERSION else cls()
-        except (KeyError, TypeError, ValueError):
+        except KeyError, TypeError, ValueError:
             return cls()
 
     def to_json(self) -> str:

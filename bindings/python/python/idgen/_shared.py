@@ -5,7 +5,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, TypeVar, overload
+from typing import TYPE_CHECKING, Any, overload
 from uuid import UUID
 
 from idgen import _native
@@ -15,7 +15,6 @@ from idgen._types import PAUSES, InvalidError, green_sleep
 if TYPE_CHECKING:
     from idgen._native import _IntScheme, _StrScheme, _UuidScheme
 
-Handle = TypeVar("Handle", Ids[Any], Sequence)
 
 handles: dict[str, Ids[Any]] = {}
 # The first handle that was opened for each pickle. It is closed, and only leads to the lease.
@@ -40,11 +39,11 @@ def opening() -> Iterator[None]:
 
 
 @overload
-def shared(scheme: "_IntScheme") -> Ids[int]: ...
+def shared(scheme: _IntScheme) -> Ids[int]: ...
 @overload
-def shared(scheme: "_UuidScheme") -> Ids[UUID]: ...
+def shared(scheme: _UuidScheme) -> Ids[UUID]: ...
 @overload
-def shared(scheme: "_StrScheme") -> Ids[str]: ...
+def shared(scheme: _StrScheme) -> Ids[str]: ...
 @overload
 def shared(scheme: str) -> Ids[Any]: ...
 def shared(scheme: str) -> Ids[Any]:
@@ -90,7 +89,9 @@ def load_sequence(name: str, origin: str) -> Sequence:
     return load((name, origin), lambda: Sequence._open_copy(name, origin), Sequence._share)
 
 
-def load(key: tuple[object, ...], open: Callable[[], Handle], share: Callable[[Handle], Handle | None]) -> Handle:
+def load[Handle: (Ids[Any], Sequence)](
+    key: tuple[object, ...], open: Callable[[], Handle], share: Callable[[Handle], Handle | None]
+) -> Handle:
     """Returns a handle of its own to each caller, so that closing one leaves the others open."""
 
     def shared_copy() -> Handle | None:

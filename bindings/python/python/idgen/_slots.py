@@ -38,7 +38,7 @@ class Slot:
         self.write()
 
     @classmethod
-    def lowest_free(cls, directory: Path) -> "Slot":
+    def lowest_free(cls, directory: Path) -> Slot:
         """Skips the slots whose files this user cannot open or replace. Raises if it cannot create a new one."""
         number = 0
         try:
@@ -50,7 +50,7 @@ class Slot:
         return slot
 
     @classmethod
-    def try_claim(cls, path: Path) -> "Slot | None":
+    def try_claim(cls, path: Path) -> Slot | None:
         is_new = not any(os.path.lexists(path.with_suffix(suffix)) for suffix in (".json", ".lock", ".tmp"))
         try:
             with ExitStack() as on_failure:

@@ -4,16 +4,15 @@ import os
 import sys
 import time as clock
 from collections.abc import Callable
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from types import BuiltinFunctionType
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 if TYPE_CHECKING:
     from idgen._native import Call
 
-T = TypeVar("T")
 
-EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 MICROSECOND = timedelta(microseconds=1)
 # The shortest and the longest pause of a coroutine that waits, in seconds.
 PAUSES = (0.0005, 0.02)
@@ -124,10 +123,8 @@ def unix_ns(time: datetime) -> int:
     return (time - EPOCH) // MICROSECOND * 1000
 
 
-def memory_of(array: Any, bits: int) -> tuple[object, int, int, bool]:
-    """Returns an object that pins the buffer, its address, how many ids fit, and whether it is signed."""
-    import ctypes
-
+def memory_of(array: Any, bits: int) -> tuple[memoryview, int, bool]:
+    """Returns a writable view of the array, how many ids fit, and whether it is signed."""
     view = memoryview(array)
     if view.readonly or not view.c_contiguous:
         raise InvalidError("the array must be writable and C-contiguous")
@@ -136,10 +133,7 @@ def memory_of(array: Any, bits: int) -> tuple[object, int, int, bool]:
         raise InvalidError(f"64-bit ids need an array of uint64 or int64, but its format is {view.format!r}")
     if bits == 128 and (item not in ("B", "16s", "16x") or view.nbytes % 16):
         raise InvalidError("128-bit ids need 16 bytes each; pass an array of V16, or a multiple of 16 bytes")
-    if view.nbytes == 0:
-        return view, 0, 0, False
-    first = ctypes.c_char.from_buffer(view)
-    return first, ctypes.addressof(first), view.nbytes * 8 // bits, item in ("q", "l")
+    return view, view.nbytes * 8 // bits, item in ("q", "l")
 
 
 def green_sleep() -> Callable[[float], object] | None:
@@ -155,7 +149,7 @@ def green_sleep() -> Callable[[float], object] | None:
     return None if loop in (None, modules["greenlet"].getcurrent()) else sleep
 
 
-async def finish(call: "Call") -> Any:
+async def finish(call: Call) -> Any:
     """Polls a call until it ends. A call that need not wait does not yield."""
     pause = PAUSES[0]
     try:
@@ -173,5 +167,5 @@ async def finish(call: "Call") -> Any:
     return result[0]
 
 
-async def ready(value: T) -> T:
+async def ready[T](value: T) -> T:
     return value

@@ -46,7 +46,7 @@ _FAMILIES = {
 }
 
 _registries: WeakSet[CollectorRegistry] = WeakSet()
-_publisher: "Publisher | None" = None
+_publisher: Publisher | None = None
 
 
 def register(registry: CollectorRegistry = REGISTRY, directory: str | os.PathLike[str] | None = None) -> None:

@@ -28,14 +28,14 @@ NODE_IDS = 128
 
 
 def with_ids(
-    frame: "DataFrame",
+    frame: DataFrame,
     column: str = "id",
     scheme: str | PathLike[str] = "snowflake",
     store: str | PathLike[str] | None = None,
     *,
     block_bits: int | None = None,
     pickle_password: bool = False,
-) -> "DataFrame":
+) -> DataFrame:
     """Returns the DataFrame with a new id in each row. Like `withColumn`, it replaces any column with that name.
 
     Spark recomputes a column for each action and after each failure, which would change the ids. So this function
@@ -75,7 +75,7 @@ def with_ids(
     return numbered.localCheckpoint() if lacks_folder else numbered.checkpoint()
 
 
-def context_of(frame: "DataFrame") -> "SparkContext | None":
+def context_of(frame: DataFrame) -> SparkContext | None:
     """Returns None in Spark Connect."""
     try:
         return frame.sparkSession.sparkContext
@@ -83,14 +83,14 @@ def context_of(frame: "DataFrame") -> "SparkContext | None":
         return None
 
 
-def usual_block_bits(context: "SparkContext | None") -> int:
+def usual_block_bits(context: SparkContext | None) -> int:
     """Leaves most node ids to the rest of the fleet. Each core has a Python worker with its own lease."""
     if context is None or context.getConf().get("spark.dynamicAllocation.enabled", "false").lower() == "true":
         return 0
     return next((bits for bits in (2, 1) if context.defaultParallelism << bits <= NODE_IDS), 0)
 
 
-def new_ids(pickled: bytes, is_number: bool) -> "Column":
+def new_ids(pickled: bytes, is_number: bool) -> Column:
     """Returns a column that has other ids each time that Spark computes it."""
 
     def of_arrow(rows: pyarrow.Array) -> pyarrow.Array:

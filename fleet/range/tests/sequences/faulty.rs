@@ -81,11 +81,9 @@ impl SequenceStore for Store {
         self.files.read(key).map(|entry| self.in_incarnation(entry))
     }
 
-    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
         let replaced = self.files.replace(read, text);
-        if self.faults.writes_left.fetch_update(SeqCst, SeqCst, |left| left.checked_sub(1)) == Ok(1)
-        {
+        if self.faults.writes_left.try_update(SeqCst, SeqCst, |left| left.checked_sub(1)) == Ok(1) {
             self.faults.is_down.store(true, SeqCst);
         }
         if self.faults.loses_answers.load(SeqCst) {

@@ -6,10 +6,10 @@
   <version>1</version>
   <dependencies>
     <dependency>
-      <groupId>org.flywaydb</groupId><artifactId>flyway-core</artifactId><version>13.13.0</version>
+      <groupId>org.flywaydb</groupId><artifactId>flyway-core</artifactId><version>13.15.0</version>
     </dependency>
     <dependency>
-      <groupId>org.flywaydb</groupId><artifactId>flyway-database-postgresql</artifactId><version>13.13.0</version>
+      <groupId>org.flywaydb</groupId><artifactId>flyway-database-postgresql</artifactId><version>13.15.0</version>
     </dependency>
     <dependency>
       <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.15</version>

@@ -86,11 +86,6 @@ fn with_target() -> Vec<(&'static str, String)> {
     vec![("CARGO_BUILD_TARGET", String::from_utf8(host).unwrap().trim().into())]
 }
 
-/// Asks an older Cargo for the folders that are the default since Rust 1.100.
-fn with_new_layout() -> Vec<(&'static str, String)> {
-    vec![("RUSTC_BOOTSTRAP", "1".into()), ("CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT", "true".into())]
-}
-
 #[test]
 fn only_programs_get_the_settings() {
     Probe::new(Vec::new()).assert_only_programs_get_the_settings();
@@ -99,14 +94,4 @@ fn only_programs_get_the_settings() {
 #[test]
 fn only_programs_get_the_settings_with_a_target() {
     Probe::new(with_target()).assert_only_programs_get_the_settings();
-}
-
-#[test]
-fn only_programs_get_the_settings_in_the_new_layout() {
-    Probe::new(with_new_layout()).assert_only_programs_get_the_settings();
-}
-
-#[test]
-fn only_programs_get_the_settings_in_the_new_layout_with_a_target() {
-    Probe::new([with_new_layout(), with_target()].concat()).assert_only_programs_get_the_settings();
 }

@@ -514,7 +514,6 @@ impl Client {
     }
 
     /// Checks a namespace's longest window against the address, and notes it for this client's leases.
-    #[allow(deprecated, reason = "`try_update` needs Rust 1.95")]
     fn adopt_window(&self, realm: &Realm, window: Duration) -> Result<(), StoreError> {
         // Around a voted change, an address may name the old window or the new one.
         let is_voted = self.voted_configuration(realm).is_some();
@@ -537,7 +536,7 @@ impl Client {
         // The update cannot fail, because the closure always returns a value.
         let nanos = u64::try_from(window.as_nanos()).unwrap_or(u64::MAX);
         let shortest = |limit| Some(if limit == 0 { nanos } else { nanos.min(limit) });
-        _ = self.shared.window_limit_nanos.fetch_update(
+        _ = self.shared.window_limit_nanos.try_update(
             Ordering::Relaxed,
             Ordering::Relaxed,
             shortest,

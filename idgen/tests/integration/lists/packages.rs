@@ -75,7 +75,7 @@ fn the_stub_for_python_has_each_scheme() {
     let schemes = idgen::catalog().iter().chain(idgen::presets()).map(|entry| &entry.scheme);
     let mut stub = read(STUB);
     for name in schemes.clone().map(alias).collect::<BTreeSet<_>>() {
-        let start = format!("{name}: TypeAlias = Literal[");
+        let start = format!("type {name} = Literal[");
         let (before, rest) = stub.split_once(&start).unwrap();
         let (_, after) = rest.split_once(']').unwrap();
         let members = schemes.clone().filter(|scheme| alias(scheme) == name);

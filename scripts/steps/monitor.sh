@@ -123,24 +123,26 @@ run_services() {
 }
 
 step_hosts() {
-    local shops=$scratch/shops
+    local shops=$scratch/shops programs wheel
     ((EUID == 0)) || fail "the step hosts needs root, because its servers change their user"
     need_debian prometheus prometheus
     need_debian util-linux setpriv
     enter_redis
     build_with_tests
-    enter_python
+    build_wheel
+    # The Python in PATH may lie in a home folder, which the servers' user cannot read.
+    from_conda python=3.15
+    new_venv "$scratch/venv" "$programs/python" -r scripts/requirements.txt -r testing/apps/hosts/requirements.txt "$wheel"
+    PATH=$scratch/venv/bin:$PATH
     run ruff format --no-cache --line-length 120 --diff testing/apps/hosts
     run ruff check --no-cache --line-length 120 testing/apps/hosts
     mkdir "$shops"
     install_for_node "$shops"
     run npm exec --yes -- @biomejs/biome@2.6.13 lint --error-on-warnings --colors off testing/apps/hosts/*.mjs
 
-    local pip=(pip install --quiet --disable-pip-version-check --no-compile)
-    run "${pip[@]}" -c bindings/python/requirements.txt -r testing/apps/hosts/requirements.txt
     # Current versions of gunicorn have no eventlet worker.
     export GUNICORN_WITH_EVENTLET=$scratch/gunicorn
-    run "${pip[@]}" --no-deps --target "$GUNICORN_WITH_EVENTLET" gunicorn==23.0.0
+    run pip install --quiet --disable-pip-version-check --no-deps --target "$GUNICORN_WITH_EVENTLET" gunicorn==23.0.0
     PATH=$target_dir/debug:$PATH run timeout --foreground 2400 python -B testing/fleet/hosts.py "$shops" \
         "${IDGEN_TEST_HOSTS:-}"
 }

@@ -8,7 +8,7 @@ test("calls that wait for the clock are counted too", async () => {
   const ids = await Ids.open("sonyflake", { store: newFolder(), maxWait: 60_000 });
   // A tick has room for 256 ids. On a busy machine, a synchronous call can time out.
   let failures = 0;
-  for (let made = 0; made < 30_000; ) {
+  for (let made = 0; made < 30_000;) {
     try {
       ids.generate();
       made++;

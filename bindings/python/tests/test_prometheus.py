@@ -323,7 +323,8 @@ def test_a_child_that_missed_the_fork_hooks_publishes_at_exit_without_a_thread(p
 
 # Root can open any file, so it becomes another user, for whom files without permissions belong to somebody else.
 AS_A_USER = """
-import logging, tempfile, idgen._publisher
+# The other user may be unable to read the standard library, and pathlib imports glob lazily.
+import glob, logging, tempfile, idgen._publisher
 from pathlib import Path
 if os.geteuid() == 0:
     os.setuid(65534)

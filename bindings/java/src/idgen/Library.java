@@ -76,6 +76,7 @@ final class Library {
         }
     }
 
+    @SuppressWarnings("restricted")
     private static void loadFile(Path file, String key) throws IOException {
         String path = file.toFile().getCanonicalPath();
         System.load(path);

@@ -118,7 +118,9 @@ class Takeover(Scenario):
     def play(self) -> object:
         store = set_up(f"sqlite:{self.database.name}.db")
         run("idgen", "sequence", "from-leaf", self.address, "--store", store)
-        run("idgen", "sequence", "from-database", self.address, "invoices", "--column", "bills.number", "--store", store)
+        run(
+            "idgen", "sequence", "from-database", self.address, "invoices", "--column", "bills.number", "--store", store
+        )
         return sequences(store), self.database.schema()
 
 

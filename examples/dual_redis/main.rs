@@ -13,7 +13,7 @@ use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread;
 use std::time::Duration;
 
-use idgen::dual::{Backfill, Operator, Phase, PhaseError};
+use idgen::dual::{Backfill, BackfillError, Declaration, Operator, Phase, PhaseError};
 use idgen::prelude::*;
 
 use crate::instance::{Instance, Ledger, ORDERS};
@@ -105,7 +105,12 @@ fn migrate(main: &mut Instance<'_>, listeners: Vec<Sender<Phase>>) -> Result<(),
 
 fn backfill(Instance { ids, shop, .. }: &mut Instance<'_>) -> Result<(), Error> {
     let mut pass = Backfill::new(ids);
-    pass.run(shop, |_, _| ControlFlow::Continue(()))?;
+    while let Err(error) = pass.run(shop, |_, _| ControlFlow::Continue(())) {
+        let BackfillError::LoneNewId { .. } = error else { return Err(error.into()) };
+        // This program has kept its phase record and skipped no pass. So such a reference was
+        // cleared by an instance in `expanded`.
+        Operator::new().declare(shop, Declaration::LoneNewIdsWereCleared)?;
+    }
     println!("{:<12} {pass}", ids.phase());
     Ok(())
 }

@@ -50,7 +50,8 @@ pub enum Protection {
     OwnVersion,
     /// The first step after an import needs a clean pass.
     PassAfterImport,
-    /// After an import, a job stops at a reference with only a new id, until a pass was clean.
+    /// A job stops at a reference with only a new id, unless the operator declares it cleared. The
+    /// model's operator does so, except between an import and the next clean pass.
     StopAtLoneNewId,
 }
 
@@ -138,8 +139,8 @@ impl DualWrite {
         let direction =
             if to > record.phase { Protection::PassForwards } else { Protection::PassBackwards };
         let by_phase = record.phase.needs_clean_pass(to) && self.has(direction);
-        let by_import = record.is_imported
-            && has_backfill(record.phase)
+        let by_import = record.is_unproven
+            && (has_backfill(record.phase) || to == Phase::Contracted)
             && self.has(Protection::PassAfterImport);
 
         let has_settled = self.is_settled(record) || !self.has(Protection::SettledStep);

@@ -59,6 +59,8 @@ pub enum PhaseError {
         /// The requested phase.
         to: Phase,
     },
+    /// The step to `contracted` is refused, because no pass has been clean since the import.
+    Unproven,
     /// The backfill does not run in this phase.
     NoBackfill {
         /// The phase in which the backfill was attempted.
@@ -141,6 +143,10 @@ impl fmt::Display for PhaseError {
                 f,
                 "cannot go from {from} to {to} without a clean pass in {from}; call \
                  `Backfill::run` first"
+            ),
+            Self::Unproven => f.write_str(
+                "cannot go to contracted, because no pass has been clean since the import and \
+                 references may lack their new ids; go back to swapped, and call `Backfill::run`",
             ),
             Self::NoBackfill { phase } => {
                 write!(f, "the backfill runs from backfilling through swapped, not in {phase}")

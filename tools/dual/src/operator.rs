@@ -98,7 +98,8 @@ impl Operator {
     ///
     /// Then restart every instance and job, and declare
     /// [`NoEarlierProcessRuns`](Declaration::NoEarlierProcessRuns). From `backfilling` through
-    /// `swapped`, the first step needs a clean pass.
+    /// `swapped`, the first step needs a clean pass. From `old-writes-stopped`, roll back to
+    /// `swapped` for that pass.
     ///
     /// # Errors
     /// Returns the same errors as [`create`](Self::create).

@@ -46,7 +46,7 @@ pub enum Declaration {
     /// import. The record cannot settle until you declare this.
     NoEarlierProcessRuns,
     /// Each reference that has only a new id was cleared by the app, so the backfill may erase that
-    /// id. See [`BackfillError::LoneNewId`](crate::BackfillError::LoneNewId).
+    /// id until the phase changes. See [`BackfillError::LoneNewId`](crate::BackfillError::LoneNewId).
     LoneNewIdsWereCleared,
     /// The migration ends in `swapped`, which must be the current phase and settled. The record
     /// never moves again, and an instance that has read this needs no further refresh.
@@ -61,17 +61,20 @@ struct Marks {
     is_clean: bool,
     /// The operator has declared `swapped` final.
     is_final: bool,
-    /// This version was imported, so the passes that lead to its phase may have been skipped.
+    /// This version was imported.
     is_imported: bool,
     /// Processes that do not follow this record may still be running.
     is_unconfirmed: bool,
-    /// No pass has been clean since the import, so a reference with only a new id may be valid.
+    /// No pass has been clean since the import, so the passes that lead to this phase may have been
+    /// skipped.
     is_unproven: bool,
+    /// The operator has declared that the references with only a new id were cleared.
+    may_erase: bool,
 }
 
 impl Marks {
     /// Stored text: the name of each mark.
-    fn by_name(&mut self) -> [(&'static str, &mut bool); 6] {
+    fn by_name(&mut self) -> [(&'static str, &mut bool); 7] {
         [
             ("settled", &mut self.is_settled),
             ("clean", &mut self.is_clean),
@@ -79,6 +82,7 @@ impl Marks {
             ("imported", &mut self.is_imported),
             ("unconfirmed", &mut self.is_unconfirmed),
             ("unproven", &mut self.is_unproven),
+            ("erasing", &mut self.may_erase),
         ]
     }
 }
@@ -133,7 +137,7 @@ impl PhaseRecord {
     /// [`Backfill`](crate::Backfill) pass.
     #[must_use]
     pub fn needs_clean_pass(self, to: Phase) -> bool {
-        let follows_import = self.marks.is_imported && self.phase.has_backfill();
+        let follows_import = self.marks.is_unproven && self.phase.has_backfill();
         (self.phase.needs_clean_pass(to) || follows_import) && !self.marks.is_clean
     }
 
@@ -151,9 +155,9 @@ impl PhaseRecord {
         Self { phase, version: 1, limit_millis, marks }
     }
 
-    /// Returns `true` if a reference with only a new id may be valid even before `verified`.
-    pub(crate) fn is_unproven(self) -> bool {
-        self.marks.is_unproven
+    /// Returns `true` if a pass may take a reference with only a new id for a cleared one.
+    pub(crate) fn may_erase(self) -> bool {
+        self.marks.may_erase
     }
 
     /// Fails if the phase has changed since `earlier` was read, even if it has changed back.
@@ -214,6 +218,9 @@ impl PhaseRecord {
         if self.needs_clean_pass(to) {
             return Err(PhaseError::NeedsCleanPass { from: self.phase, to });
         }
+        if to == Phase::Contracted && self.marks.is_unproven {
+            return Err(PhaseError::Unproven);
+        }
 
         let marks = Marks { is_unproven: self.marks.is_unproven, ..Marks::default() };
         Ok(Self { phase: to, version: self.version.saturating_add(1), marks, ..self })
@@ -233,7 +240,7 @@ impl PhaseRecord {
     pub(crate) fn declared(mut self, fact: Declaration) -> Result<Self, PhaseError> {
         match fact {
             Declaration::NoEarlierProcessRuns => self.marks.is_unconfirmed = false,
-            Declaration::LoneNewIdsWereCleared => self.marks.is_unproven = false,
+            Declaration::LoneNewIdsWereCleared => self.marks.may_erase = true,
             Declaration::SwappedIsFinal => {
                 if self.phase != Phase::Swapped {
                     return Err(PhaseError::NotSwapped { phase: self.phase });
@@ -297,9 +304,11 @@ mod tests {
     fn the_stored_text_keeps_its_words() {
         let imported = PhaseRecord::imported(Phase::Swapped, 10_000);
         let confirmed = imported.declared(Declaration::NoEarlierProcessRuns).unwrap();
+        let erasing = confirmed.declared(Declaration::LoneNewIdsWereCleared);
         let ended = confirmed.marked_settled().marked_clean().declared(Declaration::SwappedIsFinal);
         for (record, marks) in [
             (imported, "imported unconfirmed unproven"),
+            (erasing.unwrap(), "imported unproven erasing"),
             (ended.unwrap(), "settled clean final imported"),
         ] {
             let text = format!("format=1 phase=swapped version=1 limit-ms=10000 {marks}");

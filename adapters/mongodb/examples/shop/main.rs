@@ -12,7 +12,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
-use idgen::dual::{Backfill, Declaration, Operator, Phase};
+use idgen::dual::{Backfill, BackfillError, Declaration, Operator, Phase};
 use idgen::prelude::*;
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -128,7 +128,13 @@ async fn backfill(
 ) -> Result<(), Error> {
     let mut pass =
         cursor.map_or_else(|| Backfill::new(ids), |cursor| Backfill::resume(ids, cursor));
-    pass.run_async(&mut shop.store, |_, _| async { ControlFlow::Continue(()) }).await?;
+    let go_on = |_, _| async { ControlFlow::Continue(()) };
+    while let Err(error) = pass.run_async(&mut shop.store, go_on).await {
+        let BackfillError::LoneNewId { .. } = error else { return Err(error.into()) };
+        // This program has kept its phase record and skipped no pass. So such a reference was
+        // cleared by an instance in `expanded`.
+        Operator::new().declare_async(&mut shop.store, Declaration::LoneNewIdsWereCleared).await?;
+    }
     println!("{:<12} {pass}", ids.phase());
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use idgen::dual::Backfill;
+use idgen::dual::{Backfill, Declaration, Operator};
 use idgen::prelude::*;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_mongodb::{BsonId, Fields, MongoStore};
@@ -79,6 +79,7 @@ async fn a_page_with_every_kind_of_repair_makes_few_requests() {
         _ => doc! { "_id": key, "buyer": key / 2 },
     };
     insert(&database, "orders", (0..1000).map(order)).await;
+    Operator::new().declare_async(&mut store, Declaration::LoneNewIdsWereCleared).await.unwrap();
     let ids = job::<i32>();
     for (most, erased) in [(13, 20), (4, 0)] {
         requests();

@@ -34,18 +34,17 @@ pub(super) struct Record {
     /// The ticks since the phase began, until it has settled.
     pub(super) age: u8,
     pub(super) is_clean: bool,
-    pub(super) is_imported: bool,
     /// No pass has been clean since the import.
     pub(super) is_unproven: bool,
 }
 
 impl Record {
     pub(super) fn at(phase: Phase) -> Self {
-        Self { phase, age: 0, is_clean: false, is_imported: false, is_unproven: false }
+        Self { phase, age: 0, is_clean: false, is_unproven: false }
     }
 
     pub(super) fn imported(phase: Phase) -> Self {
-        Self { is_imported: true, is_unproven: true, ..Self::at(phase) }
+        Self { is_unproven: true, ..Self::at(phase) }
     }
 }
 

@@ -26,9 +26,10 @@ pub enum BackfillError<E> {
         /// The record's location, formatted with `Debug`.
         record: String,
     },
-    /// A pass before `verified` found a reference with only a new id, and no pass has been clean
-    /// since the phase was imported. Such a reference is usually cleared, but it is valid if the app
-    /// was rolled back without its passes. The reference is unchanged, and its target has both ids.
+    /// A pass before `verified` found a reference with only a new id. An instance in `expanded` may
+    /// have cleared it. But it is valid if the app was in `swapped` or later, and then skipped the
+    /// passes of a rollback or lost its phase record. The reference is unchanged, and its target has
+    /// both ids.
     LoneNewId {
         /// The reference's location, formatted with `Debug`.
         reference: String,
@@ -75,10 +76,11 @@ impl<E: fmt::Display> fmt::Display for BackfillError<E> {
             ),
             Self::LoneNewId { reference } => write!(
                 f,
-                "the reference {reference} has only a new id, and the imported phase does not show \
-                 whether it was cleared; write it again with `set_reference`, or erase its new id. \
-                 Declare `LoneNewIdsWereCleared` only if the app never went back from swapped \
-                 without its clean passes, or valid references are lost"
+                "the reference {reference} has only a new id. If the phase record was created again \
+                 or restored, delete it and import the real phase. Otherwise write the reference \
+                 again with `set_reference`, or erase its new id if it was cleared. Declare \
+                 `LoneNewIdsWereCleared` only if the app never reached swapped, or left it with \
+                 its clean passes, or valid references are lost"
             ),
             Self::WrongCount { lookups, answers } => write!(
                 f,

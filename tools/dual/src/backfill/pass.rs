@@ -20,7 +20,7 @@ const MAX_PASSES: u32 = 10;
 /// marks the record, which lets the [`Operator`](crate::Operator) take the next step.
 ///
 /// All instances must write references with [`set_reference`](crate::Moment::set_reference). Before
-/// `verified`, a reference without an old id counts as cleared, so the pass erases its new id.
+/// `verified`, the pass [stops](BackfillError::LoneNewId) at a reference that has only a new id.
 ///
 /// Displaying a pass prints its [`totals`](Self::totals), followed by its first five dangling
 /// references.

@@ -2,7 +2,8 @@
 //!
 //! - A record only gains ids. Its own id is never erased or replaced.
 //! - Before `verified`, the old id of a reference decides, also by its absence. An instance in
-//!   `expanded` may have changed the old id and left the new one.
+//!   `expanded` may have changed the old id and left the new one. But a phase record that was lost
+//!   or restored can hide a later phase, so only a declaration lets a pass erase a lone new id.
 //! - From `verified` on, a reference only gains ids. An instance in `swapped` or later may have
 //!   written the new id alone.
 //!
@@ -69,7 +70,7 @@ where
     pub(super) async fn page(&mut self, page: &Page<S::Location, O, N>) -> Outcome<(), S::Error> {
         self.tally.progress.checked += (page.records.len() + page.references.len()) as u64;
         self.complete(&page.records).await?;
-        if self.old_decides() && self.record.is_unproven() {
+        if self.old_decides() && !self.record.may_erase() {
             self.refuse_lone_new_ids(&page.references).await?;
         }
         self.references(&page.references).await

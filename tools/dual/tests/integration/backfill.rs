@@ -34,6 +34,7 @@ fn repaired(phase: Phase, reference: Ids) -> Result<Ids, String> {
     let [blocking, asynchronous] = [false, true].map(|is_async| {
         let store = Memory::with(&[(ADA, reference), (GRACE, EMPTY)]);
         store.enter(phase);
+        store.allow_erasures();
         let ids = job();
         let mut pass = Backfill::new(&ids);
         let has_more = match is_async {

@@ -3,7 +3,7 @@
 use std::ops::ControlFlow::Continue;
 use std::pin::pin;
 
-use idgen_dual::{Backfill, BackfillError, Declaration, New, Operator, Phase, PhaseError};
+use idgen_dual::{Backfill, BackfillError, Declaration, New, Old, Operator, Phase, PhaseError};
 use idgen_testkit::block_on;
 
 use crate::memory::{EMPTY, Ids, Memory, Slow, both, clock, job, poll};
@@ -45,7 +45,8 @@ fn nothing_moves_until_the_earlier_processes_have_stopped() {
 #[test]
 fn from_backfilling_through_swapped_the_first_step_needs_a_clean_pass() {
     for phase in Phase::ALL {
-        for to in [phase.next(), phase.previous()].into_iter().flatten() {
+        let steps = [phase.next(), phase.previous()].into_iter().flatten();
+        for to in steps.filter(|to| *to != Phase::Contracted) {
             let mut store = &imported(phase, &[]);
             if (Phase::Backfilling..=Phase::Swapped).contains(&phase) {
                 let step = operator().set_phase(&mut store, to);
@@ -71,24 +72,45 @@ fn a_lone_new_id_stops_the_pass_until_the_reference_is_written_again() {
 }
 
 #[test]
-fn the_doubt_outlasts_a_step_and_ends_with_a_declaration() {
-    let mut store = &imported(Phase::DualWrite, &[(ADA, New(101).into())]);
-    operator().set_phase(&mut store, Phase::Backfilling).unwrap();
-    operator().settle(&mut store).unwrap();
-    assert!(matches!(run(store), Err(BackfillError::LoneNewId { .. })));
+fn the_old_ids_are_not_given_up_without_a_clean_pass() {
+    let mut store = &imported(Phase::OldWritesStopped, &[(Old(1).into(), Old(1).into())]);
+    let step = |mut store, to| {
+        operator().set_phase(&mut store, to)?;
+        operator().settle(&mut store)
+    };
+    assert!(matches!(step(store, Phase::Contracted), Err(PhaseError::Unproven)));
 
-    operator().declare(&mut store, Declaration::LoneNewIdsWereCleared).unwrap();
+    step(store, Phase::Swapped).unwrap();
+    let forwards = operator().set_phase(&mut store, Phase::OldWritesStopped);
+    assert!(matches!(forwards, Err(PhaseError::NeedsCleanPass { .. })));
     run(store).unwrap();
-    assert_eq!(store.get(0).reference, EMPTY);
+    step(store, Phase::OldWritesStopped).unwrap();
+    step(store, Phase::Contracted).unwrap();
+    assert_eq!(store.get(0).reference, both(1, 109));
 }
 
 #[test]
-fn the_doubt_also_ends_with_a_clean_pass() {
-    let store = imported(Phase::Backfilling, &[(ADA, EMPTY)]);
-    run(&store).unwrap();
-    store.records.borrow_mut().get_mut(&0).unwrap().reference = New(101).into();
-    run(&store).unwrap();
+fn a_record_that_hides_a_later_phase_erases_no_reference() {
+    // The reference is from `contracted`, and the record was created again or restored.
+    let store = Memory::with(&[(ADA, New(101).into())]);
+    for phase in [Phase::Backfilling, Phase::Backfilled, Phase::Constrained] {
+        store.enter(phase);
+        assert!(matches!(run(&store), Err(BackfillError::LoneNewId { .. })), "{phase}");
+        assert_eq!(store.get(0).reference, New(101).into());
+    }
+}
+
+#[test]
+fn a_declaration_allows_erasures_until_the_phase_changes() {
+    let mut store = &Memory::with(&[(ADA, New(101).into())]);
+    store.allow_erasures();
+    run(store).unwrap();
     assert_eq!(store.get(0).reference, EMPTY);
+
+    operator().set_phase(&mut store, Phase::Backfilled).unwrap();
+    operator().settle(&mut store).unwrap();
+    store.records.borrow_mut().get_mut(&0).unwrap().reference = New(101).into();
+    assert!(matches!(run(store), Err(BackfillError::LoneNewId { .. })));
 }
 
 #[test]

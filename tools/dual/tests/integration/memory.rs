@@ -12,8 +12,8 @@ use std::time::Duration;
 use idgen_core::UnixTime;
 use idgen_core::clock::ScriptedClock;
 use idgen_dual::{
-    AsyncBackfillStore, AsyncPhaseStore, BackfillStore, Dual, Either, Known, New, Old, Page, Phase,
-    PhaseRecord, PhaseStore, Stored,
+    AsyncBackfillStore, AsyncPhaseStore, BackfillStore, Declaration, Dual, Either, Known, New, Old,
+    Operator, Page, Phase, PhaseRecord, PhaseStore, Stored,
 };
 use idgen_testkit::SplitMix64;
 
@@ -85,6 +85,10 @@ impl Memory {
     pub(crate) fn enter(&self, phase: Phase) {
         let version = self.phase_record().map_or(1, |record| record.version() + 1);
         self.phase.replace(Some(settled(phase, version)));
+    }
+
+    pub(crate) fn allow_erasures(&self) {
+        Operator::new().declare(&mut &*self, Declaration::LoneNewIdsWereCleared).unwrap();
     }
 
     pub(crate) fn phase_record(&self) -> Option<PhaseRecord> {

@@ -73,6 +73,7 @@ fn a_pass_counts_erasures_and_names_five_dangling_references() {
     let mut records = Vec::from_iter((0..7).map(|id| (both(id, 100 + id), Old(50).into())));
     records[0].1 = New(101).into();
     let mut store = &Memory::with(&records);
+    store.allow_erasures();
     let ids = job();
     let mut pass = Backfill::new(&ids);
     while pass.next_page(&mut store).unwrap() {}
@@ -87,6 +88,7 @@ fn a_pass_counts_erasures_and_names_five_dangling_references() {
 fn the_report_includes_the_repairs_of_earlier_passes() {
     let mut store =
         &Memory::with(&[(Old(1).into(), Old(1).into()), (both(2, 102), New(102).into())]);
+    store.allow_erasures();
     let ids = job();
     let mut pass = Backfill::new(&ids);
     pass.run(&mut store, |_, _| Continue(())).unwrap();

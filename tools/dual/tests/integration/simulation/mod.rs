@@ -45,7 +45,7 @@ fn prop_no_operator_loses_a_reference_or_leads_it_to_another_record() {
         "an instance that missed a phase",
         "a lost record",
         "a restored record",
-        "a lone new id after an import",
+        "a lone new id",
         "the end in contracted",
         "the end in swapped",
     ] {

@@ -203,7 +203,7 @@ impl<'a> World<'a> {
 
     /// Writes each valid reference with only a new id again, and then declares the others cleared.
     pub(super) fn resolve_lone_new_ids(&mut self) {
-        self.events.insert("a lone new id after an import");
+        self.events.insert("a lone new id");
         if self.record.phase() >= Phase::Verified || self.is_restored {
             return;
         }
@@ -234,7 +234,9 @@ impl<'a> World<'a> {
             if self.record.needs_clean_pass(to) {
                 self.run_job()?;
             }
-            _ = self.operator().set_phase(&mut self.store, to);
+            if let Err(PhaseError::Unproven) = self.operator().set_phase(&mut self.store, to) {
+                _ = self.operator().set_phase(&mut self.store, Phase::Swapped);
+            }
             self.check()?;
         }
         Err(format!("the migration is stuck at {}", self.record))

@@ -51,10 +51,10 @@ fn of_entry(entry: &'static Entry) -> Subject {
     let bits = scheme.layout.node_bits();
     let numbered = bits > 0 && entry.needs_node();
     let end = scheme.timebase.map(|base| {
-        // Compute when the scheme runs out of time. UUIDv7 is a special case: its time field has 48
-        // bits, but our generators use only 44 of them.
-        let is_v7 = scheme.name.as_str() == UuidV7::NAME;
-        let counted = if is_v7 { &UuidV7::COUNTED } else { &scheme.layout };
+        // Compute when the scheme runs out of time. UUIDv7 and ULID are special cases: their time
+        // fields have 48 bits, but our generators use only 44 of them.
+        let ends_early = [UuidV7::NAME, Ulid::NAME].contains(&scheme.name.as_str());
+        let counted = if ends_early { &UuidV7::COUNTED } else { &scheme.layout };
         let last = u64::MAX >> (64 - counted.tick_bits());
         millis_of(base.time_of(last)) + millis_of_duration(base.tick())
     });

@@ -133,6 +133,7 @@ fn a_pass_waits_for_its_phase_to_settle() {
 #[test]
 fn a_job_takes_its_phase_from_the_record() {
     let store = Memory::with(&[(ADA, New(102).into()), (GRACE, EMPTY)]);
+    store.allow_erasures();
     let ids = Dual::open(|| 9, || 109, &mut &store).unwrap();
     store.enter(Phase::OldWritesStopped);
     let error = finish(&mut Backfill::new(&ids), &store).unwrap_err();
@@ -168,6 +169,7 @@ fn interrupt(store: &Memory, phase: Phase) {
 #[test]
 fn a_change_of_phase_within_a_page_prevents_its_writes() {
     let store = Memory::with(&[(ADA, New(102).into()), (GRACE, EMPTY)]);
+    store.allow_erasures();
     interrupt(&store, Phase::Swapped);
     assert_eq!(store.get(0).reference, New(102).into());
 }

@@ -87,7 +87,7 @@ step_shipped() {
     local wheel
     need_debian binutils objdump
     build_wheel
-    new_venv "$scratch/venv" python3 -c bindings/python/requirements.txt pytest pyinstaller==6.22.3 uwsgi==2.0.31 "$wheel"
+    new_venv "$scratch/venv" python3 -c bindings/python/requirements.txt pytest pyinstaller==6.22.3 pyuwsgi==2.0.31 "$wheel"
     PYTHONPYCACHEPREFIX=$scratch/cache run "$scratch/venv/bin/pytest" --quiet bindings/python/shipped
 }
 

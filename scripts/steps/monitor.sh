@@ -140,6 +140,8 @@ step_hosts() {
     install_for_node "$shops"
     run npm exec --yes -- @biomejs/biome@2.6.13 lint --error-on-warnings --colors off testing/apps/hosts/*.mjs
 
+    # This package still asks for an older Django.
+    run pip install --quiet --disable-pip-version-check --no-deps django-prometheus==2.5.0
     # Current versions of gunicorn have no eventlet worker.
     export GUNICORN_WITH_EVENTLET=$scratch/gunicorn
     run pip install --quiet --disable-pip-version-check --no-deps --target "$GUNICORN_WITH_EVENTLET" gunicorn==23.0.0

@@ -26,6 +26,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     }
 
     #[cfg(not(feature = "plain"))]
+    #[allow(deprecated, reason = "apps still call it, and it panics if there are two providers")]
     let _ = rustls::ClientConfig::builder();
     #[cfg(not(any(feature = "plain", feature = "ring")))]
     reqwest::Client::builder().build()?;

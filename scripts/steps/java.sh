@@ -120,7 +120,9 @@ java_benchmark() {
         -Dmdep.outputFile="$scratch/peers"
     libraries=$jar:$(<"$scratch/peers")
     run javac -processorpath "$libraries" -cp "$libraries" -d "$scratch/bench" bindings/java/bench/*.java
-    run java -cp "$libraries:$scratch/bench" bench.Rounds
+    need_idgen
+    run "$IDGEN_TEST_PROGRAM" sequence confirm --none-missing
+    run java --enable-native-access=ALL-UNNAMED -cp "$libraries:$scratch/bench" bench.Rounds
 }
 
 # Tests and measures the function for Spark. It needs SPARK_HOME, and a server in IDGEN_STORE.

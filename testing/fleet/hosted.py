@@ -141,7 +141,8 @@ class Uwsgi(Host):
         flags += " --ini=uwsgi.ini" if self.uses_idgen else " --enable-threads"
         environment = Path(str(shutil.which("python"))).parents[1]
         return (
-            f"uwsgi --virtualenv={environment} --module=with_django --http-socket=127.0.0.1:{self.port} "
+            f"uwsgi --binary-path={environment}/bin/python --virtualenv={environment} "
+            f"--module=with_django --http-socket=127.0.0.1:{self.port} "
             f"--master --processes=2 --die-on-term --disable-logging {flags}"
         )
 

@@ -14,9 +14,11 @@ with idgen.Ids("snowflake", max_wait=20) as ids:
 
 APP = """
 import sys, uuid
-import idgen
-
-print(f"is a UUID: {isinstance(idgen.uuid7(), uuid.UUID)}", file=sys.stderr, flush=True)
+try:
+    import idgen
+    print(f"is a UUID: {isinstance(idgen.uuid7(), uuid.UUID)}", file=sys.stderr, flush=True)
+except ImportError as error:
+    print(repr(error), file=sys.stderr, flush=True)
 application = print
 """
 
@@ -40,6 +42,6 @@ def test_a_second_interpreter_of_uwsgi_is_refused(tmp_path):
     command = [f"{sys.prefix}/bin/uwsgi", "--virtualenv", sys.prefix, "--socket", tmp_path / "socket"]
     command += ["--mount", "/one=one.py", "--mount", "/two=two.py", "--hook-post-app", "exit:0"]
     both = run(tmp_path, *command)
-    assert both.stderr.count("is a UUID: True") == 1 and "support subinterpreters" in both.stderr
+    assert both.stderr.count("is a UUID: True") == 1 and both.stderr.count("--single-interpreter") == 1
     single = run(tmp_path, *command, "--single-interpreter")
     assert single.stderr.count("is a UUID: True") == 2 and "ImportError" not in single.stderr

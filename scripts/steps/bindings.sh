@@ -101,8 +101,9 @@ enter_c() {
 }
 
 # compile_c SOURCE LINKER_ARGUMENT...: compiles with warnings denied, to $scratch/NAME.
+# Debian 12's GCC knows C23 only as c2x.
 compile_c() {
-    run cc -std=c23 -O2 -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -pthread -I "$scratch" \
+    run cc -std=c2x -O2 -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -pthread -I "$scratch" \
         $(pkg-config --cflags idgen) -o "$scratch/$(basename "$1" .c)" "$@"
 }
 

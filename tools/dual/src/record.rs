@@ -48,6 +48,9 @@ pub enum Declaration {
     /// Each reference that has only a new id was cleared by the app, so the backfill may erase that
     /// id until the phase changes. See [`BackfillError::LoneNewId`](crate::BackfillError::LoneNewId).
     LoneNewIdsWereCleared,
+    /// The store really has no records, so a pass that reads none is clean until the phase changes.
+    /// See [`BackfillError::NothingRead`](crate::BackfillError::NothingRead).
+    StoreIsEmpty,
     /// The migration ends in `swapped`, which must be the current phase and settled. The record
     /// never moves again, and an instance that has read this needs no further refresh.
     SwappedIsFinal,
@@ -70,11 +73,13 @@ struct Marks {
     is_unproven: bool,
     /// The operator has declared that the references with only a new id were cleared.
     may_erase: bool,
+    /// The operator has declared that the store has no records.
+    may_be_empty: bool,
 }
 
 impl Marks {
     /// Stored text: the name of each mark.
-    fn by_name(&mut self) -> [(&'static str, &mut bool); 7] {
+    fn by_name(&mut self) -> [(&'static str, &mut bool); 8] {
         [
             ("settled", &mut self.is_settled),
             ("clean", &mut self.is_clean),
@@ -83,6 +88,7 @@ impl Marks {
             ("unconfirmed", &mut self.is_unconfirmed),
             ("unproven", &mut self.is_unproven),
             ("erasing", &mut self.may_erase),
+            ("empty", &mut self.may_be_empty),
         ]
     }
 }
@@ -158,6 +164,11 @@ impl PhaseRecord {
     /// Returns `true` if a pass may take a reference with only a new id for a cleared one.
     pub(crate) fn may_erase(self) -> bool {
         self.marks.may_erase
+    }
+
+    /// Returns `true` if a pass that reads nothing may count as clean.
+    pub(crate) fn may_be_empty(self) -> bool {
+        self.marks.may_be_empty
     }
 
     /// Fails if the phase has changed since `earlier` was read, even if it has changed back.
@@ -241,6 +252,7 @@ impl PhaseRecord {
         match fact {
             Declaration::NoEarlierProcessRuns => self.marks.is_unconfirmed = false,
             Declaration::LoneNewIdsWereCleared => self.marks.may_erase = true,
+            Declaration::StoreIsEmpty => self.marks.may_be_empty = true,
             Declaration::SwappedIsFinal => {
                 if self.phase != Phase::Swapped {
                     return Err(PhaseError::NotSwapped { phase: self.phase });
@@ -305,10 +317,12 @@ mod tests {
         let imported = PhaseRecord::imported(Phase::Swapped, 10_000);
         let confirmed = imported.declared(Declaration::NoEarlierProcessRuns).unwrap();
         let erasing = confirmed.declared(Declaration::LoneNewIdsWereCleared);
+        let empty = confirmed.declared(Declaration::StoreIsEmpty);
         let ended = confirmed.marked_settled().marked_clean().declared(Declaration::SwappedIsFinal);
         for (record, marks) in [
             (imported, "imported unconfirmed unproven"),
             (erasing.unwrap(), "imported unproven erasing"),
+            (empty.unwrap(), "imported unproven empty"),
             (ended.unwrap(), "settled clean final imported"),
         ] {
             let text = format!("format=1 phase=swapped version=1 limit-ms=10000 {marks}");

@@ -34,6 +34,9 @@ pub enum BackfillError<E> {
         /// The reference's location, formatted with `Debug`.
         reference: String,
     },
+    /// A whole pass read no record and no reference. It does not count as clean, because the job
+    /// may be reading the wrong table or key prefix.
+    NothingRead,
     /// The store's `find_many` did not return one answer for each lookup.
     WrongCount {
         /// The number of lookups that were requested.
@@ -81,6 +84,10 @@ impl<E: fmt::Display> fmt::Display for BackfillError<E> {
                  again with `set_reference`, or erase its new id if it was cleared. Declare \
                  `LoneNewIdsWereCleared` only if the app never reached swapped, or left it with \
                  its clean passes, or valid references are lost"
+            ),
+            Self::NothingRead => f.write_str(
+                "the pass read no record; check that `page` reads the app's table or key prefix. \
+                 Declare `StoreIsEmpty` only if the app has no records, or their references are lost",
             ),
             Self::WrongCount { lookups, answers } => write!(
                 f,

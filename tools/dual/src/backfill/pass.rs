@@ -244,6 +244,11 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
 
         let is_last = page.next.is_none();
         if is_last && self.is_clean_so_far() {
+            // A job with a mistyped prefix or table finds nothing to repair either.
+            if self.progress().checked == 0 && !record.may_be_empty() {
+                return Err(BackfillError::NothingRead);
+            }
+
             let mark = |stored: PhaseRecord| {
                 stored.check_pass(record)?;
                 Ok(stored.marked_clean())

@@ -30,7 +30,8 @@ fn run(mut store: &Memory) -> Result<(), BackfillError<&'static str>> {
 
 #[test]
 fn nothing_moves_until_the_earlier_processes_have_stopped() {
-    let mut store = &Memory::default();
+    let mut store = &Memory::with(&[(ADA, EMPTY)]);
+    store.phase.take();
     operator().import(&mut store, Phase::Backfilling).unwrap();
     assert!(matches!(operator().settle(&mut store), Err(PhaseError::Unconfirmed)));
     assert!(matches!(run(store), Err(BackfillError::Phase(PhaseError::Unconfirmed))));
@@ -47,7 +48,7 @@ fn from_backfilling_through_swapped_the_first_step_needs_a_clean_pass() {
     for phase in Phase::ALL {
         let steps = [phase.next(), phase.previous()].into_iter().flatten();
         for to in steps.filter(|to| *to != Phase::Contracted) {
-            let mut store = &imported(phase, &[]);
+            let mut store = &imported(phase, &[(ADA, EMPTY)]);
             if (Phase::Backfilling..=Phase::Swapped).contains(&phase) {
                 let step = operator().set_phase(&mut store, to);
                 assert!(matches!(step, Err(PhaseError::NeedsCleanPass { .. })), "{phase} to {to}");

@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow::{Break, Continue};
 
-use idgen_dual::{Backfill, BackfillError, New, Old, Phase, PhaseError};
+use idgen_dual::{Backfill, BackfillError, Declaration, New, Old, Operator, Phase, PhaseError};
 
 use crate::memory::{EMPTY, Memory, both, job};
 
@@ -23,6 +23,21 @@ fn the_caller_sees_each_page_until_a_whole_pass_is_clean() {
     outcome.unwrap();
     assert_eq!(seen, [(0, false), (1, true), (1, false), (0, true), (0, false)]);
     pass.check(Phase::Backfilled).unwrap();
+}
+
+#[test]
+fn a_pass_that_reads_nothing_is_clean_only_by_declaration() {
+    let ids = job();
+    let mut store = &Memory::with(&[]);
+    let mut pass = Backfill::new(&ids);
+    let outcome = pass.run(&mut store, |_, _| Continue(()));
+    assert!(matches!(outcome, Err(BackfillError::NothingRead)));
+    assert!(pass.check(Phase::Backfilled).is_err());
+    assert!(Operator::new().set_phase(&mut store, Phase::Backfilled).is_err());
+
+    Operator::new().declare(&mut store, Declaration::StoreIsEmpty).unwrap();
+    pass.run(&mut store, |_, _| Continue(())).unwrap();
+    Operator::new().set_phase(&mut store, Phase::Backfilled).unwrap();
 }
 
 #[test]

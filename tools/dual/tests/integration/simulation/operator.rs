@@ -219,6 +219,10 @@ impl<'a> World<'a> {
         _ = self.operator().declare(&mut self.store, Declaration::LoneNewIdsWereCleared);
     }
 
+    pub(super) fn declare_empty(&mut self) {
+        _ = self.operator().declare(&mut self.store, Declaration::StoreIsEmpty);
+    }
+
     /// Whatever has happened, the guide's steps must still lead to the end.
     pub(super) fn finish(&mut self) -> Outcome {
         self.store.faults.take();

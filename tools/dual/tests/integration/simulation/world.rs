@@ -192,6 +192,7 @@ impl<'a> World<'a> {
             BackfillError::Phase(PhaseError::Changed) => _ = self.events.insert("a stale job"),
             BackfillError::Phase(PhaseError::Store(_)) => return Err(error.to_string()),
             BackfillError::LoneNewId { .. } => self.resolve_lone_new_ids(),
+            BackfillError::NothingRead => self.declare_empty(),
             BackfillError::Phase(_)
             | BackfillError::NoCleanPass { .. }
             | BackfillError::Store(BROKEN_BATCH | TIMED_OUT) => {}

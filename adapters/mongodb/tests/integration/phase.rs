@@ -25,6 +25,10 @@ async fn set_phase_alone(database: &Database, phase: &str) {
 async fn a_job_that_runs_too_late_erases_nothing() {
     let database = database().await;
     let mut store = prepared(&database, shop::<i32>(&database, "buyer", "buyerUuid"), 9).await;
+    let outcome = pass(&mut store).await;
+    assert!(matches!(outcome, Err(BackfillError::NothingRead)));
+
+    insert(&database, "customers", [doc! { "_id": 1, "uuid": UuidV7::generate().to_bson() }]).await;
     for phase in &Phase::ALL[Phase::Backfilled as usize..=Phase::OldWritesStopped as usize] {
         pass(&mut store).await.unwrap();
         step(&mut store, *phase).await.unwrap();

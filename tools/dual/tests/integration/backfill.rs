@@ -5,8 +5,8 @@ use std::ops::ControlFlow;
 use std::pin::pin;
 
 use idgen_dual::{
-    AsyncBackfillStore, AsyncPhaseStore, Backfill, BackfillError, Dual, Either, Fallible,
-    MemoryPhase, New, Old, Operator, Page, Phase, PhaseError, PhaseStore,
+    AsyncBackfillStore, AsyncPhaseStore, Backfill, BackfillError, Declaration, Dual, Either,
+    Fallible, MemoryPhase, New, Old, Operator, Page, Phase, PhaseError, PhaseStore,
 };
 use idgen_testkit::block_on;
 
@@ -251,6 +251,7 @@ fn a_task_with_a_backfill_can_move_to_another_thread() {
         for phase in [Phase::Expanded, Phase::DualWrite, Phase::Backfilling, Phase::Backfilled] {
             let record = operator.settle_async(&mut store, |_| ready(())).await.unwrap();
             if record.needs_clean_pass(phase) {
+                operator.declare_async(&mut store, Declaration::StoreIsEmpty).await.unwrap();
                 let mut cursors = Vec::new();
                 let save = |_, cursor| {
                     cursors.push(cursor);

@@ -8,14 +8,15 @@ use idgen_core::clock::Clock;
 use idgen_dual::{Backfill, Declaration, Operator, Phase, PhaseError};
 use idgen_testkit::block_on;
 
-use crate::memory::{LIMIT, Memory, Slow, clock, job, poll};
+use crate::memory::{EMPTY, LIMIT, Memory, Slow, both, clock, job, poll};
 
 fn operator() -> Operator {
     Operator::new().clock(clock())
 }
 
 fn store_in(phase: Phase) -> Memory {
-    let store = Memory::default();
+    let store = Memory::with(&[(both(1, 101), EMPTY)]);
+    store.phase.take();
     store.enter(phase);
     store
 }

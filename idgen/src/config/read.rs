@@ -8,7 +8,6 @@ use idgen_core::catalog::Settings;
 use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
 use idgen_core::{Name, Scheme, Timebase, UnixTime};
-use idgen_input::excerpt;
 use toml::{Table, Value};
 
 use super::{EPOCH_EXAMPLE, Fault, parse_duration, parse_epoch};
@@ -55,17 +54,14 @@ pub(super) fn document(text: &str, faults: &mut Faults) -> Option<Table> {
     match text.parse::<Table>() {
         Ok(document) => Some(document),
         Err(error) => {
-            // Write our own message, because the parser's message quotes the whole line, however
-            // long it is.
+            // Displaying `error` would quote the line. The file may be the wrong one, with a secret.
             let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
             let start = before.rfind('\n').map_or(0, |end| end + 1);
             let line = before.matches('\n').count() + 1;
             let column = before[start..].chars().count() + 1;
-            let quoted = excerpt(text[start..].lines().next().unwrap_or_default());
 
             let cause = error.message();
-            let message =
-                format!("invalid TOML at line {line}, column {column}: '{quoted}': {cause}");
+            let message = format!("invalid TOML at line {line}, column {column}: {cause}");
             faults.push(Fault::new("", message, SCHEME_EXAMPLE));
             None
         }

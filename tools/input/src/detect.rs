@@ -7,6 +7,8 @@
 
 use std::collections::VecDeque;
 
+use idgen_support::escape::excerpt;
+
 use crate::cells::Separator;
 use crate::column::Column;
 use crate::encoding::check_is_text;
@@ -25,7 +27,7 @@ use crate::stamp::{begins_log, may_have_fraction};
 use crate::table::Table;
 use crate::text::{Text, unmarked};
 use crate::time::looks_like_time;
-use crate::words::{contains_id, is_single, looks_like_id, only_id};
+use crate::words::{contains_id, is_header_of_names, is_single, looks_like_id, only_id};
 use crate::wrapper::bare;
 
 /// Number of lines that show the structure of most inputs. More are read only if these do not.
@@ -66,6 +68,7 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     }
     check_is_text(text.line_at(0)?.unwrap_or_default())?;
     if content == Content::Names && !has_selection {
+        check_first_name(text.line_at(0)?.unwrap_or_default(), options)?;
         return Ok(plain_lines(options));
     }
 
@@ -76,6 +79,16 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     let first = first.text.clone();
     check_is_text(first.as_bytes())?;
     Detector { head, first, options }.structure()
+}
+
+/// Fails if the first line of a list of names may be the header of a single column.
+fn check_first_name(line: &[u8], options: &Options) -> Result<(), Error> {
+    let line = String::from_utf8_lossy(unmarked(line));
+    let name = line.trim();
+    if is_header_of_names(name) && !options.is_exact {
+        return Err(Error::HeaderOrName(excerpt(name)));
+    }
+    Ok(())
 }
 
 /// Chooses the structure of an input that has at least one line.

@@ -30,6 +30,22 @@ pub(crate) fn is_id_name(name: &str) -> bool {
     is_camel_case || name.split(is_separator).any(is_name)
 }
 
+/// Whether the text is a usual header above names, such as `host`, `E-Mail` or `customer_id`.
+pub(crate) fn is_header_of_names(text: &str) -> bool {
+    const HEADERS: [&str; 16] = [
+        "address", "code", "domain", "email", "fqdn", "host", "hostname", "login", "mail", "name",
+        "path", "sku", "slug", "uri", "url", "username",
+    ];
+    let is_in_word = |letter: char| letter.is_alphabetic() || " _-".contains(letter);
+    if !text.chars().all(is_in_word) {
+        return false;
+    }
+
+    let last_word = text.rsplit([' ', '_', '-']).next().unwrap_or_default();
+    let is_usual = HEADERS.iter().any(|header| header.eq_ignore_ascii_case(last_word));
+    is_usual || text.ends_with("Name") || is_id_name(text)
+}
+
 /// Whether the word is more likely an id than a name, a date or an amount.
 pub(crate) fn looks_like_id(word: &str) -> bool {
     let is_date = matches!(word.as_bytes(), [_, _, _, _, b'-', _, _, b'-', ..]);

@@ -29,8 +29,8 @@ A name in a namespace has the same UUID everywhere. RFC 9562 defines the hashes:
 Names are hashed as UTF-8, regardless of the input encoding. Line endings and byte-order marks are \
 not part of any name. An empty line between names gives an empty line.
 
-A name is refused if it may differ from the value that you mean: for example NULL, a row of CSV, or a \
-name with spaces around it. Pass --exact to hash such names as they are written.
+A name is refused if it may differ from the value that you mean: for example NULL, a header, a row of \
+CSV, or a name with spaces around it. Pass --exact to hash such names as they are written.
 
 Exit codes:
   0  success
@@ -77,6 +77,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
 
     if arguments.names.is_empty() {
+        check_files(arguments)?;
         let mut all = |names: &[&Value]| {
             names.iter().map(|name| Ok(answers.for_name(name.text.as_bytes()))).collect()
         };
@@ -124,6 +125,28 @@ fn hash(arguments: &Arguments) -> Result<Hash, Failure> {
         ("uuid-v5", Some(namespace)) => Ok(Hash::V5(namespace)),
         (_, Some(namespace)) => Ok(Hash::V8(namespace)),
     }
+}
+
+/// Fails if the lines of a table would be hashed whole. Even a single column may have a header.
+fn check_files(Arguments { source, exact, .. }: &Arguments) -> Result<(), Failure> {
+    if *exact || source.selects() {
+        return Ok(());
+    }
+
+    let Some(table) = source.files().iter().find(|file| is_named_like_table(file)) else {
+        return Ok(());
+    };
+    Err(Failure::usage(format!(
+        "'{}' is ambiguous, because its first line may be a header or a name",
+        excerpt(&table.to_string_lossy())
+    ))
+    .tip("select the names with --column, or pass --exact to hash every line"))
+}
+
+/// Returns whether the file has the extension of CSV or TSV, also before another such as `.gz`.
+fn is_named_like_table(file: &Path) -> bool {
+    let name = file.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
+    name.split('.').skip(1).any(|extension| matches!(extension, "csv" | "tsv"))
 }
 
 /// Fails if a name on the command line is damaged, or was probably meant as a file or as the namespace.

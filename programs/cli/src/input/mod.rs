@@ -250,6 +250,7 @@ fn tip(error: &Error) -> Option<&'static str> {
         Error::Column { has_header: true, .. } => "select a column with --column NAME or NUMBER",
         Error::Column { .. } => "select a column with --column NUMBER, or a value with --key",
         Error::Header { .. } => "pass --header or --no-header, or the column's name with --column",
+        Error::HeaderOrName(_) => "pass the header to --column, or pass --exact to hash every line",
         Error::KeyOrColumn(_) => "to read the column, pass --column instead of --key",
         Error::Fraction => {
             "if they are a column, pass --valid-csv; otherwise replace the comma before them with a \

@@ -115,8 +115,9 @@ fn long_input_is_refused_with_its_beginning() {
     for command in ["inspect", "convert uuid hex", VERIFY, NAME, "validate in"] {
         assert!(expect(command, "7".repeat(2 << 20), 1, "the limit of").len() < 600, "{command}");
     }
-    for file in ["7".repeat(50_000), format!("[scheme]\nlike = '{}'", "x".repeat(50_000))] {
-        assert!(expect("validate in", file, 1, "…").len() < 1_000);
+    let long_value = format!("[scheme]\nlike = '{}'", "x".repeat(50_000));
+    for (file, part) in [("7".repeat(50_000), "column 50001"), (long_value, "…")] {
+        assert!(expect("validate in", file, 1, part).len() < 1_000);
     }
 }
 
@@ -125,7 +126,6 @@ fn control_characters_are_never_printed() {
     let text = "a\x1b]0;b\x07\u{9b}\u{202e}";
     for (command, code) in [
         ("inspect".into(), 1),
-        ("validate in".into(), 1),
         (format!("{VERIFY} --html out.html"), 1),
         (format!("{NAME} --json"), 1),
         (format!("{NAME} --json --exact"), 0),
@@ -135,6 +135,10 @@ fn control_characters_are_never_printed() {
         let shown = expect(&format!("{command} --color always"), text, code, "]0;b");
         assert!(!shown.contains(['\x07', '\u{9b}', '\u{202e}']), "{command}: {shown:?}");
     }
+
+    let file = "[scheme]\nlike = \"a\\u001b]0;b\\u0007\u{9b}\u{202e}\"";
+    let shown = expect("validate in --color always", file, 1, "]0;b");
+    assert!(!shown.contains(['\x07', '\u{9b}', '\u{202e}']), "{shown:?}");
 }
 
 #[test]

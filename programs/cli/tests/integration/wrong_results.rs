@@ -2,6 +2,7 @@
 //! that is read without a flag.
 
 use crate::input::expect;
+use crate::program::{Run, command};
 use crate::rows::run;
 
 const A: u64 = 1_724_551_110_456_397_824;
@@ -233,6 +234,49 @@ fn a_header_is_not_hashed_as_a_name() {
     assert_eq!(run(&format!("{by_number} --header"), "host,owner\na.example,Ann\n").ok(), uuid);
     assert_eq!(run(&format!("{by_number} --no-header"), "a.example,Ann\n").ok(), uuid);
     assert_eq!(run(&by_number, "host,id\na.example,7\n").ok(), uuid);
+}
+
+#[test]
+fn the_header_of_a_single_column_is_not_hashed() {
+    let uuid = run(NAME, "a.example\n").ok();
+    for header in ["host", "\u{feff}E-Mail", "customer_id", "UserName"] {
+        let names = format!("{header}\r\na.example\r\n");
+        expect(NAME, &names, 1, "pass the header to --column");
+
+        let column = header.trim_start_matches('\u{feff}');
+        assert_eq!(run(&format!("{NAME} --column {column}"), &names).ok(), uuid);
+        assert_eq!(run(&format!("{NAME} --exact"), &names).ok().lines().count(), 2);
+    }
+
+    for names in ["localhost\nhost\n", "id.example\nname\n", "Ann\nBob\n"] {
+        assert_eq!(run(NAME, names).ok().lines().count(), 2);
+    }
+}
+
+#[test]
+fn a_csv_file_of_names_needs_a_column() {
+    let folder = tempfile::tempdir().unwrap();
+    let hash = |file: &str, flags: &[&str]| {
+        let path = folder.path().join(file);
+        std::fs::write(&path, "city\nRome\n").unwrap();
+        command().args(NAME.split(' ')).args(flags).arg("--input").arg(path).run()
+    };
+
+    assert!(hash("cities.CSV", &[]).exits(2).text().contains("select the names with --column"));
+    assert_eq!(hash("cities.csv", &["--column", "city"]).ok(), run(NAME, "Rome\n").ok());
+    assert_eq!(hash("cities.csv", &["--exact"]).ok(), hash("csv.txt", &[]).ok());
+}
+
+#[test]
+fn validate_does_not_quote_a_line_that_may_be_a_secret() {
+    for file in
+        ["hunter2\n", "IDGEN_TOKEN=hunter2\n", "[tokens.app]\nsecret = \"hunter2\n[limit]\n"]
+    {
+        for flags in ["", " --json"] {
+            let printed = expect(&format!("validate ./in{flags}"), file, 1, "invalid TOML at line");
+            assert!(!printed.contains("hunter2"), "{printed}");
+        }
+    }
 }
 
 #[test]

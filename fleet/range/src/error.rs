@@ -190,8 +190,8 @@ impl Error {
             ),
             Self::Stopped { name, loss: loss @ Loss::Unconfirmed } => format!(
                 "there is no sequence '{name}'{searched}, and {loss}; check that this is the right \
-                 store, and if it has lost its data, run {recover}; only if it is new, run {}, or \
-                 numbers repeat",
+                 store; if it replaces another, bring that one's records with `idgen store move`; if \
+                 it has lost its data, run {recover}; only if it is new, run {}, or numbers repeat",
                 Remedy::Confirm.text(flag)
             ),
             Self::Stopped { name, loss } => {

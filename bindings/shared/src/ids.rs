@@ -364,6 +364,11 @@ impl Ids {
         if self.is_closed() {
             return false;
         }
+        if let Some(id) = self.0.ids.try_generate_word_untimed() {
+            *out = id;
+            return true;
+        }
+
         self.enlist();
         self.0.ids.try_generate_word().inspect(|&id| *out = id).is_ok()
     }

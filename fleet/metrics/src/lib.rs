@@ -74,7 +74,7 @@ pub use histogram::Histogram;
 pub use history::{Activity, History};
 pub use lease::LeaseSnapshot;
 #[doc(hidden)]
-pub use meter::{Call, OpenedGenerator};
+pub use meter::{Call, OpenedGenerator, Slots};
 pub use meter::{GeneratorSnapshot, Meter};
 pub use metered::Metered;
 pub use metrics::Metrics;

@@ -37,7 +37,8 @@ use crate::lock::lock;
 pub use call::Call;
 use pending::{PendingCall, PendingCalls};
 pub(crate) use registry::Meters;
-use sampling::{Slot, Slots};
+use sampling::Slot;
+pub use sampling::Slots;
 
 /// A meter remembers up to `RECENT` recent ids, and takes at most `RECENT_PER_CALL` of them from
 /// any one call.
@@ -119,6 +120,8 @@ struct Inner {
     registry: Option<Weak<Meters>>,
     /// The measurements of calls. A forked child starts from zero.
     calls: PerProcess<Calls>,
+    /// Counts the untimed calls of each thread.
+    slots: Slots,
     /// The lease's probe, namespace and voted scheme. A forked child inherits them.
     setup: Inherited<LeaseSetup>,
     /// The lease's state as reconstructed from its events. Used if no probe can be read.
@@ -130,8 +133,6 @@ struct Inner {
 struct Calls {
     /// Single-id calls that are not yet recorded in `state`.
     pending: PendingCalls,
-    /// Counts the untimed calls of each thread.
-    slots: Slots,
     state: Mutex<Measurements>,
 }
 
@@ -199,6 +200,7 @@ impl Meter {
             counts_calls: generator.counts_calls,
             registry,
             calls: PerProcess::new(),
+            slots: if generator.counts_calls { Slots::allocate() } else { Slots::default() },
             setup: Inherited::default(),
             events: PerProcess::new(),
         }));
@@ -316,19 +318,11 @@ impl Meter {
         Arc::as_ptr(&self.0).addr()
     }
 
-    /// Counts the id from `attempt` without timing it. `attempt` must never wait. If this returns
-    /// `None`, it has failed or was not called, and the caller makes a timed [`Call`].
+    /// Returns the counters of untimed calls. A handle keeps them, which saves a load for each id.
     #[doc(hidden)]
-    #[inline(always)]
-    pub fn untimed<I>(&self, attempt: impl FnOnce() -> Option<I>) -> Option<I> {
-        let slot = self.0.calls.existing()?.slots.own()?;
-        if !slot.has_grant() {
-            return None;
-        }
-
-        let id = attempt()?;
-        slot.count_untimed();
-        Some(id)
+    #[must_use]
+    pub fn slots(&self) -> Slots {
+        self.0.slots.clone()
     }
 
     /// The label without its suffix.
@@ -362,7 +356,7 @@ impl Meter {
 
     /// Records a timed call that returned one id. If the thread is busy, also grants it untimed calls.
     fn record_sample(&self, id: u128, time: CallTime, has_waited: bool) {
-        match self.0.calls.here().slots.claim() {
+        match self.0.slots.claim() {
             Some(slot) if !slot.has_grant() && slot.count_timed(time.second) => {
                 let mut state = self.state();
                 state.record(&[id], time);
@@ -417,7 +411,7 @@ impl Meter {
     /// Like `state`, but also records the untimed calls of all threads.
     fn complete_state(&self) -> MutexGuard<'_, Measurements> {
         let mut state = self.state();
-        for slot in self.0.calls.here().slots.iter() {
+        for slot in self.0.slots.iter() {
             state.collect(slot);
         }
         state

@@ -79,7 +79,7 @@ impl AnyIds {
     /// # Errors
     /// Returns the same errors as [`generate`](Self::generate).
     pub async fn generate_async(&self) -> Result<AnyId, GenerateError> {
-        match self.try_generate_word_now().or_else(|| self.untimed()) {
+        match self.try_generate_word_now().or_else(|| self.try_generate_word_untimed()) {
             Some(word) => Ok(self.id(word)),
             None => self.handle.word_async(None).await.map(|word| self.id(word)),
         }
@@ -324,8 +324,11 @@ impl AnyIds {
         Some(leased)
     }
 
+    /// The fast path of a measured handle. After `None`, make a call that the meter can time.
+    #[doc(hidden)]
     #[inline(always)]
-    fn untimed(&self) -> Option<u128> {
+    #[must_use]
+    pub fn try_generate_word_untimed(&self) -> Option<u128> {
         self.handle.untimed(
             #[inline(always)]
             |backend| {
@@ -338,13 +341,13 @@ impl AnyIds {
     #[cold]
     #[inline(never)]
     fn wait_for_word(&self) -> Result<u128, GenerateError> {
-        self.untimed().map_or_else(|| self.handle.word(None), Ok)
+        self.try_generate_word_untimed().map_or_else(|| self.handle.word(None), Ok)
     }
 
     #[cold]
     #[inline(never)]
     fn try_again(&self) -> Result<u128, Stall> {
-        self.untimed().map_or_else(|| self.handle.try_word(), Ok)
+        self.try_generate_word_untimed().map_or_else(|| self.handle.try_word(), Ok)
     }
 
     fn new(handle: Handle<AnyGenerator>, configured: Option<Arc<Succession>>) -> Self {

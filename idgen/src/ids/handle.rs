@@ -10,7 +10,7 @@ use idgen_core::hint::cold_path;
 use idgen_core::{FillError, GenerateError, Scheme, Stall};
 use idgen_lease::Leased;
 #[cfg(feature = "metrics")]
-use idgen_metrics::{Call, Meter};
+use idgen_metrics::{Call, Meter, Slots};
 
 use super::backend::{Backend, Element};
 use super::data::{Data, Values};
@@ -36,6 +36,7 @@ enum Route<G: ErasedGenerator + 'static> {
 struct Measured<G: ErasedGenerator + 'static> {
     backend: Backend<G>,
     meter: Meter,
+    slots: Slots,
 }
 
 impl<G: ErasedGenerator + 'static> Handle<G> {
@@ -103,7 +104,7 @@ impl<G: ErasedGenerator + 'static> Handle<G> {
     pub(super) fn untimed<I>(&self, attempt: impl FnOnce(&Backend<G>) -> Option<I>) -> Option<I> {
         #[cfg(feature = "metrics")]
         if let Route::Measured(measured) = &self.route {
-            return measured.meter.untimed(
+            return measured.slots.untimed(
                 #[inline(always)]
                 || attempt(&measured.backend),
             );
@@ -259,7 +260,7 @@ impl<G: ErasedGenerator + 'static> Handle<G> {
 impl<G: ErasedGenerator + 'static> Handle<G> {
     /// Returns a clone that reports to this meter, instead of to any earlier one.
     pub(super) fn with_meter(&self, meter: Meter) -> Self {
-        let measured = Measured { backend: self.backend().clone(), meter };
+        let measured = Measured { backend: self.backend().clone(), slots: meter.slots(), meter };
         Self { route: Route::Measured(Arc::new(measured)), ..*self }
     }
 

@@ -70,6 +70,23 @@ fn no_scheme_repeats_an_id_in_a_child() {
     assert!(schemes > idgen::catalog().len() / 2, "only {schemes} schemes have a generator");
 }
 
+/// The parent forks while its thread may count calls without timing them.
+#[cfg(feature = "metrics")]
+#[test]
+fn a_child_counts_only_its_own_ids() {
+    let ids =
+        Ids::<UuidV4>::from_env().unwrap().measured(&idgen::metrics::Metrics::new(), "orders");
+    let count_after = |calls: usize| {
+        assert!((0..calls).all(|_| ids.generate().is_ok()));
+        u128::from(ids.meter().unwrap().snapshot().history.total().count)
+    };
+
+    assert!((0..10_000).all(|_| ids.generate().is_ok()));
+    assert_eq!(in_child(|| vec![count_after(0), count_after(5_000)]), [0, 5_000]);
+    assert_eq!(in_child(|| vec![count_after(1), count_after(5_000)]), [1, 5_001]);
+    assert_eq!(count_after(0), 10_000);
+}
+
 #[track_caller]
 fn assert_distinct<const N: usize>(name: &str, makers: [Vec<u128>; N]) {
     let mut seen = HashMap::new();

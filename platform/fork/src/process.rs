@@ -79,14 +79,6 @@ impl<T> PerProcess<T> {
             .as_ref()
             .unwrap_or_else(|| unreachable!("it is empty only while it is dropped")))
     }
-
-    /// Returns this process's value, if it has been created. Unlike `here`, this call is inlined.
-    #[inline(always)]
-    #[must_use]
-    pub fn existing(&self) -> Option<&T> {
-        let now = generation();
-        self.0.iter().find(|own| own.born == now)?.value.as_ref()
-    }
 }
 
 impl<T: Default> PerProcess<T> {

@@ -7,11 +7,12 @@
 //! depend on its latency, so the quantiles are unbiased.
 //!
 //! **Invariant:** one thread at a time owns a slot, so its counter is exact without an atomic
-//! addition. No field guards other memory, so relaxed ordering is enough.
+//! addition. Only `generation` guards other memory, so relaxed ordering is enough for the rest.
 
 use core::cell::Cell;
 use core::sync::atomic::Ordering::{Acquire, Relaxed, Release};
 use core::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::Arc;
 
 use crate::clock::CallTime;
 use crate::collisions::hash;
@@ -21,8 +22,9 @@ const SLOTS: usize = 256;
 
 const TIMED_PER_SECOND: u64 = 256;
 
-/// A grant is below 2^8, so about one call in 128 is timed.
-const GRANT_BITS: u32 = 8;
+/// A grant is below the number of timed calls in this second, and below this limit. So a thread times
+/// about one call in 128 at first, and one in 512 from about 250,000 calls per second on.
+const GRANT_LIMIT: u64 = 1_024;
 
 /// Which slots have an owner. A thread has the same slot in every meter.
 static IS_OWNED: [AtomicBool; SLOTS] = [const { AtomicBool::new(false) }; SLOTS];
@@ -54,8 +56,10 @@ impl Drop for Owner {
     }
 }
 
-/// The slots of one meter.
-pub(super) struct Slots(Box<[Slot]>);
+/// The slots of one meter. A forked child inherits them, because looking up slots of its own
+/// would slow down every id.
+#[derive(Clone, Default)]
+pub struct Slots(Arc<[Slot]>);
 
 /// One thread's calls. The alignment keeps two slots out of one cache line.
 #[derive(Default)]
@@ -65,6 +69,9 @@ pub(super) struct Slot {
     untimed: AtomicU64,
     /// The value of `untimed` at which the grant is used up.
     granted: AtomicU64,
+    /// The fork generation of the process that has last collected the calls. Any other process has
+    /// inherited the slot, and must not count in it. It is written under the meter's lock.
+    generation: AtomicU64,
     /// How many of the untimed calls the history has. It is written under the meter's lock.
     collected: AtomicU64,
     /// The latency of the latest sample. It is written under the meter's lock.
@@ -74,16 +81,35 @@ pub(super) struct Slot {
     timed: AtomicU64,
 }
 
-impl Default for Slots {
-    fn default() -> Self {
-        Self((0..SLOTS).map(|_| Slot::default()).collect())
+impl core::fmt::Debug for Slots {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.debug_struct("Slots").finish_non_exhaustive()
     }
 }
 
 impl Slots {
+    /// Creates a slot for each thread. The default value has none.
+    pub(super) fn allocate() -> Self {
+        Self((0..SLOTS).map(|_| Slot::default()).collect())
+    }
+
+    /// Counts the id from `attempt` without timing it. `attempt` must never wait. If this returns
+    /// `None`, it has failed or was not called, and the caller makes a timed [`Call`](crate::Call).
+    #[inline(always)]
+    pub fn untimed<I>(&self, attempt: impl FnOnce() -> Option<I>) -> Option<I> {
+        let slot = self.own()?;
+        if !slot.has_grant() {
+            return None;
+        }
+
+        let id = attempt()?;
+        slot.count_untimed();
+        Some(id)
+    }
+
     /// Returns this thread's slot, if it has one.
     #[inline(always)]
-    pub(super) fn own(&self) -> Option<&Slot> {
+    fn own(&self) -> Option<&Slot> {
         self.0.get(INDEX.get())
     }
 
@@ -101,11 +127,13 @@ impl Slot {
     /// Returns whether the next call may go untimed.
     #[inline(always)]
     pub(super) fn has_grant(&self) -> bool {
-        self.untimed.load(Relaxed) < self.granted.load(Relaxed)
+        // This pairs with the store in `collect`, so a child counts only after its parent's calls.
+        self.generation.load(Acquire) == idgen_fork::generation()
+            && self.untimed.load(Relaxed) < self.granted.load(Relaxed)
     }
 
     #[inline(always)]
-    pub(super) fn count_untimed(&self) {
+    fn count_untimed(&self) {
         self.untimed.store(self.untimed.load(Relaxed) + 1, Relaxed);
     }
 
@@ -126,15 +154,20 @@ impl Slot {
 
         // A fixed grant could keep step with a pattern in the calls, such as the ticks.
         let untimed = self.untimed.load(Relaxed);
-        let calls = hash((sample.order ^ untimed).into()) >> (u64::BITS - GRANT_BITS);
-        self.granted.store(untimed + calls, Relaxed);
+        let random = hash((sample.order ^ untimed).into()) >> 32;
+        let limit = self.timed.load(Relaxed).min(GRANT_LIMIT);
+        self.granted.store(untimed + random % limit, Relaxed);
     }
 
     /// Returns the number of untimed calls since this was last called, and their latency.
     pub(super) fn collect(&self) -> (u64, u64) {
         let untimed = self.untimed.load(Relaxed);
-        let calls = untimed - self.collected.load(Relaxed);
+        let generation = idgen_fork::generation();
+        let is_inherited = self.generation.load(Relaxed) != generation;
+        let calls = if is_inherited { 0 } else { untimed - self.collected.load(Relaxed) };
+
         self.collected.store(untimed, Relaxed);
+        self.generation.store(generation, Release);
         (calls, self.nanos.load(Relaxed))
     }
 }

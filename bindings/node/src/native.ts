@@ -50,6 +50,7 @@ export interface NativeScheme {
 
 export interface NativeSequence {
   tryTake(count: number): bigint[] | null;
+  tryTakeTexts(count: number): string[] | null;
   take(count: number): Promise<bigint[]>;
   takeTexts(count: number): Promise<string[]>;
   close(): Promise<void>;

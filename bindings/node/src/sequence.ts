@@ -77,8 +77,7 @@ export class Sequence<T extends string | bigint = string> implements AsyncDispos
   }
 
   #fromMemory(size: number): (string | bigint)[] | null {
-    const numbers = this.#native.tryTake(size);
-    return numbers && (this.#isBigint ? numbers : numbers.map(String));
+    return this.#isBigint ? this.#native.tryTake(size) : this.#native.tryTakeTexts(size);
   }
 
   /**

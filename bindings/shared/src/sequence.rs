@@ -8,7 +8,7 @@ use std::time::Duration;
 use idgen::clock::{Clock, SystemClock};
 use idgen::lease::PerProcess;
 use idgen::metrics::WatchedSequence;
-use idgen::sequence::{self, Options, Sequences, Texts};
+use idgen::sequence::{self, Options, Sequences};
 use idgen::{ErrorKind, OpenError, Place};
 
 use crate::advice::Advice;
@@ -126,12 +126,7 @@ impl Sequence {
     #[must_use]
     #[inline]
     pub fn try_take(&self, count: u64) -> Option<Run> {
-        if self.is_closed() {
-            return None;
-        }
-        // In a forked child, this call can reserve numbers in the background.
-        self.0.listed.ensure(&self.0);
-        self.0.sequence.try_take(count)
+        self.if_open()?.try_take_numbers(count)
     }
 
     /// Puts back the last `unused` numbers from this method's previous result, and takes up to
@@ -165,11 +160,11 @@ impl Sequence {
         })
     }
 
-    /// Takes `count` numbers as strings if they are in memory, and the sequence is a plain one. After
-    /// `None`, call [`take_texts`](Self::take_texts).
+    /// Takes `count` numbers as strings if they are in memory. After `None`, call
+    /// [`take_texts`](Self::take_texts).
     #[must_use]
     pub fn try_take_texts(&self, count: usize) -> Option<Vec<String>> {
-        Some(Texts::from(self.try_take(count as u64)?).iter().collect())
+        Some(self.if_open()?.try_take_texts(count as u64)?.iter().collect())
     }
 
     /// Takes `count` numbers as strings. A dated sequence has only strings, such as
@@ -202,18 +197,22 @@ impl Sequence {
         Arc::strong_count(&self.0) == 1
     }
 
+    #[inline]
+    fn if_open(&self) -> Option<&sequence::Sequence> {
+        if self.is_closed() {
+            return None;
+        }
+        // In a forked child, the caller can reserve numbers in the background.
+        self.0.listed.ensure(&self.0);
+        Some(&self.0.sequence)
+    }
+
     fn asking<T: Send + 'static>(
         &self,
         ask: impl FnOnce(&sequence::Sequence) -> Result<T, Error> + Send + 'static,
     ) -> Pending<T> {
         let this = self.clone();
-        Pending::blocking(move || {
-            if this.is_closed() {
-                return Err(Error::closed());
-            }
-            this.0.listed.ensure(&this.0);
-            ask(&this.0.sequence)
-        })
+        Pending::blocking(move || ask(this.if_open().ok_or_else(Error::closed)?))
     }
 }
 

@@ -38,6 +38,11 @@ impl NativeSequence {
     }
 
     #[napi(catch_unwind)]
+    pub fn try_take_texts(&self, count: i64) -> Option<Vec<String>> {
+        self.slot.get().ok()?.try_take_texts(batch_size(count).ok()?)
+    }
+
+    #[napi(catch_unwind)]
     pub fn take<'env>(&self, env: &'env Env, count: i64) -> napi::Result<Object<'env>> {
         self.slot.promise(env, |sequence| Ok(sequence.take(batch_size(count)? as u64)), numbers)
     }

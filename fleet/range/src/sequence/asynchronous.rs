@@ -26,7 +26,7 @@ impl Sequence {
     /// # Errors
     /// As for `take`.
     pub async fn take_async(&self, count: u64) -> Result<Run, Error> {
-        match self.try_take(count) {
+        match self.try_take_numbers(count) {
             Some(run) => Ok(run),
             None => self.on_worker(move |sequence| sequence.take(count)).await,
         }
@@ -38,8 +38,8 @@ impl Sequence {
     /// # Errors
     /// As for `take`.
     pub async fn take_texts_async(&self, count: u64) -> Result<Texts, Error> {
-        match self.try_take(count) {
-            Some(run) => Ok(run.into()),
+        match self.try_take_texts(count) {
+            Some(texts) => Ok(texts),
             None => self.on_worker(move |sequence| sequence.take_texts(count)).await,
         }
     }

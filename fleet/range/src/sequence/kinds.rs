@@ -11,6 +11,7 @@ use crate::grant::Grant;
 use crate::kind::Kind;
 use crate::ledger::Request;
 use crate::local::{Local, now};
+use crate::run::Run;
 use crate::texts::Texts;
 
 impl Sequence {
@@ -35,6 +36,43 @@ impl Sequence {
 
         let (grant, local) = self.take_grant(local, count)?;
         grant.texts(&local.record.kind)
+    }
+
+    /// Like [`take_texts`](Self::take_texts), but returns `None` instead of waiting for the store.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn try_take_texts(&self, count: u64) -> Option<Texts> {
+        check_count(count).ok()?;
+        let mut local = self.lock();
+        if local.record.kind.is_plain() {
+            drop(local);
+            return self.try_take(count).map(Texts::from);
+        }
+
+        self.try_grant(&mut local, count)?.texts(&local.record.kind).ok()
+    }
+
+    /// Like [`try_take`](Self::try_take), but also takes the numbers of a cycle.
+    #[doc(hidden)]
+    #[must_use]
+    #[inline]
+    pub fn try_take_numbers(&self, count: u64) -> Option<Run> {
+        self.try_take(count).or_else(|| self.try_take_from_cycle(count))
+    }
+
+    #[cold]
+    fn try_take_from_cycle(&self, count: u64) -> Option<Run> {
+        check_count(count).ok()?;
+        let mut local = self.lock();
+        let Kind::Cycle { .. } = local.record.kind else { return None };
+        Some(self.try_grant(&mut local, count)?.run)
+    }
+
+    /// Takes numbers from the expiring buffer, if it has enough.
+    fn try_grant(&self, local: &mut Local, count: u64) -> Option<Grant> {
+        let grant = local.expiring.take(count, self.0.ledger.clock.monotonic())?;
+        note_issued(local, &grant);
+        Some(grant)
     }
 
     /// Takes numbers from the expiring buffer, or else from the store. Returns with the lock held.
@@ -84,8 +122,12 @@ impl Sequence {
             break local.expiring.take_and_keep_rest(grant, count);
         };
 
-        local.pace.issued += count;
-        local.last = Some(grant.run.last());
+        note_issued(&mut local, &grant);
         Ok((grant, local))
     }
+}
+
+fn note_issued(local: &mut Local, grant: &Grant) {
+    local.pace.issued += grant.run.count;
+    local.last = Some(grant.run.last());
 }

@@ -24,7 +24,9 @@ fn store_with(high: u64) -> Arc<Store> {
 }
 
 fn take(process: &Sequences, count: u64) -> Result<u64, Error> {
-    Ok(process.open("codes")?.take(count)?.first)
+    // The language packages first try the buffer.
+    let codes = process.open("codes")?;
+    Ok(codes.try_take_numbers(count).map_or_else(|| codes.take(count), Ok)?.first)
 }
 
 #[track_caller]
@@ -166,6 +168,11 @@ fn a_quiet_process_wastes_no_number_and_a_busy_one_seldom_writes() {
     let before = store.state().writes;
     assert!((0..10_000).all(|_| take(&process, 1).is_ok()));
     assert!(store.state().writes - before < 100);
+
+    let codes = process.open("codes").unwrap();
+    assert_eq!(codes.try_take_numbers(1).map(|run| run.first), Some(10_100));
+    store.pass(20);
+    assert_eq!(codes.try_take_numbers(1), None);
 }
 
 #[test]

@@ -33,7 +33,10 @@ fn daily(zone: &str, start: i64) -> Arc<Store> {
 }
 
 fn take(process: &Sequences, count: u64) -> Result<Vec<String>, Error> {
-    Ok(process.open("bills")?.take_texts(count)?.iter().collect())
+    // The language packages first try the buffer.
+    let bills = process.open("bills")?;
+    let texts = bills.try_take_texts(count).map_or_else(|| bills.take_texts(count), Ok)?;
+    Ok(texts.iter().collect())
 }
 
 fn one(process: &Sequences) -> String {
@@ -181,6 +184,23 @@ fn set_and_a_move_keep_the_period() {
     store.move_to(&next).unwrap();
     assert!(matches!(take(&process, 1), Err(Error::Moved)));
     assert_eq!(one(&next.process()), "20261231-50");
+}
+
+#[test]
+fn a_busy_process_has_texts_in_memory_until_they_expire() {
+    let store = daily("UTC", NEW_YEAR);
+    let process = store.process();
+    let bills = process.open("bills").unwrap();
+    assert!(bills.try_take_texts(1).is_none());
+
+    bills.take_texts(80).unwrap();
+    bills.take_texts(1).unwrap();
+    assert_eq!(Vec::from_iter(bills.try_take_texts(1).unwrap().iter()), ["20261231-82"]);
+    assert_eq!((bills.try_take_numbers(1), bills.last()), (None, Some(82)));
+    assert!(bills.try_take_texts(0).is_none());
+
+    store.pass(60);
+    assert!(bills.try_take_texts(1).is_none());
 }
 
 #[test]

@@ -76,8 +76,16 @@ pub(crate) fn read(id: &Bound<'_, PyAny>, scheme: &Scheme) -> Result<u128> {
     if let Ok(text) = id.cast::<PyString>() {
         return Ok(scheme.parse(&text.to_string_lossy(), None)?);
     }
-    if id.is_instance(uuid_class(id.py())?.class.bind(id.py()))? {
-        return Ok(id.getattr("int")?.extract()?);
+    // The checks below take several times as long as the rest of a call.
+    if id.is_exact_instance_of::<PyInt>()
+        && let Ok(number) = id.extract::<u64>()
+    {
+        return Ok(number.into());
+    }
+
+    let uuid = uuid_class(id.py())?;
+    if id.is_instance(uuid.class.bind(id.py()))? {
+        return Ok(id.getattr(&uuid.int)?.extract()?);
     }
 
     // NumPy's integers have `__index__`. A float has lost digits.

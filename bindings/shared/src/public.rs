@@ -47,7 +47,7 @@ impl PublicIds {
     /// # Errors
     /// Returns an error if the number is not a valid id of the scheme.
     pub fn encode(&self, id: u128) -> Result<String, Error> {
-        Ok(self.ids.encode_as(&self.scheme.of(id)?, id))
+        self.scheme.with_scheme_of(id, |scheme| self.ids.encode_as(scheme, id))
     }
 
     /// Decrypts a public string. The id may belong to the scheme's predecessor.
@@ -60,7 +60,7 @@ impl PublicIds {
             _ => self.ids.decode(text),
         };
         id.ok()
-            .filter(|&id| self.scheme.of(id).is_ok())
+            .and_then(|id| self.scheme.with_scheme_of(id, |_| id).ok())
             .ok_or_else(|| Error::invalid(public::Error::Text))
     }
 }

@@ -95,7 +95,8 @@ impl Scheme {
     /// If the text is not an id of the scheme.
     pub fn parse(&self, text: &str, form: Option<Form>) -> Result<u128, Error> {
         // After a layout change, each scheme owns a range of ids.
-        if let Some(id) = self.succession.and_then(|both| both.parse_in_range(text, form)) {
+        if let Some(id) = self.succession.as_ref().and_then(|both| both.parse_in_range(text, form))
+        {
             return Ok(id);
         }
 
@@ -115,8 +116,7 @@ impl Scheme {
     /// # Errors
     /// If the number is not an id of the scheme.
     pub fn format(&self, id: u128, form: Option<Form>) -> Result<TextBuf, Error> {
-        let scheme = self.of(id)?;
-        Ok(scheme.format_as(id, form.unwrap_or(scheme.text)))
+        self.with_scheme_of(id, |scheme| scheme.format_as(id, form.unwrap_or(scheme.text)))
     }
 
     /// Decodes an id into its fields.
@@ -124,7 +124,7 @@ impl Scheme {
     /// # Errors
     /// If the number is not an id of the scheme, or of the one that it has replaced.
     pub fn inspect(&self, id: u128) -> Result<Inspection, Error> {
-        let scheme = self.of(id)?;
+        let scheme = self.with_scheme_of(id, |scheme| *scheme)?;
 
         // An id outside both ranges may be from a scheme that came before the predecessor.
         if let Some(succession) = self.succession
@@ -186,7 +186,7 @@ impl Scheme {
     /// # Errors
     /// If the number is not an id of the scheme.
     pub fn to_bytes(&self, id: u128) -> Result<Vec<u8>, Error> {
-        self.of(id).map(|_| id.to_be_bytes()[usize::from(16 - self.bits() / 8)..].to_vec())
+        self.with_scheme_of(id, |_| id.to_be_bytes()[usize::from(16 - self.bits() / 8)..].to_vec())
     }
 
     /// Reads the result of [`to_bytes`](Self::to_bytes).
@@ -204,7 +204,7 @@ impl Scheme {
         }
 
         let id = bytes.iter().fold(0, |id, &byte| id << 8 | u128::from(byte));
-        self.of(id).map(|_| id)
+        self.with_scheme_of(id, |_| id)
     }
 
     /// An id with this time, whose other bits are random. Ids of one tick have no order.
@@ -229,10 +229,25 @@ impl Scheme {
         Ok(idgen::instagram::hash_of_key(key) & field.max())
     }
 
-    /// Returns the scheme that decodes this id.
-    pub(crate) fn of(&self, id: u128) -> Result<idgen::Scheme, Error> {
-        let scheme = self.succession.and_then(|both| both.scheme_of(id)).unwrap_or(self.scheme);
-        scheme.layout.check(id).map(|()| scheme).map_err(Error::invalid)
+    /// Checks an id, and passes the scheme that decodes it to `call`.
+    #[inline]
+    pub(crate) fn with_scheme_of<R>(
+        &self,
+        id: u128,
+        call: impl FnOnce(&idgen::Scheme) -> R,
+    ) -> Result<R, Error> {
+        // Copying a scheme takes longer than formatting an id, so the usual case borrows it.
+        let of_range;
+        let scheme = match &self.succession {
+            Some(both) => {
+                of_range = both.scheme_of(id).unwrap_or(self.scheme);
+                &of_range
+            }
+            None => &self.scheme,
+        };
+
+        scheme.layout.check(id).map_err(Error::invalid)?;
+        Ok(call(scheme))
     }
 }
 

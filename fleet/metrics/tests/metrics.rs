@@ -176,7 +176,7 @@ fn latency_includes_the_wait_for_the_next_tick() {
 /// Makes one call as a measured handle does. Returns whether it was timed.
 fn call(process: &Process, id: u64, took: Duration, waits: bool) -> bool {
     let attempt = || (!waits).then(|| process.clock.advance(took));
-    if process.meter.untimed(attempt).is_some() {
+    if process.meter.slots().untimed(attempt).is_some() {
         return false;
     }
 
@@ -199,7 +199,7 @@ fn sampling_shows_every_wait_and_keeps_the_shares_of_the_other_calls() {
         };
         timed += u32::from(call(&process, id, Duration::from_nanos(nanos), waits));
     }
-    assert!((2_000..6_000).contains(&timed), "{timed}");
+    assert!((1_000..3_000).contains(&timed), "{timed}");
 
     let total = process.meter.snapshot().history.total();
     let used_buckets = total.latency.buckets().filter(|&(_, count)| count > 0);

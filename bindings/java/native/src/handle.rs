@@ -64,19 +64,23 @@ impl Address {
     }
 
     pub(crate) fn scheme(&self) -> Result<Scheme, Error> {
-        self.with_scheme(|scheme| Ok(*scheme))
+        match self.handle() {
+            Handle::Scheme(scheme) => Ok(**scheme),
+            Handle::Public(ids) => Ok(ids.scheme),
+            _ => Ok(self.ids()?.get()?.scheme()),
+        }
     }
 
-    /// Runs a call on the scheme, which is too large to copy for each id.
+    /// Runs a call on the scheme, unless that needs a lock.
     #[inline]
-    pub(crate) fn with_scheme<R>(
+    pub(crate) fn if_scheme_is_ready<R>(
         &self,
-        call: impl FnOnce(&Scheme) -> Result<R, Error>,
-    ) -> Result<R, Error> {
+        call: impl FnOnce(&Scheme) -> Option<R>,
+    ) -> Option<R> {
         match self.handle() {
             Handle::Scheme(scheme) => call(scheme),
             Handle::Public(ids) => call(&ids.scheme),
-            _ => call(&self.ids()?.get()?.scheme()),
+            _ => self.if_busy_ids(|ids| call(&ids.scheme())),
         }
     }
 

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
-use idgen_binding::{Error, Ids, Options, guard};
+use idgen_binding::{Error, Ids, Options};
 use jni::objects::{JClass, JLongArray, JString};
 use jni::sys::{jboolean, jint, jlong};
 use jni::{Env, EnvUnowned, jni_mangle};
@@ -13,7 +13,6 @@ use crate::call::{
     Failure, Strings, halves, longs, optional_text, run, strings, text, wait, whole,
 };
 use crate::handle::{Address, Handle};
-use crate::scratch::Scratch;
 use crate::slot::Slot;
 
 /// A negative `node` or `max_wait_nanos` means the default.
@@ -62,20 +61,9 @@ pub fn ids_for_test(
 
 #[jni_mangle("idgen.Native")]
 pub fn next_long(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address) -> jlong {
-    next(env, ids, |_, id| halves(id)[1])
+    run(env, |env| Ok(halves(next(env, &ids.ids()?.get()?)?)[1]))
 }
 
-/// Returns the low half, and writes the high half to `scratch`.
-#[jni_mangle("idgen.Native")]
-pub fn next_wide(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, scratch: Scratch) -> jlong {
-    next(env, ids, move |_, id| {
-        let [high, low] = halves(id);
-        scratch.write(&high.to_ne_bytes());
-        low
-    })
-}
-
-/// Returns the halves, for a caller that has found no free slot of `Scratch`.
 #[jni_mangle("idgen.Native")]
 pub fn next_halves<'local>(
     env: EnvUnowned<'local>,
@@ -83,15 +71,26 @@ pub fn next_halves<'local>(
     ids: Address,
 ) -> JLongArray<'local> {
     run(env, |env| {
-        let id = wait(env, ids.ids()?.get()?.generate())?;
+        let id = next(env, &ids.ids()?.get()?)?;
         longs(env, &halves(id))
     })
 }
 
-/// Writes the text to `scratch`, and returns its length.
 #[jni_mangle("idgen.Native")]
-pub fn next_text(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, scratch: Scratch) -> jint {
-    next(env, ids, move |ids, id| scratch.write_text(&ids.text(id)))
+pub fn next_text<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    ids: Address,
+) -> JString<'local> {
+    run(env, |env| {
+        let ids = ids.ids()?.get()?;
+        let id = next(env, &ids)?;
+        Ok(env.new_string(ids.text(id).as_str())?)
+    })
+}
+
+fn next(env: &mut Env<'_>, ids: &Ids) -> Result<u128, Failure> {
+    ids.try_generate().map_or_else(|| wait(env, ids.generate()), Ok)
 }
 
 #[jni_mangle("idgen.Native")]
@@ -225,40 +224,4 @@ pub fn can_generate(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address) -> jboolea
 #[jni_mangle("idgen.Native")]
 pub fn clock_gap_millis(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address) -> jlong {
     run(env, |_| Ok(ids.ids()?.get()?.clock_gap_millis()?))
-}
-
-/// Generates an id and converts it. A pinned handle that has an id available takes no lock.
-#[inline(always)]
-fn next<T: Default>(
-    env: EnvUnowned<'_>,
-    ids: Address,
-    convert: impl Fn(&Ids, u128) -> T + Copy,
-) -> T {
-    // This attempt returns no `Error`, because that would be passed through memory. If it fails or
-    // panics, `next_with_lock` tries again and reports the cause.
-    let at_once = catch_unwind(AssertUnwindSafe(|| {
-        ids.if_busy_ids(move |ids| Some(convert(ids, ids.try_generate()?)))
-    }));
-    match at_once {
-        Ok(Some(value)) => value,
-        _ => next_with_lock(env, ids, convert),
-    }
-}
-
-#[inline(never)]
-fn next_with_lock<T: Default>(
-    env: EnvUnowned<'_>,
-    ids: Address,
-    convert: impl Fn(&Ids, u128) -> T,
-) -> T {
-    let at_once = guard(|| {
-        let ids = ids.ids()?.get()?;
-        let mut id = [0];
-        Ok::<_, Error>((ids.try_fill(&mut id) == 1).then(|| convert(&ids, id[0])).ok_or(ids))
-    });
-    match at_once {
-        Ok(Ok(value)) => value,
-        Ok(Err(ids)) => run(env, |env| Ok(convert(&ids, wait(env, ids.generate())?))),
-        Err(error) => run(env, |_| Err(error.into())),
-    }
 }

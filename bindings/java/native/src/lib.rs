@@ -1,9 +1,8 @@
-//! The native half of idgen's package for Java: the methods of the class `idgen.Native`.
+//! The native half of idgen's package for Java: the methods of the classes `idgen.Native` and
+//! `idgen.Direct`.
 //!
 //! A `long` holds the bits of an unsigned number. An id crosses the boundary as two of them, the
 //! high half first.
-//!
-//! **Invariant:** a call that finds an id or a number in memory makes no call to the JVM.
 //!
 //! **Invariant:** no strong reference leads from here to a Java object, so a container can unload
 //! the application.
@@ -14,11 +13,11 @@ mod bind;
 mod call;
 mod collected;
 mod copies;
+mod direct;
 mod handle;
 mod ids;
 mod log;
 mod scheme;
-mod scratch;
 mod sequence;
 mod slot;
 mod stripe;

@@ -1,13 +1,12 @@
 //! The methods behind the classes `Scheme`, `PublicIds` and `Uuids`.
 
-use idgen_binding::{Error, Form, PublicIds, Scheme, guard};
+use idgen_binding::{Form, PublicIds, Scheme};
 use jni::objects::{JByteArray, JClass, JLongArray, JString};
-use jni::sys::{jboolean, jint, jlong};
+use jni::sys::{jint, jlong};
 use jni::{EnvUnowned, jni_mangle};
 
 use crate::call::{Strings, halves, longs, optional_text, run, strings, text, whole};
 use crate::handle::{Address, Handle};
-use crate::scratch::Scratch;
 
 /// The constants of the enum `Form`, in its order.
 const FORMS: [Form; 6] =
@@ -33,25 +32,6 @@ pub fn bits(env: EnvUnowned<'_>, _: JClass<'_>, of: Address) -> jint {
     run(env, |_| Ok(of.scheme()?.bits().into()))
 }
 
-/// Replaces the text in `scratch` with the halves of its id. After `false`, `parse` reports the cause.
-#[jni_mangle("idgen.Native")]
-pub fn try_parse(
-    _: EnvUnowned<'_>,
-    _: JClass<'_>,
-    of: Address,
-    scratch: Scratch,
-    length: jint,
-    form: jint,
-) -> jboolean {
-    let parsed = guard(|| {
-        let bytes = scratch.read();
-        let length = usize::try_from(length).map_err(Error::invalid)?;
-        let text = str::from_utf8(&bytes[..length]).map_err(Error::invalid)?;
-        of.with_scheme(|scheme| scheme.parse(text, form_at(form)))
-    });
-    parsed.map(|id| scratch.write(halves(id).map(jlong::to_ne_bytes).as_flattened())).is_ok()
-}
-
 #[jni_mangle("idgen.Native")]
 pub fn parse<'local>(
     env: EnvUnowned<'local>,
@@ -64,21 +44,6 @@ pub fn parse<'local>(
         let id = of.scheme()?.parse(&text(env, &id)?, form_at(form))?;
         longs(env, &halves(id))
     })
-}
-
-/// Writes the text to `scratch`, and returns its length. After 0, `format` reports the cause.
-#[jni_mangle("idgen.Native")]
-pub fn try_format(
-    _: EnvUnowned<'_>,
-    _: JClass<'_>,
-    of: Address,
-    high: jlong,
-    low: jlong,
-    form: jint,
-    scratch: Scratch,
-) -> jint {
-    let text = guard(|| of.with_scheme(|scheme| scheme.format(whole(high, low), form_at(form))));
-    text.map_or(0, |text| scratch.write_text(&text))
 }
 
 #[jni_mangle("idgen.Native")]
@@ -200,6 +165,6 @@ pub fn decode<'local>(
 }
 
 /// Returns the form with this ordinal. A negative one means the scheme's default.
-fn form_at(ordinal: jint) -> Option<Form> {
+pub(crate) fn form_at(ordinal: jint) -> Option<Form> {
     FORMS.get(usize::try_from(ordinal).ok()?).copied()
 }

@@ -84,11 +84,8 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
      */
     public long nextLong() {
         scheme.require(Long.SIZE);
-        try {
-            return Native.nextLong(handle.address);
-        } finally {
-            Reference.reachabilityFence(handle);
-        }
+        long id = Direct.nextLong(handle);
+        return id != 0 ? id : handle.call(Native::nextLong);
     }
 
     /** The same as {@link #nextLong}. */
@@ -100,33 +97,15 @@ public final class Ids implements AutoCloseable, LongSupplier, Serializable {
     /** Returns the next id of a 128-bit scheme. */
     public UUID nextUuid() {
         scheme.require(2 * Long.SIZE);
-        int slot = Scratch.lock();
-        if (slot == Scratch.NONE) {
-            long[] id = handle.call(Native::nextHalves);
-            return new UUID(id[0], id[1]);
-        }
-        try {
-            long low = Native.nextWide(handle.address, Scratch.address(slot));
-            return new UUID(Scratch.firstLong(slot), low);
-        } finally {
-            Scratch.unlock(slot);
-            Reference.reachabilityFence(handle);
-        }
+        long[] direct = Direct.nextHalves(handle);
+        long[] id = direct != null ? direct : handle.call(Native::nextHalves);
+        return new UUID(id[0], id[1]);
     }
 
     /** Returns the next id as a string, in the scheme's default encoding. */
     public String nextString() {
-        int slot = Scratch.lock();
-        if (slot == Scratch.NONE) {
-            long[] id = handle.call(Native::nextHalves);
-            return handle.call(ids -> Native.format(ids, id[0], id[1], Scheme.DEFAULT_FORM));
-        }
-        try {
-            return Scratch.text(slot, Native.nextText(handle.address, Scratch.address(slot)));
-        } finally {
-            Scratch.unlock(slot);
-            Reference.reachabilityFence(handle);
-        }
+        String id = Direct.nextText(handle);
+        return id != null ? id : handle.call(Native::nextText);
     }
 
     /** Fills the array with ids of a 64-bit scheme. This is the fastest way to get many ids. */

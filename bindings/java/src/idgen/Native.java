@@ -40,9 +40,7 @@ final class Native {
 
     static native long nextLong(long ids);
 
-    static native long nextWide(long ids, long scratch);
-
-    static native int nextText(long ids, long scratch);
+    static native String nextText(long ids);
 
     static native void fill(long ids, long[] out, int count);
 
@@ -78,11 +76,7 @@ final class Native {
 
     static native int bits(long scheme);
 
-    static native boolean tryParse(long scheme, long scratch, int length, int form);
-
     static native long[] parse(long scheme, String text, int form);
-
-    static native int tryFormat(long scheme, long high, long low, int form, long scratch);
 
     static native String format(long scheme, long high, long low, int form);
 
@@ -114,7 +108,7 @@ final class Native {
 
     static native void checkBatch(int count);
 
-    static native long scratchAddress(ByteBuffer buffer);
+    static native long[] directFunctions();
 
     static native void close(long handle);
 

@@ -1,6 +1,5 @@
 package idgen;
 
-import java.lang.ref.Reference;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.List;
@@ -137,38 +136,15 @@ public final class Scheme {
     private long[] parse(int width, String text, int form) {
         require(width);
         Objects.requireNonNull(text, "text");
-
-        int slot = text.length() <= Scratch.CAPACITY ? Scratch.lock() : Scratch.NONE;
-        if (slot != Scratch.NONE) {
-            try {
-                if (Native.tryParse(handle.address, Scratch.address(slot), Scratch.putText(slot, text), form)) {
-                    return new long[] {Scratch.firstLong(slot), Scratch.secondLong(slot)};
-                }
-            } finally {
-                Scratch.unlock(slot);
-                Reference.reachabilityFence(handle);
-            }
-        }
-        return handle.call(scheme -> Native.parse(scheme, text, form));
+        long[] id = Direct.parse(handle, text, form);
+        return id != null ? id : handle.call(scheme -> Native.parse(scheme, text, form));
     }
 
     private String write(long[] id, int form) {
         long high = id[0];
         long low = id[1];
-
-        int slot = Scratch.lock();
-        if (slot != Scratch.NONE) {
-            try {
-                int length = Native.tryFormat(handle.address, high, low, form, Scratch.address(slot));
-                if (length > 0) {
-                    return Scratch.text(slot, length);
-                }
-            } finally {
-                Scratch.unlock(slot);
-                Reference.reachabilityFence(handle);
-            }
-        }
-        return handle.call(scheme -> Native.format(scheme, high, low, form));
+        String text = Direct.format(handle, high, low, form);
+        return text != null ? text : handle.call(scheme -> Native.format(scheme, high, low, form));
     }
 
     private Inspection takeApart(long[] id) {

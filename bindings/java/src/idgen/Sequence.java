@@ -82,11 +82,7 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
 
     /** Returns the next number. */
     public long nextLong() {
-        Run current = run;
-        long number = current == null ? Run.NONE : current.next();
-        if (number == Run.NONE) {
-            number = fromMemory();
-        }
+        long number = tryNext();
         return number == Run.NONE ? nextLongs(1)[0] : number;
     }
 
@@ -103,7 +99,8 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
 
     /** Returns the next number as a string. A dated sequence has only strings, such as {@code INV-2026-00001}. */
     public String nextString() {
-        return nextStrings(1).get(0);
+        long number = tryNext();
+        return number == Run.NONE ? nextStrings(1).getFirst() : Long.toString(number);
     }
 
     /** Returns {@code count} consecutive numbers as strings, from 1 to 10,000,000. */
@@ -131,6 +128,13 @@ public final class Sequence implements AutoCloseable, LongSupplier, Serializable
     /** Returns the metrics in the OpenMetrics text format. */
     public String metrics() {
         return withoutRun(Native::metrics);
+    }
+
+    /** Returns a number of a plain sequence if one is in memory, and otherwise {@link Run#NONE}. */
+    private long tryNext() {
+        Run current = run;
+        long number = current == null ? Run.NONE : current.next();
+        return number == Run.NONE ? fromMemory() : number;
     }
 
     private long fromMemory() {

@@ -12,7 +12,6 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.net.URL;
 import java.net.URLClassLoader;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,7 +24,6 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
-import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -133,29 +131,34 @@ class IdsTest {
     }
 
     @Test
-    void aTextIsNotCutToFitAScratchSlot() {
+    void aTextIsNotCutOrNarrowed() {
+        Direct.link();
         Scheme scheme = Scheme.of("snowflake");
         // The low byte of U+0131 is the digit 1.
-        for (String text : List.of("1\u0131", "1\u00b2", "1\ud83e\udd80", "0".repeat(Scratch.CAPACITY) + "x", "")) {
+        for (String text : List.of("1\u0131", "1\u00b2", "1\ud83e\udd80", "0".repeat(64) + "x", "")) {
             assertThrows(IllegalArgumentException.class, () -> scheme.parseLong(text), text);
         }
     }
 
     @Test
-    void callsWorkWhileTheirScratchSlotIsTaken() {
-        Ids ids = Ids.forTest("ulid", 1);
-        String expected = Ids.forTest("ulid", 1).nextString();
-        UUID id = ids.scheme().parseUuid(expected);
+    void aBusyHandleContinuesWithTheSameIdsAsTexts() {
+        Ids texts = Ids.forTest("ulid", 1);
+        Ids uuids = Ids.forTest("ulid", 1);
+        Ids longs = Ids.forTest("snowflake", 1);
+        Ids decimals = Ids.forTest("snowflake", 1);
 
-        // Another test's thread can have the same slot for a moment.
-        int slot = IntStream.generate(Scratch::lock).filter(locked -> locked != Scratch.NONE).findFirst().orElseThrow();
-        try {
-            assertEquals(expected, ids.nextString());
-            assertEquals(id, ids.scheme().parseUuid(expected));
-            assertEquals(id.toString(), ids.scheme().format(id, Form.UUID));
-        } finally {
-            Scratch.unlock(slot);
+        // The first 100,000 calls of a handle use JNI, and the later ones the class Direct.
+        Direct.link();
+        for (int call = 0; call < 101_000; call++) {
+            String text = texts.nextString();
+            UUID id = uuids.nextUuid();
+            assertEquals(id, texts.scheme().parseUuid(text));
+            assertEquals(text, uuids.scheme().format(id));
+            assertEquals(decimals.nextString(), Long.toString(longs.nextLong()));
         }
+
+        texts.close();
+        assertThrows(IllegalStateException.class, texts::nextString);
     }
 
     @Test
@@ -186,10 +189,13 @@ class IdsTest {
     }
 
     @Test
-    void aPanicIsAnException() {
-        var tooSmall = ByteBuffer.allocateDirect(1);
-        String message = assertThrows(IdgenException.class, () -> Native.scratchAddress(tooSmall)).getMessage();
-        assertTrue(message.contains("idgen has a bug"), message);
+    void anInternalErrorIsAnException() {
+        Handle scheme = new Handle(Native.findScheme("ulid"));
+        Direct.link();
+        assertEquals(0, Direct.nextLong(scheme));
+
+        String message = assertThrows(IdgenException.class, () -> scheme.call(Native::nextLong)).getMessage();
+        assertTrue(message.contains("the handle has another type"), message);
     }
 
     @Test
@@ -226,9 +232,10 @@ class IdsTest {
     @Test
     void errorsIgnoreTheContextLoader() throws Exception {
         URL[] jar = {Ids.class.getProtectionDomain().getCodeSource().getLocation()};
+        Handle scheme = new Handle(Native.findScheme("ulid"));
         inThread(() -> {
             Thread.currentThread().setContextClassLoader(new URLClassLoader(jar, null));
-            return assertThrows(IdgenException.class, () -> Native.scratchAddress(ByteBuffer.allocateDirect(1)));
+            return assertThrows(IdgenException.class, () -> scheme.call(Native::nextLong));
         }).get();
     }
 

@@ -1,0 +1,154 @@
+package idgen;
+
+import static java.lang.foreign.ValueLayout.ADDRESS;
+import static java.lang.foreign.ValueLayout.JAVA_BOOLEAN;
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+
+import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
+import java.lang.foreign.MemoryLayout;
+import java.lang.foreign.MemorySegment;
+import java.lang.invoke.MethodHandle;
+import java.lang.ref.Reference;
+import java.nio.charset.StandardCharsets;
+
+/**
+ * The calls for one id that need neither a wait nor an exception. They use the foreign function API, which is faster
+ * than JNI. After 0 or null, call the method of {@link Native} that does the same.
+ */
+final class Direct {
+    private static final int TEXT_BYTES = 40;
+    /** Linking takes about 50 ms, so it begins only after this many calls, and no caller waits for it. */
+    private static final int CALLS_TO_LINK = 10_000;
+
+    private static volatile boolean isLinked;
+    /** Threads may lose each other's increments, but no value is skipped. */
+    private static int calls;
+
+    private Direct() {
+    }
+
+    /** Links the functions, unless that has been done. */
+    static void link() {
+        isLinked = Linked.NEXT_LONG != null;
+    }
+
+    static long nextLong(Handle ids) {
+        if (!isReady()) {
+            return 0;
+        }
+
+        try {
+            return (long) Linked.NEXT_LONG.invokeExact(ids.address);
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        } finally {
+            Reference.reachabilityFence(ids);
+        }
+    }
+
+    static long[] nextHalves(Handle ids) {
+        if (!isReady()) {
+            return null;
+        }
+
+        long[] id = new long[2];
+        try {
+            return (boolean) Linked.NEXT_HALVES.invokeExact(ids.address, MemorySegment.ofArray(id)) ? id : null;
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        } finally {
+            Reference.reachabilityFence(ids);
+        }
+    }
+
+    static String nextText(Handle ids) {
+        if (!isReady()) {
+            return null;
+        }
+
+        byte[] text = new byte[TEXT_BYTES];
+        try {
+            return string(text, (int) Linked.NEXT_TEXT.invokeExact(ids.address, MemorySegment.ofArray(text)));
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        } finally {
+            Reference.reachabilityFence(ids);
+        }
+    }
+
+    static long[] parse(Handle scheme, String text, int form) {
+        if (!isReady()) {
+            return null;
+        }
+
+        // A character outside Latin-1 becomes a question mark, which no id has.
+        byte[] bytes = text.getBytes(StandardCharsets.ISO_8859_1);
+        long[] id = new long[2];
+        try {
+            boolean isParsed = (boolean) Linked.PARSE.invokeExact(
+                scheme.address, MemorySegment.ofArray(bytes), bytes.length, form, MemorySegment.ofArray(id));
+            return isParsed ? id : null;
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        } finally {
+            Reference.reachabilityFence(scheme);
+        }
+    }
+
+    static String format(Handle scheme, long high, long low, int form) {
+        if (!isReady()) {
+            return null;
+        }
+
+        byte[] text = new byte[TEXT_BYTES];
+        try {
+            int length = (int) Linked.FORMAT.invokeExact(scheme.address, high, low, form, MemorySegment.ofArray(text));
+            return string(text, length);
+        } catch (Throwable thrown) {
+            throw asError(thrown);
+        } finally {
+            Reference.reachabilityFence(scheme);
+        }
+    }
+
+    private static boolean isReady() {
+        if (isLinked) {
+            return true;
+        }
+        if (++calls == CALLS_TO_LINK) {
+            Thread.ofPlatform().name("idgen-link").daemon().start(Direct::link);
+        }
+        return false;
+    }
+
+    @SuppressWarnings("deprecation") // This constructor is right for ASCII, and small enough to be inlined.
+    private static String string(byte[] ascii, int length) {
+        return length == 0 ? null : new String(ascii, 0, 0, length);
+    }
+
+    /** The functions throw nothing, but the JVM may run out of memory or stack. */
+    private static Error asError(Throwable thrown) {
+        return thrown instanceof Error ? (Error) thrown : new AssertionError(thrown);
+    }
+
+    /** The JVM links these at their first use. As constants, they are compiled into their callers. */
+    private static final class Linked {
+        /** The library tells the addresses, because this class loader's copy of it may not be the one in use. */
+        private static final long[] ADDRESSES = Native.directFunctions();
+
+        static final MethodHandle NEXT_LONG = function(0, JAVA_LONG, JAVA_LONG);
+        static final MethodHandle NEXT_HALVES = function(1, JAVA_BOOLEAN, JAVA_LONG, ADDRESS);
+        static final MethodHandle NEXT_TEXT = function(2, JAVA_INT, JAVA_LONG, ADDRESS);
+        static final MethodHandle PARSE = function(3, JAVA_BOOLEAN, JAVA_LONG, ADDRESS, JAVA_INT, JAVA_INT, ADDRESS);
+        static final MethodHandle FORMAT = function(4, JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_INT, ADDRESS);
+
+        @SuppressWarnings("restricted")
+        private static MethodHandle function(int index, MemoryLayout result, MemoryLayout... parameters) {
+            var address = MemorySegment.ofAddress(ADDRESSES[index]);
+            var descriptor = FunctionDescriptor.of(result, parameters);
+            return Linker.nativeLinker().downcallHandle(address, descriptor, Linker.Option.critical(true));
+        }
+    }
+}

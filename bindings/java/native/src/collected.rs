@@ -10,12 +10,12 @@ use std::{ptr, thread};
 use idgen_binding::{Error, Kind};
 use jni::objects::{JClass, JObject};
 use jni::refs::Weak;
-use jni::{EnvUnowned, JavaVM, jni_mangle, sys};
+use jni::{EnvUnowned, JavaVM, jni_mangle, jni_sig, jni_str, sys};
 
 use crate::call::run;
 use crate::handle::Address;
 
-const PAUSE: Duration = Duration::from_secs(1);
+const PAUSE_MILLIS: sys::jlong = 1_000;
 
 type Owners = Option<Vec<(Weak<JObject<'static>>, Address)>>;
 
@@ -53,8 +53,7 @@ fn watch(jvm: &JavaVM) {
     unsafe { ((**raw).v1_4.AttachCurrentThreadAsDaemon)(raw, &raw mut env, (&raw mut how).cast()) };
 
     loop {
-        #[allow(clippy::disallowed_methods, reason = "this is our own thread")]
-        thread::park_timeout(PAUSE);
+        pause(jvm);
 
         let gone: jni::errors::Result<Vec<_>> = jvm.attach_current_thread_for_scope(|env| {
             let mut owners = owners();
@@ -67,6 +66,21 @@ fn watch(jvm: &JavaVM) {
             // SAFETY: the owner is gone, and the address has left the list.
             unsafe { address.free() };
         }
+    }
+}
+
+/// Sleeps in Java, because an exiting JVM waits 300 ms for a thread that is in native code.
+fn pause(jvm: &JavaVM) {
+    let slept = jvm.attach_current_thread_for_scope(|env| {
+        let class = jni_str!("java/lang/Thread");
+        let arguments = [PAUSE_MILLIS.into()];
+        env.call_static_method(class, jni_str!("sleep"), jni_sig!((jlong) -> void), &arguments)
+            .map(drop)
+    });
+
+    if slept.is_err() {
+        #[allow(clippy::disallowed_methods, reason = "this is our own thread")]
+        thread::park_timeout(Duration::from_millis(PAUSE_MILLIS.cast_unsigned()));
     }
 }
 

@@ -8,7 +8,6 @@
 //! busy measured handle is *striped* instead: calls borrow one of several clones, which threads
 //! rarely share, and `close` frees them all.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use idgen_binding::{Error, Ids};
@@ -19,8 +18,12 @@ use crate::stripe::Stripe;
 /// The number of calls after which a handle is pinned or striped.
 const CALLS_TO_PIN: u32 = 100_000;
 
-/// The number of clones of a striped handle. Further threads share them.
-const STRIPES: usize = 64;
+/// The number of clones of a striped handle. Further threads share them. It is a prime, so that evenly
+/// spaced stacks lead to different stripes.
+const STRIPES: usize = 61;
+
+/// A thread's stack rarely has fewer bytes than this.
+const SMALL_STACK: usize = 256 * 1_024;
 
 pub(crate) struct Slot<T> {
     pinned: OnceBox<T>,
@@ -89,12 +92,11 @@ impl<T: Clone> Slot<T> {
     #[cold]
     #[inline(never)]
     fn if_striped<R>(&self, call: impl FnOnce(&T) -> Option<R>) -> Option<R> {
-        static THREADS: AtomicUsize = AtomicUsize::new(0);
-        thread_local! {
-            static INDEX: usize = THREADS.fetch_add(1, Ordering::Relaxed) % STRIPES;
-        }
-
-        self.stripes.get()?[INDEX.with(|index| *index)].try_with(call)
+        // The stack's address tells threads apart. In a shared library, reading a thread-local value
+        // can take as long as the id.
+        let on_stack = 0_u8;
+        let index = (&raw const on_stack).addr() / SMALL_STACK % STRIPES;
+        self.stripes.get()?[index].try_with(call)
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<(T, u32)>> {

@@ -68,7 +68,7 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     }
     check_is_text(text.line_at(0)?.unwrap_or_default())?;
     if content == Content::Names && !has_selection {
-        check_first_name(text.line_at(0)?.unwrap_or_default(), options)?;
+        check_first_name(text, options)?;
         return Ok(plain_lines(options));
     }
 
@@ -81,12 +81,26 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     Detector { head, first, options }.structure()
 }
 
-/// Fails if the first line of a list of names may be the header of a single column.
-fn check_first_name(line: &[u8], options: &Options) -> Result<(), Error> {
-    let line = String::from_utf8_lossy(unmarked(line));
-    let name = line.trim();
-    if is_header_of_names(name) && !options.is_exact {
-        return Err(Error::HeaderOrName(excerpt(name)));
+/// Fails if the first name of a list may be the header of a single column.
+fn check_first_name(text: &mut Text<'_>, options: &Options) -> Result<(), Error> {
+    if options.is_exact {
+        return Ok(());
+    }
+
+    let mut offset = 0;
+    for _ in 0..FIRST_LINES {
+        let Some(line) = text.line_at(offset)? else { break };
+        offset += line.len() + 1;
+
+        let line = String::from_utf8_lossy(unmarked(line));
+        match line.trim() {
+            "" => {}
+            // Excel reads the separator from a line such as `sep=;`.
+            name if is_header_of_names(name) || name.starts_with("sep=") => {
+                return Err(Error::HeaderOrName(excerpt(name)));
+            }
+            _ => break,
+        }
     }
     Ok(())
 }

@@ -34,6 +34,9 @@ pub enum Doubt {
     /// The name is in single quotes, as SQLite's `.mode quote` writes it.
     #[error("has single quotes around it, which may not belong to the name")]
     Quotes,
+    /// The name equals the header of the table's only column.
+    #[error("may be a repeated header")]
+    Header,
     /// The name is the label of a row with totals.
     #[error("may be the label of the table's totals")]
     Total,

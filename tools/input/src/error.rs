@@ -58,7 +58,7 @@ pub enum Error {
     },
     /// The first line of a list of names is a usual header. [`Options::column`](crate::Options::column)
     /// or [`Options::exact`](crate::Options::exact) decides.
-    #[error("line 1 is ambiguous, because it may be a header or a name: '{0}'")]
+    #[error("'{0}' is ambiguous, because it may be a header or a name")]
     HeaderOrName(String),
     /// The selected key fits both the pairs of a log and a column of a table.
     #[error("key '{}' is ambiguous, because it is both in pairs and the name of a column", excerpt(.0))]

@@ -32,17 +32,23 @@ pub(crate) fn is_id_name(name: &str) -> bool {
 
 /// Whether the text is a usual header above names, such as `host`, `E-Mail` or `customer_id`.
 pub(crate) fn is_header_of_names(text: &str) -> bool {
-    const HEADERS: [&str; 16] = [
-        "address", "code", "domain", "email", "fqdn", "host", "hostname", "login", "mail", "name",
-        "path", "sku", "slug", "uri", "url", "username",
+    const LAST_WORDS: [&str; 28] = [
+        "account", "address", "code", "company", "customer", "domain", "email", "filename", "fqdn",
+        "host", "hostname", "isbn", "label", "login", "mail", "name", "no", "number", "path",
+        "phone", "sku", "slug", "title", "uri", "url", "user", "username", "value",
     ];
-    let is_in_word = |letter: char| letter.is_alphabetic() || " _-".contains(letter);
-    if !text.chars().all(is_in_word) {
+    if text.eq_ignore_ascii_case("e-mail") || text == "?column?" {
+        return true;
+    }
+
+    // Hyphens are rare in headers, but common in names such as `web-host`.
+    let is_separator = |other: char| matches!(other, ' ' | '_');
+    if !text.chars().all(|letter| letter.is_alphabetic() || is_separator(letter)) {
         return false;
     }
 
-    let last_word = text.rsplit([' ', '_', '-']).next().unwrap_or_default();
-    let is_usual = HEADERS.iter().any(|header| header.eq_ignore_ascii_case(last_word));
+    let last_word = text.rsplit(is_separator).next().unwrap_or_default();
+    let is_usual = LAST_WORDS.iter().any(|word| word.eq_ignore_ascii_case(last_word));
     is_usual || text.ends_with("Name") || is_id_name(text)
 }
 

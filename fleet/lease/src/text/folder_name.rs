@@ -42,15 +42,23 @@ pub fn hide_passwords(message: &str) -> String {
     hide_quoted(message, addresses)
 }
 
-/// Hides any password that a program's message quotes from a folder's path, from the command line
-/// or from an `IDGEN_` variable.
+/// Hides any password that a program's message quotes from a folder's path, from the command line,
+/// from an `IDGEN_` variable, or in a URL from a file.
 #[doc(hidden)]
 #[must_use]
 pub fn without_passwords(message: &str) -> String {
     let ours =
         std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"IDGEN_"));
     let words = std::env::args_os().chain(ours.map(|(_, value)| value));
-    hide_quoted(&hide_passwords(message), words.map(|word| word.to_string_lossy().into_owned()))
+    let words = words.map(|word| word.to_string_lossy().into_owned());
+    let message = hide_quoted(&hide_passwords(message), words);
+
+    let is_boundary = |letter: char| letter.is_whitespace() || matches!(letter, '\'' | '"' | '`');
+    let urls = message.split(is_boundary).filter_map(|word| {
+        let (before, _) = word.split_once("://")?;
+        Some(&word[before.trim_end_matches(|letter: char| letter.is_ascii_alphanumeric()).len()..])
+    });
+    hide_quoted(&message, urls)
 }
 
 /// Formats a path for a message, without any password.
@@ -75,6 +83,15 @@ mod tests {
             assert!(!is_address(path.as_ref()), "{path}");
             assert_eq!(shown(path.as_ref()), path);
         }
+    }
+
+    #[test]
+    fn a_quoted_line_is_shown_without_the_password_in_its_url() {
+        let message = |password| format!("'URL=postgres://app:{password}@db/shop' is no id");
+        assert_eq!(without_passwords(&message("secret")), message("…"));
+
+        let advice = "run `idgen store check 'redis://cache:6379?fleet=1'`, or ask ann@example.org";
+        assert_eq!(without_passwords(advice), advice);
     }
 
     #[test]

@@ -140,7 +140,7 @@ fn check_files(Arguments { source, exact, .. }: &Arguments) -> Result<(), Failur
         "'{}' is ambiguous, because its first line may be a header or a name",
         excerpt(&table.to_string_lossy())
     ))
-    .tip("select the names with --column, or pass --exact to hash every line"))
+    .tip(input::HEADER_OR_NAME_TIP))
 }
 
 /// Returns whether the file has the extension of CSV or TSV, also before another such as `.gz`.

@@ -25,6 +25,8 @@ use crate::exit::Failure;
 use crate::input::plausible::inspect_hint;
 
 const LATIN_1_TIP: &str = "if the input is Latin-1, pass --encoding latin-1";
+pub(crate) const HEADER_OR_NAME_TIP: &str =
+    "pass the header to --column, or pass --column 1 --no-header if there is none";
 const UTF_16_TIP: &str = "if the input is UTF-16, pass --encoding utf-16le or --encoding utf-16be";
 
 /// Flags that say where to find the values in the input.
@@ -200,6 +202,9 @@ pub(crate) fn advice(fault: &Fault, is_selected: bool) -> &'static str {
         Fault::Doubtful(Doubt::WholeRow) => {
             "select the names with --column or --key, or pass --exact to hash whole lines"
         }
+        Fault::Doubtful(Doubt::Header) => {
+            "pass the tables as separate files, or pass --exact to hash it as a name"
+        }
         Fault::Doubtful(_) => "export the names as JSON, or pass --exact to hash them as written",
         Fault::Several if is_selected => {
             "keep only one value of the selected key, or select another key"
@@ -250,7 +255,7 @@ fn tip(error: &Error) -> Option<&'static str> {
         Error::Column { has_header: true, .. } => "select a column with --column NAME or NUMBER",
         Error::Column { .. } => "select a column with --column NUMBER, or a value with --key",
         Error::Header { .. } => "pass --header or --no-header, or the column's name with --column",
-        Error::HeaderOrName(_) => "pass the header to --column, or pass --exact to hash every line",
+        Error::HeaderOrName(_) => HEADER_OR_NAME_TIP,
         Error::KeyOrColumn(_) => "to read the column, pass --column instead of --key",
         Error::Fraction => {
             "if they are a column, pass --valid-csv; otherwise replace the comma before them with a \

@@ -248,9 +248,15 @@ fn the_header_of_a_single_column_is_not_hashed() {
         assert_eq!(run(&format!("{NAME} --exact"), &names).ok().lines().count(), 2);
     }
 
-    for names in ["localhost\nhost\n", "id.example\nname\n", "Ann\nBob\n"] {
+    for names in ["localhost\nhost\n", "web-host\ndb-host\n", "id.example\nname\n", "Ann\nBob\n"] {
         assert_eq!(run(NAME, names).ok().lines().count(), 2);
     }
+
+    expect(NAME, "\nemail\na.example\n", 1, "'email' is ambiguous");
+    let declared = run(&format!("{NAME} --column 1 --no-header"), "host\na.example\n").ok();
+    assert_eq!(declared, run(&format!("{NAME} --exact"), "host\na.example\n").ok());
+    let by_name = format!("{NAME} --column host");
+    expect(&by_name, "host\na.example\nhost\nb.example\n", 1, "may be a repeated header");
 }
 
 #[test]
@@ -262,7 +268,7 @@ fn a_csv_file_of_names_needs_a_column() {
         command().args(NAME.split(' ')).args(flags).arg("--input").arg(path).run()
     };
 
-    assert!(hash("cities.CSV", &[]).exits(2).text().contains("select the names with --column"));
+    assert!(hash("cities.CSV", &[]).exits(2).text().contains("--no-header"));
     assert_eq!(hash("cities.csv", &["--column", "city"]).ok(), run(NAME, "Rome\n").ok());
     assert_eq!(hash("cities.csv", &["--exact"]).ok(), hash("csv.txt", &[]).ok());
 }

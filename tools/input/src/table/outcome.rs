@@ -340,6 +340,10 @@ fn doubt_about_name(column: &Column, row: &Row<'_>) -> Option<Doubt> {
     let raw = row.unit.raw;
     let is_padded = matches!(separator, Separator::Bars { .. });
 
+    if column.header.as_ref().is_some_and(|header| header.cells == [name]) {
+        return Some(Doubt::Header);
+    }
+
     // SQL clients do not quote line breaks. A value with one therefore leaves a short row, or a
     // row that holds only the rest of that value.
     let is_short = row.found < *count && (is_padded || *separator == Separator::Byte(b'|'));

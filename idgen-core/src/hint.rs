@@ -3,8 +3,8 @@
 //! A `#[cold]` slow path is not enough if several conditions lead to it, because the compiler then
 //! treats each condition as equally likely to be true or false. A jump costs a cycle or two in a
 //! tight loop, and far more with cold caches.
-//!
-//! This module is internal to idgen, and may change in any release.
+
+use core::hint::cold_path;
 
 /// Returns `condition`, which is usually true.
 #[inline(always)]
@@ -20,9 +20,3 @@ pub(crate) const fn likely(condition: bool) -> bool {
 pub(crate) const fn unlikely(condition: bool) -> bool {
     !likely(!condition)
 }
-
-/// Marks the calling branch as unlikely. This stands in for `core::hint::cold_path`, which needs a
-/// newer Rust version than this crate's minimum.
-#[cold]
-#[inline]
-pub const fn cold_path() {}

@@ -94,8 +94,7 @@ mod error;
 mod error_kind;
 mod field_error;
 pub mod generator;
-#[doc(hidden)]
-pub mod hint;
+mod hint;
 mod id;
 mod lane_run;
 pub mod layout;

@@ -1,9 +1,10 @@
 //! Converts instants to ticks and back, given an epoch and a tick length.
 
+use core::hint::cold_path;
 use core::time::Duration;
 
 use crate::UnixTime;
-use crate::hint::{cold_path, likely};
+use crate::hint::likely;
 use crate::value_error::{Fault, ValueError};
 
 /// Longest tick, in nanoseconds: one day.

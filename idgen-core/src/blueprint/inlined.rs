@@ -3,6 +3,7 @@
 //! **Invariant:** it has only variants for which `gets!` holds, or `Erased`. Those conditions are
 //! constants, so a program contains only the generator that its scheme needs.
 
+use core::hint::cold_path;
 use std::boxed::Box;
 
 use super::method::is_wide;
@@ -15,7 +16,6 @@ use crate::generator::{
     AnyGenerator, BuildError, Builder, Drawn, ErasedGenerator, Generator, Shared, Tailed, Ticked,
     WithRandomBits,
 };
-use crate::hint::cold_path;
 use crate::{FillError, GenerateError, Id, IdScheme, Scheme, Stall, Windowed};
 
 /// A generator that makes only integers converts a batch in pieces of this many ids.

@@ -18,6 +18,7 @@ pub(super) mod countdown;
 mod shortcut;
 mod word;
 
+use core::hint::cold_path;
 use core::time::Duration;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -33,7 +34,6 @@ use self::shortcut::Shortcut;
 use super::following::ProcessClockView;
 use super::ticks::wait_for;
 use super::{Clock, OnJump, ProcessClock, SystemClock, Ticks, jump};
-use crate::hint::cold_path;
 use crate::{Timebase, UnixTime};
 
 /// A ticker thread that was woken writes this many ticks, and then falls asleep again. That costs

@@ -1,11 +1,11 @@
 //! One concrete type for the generator of any scheme.
 
 use core::fmt;
+use core::hint::cold_path;
 use std::boxed::Box;
 
 use super::{Custom, ErasedGenerator};
 use crate::clock::CachedTicks;
-use crate::hint::cold_path;
 use crate::{FillError, GenerateError, Scheme, Stall, Windowed};
 
 /// A generator for a scheme that is chosen at run time.

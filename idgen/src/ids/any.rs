@@ -5,12 +5,12 @@ mod opening;
 mod shards;
 
 use std::fmt;
+use std::hint::cold_path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use idgen_core::clock::Gap;
 use idgen_core::generator::{AnyGenerator, ErasedGenerator};
-use idgen_core::hint::cold_path;
 use idgen_core::succession::Succession;
 use idgen_core::{FillError, GenerateError, Scheme, Stall};
 use idgen_lease::{Health, Leased, ReserveHealth};

@@ -1,13 +1,13 @@
 //! The generator behind a handle, with or without a lease. It produces ids or plain integers
 //! (*words*), to which the handle then adds the caller's data, such as a shard.
 
+use std::hint::cold_path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use idgen_core::blueprint::{Inlined, Shape};
 use idgen_core::clock::Gap;
 use idgen_core::generator::{AnyGenerator, ErasedGenerator, Generator};
-use idgen_core::hint::cold_path;
 use idgen_core::{FillError, GenerateError, Id, IdScheme, Stall, Word};
 use idgen_lease::{Health, Leased};
 

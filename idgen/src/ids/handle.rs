@@ -1,12 +1,12 @@
 //! `Handle`: what `Ids` and `AnyIds` have in common. Each of its calls finds the caller's data, asks
 //! the backend for ids, inserts the data, and reports to the meter if there is one.
 
+use std::hint::cold_path;
 #[cfg(feature = "metrics")]
 use std::sync::Arc;
 use std::time::Duration;
 
 use idgen_core::generator::ErasedGenerator;
-use idgen_core::hint::cold_path;
 use idgen_core::{FillError, GenerateError, Scheme, Stall};
 use idgen_lease::Leased;
 #[cfg(feature = "metrics")]

@@ -2,9 +2,9 @@
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
+use std::hint::cold_path;
 
 use idgen_core::Word;
-use idgen_core::hint::cold_path;
 
 /// The greatest number of nodes that are tracked. Ids of further nodes are still counted and
 /// checked for duplicates, but not for order and gaps. In practice, only schemes with random node

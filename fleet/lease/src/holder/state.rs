@@ -210,7 +210,7 @@ impl<G: ErasedGenerator + 'static> LeaseState<G> {
     pub(crate) fn later_scheme(&self, word: u128) -> Option<&'static Scheme> {
         // Almost every lease has no later layout, and returns here.
         let _first_layout = self.later_layouts.iter().next()?;
-        idgen_core::hint::cold_path();
+        core::hint::cold_path();
 
         // Each layout's ids lie above those of the one before, so the last match is the right one.
         self.later_layouts

@@ -137,7 +137,7 @@ fn further_processes_leave_no_trace_in_the_statistics() {
         for _ in 0..3 {
             machine.ok(&format!("generate --store {store}"));
         }
-        postgres.query("SELECT count(*) FROM pg_stat_statements WHERE query ~ 'SET |BEGIN'")
+        postgres.query("SELECT count(*) FROM pg_stat_statements WHERE query ~ '^(SET|BEGIN)'")
     };
     assert_eq!(entries_after_processes(), entries_after_processes());
     assert_eq!(postgres.query("SELECT sum(sessions_abandoned) FROM pg_stat_database"), "0");

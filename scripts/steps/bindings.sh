@@ -83,11 +83,20 @@ step_nogil() {
         bindings/python/tests/test_{vectors,ids,exit,processes}.py
 }
 
+# PyInstaller needs a shared libpython. Debian 14 has one for Python 3.15, and conda-forge has none.
 step_shipped() {
     local wheel
-    need_debian binutils objdump
     build_wheel
-    new_venv "$scratch/venv" python3 -c bindings/python/requirements.txt pytest pyinstaller==6.22.3 pyuwsgi==2.0.31 "$wheel"
+    run pip wheel --quiet --wheel-dir "$scratch/wheels" -c bindings/python/requirements.txt \
+        pytest pyinstaller==6.22.3 pyuwsgi==2.0.31 "$wheel"
+    in_debian forky test_shipped
+}
+
+test_shipped() {
+    need_debian binutils objdump
+    need_debian libpython3.15 '/usr/lib/*/libpython3.15.so.1.0'
+    need_debian python3.15-venv /usr/lib/python3.15/ensurepip
+    new_venv "$scratch/venv" python3.15 --no-index "$scratch"/../wheels/*
     PYTHONPYCACHEPREFIX=$scratch/cache run "$scratch/venv/bin/pytest" --quiet bindings/python/shipped
 }
 

@@ -3,45 +3,14 @@
 # shellcheck shell=bash disable=SC2154 # scripts/test sets the other variables
 
 step_debian13() {
-    local root=$target_dir/debian-13
-    ((EUID == 0)) || fail "only root can install Debian 13 into a folder"
-    need_debian debootstrap debootstrap
-    need_debian util-linux unshare
-    need_debian mount mount
     # Debian 13 runs the programs that were built here, so it needs no compiler.
     build_with_tests
-
-    if [[ ! -e $root/installed ]]; then
-        rm -rf "$root"
-        run debootstrap --variant=minbase trixie "$root"
-        touch "$root/installed"
-    fi
-    # The mounts are in a namespace of their own, and end with this command.
-    run unshare --mount bash -c 'source scripts/test; enter_debian13 "$@"' scripts/steps \
-        "$root" "$common" "$scratch" "$target_dir" "$thorough"
+    in_debian trixie on_debian13
 }
 
-# enter_debian13 ROOT COMMON SCRATCH TARGET THOROUGH: shows our folders at the same paths inside ROOT.
-enter_debian13() {
-    local root=$1 folder
-    for folder in /dev /proc /sys "$PWD" "$4" "$2"; do
-        mkdir -p "$root$folder"
-        mount --rbind "$folder" "$root$folder"
-    done
-    cp /etc/hosts /etc/resolv.conf "$root/etc"
-    exec chroot "$root" env -C "$PWD" PATH=/usr/sbin:/usr/bin \
-        bash -c 'source scripts/test; on_debian13 "$@"' scripts/steps "${@:2}"
-}
-
-# on_debian13 COMMON SCRATCH TARGET THOROUGH: starts the servers as the other steps do, and runs the tests.
+# Starts the servers as the other steps do, and runs the tests.
 on_debian13() {
     local scenario
-    common=$1 target_dir=$3 thorough=$4
-    # These would name servers of the system outside.
-    unset "${!IDGEN_TEST_POSTGRES@}" "${!IDGEN_TEST_MYSQL@}" "${!IDGEN_TEST_REDIS@}" IDGEN_TEST_ETCD
-    own_scratch "${2##*/}/inside"
-    at_exit clean_up
-
     need_debian mariadb-server /etc/mysql/mariadb.conf.d/50-server.cnf
     need_debian mariadb-client mariadb-dump
     need_debian python3 python3

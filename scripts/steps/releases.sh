@@ -40,11 +40,11 @@ step_released() {
 
 # build_release COMMIT: builds $scratch/COMMIT/idgen.
 build_release() {
-    local built=$target_dir/released
-    unpack_release "$1" "$built/source"
+    local source=$target_dir/released/source built=$target_dir/released/target
+    unpack_release "$1" "$source"
     # Two releases can have crates of equal names and versions, which Cargo would mistake for each other.
-    run cargo clean --locked --workspace --manifest-path "$built/source/Cargo.toml" --target-dir "$built"
-    run cargo build --locked --manifest-path "$built/source/Cargo.toml" --target-dir "$built" --bin idgen
+    run cargo clean --locked --workspace --manifest-path "$source/Cargo.toml" --target-dir "$built"
+    run cargo build --locked --manifest-path "$source/Cargo.toml" --target-dir "$built" --bin idgen
     install -D "$built/debug/idgen" "$scratch/$1/idgen"
 }
 

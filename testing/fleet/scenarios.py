@@ -169,8 +169,11 @@ class Migration(Scenario):
     def migrate(self, command: str, *arguments: str) -> str:
         return run("idgen", "migrate", command, "customers", *arguments, "--database", self.address)
 
+    def start_flags(self) -> tuple[str, ...]:
+        return ()
+
     def play(self) -> object:
-        self.migrate("start", "--to", self.target)
+        self.migrate("start", "--to", self.target, *self.start_flags())
         with self.writing():
             self.migrate("advance", "--to", self.turn, "--chunk-rows", "10", *ACCEPTED)
             self.migrate("rollback", "--to", "planned", "--yes")
@@ -216,6 +219,9 @@ class NewIds(Migration):
     target = "snowflake"
     turn = "swapped"
     suffix = "_new"
+
+    def start_flags(self) -> tuple[str, ...]:
+        return self.database.server.zone_flags
 
 
 class Widening(Migration):

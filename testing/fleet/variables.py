@@ -32,6 +32,8 @@ class Setting(NamedTuple):
 
 class Server(ABC):
     counted_key: str
+    # What a migration must be told about a column of the type `timestamp`.
+    zone_flags: tuple[str, ...] = ()
     excluded: ClassVar[Exclusions]
     # Limits, and other settings that the server lists neither as boolean nor as enumerated.
     further: ClassVar[list[Setting]]
@@ -160,6 +162,7 @@ class MariaDbServer(Server):
 
 class PostgresServer(Server):
     counted_key = "serial PRIMARY KEY"
+    zone_flags = ("--zone", "UTC")
     excluded: ClassVar[Exclusions] = {
         "exit_on_error": "it ends the connection at the first error, such as that of a missing table",
         "jit": "it stays off; with a planner method disabled, compiling each query would take seconds",

@@ -42,7 +42,7 @@ impl Role {
             Self::Replica => return Err(REPLICA.into()),
             _ if is_declared_primary => return Ok(()),
             Self::Primary => return Ok(()),
-            Self::ReadOnly => "is read-only",
+            Self::ReadOnly => "is read-only (read_only or default_transaction_read_only is on)",
             Self::Replicating => "replicates from another one",
             Self::ReadOnlyHalf => "is a read-only one of two primaries",
         };

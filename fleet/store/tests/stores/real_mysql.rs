@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use idgen_lease::{Store, Wanted};
 use idgen_range::{Error, Options, SequenceStore, Sequences};
-use idgen_rig::{MySql, free_port, wait_until};
+use idgen_rig::{MySql, Proxy, free_port, wait_until};
 use idgen_store::RemoteStore;
 use idgen_store::check::Level;
 
@@ -156,26 +156,31 @@ fn oracles_mysql_in_a_group_and_without_the_memory_engine() {
     let join = "START GROUP_REPLICATION USER = 'root'";
     first.execute(&format!("SET GLOBAL group_replication_bootstrap_group = ON; {join}"));
     second.execute(join);
-    let address = first.empty_database("shop");
-    let mut hold = take(&works(&address), Wanted::This(node(7)));
+    let router = Proxy::in_front_of(&first.empty_database("shop"));
+    let address = router.address();
+    let mut hold = take(&works(address), Wanted::This(node(7)));
     let window = hold.grant(ask()).unwrap();
-    assert_eq!(facts(&address, Level::Fault), "");
+    assert_eq!(facts(address, Level::Fault), "");
 
     let state = "SELECT member_state FROM performance_schema.replication_group_members";
     wait_until("both are online", || second.query(state) == "ONLINE\nONLINE");
     let uuid = second.query("SELECT @@server_uuid");
     first.execute(&format!("SELECT group_replication_set_as_primary('{uuid}')"));
-    assert!(failure(&address).contains("the primary"), "{}", failure(&address));
+    assert!(failure(address).contains("the primary"), "{}", failure(address));
+
+    // Under an address that the fleet has never used, the new primary looks like a copy.
+    let unused = second.address("shop");
+    assert!(failure(&unused).contains("--moved-here"), "{}", failure(&unused));
+    router.redirect_to(&unused);
 
     // A group confirms each write, so an operator may declare it durable.
-    let address = second.address("shop");
-    let stopped = sequences(&address).take_unbuffered("orders", 1);
+    let stopped = sequences(address).take_unbuffered("orders", 1);
     assert!(matches!(stopped, Err(Error::Stopped { .. })), "{stopped:?}");
     sequences(&format!("{address}?durable=true")).take_unbuffered("orders", 1).unwrap();
-    let (before, store) = (now(), RemoteStore::connect(&address).unwrap().take_over());
+    let (before, store) = (now(), RemoteStore::connect(address).unwrap().take_over());
     let begins = take(&store, Wanted::This(node(7))).begins();
     assert!(begins >= window.end() && begins > before + 5_000, "{begins} at {before}");
 
     second.execute("SELECT group_replication_switch_to_multi_primary_mode()");
-    assert!(facts(&address, Level::Fault).contains("several primaries"));
+    assert!(facts(address, Level::Fault).contains("several primaries"));
 }

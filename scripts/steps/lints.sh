@@ -150,7 +150,7 @@ step_docs() {
     run ruff check --no-cache --line-length 120 testing/apps/orm
     python3 scripts/picture.py | cmp - benches/picture.svg || fail "run scripts/report picture"
     need_debian shellcheck shellcheck
-    run shellcheck -x .ci/run testing/rig/without-settings scripts/{package,release,licences,steps/systems.sh} \
+    run shellcheck -x .ci/run testing/rig/without-settings scripts/{package,release,licences,steps/{chroot,systems}.sh} \
         scripts/platforms/{*.sh,*-windows} bindings/*/package bindings/java/add-libraries
     # Leave out the command's binary, because it is also called `idgen` and its pages would
     # overwrite the library's. Include the examples, so that dependencies get the same features as

@@ -73,7 +73,7 @@ new_program() {
     shift 2
     cp -r "$@" "$folder/tests"
     cd "$folder"
-    run cargo add -q idgen --path "$root/idgen" --features "$features"
+    run cargo add -q idgen --path "$root/idgen" --features "public,$features"
     run cargo add -q idgen-databases --path "$root/testing/databases"
     run cargo add -q tokio --features macros,rt
 }

@@ -11,7 +11,8 @@ in_debian() {
 
     if [[ ! -e $root/installed ]]; then
         rm -rf "$root"
-        # Use the default mirror. An older debootstrap lacks the names of new releases, but all share sid's script.
+        # The empty argument selects the default mirror. An older debootstrap has no script for a new release,
+        # so name that of sid, which all releases share.
         run debootstrap --variant=minbase "$1" "$root" '' sid
         touch "$root/installed"
     fi

@@ -177,7 +177,9 @@ fn oracles_mysql_in_a_group_and_without_the_memory_engine() {
     let stopped = sequences(address).take_unbuffered("orders", 1);
     assert!(matches!(stopped, Err(Error::Stopped { .. })), "{stopped:?}");
     sequences(&format!("{address}?durable=true")).take_unbuffered("orders", 1).unwrap();
-    let (before, store) = (now(), RemoteStore::connect(address).unwrap().take_over());
+
+    let before = now();
+    let store = RemoteStore::connect(address).unwrap().take_over();
     let begins = take(&store, Wanted::This(node(7))).begins();
     assert!(begins >= window.end() && begins > before + 5_000, "{begins} at {before}");
 

@@ -19,9 +19,16 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with: { node-version: 26 }
+      - uses: actions/setup-java@v6
+        with: { distribution: temurin, java-version: 25 }
+      - uses: actions/setup-python@v7
+        with: { python-version: "3.15" }
       - if: github.ref_type == 'tag'
         run: grep "^version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
       - run: |
+          rustup update stable --no-self-update
           scripts/release version --check
           sudo apt-get update && sudo apt-get install -y binutils-aarch64-linux-gnu
           rustup target add {x86_64,aarch64}-{unknown-linux-{gnu,musl},apple-darwin} x86_64-pc-windows-gnu
@@ -50,11 +57,11 @@ jobs:
       - uses: actions/download-artifact@v8
         with: { name: dist, path: dist }
       - uses: actions/setup-node@v7
-        with: { node-version: 20 }
+        with: { node-version: 26 }
       - uses: actions/setup-java@v6
-        with: { distribution: temurin, java-version: 17 }
+        with: { distribution: temurin, java-version: 25 }
       - uses: actions/setup-python@v7
-        with: { python-version: "3.11" }
+        with: { python-version: "3.15" }
       - name: Start Redis, which does not run on Windows
         if: runner.os != 'Windows'
         run: |
@@ -68,8 +75,8 @@ jobs:
         run: sh -c "$TRIAL"
       - if: endsWith(matrix.platform, 'musl')
         run: >-
-          docker run --network host --env IDGEN_TEST_REDIS --volume "$PWD:/idgen" --workdir /idgen alpine
-          sh -c "apk add gcc musl-dev npm openjdk25-jdk py3-pip tzdata && $TRIAL"
+          docker run --network host --env IDGEN_TEST_REDIS --volume "$PWD:/idgen" --workdir /idgen python:3.15-alpine
+          sh -c "apk add gcc musl-dev nodejs-current npm openjdk25-jdk tzdata && $TRIAL"
 
   release:
     if: github.ref_type == 'tag'

@@ -30,7 +30,8 @@ has_target() {
     [[ -d $(rustc --print target-libdir --target "$triple") ]]
 }
 
-# Compiles for the chosen platform. All five programs share one build of their dependencies.
+# compile [CARGO_FLAG...]: compiles for the chosen platform. All five programs share one build of their dependencies.
+# shellcheck disable=SC2120 # the step `platforms` passes a flag
 compile() (
     local flags=(--target "$triple") rust_flags=-Cstrip=symbols
     case $platform in
@@ -48,7 +49,7 @@ compile() (
             ;;
     esac
     has_target || flags+=('-Zbuild-std=std,panic_unwind')
-    RUSTFLAGS=$rust_flags PYO3_NO_PYTHON=1 cargo zigbuild --locked --ignore-rust-version "${flags[@]}" \
+    RUSTFLAGS=$rust_flags PYO3_NO_PYTHON=1 cargo zigbuild --locked --ignore-rust-version "${flags[@]}" "$@" \
         --profile "$IDGEN_PROFILE" --target-dir "$cross" \
         -p idgen-command -p idgen-c -p idgen-python -p idgen-node -p idgen-java --features idgen-command/man
 )

@@ -131,7 +131,9 @@ def try_member(command: list[str]) -> int:
 def try_all() -> None:
     members = install()
     idgen = members["command"][:-2]
-    os.environ.update(IDGEN_STORE="this-machine", IDGEN_STATE=str(Path("state").absolute()))
+    # On Windows, a path without a drive is relative. Wine shows this machine's files as Z:.
+    drive = "Z:" if EXE and EMULATOR else ""
+    os.environ.update(IDGEN_STORE="this-machine", IDGEN_STATE=f"{drive}{Path('state').absolute()}")
     # This needs a database of time zones.
     run(*idgen, "sequence", "create", "days", "--state", "state", "--format", "{date}-{n}", "--zone", "Europe/Berlin")
     for name, command in members.items():

@@ -16,17 +16,18 @@ cross_tools_for() {
     has_target || target_flags+=(-Zbuild-std)
 }
 
-# Starts Wine with an empty Windows 10.
-start_wine() {
+need_wine() {
     need_debian wine64 "$wine"
-    export WINEPREFIX=$scratch/wine WINEDEBUG=-all WINEDLLOVERRIDES='mscoree,mshtml='
-    at_exit '/usr/lib/wine/wineserver64 --kill || true'
-    mkdir "$WINEPREFIX"
-    /usr/lib/wine/wineserver64 --persistent
+}
 
-    run "$wine" winecfg -v win10
-    run python -m ziglang cc -target x86_64-windows-gnu -shared scripts/platforms/bcryptprimitives.c \
-        -ladvapi32 -o "$WINEPREFIX/drive_c/windows/system32/bcryptprimitives.dll"
+# start_wine [WRAPPER...]: starts Wine with an empty Windows 10. The wrapper is a command that runs Wine's programs.
+# shellcheck disable=SC2120 # the step `platforms` passes a wrapper
+start_wine() {
+    export WINEPREFIX=$scratch/wine WINEDEBUG=-all WINEDLLOVERRIDES='mscoree,mshtml='
+    at_exit "$* /usr/lib/wine/wineserver64 --kill || true"
+    mkdir "$WINEPREFIX"
+    "$@" /usr/lib/wine/wineserver64 --persistent
+    run "$@" "$wine" winecfg -v win10
 }
 
 step_macos() (
@@ -37,7 +38,11 @@ step_macos() (
 step_wine() (
     local skips
     cross_tools_for win32-x64
+    need_wine
     start_wine
+    run python -m ziglang cc -target x86_64-windows-gnu -shared scripts/platforms/bcryptprimitives.c \
+        -ladvapi32 -o "$WINEPREFIX/drive_c/windows/system32/bcryptprimitives.dll"
+
     # shellcheck disable=SC2031 # `compile` sets its own copy
     export CARGO_TARGET_X86_64_PC_WINDOWS_GNU_LINKER=$PWD/scripts/platforms/link-windows
     export CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER=$PWD/scripts/platforms/run-windows

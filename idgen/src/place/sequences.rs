@@ -24,6 +24,12 @@ impl Place {
     #[doc(hidden)]
     #[must_use]
     pub fn explain(&self, error: &Error) -> String {
+        // Without options such as `fleet=`, the command would skip the checks that they ask for.
+        #[cfg(feature = "store")]
+        if let Some(store) = self.remote() {
+            return error.message_for("--store", &store.address_with_options());
+        }
+
         let flag = if self.folder().is_some() { "--state" } else { "--store" };
         error.message_for(flag, &self.to_string())
     }

@@ -386,6 +386,10 @@ fn examine_sequences(
 
     let mut findings = Vec::new();
     if let Some(fact) = list_in_state(&all, State::Stopped) {
+        // A recovery refuses a sealed store.
+        if survey.is_sealed {
+            return Err(Error::Moved);
+        }
         findings.push(Finding::fault(SEQUENCES, fact, "run").with_command("store recover"));
     }
     if let Some(fact) = list_in_state(&all, State::Exhausted) {

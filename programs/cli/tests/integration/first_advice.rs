@@ -64,6 +64,31 @@ fn a_job_in_the_wrong_store_or_directory_is_sent_to_the_right_one() {
 }
 
 #[test]
+fn a_program_advises_commands_with_the_identity_of_its_fleet() {
+    let folder = tempdir().unwrap();
+    let address = format!("sqlite:{}", folder.path().join("shop.db").display());
+    let store = set_up(folder.path(), &address);
+    assert!(store.contains("fleet="), "{store}");
+
+    let unknown = idgen::sequence::Error::Unknown { name: "orders".into() };
+    let message = idgen::Place::at(&store).unwrap().explain(&unknown);
+    assert!(message.contains(&format!("sequence create orders --store '{store}'`")), "{message}");
+}
+
+#[test]
+fn the_check_of_a_moved_folder_advises_no_recovery() {
+    let folder = tempdir().unwrap();
+    run_in(folder.path(), "sequence create orders").ok();
+    let source = folder.path().join("state").display().to_string();
+    let target = format!("sqlite:{}?mode=rwc", folder.path().join("shop.db").display());
+    run_in(folder.path(), &format!("store move {source} {target}")).ok();
+
+    let report = run_in(folder.path(), "store check").exits(1).stdout;
+    assert!(report.contains("have moved"), "{report}");
+    assert!(!report.contains("store recover"), "{report}");
+}
+
+#[test]
 fn a_copied_range_is_corrected_in_the_address() {
     let folder = tempdir().unwrap();
     let store = set_up(folder.path(), "sqlite:west.db?nodes=512-1023&window=2s");

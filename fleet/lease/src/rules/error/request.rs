@@ -179,8 +179,8 @@ pub enum StoreError {
     },
     /// The store is sealed, because its fleet has [moved](crate::moving).
     #[error(
-        "{place} is sealed, because its fleet has moved to {to}; use that store (IDGEN_STORE, \
-         --store), or run `idgen store move` again if it was interrupted"
+        "{place} is sealed, because its fleet has moved to {to}; use the full address that the \
+         move printed (IDGEN_STORE, --store), or run `idgen store move` again if it was interrupted"
     )]
     Moved {
         /// The folder, or the server's address without a password.

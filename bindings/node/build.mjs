@@ -1,4 +1,4 @@
-// Builds the package into the folder dist. npm runs this before it packs the package, and when it
+// Builds the package into the folder dist. The script `package` runs this, and so does npm when it
 // installs the package from git. It needs Cargo and a C compiler.
 //
 // With a folder as its argument, it only compiles the TypeScript into that folder.

@@ -35,14 +35,21 @@ migration_promises=(
 # The sample of the first tier leaves out these long tests. Each of them still runs on another engine.
 # The step `whole` runs them all.
 beyond_the_sample=(
+    altered::mariadb::a_sample_of_changes
     course::{mariadb,sqlite}::uuid_to_snowflake
     course::{postgres,sqlite}::sequence_to_snowflake
     course::{postgres,mariadb}::snowflake_to_uuid
     crashes::mariadb::killed
+    crashes::postgres::killed_at_every_step
     crashes::sqlite::killed_at_random
+    drift::mariadb::a_dropped_object
     races::postgres::
+    rollback::mariadb::a_rollback_restores_all_objects
     rollback::{postgres,mariadb}::a_rollback_restores_the_schema
 )
+
+# The sample also leaves out these tests of the command. `cargo test` runs those that work on SQLite.
+commands_beyond_the_sample=(migrate::{second_attempt,text_references,unlinked}::)
 
 # migration_tests ARGUMENT...: runs eight tests at a time. Each has its own database, and mostly waits for
 # the server. The tests on SQLite need no server, so `cargo test` runs all but the slow ones.
@@ -74,8 +81,10 @@ step_migrate() {
     # shellcheck disable=SC2046 # words
     IDGEN_TEST_MIGRATE_RELEASES=${IDGEN_TEST_MIGRATE_RELEASES:-$(size "d2ba41d $last_release" '' '')} \
         migration_tests "${migration_promises[@]}" $(skipped $(size "${beyond_the_sample[*]}" '' ''))
+    # shellcheck disable=SC2046 # words
     tests programs/cli --ignored --test-threads 8 migrate:: migrate_killed:: --skip last_release:: \
-        --skip rowid::released --skip migrate_killed::killed_on_sqlite
+        --skip rowid::released --skip migrate_killed::killed_on_sqlite \
+        $(skipped $(size "${commands_beyond_the_sample[*]}" '' ''))
     run psql -qd "$IDGEN_TEST_POSTGRES" -c "CREATE DATABASE idgen_shop"
     run "$shop" "${IDGEN_TEST_POSTGRES%/*}/idgen_shop"
     run "$shop" "sqlite:$scratch/shop.db"

@@ -27,10 +27,6 @@ step_alone() {
     schemes=$(enabled_by all-schemes)
     stores=$(enabled_by all-stores)
     [[ -n $engines && -n $schemes && -n $stores ]] || fail "a manifest lists no engines, schemes or stores"
-    # Each feature compiles our crates again, so the first tier checks only one of each kind.
-    engines=$(size "${engines%%$'\n'*}" "$engines" "$engines")
-    schemes=$(size "${schemes%%$'\n'*}" "$schemes" "$schemes")
-    stores=$(size "${stores%%$'\n'*}" "$stores" "$stores")
 
     enter_lints_folder
     forbid_parking

@@ -13,7 +13,6 @@ step_monitor() {
     run promtool test rules "$scratch/outages.yml"
     build_with_tests
     scrape_server
-    lint_scripts
     ((!thorough)) || browse_dashboard
 }
 
@@ -47,12 +46,6 @@ TEXT
     stop "${started[-1]}"
     stop "${started[-2]}"
     stop "${started[-3]}"
-}
-
-lint_scripts() {
-    need_node
-    run npm exec --yes -- @biomejs/biome@2.6.13 lint --error-on-warnings --colors off \
-        programs/server/dashboard/*.js testing/apps/monitor/strangers.mjs testing/apps/clients/typed.ts
 }
 
 # Tests pages of other origins and the dashboard in Chromium. The test starts its own Redis, because

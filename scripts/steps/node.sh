@@ -10,6 +10,8 @@ step_node() {
     local tools=$scratch/test/node_modules/.bin
     (cd bindings/node && run "$tools/biome" ci --error-on-warnings --colors off . \
         ../../testing/fleet/{,services/}*.mjs ../../testing/apps/orm/drizzle)
+    run "$tools/biome" lint --error-on-warnings --colors off \
+        programs/server/dashboard/*.js testing/apps/monitor/strangers.mjs testing/apps/clients/typed.ts
     run "$tools/tsc" --noEmit --strict --checkJs --module node16 --types node bindings/node/build.mjs
     node_page "$scratch/test"
     node_block web.mjs >"$scratch/test/web.mjs"

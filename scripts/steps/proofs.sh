@@ -64,7 +64,6 @@ step_whole() {
     tests programs/cli --ignored migrate_killed::killed_on_sqlite released::new_ids_are_greater
     step_shown
     step_simulate
-    step_alone
 }
 
 # on_benches SUBCOMMAND ARGUMENT...

@@ -88,7 +88,7 @@ run_queues() {
         running[$!]=$!
     done
     while ((${#running[@]})); do
-        sleep 0.2
+        sleep 1
         for pid in "${running[@]}"; do
             ! kill -0 "$pid" 2>/dev/null || continue
             wait "$pid"

@@ -10,7 +10,7 @@ services:
     build:
       context: ..
       dockerfile: deploy/Containerfile
-    image: idgen:0.2.0
+    image: idgen:0.3.0
     environment:
       IDGEN_STORE: ${IDGEN_STORE:?name a store; see docs/guides/deploy.md}
       IDGEN_TOKEN_FILE: /run/secrets/token

@@ -67,7 +67,7 @@ spec:
       containers:
         - name: idgen
           # Replace this with the name under which you have pushed the image of the Containerfile.
-          image: registry.example/idgen:0.2.0
+          image: registry.example/idgen:0.3.0
           args:
             - serve
             - --listen=0.0.0.0:7474

@@ -1,6 +1,6 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.2.0</version>
+  <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.3.0</version>
   <packaging>pom</packaging>
   <licenses>
     <license><name>MIT</name></license>

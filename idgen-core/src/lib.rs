@@ -49,11 +49,10 @@
 //! | `random` | random bits, and the generators of schemes with random bits |
 //! | `public` | encrypted ids for use in URLs |
 //! | `serde` | `Serialize` and `Deserialize` for ids |
-//! | `jiff1`, `jiff` | conversions to and from `Timestamp` in jiff 1 or jiff 0.2 |
+//! | `jiff1` | conversions to and from `Timestamp` in jiff 1 |
 //! | `schemars`, `utoipa` | schemas of ids, for JSON (schemars 1) and OpenAPI (utoipa 6) |
 //! | `arbitrary`, `proptest` | valid ids as input for fuzzers (arbitrary 1) and property tests (proptest 1) |
 //! | `uuid`, `ulid` | conversions of 128-bit ids to the types of uuid 1, or of ulid 3 |
-//! | `sqlx-postgres`, `sqlx-mysql`, `sqlx-sqlite` | support for sqlx 0.8 |
 //! | `sqlx09-postgres`, `sqlx09-mysql`, `sqlx09-sqlite` | support for sqlx 0.9 |
 //! | `diesel-postgres`, `diesel-mysql`, `diesel-sqlite` | support for diesel 2.3 and 2.4 |
 //! | `tokio-postgres`, `sea-orm` | support for tokio-postgres 0.7 or sea-orm 2 |

@@ -203,26 +203,6 @@ mod calendar {
     }
 }
 
-#[cfg(feature = "jiff")]
-mod old_calendar {
-    use super::{TimeConversionError, UnixTime};
-
-    impl From<jiff02::Timestamp> for UnixTime {
-        fn from(time: jiff02::Timestamp) -> Self {
-            Self(time.as_nanosecond())
-        }
-    }
-
-    impl TryFrom<UnixTime> for jiff02::Timestamp {
-        type Error = TimeConversionError;
-
-        fn try_from(time: UnixTime) -> Result<Self, TimeConversionError> {
-            jiff02::Timestamp::from_nanosecond(time.0)
-                .map_err(|_| TimeConversionError { time, target: "jiff::Timestamp" })
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -244,17 +224,6 @@ mod tests {
         }
         assert_eq!(UnixTime::from_nanos(1_000).to_string(), "1970-01-01T00:00:00.000001Z");
         assert_eq!(UnixTime::from_nanos(-1).to_string(), "1969-12-31T23:59:59.999999999Z");
-    }
-
-    #[cfg(feature = "jiff")]
-    #[test]
-    fn an_instant_converts_to_jiff_0_2_and_back() {
-        let ours = UnixTime::from_nanos(-1);
-        let theirs = jiff02::Timestamp::try_from(ours).unwrap();
-        assert_eq!(theirs.to_string(), "1969-12-31T23:59:59.999999999Z");
-        assert_eq!(UnixTime::from(theirs), ours);
-
-        assert!(jiff02::Timestamp::try_from(UnixTime::from_seconds(i64::MAX)).is_err());
     }
 
     proptest! {

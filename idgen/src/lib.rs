@@ -254,13 +254,12 @@
 //! | `plan` | the `plan` module: recommends a scheme for a workload |
 //! | `serde` | serde 1 support: strings in human-readable formats, and numbers in binary ones; the `serde` module has adapters |
 //! | `schemars`, `utoipa` | JSON Schema (schemars 1) and OpenAPI (utoipa 6) support |
-//! | `sqlx-postgres`, `sqlx-mysql`, `sqlx-sqlite` | ids as sqlx 0.8 values; the `db` module lists the column types |
-//! | `sqlx09-postgres`, `sqlx09-mysql`, `sqlx09-sqlite` | the same for sqlx 0.9 |
+//! | `sqlx09-postgres`, `sqlx09-mysql`, `sqlx09-sqlite` | ids as sqlx 0.9 values; the `db` module lists the column types |
 //! | `diesel-postgres`, `diesel-mysql`, `diesel-sqlite` | the same for diesel 2.3 and 2.4 |
 //! | `tokio-postgres`, `sea-orm` | the same for tokio-postgres 0.7 and postgres 0.19, or for sea-orm 2 |
 //! | `rusqlite`, `rusqlite044` | the same for rusqlite 0.32 to 0.43, or for rusqlite 0.44 |
 //! | `arbitrary`, `proptest` | ids as test input, for version 1 of either crate |
-//! | `jiff1`, `jiff` | conversions between [`UnixTime`] and the `Timestamp` of jiff 1, or of jiff 0.2 |
+//! | `jiff1` | conversions between [`UnixTime`] and the `Timestamp` of jiff 1 |
 //! | `counter` | `clock::CounterClock`, which reads the CPU's timestamp counter |
 //! | `private-ip` | `sonyflake::private_ipv4`, from which the original Sonyflake derives its machine id |
 //! | `js` | in WebAssembly, uses JavaScript's clock and random number generator |

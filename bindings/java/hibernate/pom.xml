@@ -1,7 +1,7 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <parent>
-    <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.2.0</version>
+    <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.3.0</version>
   </parent>
   <artifactId>idgen-hibernate</artifactId>
   <description>The annotation GeneratedId, for Hibernate 6.6 and 7</description>

@@ -8,7 +8,7 @@
   <groupId>example</groupId><artifactId>shop</artifactId><version>1</version>
   <dependencies>
     <dependency>
-      <groupId>idgen</groupId><artifactId>idgen-spring-boot-starter</artifactId><version>0.2.0</version>
+      <groupId>idgen</groupId><artifactId>idgen-spring-boot-starter</artifactId><version>0.3.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-actuator</artifactId>

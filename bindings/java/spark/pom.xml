@@ -2,7 +2,7 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <parent>
-    <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.2.0</version>
+    <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.3.0</version>
   </parent>
   <artifactId>idgen-spark</artifactId>
   <description>Ids for the rows of a frame in Spark 4</description>

@@ -1,7 +1,7 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <parent>
-    <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.2.0</version>
+    <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.3.0</version>
   </parent>
   <artifactId>idgen-spring-boot-starter</artifactId>
   <description>idgen for Spring Boot 3 and 4</description>

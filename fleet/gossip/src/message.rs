@@ -56,7 +56,7 @@ pub(crate) enum Purpose {
 
 impl Message {
     pub(crate) fn encode(&self) -> Vec<u8> {
-        postcard::to_allocvec(self).unwrap_or_else(|_| unreachable!("a vector always has room"))
+        postcard::to_vec(self).unwrap_or_else(|_| unreachable!("a vector always has room"))
     }
 
     pub(crate) fn decode(body: &[u8]) -> Option<Self> {

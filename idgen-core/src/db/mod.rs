@@ -41,6 +41,7 @@ mod diesel;
 mod rusqlite;
 #[cfg(feature = "sea-orm")]
 mod sea_orm;
+#[cfg(any(feature = "sqlx09-mysql", feature = "sqlx09-postgres", feature = "sqlx09-sqlite"))]
 mod sqlx;
 #[cfg(feature = "tokio-postgres")]
 mod tokio_postgres;

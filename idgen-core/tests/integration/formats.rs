@@ -59,7 +59,7 @@ fn is_key<K: Copy + Display + Ord + Serialize + DeserializeOwned>(id: K) -> bool
     let map = BTreeMap::from([(id, 7)]);
     let json = serde_json::to_string(&map).unwrap();
     assert_eq!(json, format!("{{\"{id}\":7}}"));
-    let bytes = postcard::to_allocvec(&map).unwrap();
+    let bytes = postcard::to_vec(&map).unwrap();
     let toml = toml::to_string(&map).unwrap();
     serde_json::from_str::<BTreeMap<K, i32>>(&json).unwrap() == map
         && postcard::from_bytes::<BTreeMap<K, i32>>(&bytes).unwrap() == map
@@ -103,15 +103,15 @@ proptest! {
     #[test]
     fn prop_binary_formats_hold_a_number(word in 0..=u64::MAX >> 1, wide in any::<u128>()) {
         let id = Id::<Narrow>::from_word(word).unwrap();
-        let bytes = postcard::to_allocvec(&id).unwrap();
-        prop_assert_eq!(&bytes, &postcard::to_allocvec(&word).unwrap());
+        let bytes = postcard::to_vec(&id).unwrap();
+        prop_assert_eq!(&bytes, &postcard::to_vec(&word).unwrap());
         prop_assert_eq!(postcard::from_bytes::<Id<Narrow>>(&bytes).unwrap(), id);
         let id = Id::<Broad>::from_word(wide).unwrap();
-        let bytes = postcard::to_allocvec(&id).unwrap();
-        prop_assert_eq!(&bytes, &postcard::to_allocvec(&wide).unwrap());
+        let bytes = postcard::to_vec(&id).unwrap();
+        prop_assert_eq!(&bytes, &postcard::to_vec(&wide).unwrap());
         prop_assert_eq!(postcard::from_bytes::<Id<Broad>>(&bytes).unwrap(), id);
         let typed = TypedId::<Order, _>::new(id);
-        prop_assert_eq!(&bytes, &postcard::to_allocvec(&typed).unwrap());
+        prop_assert_eq!(&bytes, &postcard::to_vec(&typed).unwrap());
         let read = postcard::from_bytes::<TypedId<Order, Broad>>(&bytes).unwrap();
         prop_assert_eq!(read, typed);
     }
@@ -136,7 +136,7 @@ fn values_that_are_not_ids_are_errors() {
     assert!(refused("\"x\"").contains("character 'x' at 0"), "{}", refused("\"x\""));
     let negative = format!("\"{}\"", u64::MAX);
     assert!(refused(&negative).contains("field 'unused' holds 1"), "{}", refused(&negative));
-    let bytes = postcard::to_allocvec(&u64::MAX).unwrap();
+    let bytes = postcard::to_vec(&u64::MAX).unwrap();
     assert!(postcard::from_bytes::<Id<Narrow>>(&bytes).is_err());
     let error = toml::from_str::<Numbered>("id = -7").unwrap_err().to_string();
     assert!(error.contains("-7 is negative, but ids are never negative"), "{error}");
@@ -164,7 +164,7 @@ fn one_adapter_reads_strings_and_integers() {
 
     let mixed: Request = serde_json::from_str(r#"{"id":7,"more":[8,"9"]}"#).unwrap();
     assert_eq!(serde_json::to_string(&mixed).unwrap(), r#"{"id":"7","more":["8","9"]}"#);
-    let bytes = postcard::to_allocvec(&mixed).unwrap();
+    let bytes = postcard::to_vec(&mixed).unwrap();
     assert_eq!(postcard::from_bytes::<Request>(&bytes).unwrap(), mixed);
 }
 
@@ -177,10 +177,10 @@ fn the_signed_adapter_has_the_data_of_an_i64() {
     );
 
     let old = (1_541_815_603_606_036_480_i64, Some(7_i64));
-    let stored = postcard::to_allocvec(&old).unwrap();
+    let stored = postcard::to_vec(&old).unwrap();
     let read: Signed = postcard::from_bytes(&stored).unwrap();
     assert_eq!(i64::try_from(read.0), Ok(old.0));
-    assert_eq!(postcard::to_allocvec(&read).unwrap(), stored);
+    assert_eq!(postcard::to_vec(&read).unwrap(), stored);
     assert_eq!(serde_json::to_string(&read).unwrap(), serde_json::to_string(&old).unwrap());
     assert!(serde_json::from_str::<Signed>("[-1,null]").is_err());
 }

@@ -93,7 +93,7 @@ fn always(mut make: impl FnMut() -> u128 + 'static) -> Result<Next, String> {
 /// Makes the ids of rusty_ulid that follow `last`.
 fn after(mut last: rusty_ulid::Ulid) -> Next {
     Box::new(move || {
-        last = rusty_ulid::Ulid::next_monotonic(last);
+        last = rusty_ulid::Ulid::increment_or_generate(last);
         Ok(last.into())
     })
 }

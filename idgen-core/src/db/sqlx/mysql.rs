@@ -4,10 +4,10 @@
 //! always asked for `u64`, sqlx would silently turn a negative value in a signed column into a
 //! large positive number.
 
-use super::sqlx::encode::IsNull;
-use super::sqlx::error::BoxDynError;
-use super::sqlx::mysql::{MySql, MySqlTypeInfo, MySqlValueRef};
-use super::sqlx::{Decode, Encode, Type, ValueRef};
+use sqlx::encode::IsNull;
+use sqlx::error::BoxDynError;
+use sqlx::mysql::{MySql, MySqlTypeInfo, MySqlValueRef};
+use sqlx::{Decode, Encode, Type, ValueRef};
 
 use crate::db::column;
 use crate::typed::{Entity, TypedId};

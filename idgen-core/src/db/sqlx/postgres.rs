@@ -1,10 +1,10 @@
 //! Lets sqlx read and write ids on PostgreSQL, as BIGINT or UUID, or as arrays of those types.
 
-use super::sqlx::encode::IsNull;
-use super::sqlx::error::BoxDynError;
-use super::sqlx::postgres::{PgArgumentBuffer, PgHasArrayType, PgTypeInfo, PgValueRef, Postgres};
-use super::sqlx::types::Uuid;
-use super::sqlx::{Decode, Encode, Type};
+use sqlx::encode::IsNull;
+use sqlx::error::BoxDynError;
+use sqlx::postgres::{PgArgumentBuffer, PgHasArrayType, PgTypeInfo, PgValueRef, Postgres};
+use sqlx::types::Uuid;
+use sqlx::{Decode, Encode, Type};
 
 use crate::db::column;
 use crate::typed::{Entity, TypedId};

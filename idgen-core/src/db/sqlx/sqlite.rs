@@ -4,11 +4,10 @@
 //! Without this check, SQLite would silently convert the value: it reads NULL and most strings as
 //! the integer 0, and any string as bytes.
 
-use super::Arguments;
-use super::sqlx::encode::IsNull;
-use super::sqlx::error::BoxDynError;
-use super::sqlx::sqlite::{Sqlite, SqliteTypeInfo, SqliteValueRef};
-use super::sqlx::{Decode, Encode, Type, TypeInfo, ValueRef};
+use sqlx::encode::IsNull;
+use sqlx::error::BoxDynError;
+use sqlx::sqlite::{Sqlite, SqliteArgumentsBuffer, SqliteTypeInfo, SqliteValueRef};
+use sqlx::{Decode, Encode, Type, TypeInfo, ValueRef};
 
 use crate::db::column::{self, ColumnError};
 use crate::typed::{Entity, TypedId};
@@ -32,8 +31,8 @@ impl<S: IdScheme> Type<Sqlite> for Id<S> {
 }
 
 /// Returns an error if a 64-bit id is 2^63 or more.
-impl<'q, S: IdScheme> Encode<'q, Sqlite> for Id<S> {
-    fn encode_by_ref(&self, arguments: &mut Arguments<'q, Sqlite>) -> Result<IsNull, BoxDynError> {
+impl<S: IdScheme> Encode<'_, Sqlite> for Id<S> {
+    fn encode_by_ref(&self, arguments: &mut SqliteArgumentsBuffer) -> Result<IsNull, BoxDynError> {
         if column::is_integer::<S>() {
             Encode::<Sqlite>::encode(column::signed(*self)?, arguments)
         } else {
@@ -76,8 +75,8 @@ impl<E: Entity, S: IdScheme> Type<Sqlite> for TypedId<E, S> {
 }
 
 /// Returns an error if a 64-bit id is 2^63 or more.
-impl<'q, E: Entity, S: IdScheme> Encode<'q, Sqlite> for TypedId<E, S> {
-    fn encode_by_ref(&self, arguments: &mut Arguments<'q, Sqlite>) -> Result<IsNull, BoxDynError> {
+impl<E: Entity, S: IdScheme> Encode<'_, Sqlite> for TypedId<E, S> {
+    fn encode_by_ref(&self, arguments: &mut SqliteArgumentsBuffer) -> Result<IsNull, BoxDynError> {
         Encode::<Sqlite>::encode_by_ref(&self.id, arguments)
     }
 }

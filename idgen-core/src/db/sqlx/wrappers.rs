@@ -1,9 +1,8 @@
 //! Lets sqlx read and write `Old`, `New` and `Public` like the value inside, on every database.
 
-use super::Arguments;
-use super::sqlx::encode::IsNull;
-use super::sqlx::error::BoxDynError;
-use super::sqlx::{Database, Decode, Encode, Type};
+use sqlx::encode::IsNull;
+use sqlx::error::BoxDynError;
+use sqlx::{Database, Decode, Encode, Type};
 
 macro_rules! transparent {
     ($Wrapper:ident $(: $Bound:path)?) => {
@@ -18,7 +17,7 @@ macro_rules! transparent {
         }
 
         impl<'q, T: Encode<'q, DB> $(+ $Bound)?, DB: Database> Encode<'q, DB> for $Wrapper<T> {
-            fn encode_by_ref(&self, buffer: &mut Arguments<'q, DB>) -> Result<IsNull, BoxDynError> {
+            fn encode_by_ref(&self, buffer: &mut DB::ArgumentBuffer) -> Result<IsNull, BoxDynError> {
                 self.0.encode_by_ref(buffer)
             }
 

@@ -2,6 +2,7 @@
 
 use std::fmt::Debug;
 
+use bincode::config::legacy;
 use idgen::id;
 use idgen::prelude::*;
 use idgen::serde::Adaptable;
@@ -30,8 +31,8 @@ const FORMATS: [Format; 5] = [Bincode, Postcard, MessagePack, Cbor, Json];
 impl Format {
     fn write(self, value: &impl Serialize) -> Vec<u8> {
         match self {
-            Bincode => bincode::serialize(value).unwrap(),
-            Postcard => postcard::to_allocvec(value).unwrap(),
+            Bincode => bincode::serde::encode_to_vec(value, legacy()).unwrap(),
+            Postcard => postcard::to_vec(value).unwrap(),
             MessagePack => rmp_serde::to_vec_named(value).unwrap(),
             Cbor => {
                 let mut bytes = Vec::new();
@@ -44,7 +45,9 @@ impl Format {
 
     fn read<T: DeserializeOwned>(self, bytes: &[u8]) -> Result<T, String> {
         match self {
-            Bincode => bincode::deserialize(bytes).map_err(|error| error.to_string()),
+            Bincode => bincode::serde::decode_from_slice(bytes, legacy())
+                .map(|(value, _)| value)
+                .map_err(|error| error.to_string()),
             Postcard => postcard::from_bytes(bytes).map_err(|error| error.to_string()),
             MessagePack => rmp_serde::from_slice(bytes).map_err(|error| error.to_string()),
             Cbor => ciborium::from_reader(bytes).map_err(|error| error.to_string()),

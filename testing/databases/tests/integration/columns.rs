@@ -4,16 +4,13 @@ use std::collections::BTreeSet;
 
 /// The features that have a test named `the_table_of_column_values`, or ending in that.
 /// `scripts/test newest` runs the one of rusqlite with `rusqlite044`.
-const TESTED: [&str; 13] = [
+const TESTED: [&str; 10] = [
     "diesel-mysql",
     "diesel-postgres",
     "diesel-sqlite",
     "rusqlite",
     "rusqlite044",
     "sea-orm",
-    "sqlx-mysql",
-    "sqlx-postgres",
-    "sqlx-sqlite",
     "sqlx09-mysql",
     "sqlx09-postgres",
     "sqlx09-sqlite",

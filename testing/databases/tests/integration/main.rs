@@ -9,7 +9,6 @@ mod json_schemas;
 mod rusqlite;
 #[cfg(feature = "sea-orm")]
 mod sea_orm;
-mod sqlx08;
-mod sqlx09;
+mod sqlx;
 mod tokio_postgres;
 mod utoipa;

@@ -1,5 +1,4 @@
-//! Tests storing and loading ids with sqlx, on PostgreSQL, MariaDB and SQLite. Each version of sqlx
-//! has a module that includes this one.
+//! Tests storing and loading ids with sqlx, on PostgreSQL, MariaDB and SQLite.
 
 use std::fmt::Debug;
 
@@ -14,9 +13,7 @@ use idgen_databases::columns::{Engine, Reads, cases};
 use idgen_databases::{
     Order, address, after_begin, any, edges, fits_signed, generated, has_ranges, shuffled,
 };
-use sqlx::{Connection, Row};
-
-use super::{dynamic, sqlx};
+use sqlx::{AssertSqlSafe, Connection, Row};
 
 /// Defines the checks for one database. Each check creates its own table.
 ///
@@ -24,7 +21,7 @@ use super::{dynamic, sqlx};
 /// alone, so it would reuse a statement that was prepared for another scheme's argument types.
 macro_rules! checks {
     ($Connection:ty, $Row:ty, $sql:path) => {
-        use super::{sqlx, *};
+        use super::*;
 
         pub type Db = $Connection;
 
@@ -35,7 +32,7 @@ macro_rules! checks {
             let create = format!(
                 "CREATE TEMPORARY TABLE item (id {column} NOT NULL PRIMARY KEY, parent {column})"
             );
-            sqlx::query(dynamic(&create)).execute(db).await.unwrap();
+            sqlx::query(AssertSqlSafe(&*create)).execute(db).await.unwrap();
         }
 
         pub async fn insert<S: IdScheme>(
@@ -44,7 +41,7 @@ macro_rules! checks {
             parent: Option<Id<S>>,
         ) -> Result<(), sqlx::Error> {
             let sql = $sql("INSERT INTO item (id, parent) VALUES (?, ?)");
-            sqlx::query(dynamic(&sql)).bind(id).bind(parent).execute(db).await.map(drop)
+            sqlx::query(AssertSqlSafe(&*sql)).bind(id).bind(parent).execute(db).await.map(drop)
         }
 
         /// Runs a query twice: as a prepared statement, and as plain text. Returns the id from each
@@ -54,8 +51,8 @@ macro_rules! checks {
             sql: &str,
         ) -> [Result<Option<Id<S>>, sqlx::Error>; 2] {
             let read = |row: $Row| row.try_get::<Option<Id<S>>, _>(0);
-            let prepared = sqlx::query(dynamic(sql)).fetch_one(&mut *db).await.and_then(read);
-            [prepared, sqlx::raw_sql(dynamic(sql)).fetch_one(db).await.and_then(read)]
+            let prepared = sqlx::query(AssertSqlSafe(sql)).fetch_one(&mut *db).await.and_then(read);
+            [prepared, sqlx::raw_sql(AssertSqlSafe(sql)).fetch_one(db).await.and_then(read)]
         }
 
         pub async fn round_trip<S: IdScheme>(db: &mut Db, column: &str, ids: Vec<Id<S>>) {
@@ -65,10 +62,11 @@ macro_rules! checks {
                 let parent = (i % 2 == 0).then_some(id);
                 insert(db, id, parent).await.unwrap();
                 let sql = $sql("SELECT id, parent FROM item WHERE id = ?");
-                let row = sqlx::query(dynamic(&sql)).bind(id).fetch_one(&mut *db).await.unwrap();
+                let row =
+                    sqlx::query(AssertSqlSafe(&*sql)).bind(id).fetch_one(&mut *db).await.unwrap();
                 assert_eq!((row.get::<Id<S>, _>("id"), row.get("parent")), (id, parent));
                 let sql = $sql("SELECT id FROM item WHERE parent = ?");
-                let found = sqlx::query_scalar::<_, Id<S>>(dynamic(&sql)).bind(parent);
+                let found = sqlx::query_scalar::<_, Id<S>>(AssertSqlSafe(&*sql)).bind(parent);
                 assert_eq!(found.fetch_optional(&mut *db).await.unwrap(), parent);
             }
             let last = "SELECT parent FROM item WHERE parent IS NOT NULL ORDER BY id DESC LIMIT 1";
@@ -87,9 +85,14 @@ macro_rules! checks {
             let order = TypedId::<Order, S>::new(id);
             let sql = $sql("INSERT INTO item (id, parent) VALUES (?, ?)");
             let parent = Some(order);
-            sqlx::query(dynamic(&sql)).bind(order).bind(parent).execute(&mut *db).await.unwrap();
+            sqlx::query(AssertSqlSafe(&*sql))
+                .bind(order)
+                .bind(parent)
+                .execute(&mut *db)
+                .await
+                .unwrap();
             let sql = $sql("SELECT id, parent FROM item WHERE id = ?");
-            let row = sqlx::query(dynamic(&sql)).bind(New(Public(order)));
+            let row = sqlx::query(AssertSqlSafe(&*sql)).bind(New(Public(order)));
             let row = row.fetch_one(db).await.unwrap();
             assert_eq!((row.get("id"), row.get("parent")), (order, parent));
             assert_eq!((row.get("id"), row.get("parent")), (Old(id), Some(New(Public(order)))));
@@ -103,10 +106,10 @@ macro_rules! checks {
             }
             let sql = "SELECT id FROM item ORDER BY id";
             let found: Vec<Id<S>> =
-                sqlx::query_scalar(dynamic(sql)).fetch_all(&mut *db).await.unwrap();
+                sqlx::query_scalar(AssertSqlSafe(sql)).fetch_all(&mut *db).await.unwrap();
             assert!(ids.is_sorted() && ids.len() > 20);
             assert_eq!(found, ids);
-            let text: Vec<_> = sqlx::raw_sql(dynamic(sql)).fetch_all(db).await.unwrap();
+            let text: Vec<_> = sqlx::raw_sql(AssertSqlSafe(sql)).fetch_all(db).await.unwrap();
             assert_eq!(text.iter().map(|row| row.get(0)).collect::<Vec<Id<S>>>(), ids);
         }
 
@@ -116,8 +119,9 @@ macro_rules! checks {
             for (from, to, count) in [(0, 61_000, 600), (5_000, 15_000, 100), (7_001, 8_001, 10)] {
                 let [from, to] = [from, to].map(after_begin::<S>);
                 let range = Id::<S>::between(from, to).unwrap().unwrap();
-                let found =
-                    sqlx::query_scalar(dynamic(&sql)).bind(*range.start()).bind(*range.end());
+                let found = sqlx::query_scalar(AssertSqlSafe(&*sql))
+                    .bind(*range.start())
+                    .bind(*range.end());
                 let found: Vec<Id<S>> = found.fetch_all(&mut *db).await.unwrap();
                 assert_eq!(found.len(), count, "{from} to {to}");
                 let mut expected = generated::<S>();
@@ -151,9 +155,9 @@ macro_rules! checks {
         /// Reads each value of the table, from a prepared statement and from plain text.
         pub async fn column_values<S: IdScheme>(db: &mut Db, engine: Engine) {
             for case in cases::<S>(engine) {
-                sqlx::raw_sql(dynamic(&case.setup)).execute(&mut *db).await.unwrap();
-                let prepared = sqlx::query(dynamic(&case.query)).fetch_one(&mut *db).await;
-                let plain = sqlx::raw_sql(dynamic(&case.query)).fetch_one(&mut *db).await;
+                sqlx::raw_sql(AssertSqlSafe(&*case.setup)).execute(&mut *db).await.unwrap();
+                let prepared = sqlx::query(AssertSqlSafe(&*case.query)).fetch_one(&mut *db).await;
+                let plain = sqlx::raw_sql(AssertSqlSafe(&*case.query)).fetch_one(&mut *db).await;
 
                 for row in [prepared.unwrap(), plain.unwrap()] {
                     case.check::<S>(Reads {
@@ -228,11 +232,11 @@ mod postgres {
         let mut ids: Vec<_> = edges::<S>();
         ids.retain(fits_signed);
         let sql = format!("INSERT INTO item (id) SELECT unnest($1::{column}[])");
-        sqlx::query(dynamic(&sql)).bind(&ids).execute(&mut *db).await.unwrap();
+        sqlx::query(AssertSqlSafe(&*sql)).bind(&ids).execute(&mut *db).await.unwrap();
         let sql = "SELECT array_agg(id ORDER BY id) FROM item WHERE id = ANY($1)";
         let chosen = &ids[1..7];
         let found: Vec<Id<S>> =
-            sqlx::query_scalar(dynamic(sql)).bind(chosen).fetch_one(&mut *db).await.unwrap();
+            sqlx::query_scalar(AssertSqlSafe(sql)).bind(chosen).fetch_one(&mut *db).await.unwrap();
         assert_eq!(found, chosen);
         let holes = "SELECT array_agg(parent) FROM item";
         let found: Vec<Option<Id<S>>> =
@@ -242,7 +246,7 @@ mod postgres {
         let sql =
             format!("SELECT array_agg(id ORDER BY id) FROM item WHERE id = ANY($1::{column}[])");
         let found: Vec<TypedId<Order, S>> =
-            sqlx::query_scalar(dynamic(&sql)).bind(&orders).fetch_one(db).await.unwrap();
+            sqlx::query_scalar(AssertSqlSafe(&*sql)).bind(&orders).fetch_one(db).await.unwrap();
         assert_eq!(found, orders);
     }
 

@@ -105,7 +105,7 @@ func (b *borrower) receive(now clock.Instant, answer grant, failed *failure) {
 	switch {
 	case b.nonce == "":
 		// A restore has dropped the request, and other copies may get the same answer.
-	case answer.nonce != nil && *answer.nonce != b.nonce:
+	case answer.nonce != "" && answer.nonce != b.nonce: // a refusal has no nonce
 		b.retry(now, &failure{address: "the lender", status: http.StatusOK, cause: errOtherNonce})
 	case failed == nil:
 		b.accept(now, answer)

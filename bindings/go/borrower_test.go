@@ -70,8 +70,9 @@ func TestDriftBetweenTheClocksIsNoRestore(t *testing.T) {
 
 func TestAWideLayoutIsRefusedAndReleased(t *testing.T) {
 	b := newBorrower(1, nil, at(0))
-	b.request(at(0))
-	reply(b, at(0), 200, 0, []byte(`{"ticket": "t", "layout": {"bits": 128}, "again_ms": 1, "windows": []}`))
+	due, _ := b.request(at(0))
+	body := `{"ticket": "t", "nonce": "` + due.nonce + `", "layout": {"bits": 128}, "again_ms": 1, "windows": []}`
+	reply(b, at(0), 200, 0, []byte(body))
 	if got := b.next(at(0)); !errors.Is(got.err, ErrRefused) || b.release(at(0)) != "t" {
 		t.Errorf("got %+v", got)
 	}

@@ -42,7 +42,7 @@ func newPuppet(t *testing.T, layout Layout, again time.Duration) *puppet {
 }
 
 func (p *puppet) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	var asked struct{ Ticket string }
+	var asked struct{ Ticket, Nonce string }
 	if json.NewDecoder(r.Body).Decode(&asked) != nil || p.isAway.Load() {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		_, _ = w.Write(refusalBody("unavailable", "unavailable", "the store is away"))
@@ -62,9 +62,10 @@ func (p *puppet) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	l := p.layout
 	fmt.Fprintf(w, `{"ticket": %q, "now": "%d", "again_ms": %d, "windows": [{"node": %[1]q, "from": "0", "until": "%[4]d"}],
-		"layout": {"bits": 64, "epoch_unix_nanos": "%d", "tick_nanos": %d, "tick_mask": "%x", "node_mask": "%x", "sequence_mask": "%x", "constant": "0"}}`,
+		"layout": {"bits": 64, "epoch_unix_nanos": "%d", "tick_nanos": %d, "tick_mask": "%x", "node_mask": "%x", "sequence_mask": "%x", "constant": "0"},
+		"nonce": %q}`,
 		asked.Ticket, time.Now().UnixNano(), p.again.Milliseconds(), greatest(l.TickMask),
-		l.Epoch.UnixNano(), l.Tick, l.TickMask, l.NodeMask, l.SequenceMask)
+		l.Epoch.UnixNano(), l.Tick, l.TickMask, l.NodeMask, l.SequenceMask, asked.Nonce)
 }
 
 func (p *puppet) options() []Option { return []Option{WithStore(p.URL), WithToken("secret"), quiet} }

@@ -10,7 +10,7 @@ import (
 
 // grant is a lender's answer.
 type grant struct {
-	nonce   *string // nil if the lender is too old to send it
+	nonce   string
 	ticket  string
 	layout  Layout
 	now     time.Duration // the store's time since 1970
@@ -24,7 +24,7 @@ type window struct{ node, from, until uint64 }
 // UnmarshalJSON accepts an answer only if all of its ids would be valid.
 func (g *grant) UnmarshalJSON(data []byte) error {
 	var answer struct {
-		Nonce  json.RawMessage
+		Nonce  string
 		Ticket string
 		Layout struct {
 			Bits         int
@@ -42,12 +42,10 @@ func (g *grant) UnmarshalJSON(data []byte) error {
 	if err := json.Unmarshal(data, &answer); err != nil {
 		return err
 	}
-	if answer.Ticket == "" || answer.Again == nil || answer.Windows == nil {
-		return errors.New("it lacks the ticket, again_ms or the windows")
+	if answer.Nonce == "" || answer.Ticket == "" || answer.Again == nil || answer.Windows == nil {
+		return errors.New("it lacks the nonce, the ticket, again_ms or the windows")
 	}
-	if answer.Nonce != nil && (json.Unmarshal(answer.Nonce, &g.nonce) != nil || g.nonce == nil) {
-		return errors.New("its nonce is not a string")
-	}
+	g.nonce = answer.Nonce
 	g.ticket = answer.Ticket
 	if answer.Layout.Bits > 64 {
 		return errWideLayout

@@ -13,8 +13,8 @@ use crate::error::printable;
 #[derive(Clone, Debug)]
 pub(super) struct Answer {
     pub(super) ticket: String,
-    /// The request's nonce. Older lenders omit it.
-    pub(super) nonce: Option<String>,
+    /// The request's nonce.
+    pub(super) nonce: String,
     pub(super) shape: Shape,
     /// The store's time.
     pub(super) now: UnixTime,
@@ -70,14 +70,9 @@ impl Answer {
             return None;
         }
 
-        let nonce = match json.get("nonce") {
-            Some(nonce) => Some(nonce.as_str()?.into()),
-            None => None,
-        };
-
         Some(Self {
             ticket: json["ticket"].as_str().filter(|ticket| !ticket.is_empty())?.into(),
-            nonce,
+            nonce: json["nonce"].as_str()?.into(),
             shape,
             now: UnixTime::from_nanos(number::<i64>(&json["now"])?.into()),
             longest_window: millis(&json["window_ms"])?,

@@ -152,7 +152,7 @@ impl Borrower {
         }
 
         match outcome {
-            Ok(Answer { nonce: Some(nonce), .. }) if Some(&nonce) != session.nonce.as_ref() => {
+            Ok(answer) if Some(&answer.nonce) != session.nonce.as_ref() => {
                 self.fail(Miss::new("a replica", Some(200), OTHER_NONCE), now.monotonic);
             }
             Ok(answer) => self.accept(answer, now.monotonic),

@@ -192,7 +192,8 @@ fn reference_a_scheme_has_the_shape_that_a_lender_writes() {
     let ours = Shape::of(&scheme.layout, scheme.timebase.unwrap());
     for (name, layout) in file()["layouts"].as_object().unwrap() {
         let answer = json!({
-            "ticket": "t", "layout": layout, "now": "0", "window_ms": 1, "again_ms": 1, "windows": [],
+            "ticket": "t", "nonce": "n", "layout": layout, "now": "0",
+            "window_ms": 1, "again_ms": 1, "windows": [],
         });
         let theirs = Answer::read(&answer).unwrap().shape;
         assert_eq!(ours.has_same_ids(&theirs), name == "snowflake", "{name}");

@@ -31,7 +31,7 @@ struct Left {
     pairs: BTreeSet<String>,
 }
 
-/// Restores each release's dump of a migration in this phase. If `IDGEN_TEST_MIGRATE_RELEASES` names
+/// Restores each distinct dump of a migration in this phase. If `IDGEN_TEST_MIGRATE_RELEASES` names
 /// commits, restores only theirs.
 async fn left(engine: Engine, phase: Phase) -> Vec<Left> {
     let named = std::env::var("IDGEN_TEST_MIGRATE_RELEASES").unwrap_or_default();
@@ -40,9 +40,11 @@ async fn left(engine: Engine, phase: Phase) -> Vec<Left> {
         let entries = fs::read_dir(fixtures()).unwrap().map(|entry| entry.unwrap().path());
         releases.extend(entries.filter(|path| path.is_dir() && !path.ends_with("phases")));
     }
+
+    let files = releases.iter().map(|release| dump_file(engine, release, phase.name()));
     let mut left = Vec::new();
-    for release in releases {
-        left.push(restore(engine, &release, phase.name()).await);
+    for file in BTreeSet::from_iter(files) {
+        left.push(restore(engine, &file).await);
     }
     assert!(!left.is_empty(), "no release has fixtures");
     left
@@ -52,13 +54,20 @@ fn fixtures() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures")
 }
 
+/// Returns the release's dump, or the earlier one of the same shape that stands for it.
 fn dump_file(engine: Engine, release: &Path, phase: &str) -> PathBuf {
-    let name = match engine {
+    let engine = match engine {
         Engine::Postgres => "postgres",
         Engine::MariaDb => "mariadb",
         Engine::Sqlite => "sqlite",
     };
-    release.join(format!("{name}-{phase}.sql"))
+    let name = format!("{engine}-{phase}.sql");
+
+    let same = fs::read_to_string(release.join("same.txt")).unwrap_or_default();
+    match same.lines().find_map(|line| line.strip_prefix(&name)) {
+        Some(earlier) => fixtures().join(earlier.trim()).join(name),
+        None => release.join(name),
+    }
 }
 
 async fn load(engine: Engine, file: &Path) -> Database {
@@ -70,9 +79,8 @@ async fn load(engine: Engine, file: &Path) -> Database {
     database
 }
 
-async fn restore(engine: Engine, release: &Path, phase: &str) -> Left {
-    let file = dump_file(engine, release, phase);
-    let database = load(engine, &file).await;
+async fn restore(engine: Engine, file: &Path) -> Left {
+    let database = load(engine, file).await;
     let pairs = fs::read_to_string(file.with_extension("csv")).unwrap();
     let pairs = pairs.lines().filter(|line| *line != "old,new").map(String::from).collect();
     Left { database, pairs }
@@ -185,8 +193,8 @@ async fn numbers_go_on_in_segments(engine: Engine) {
 }
 
 async fn a_last_phase_without_triggers_is_finished_safely(engine: Engine) {
-    let Left { database, pairs } =
-        restore(engine, &fixtures().join("5182362f"), "contracting").await;
+    let file = dump_file(engine, &fixtures().join("5182362f"), "contracting");
+    let Left { database, pairs } = restore(engine, &file).await;
     let mut session = database.session().await;
     let referrer = |pair: Option<&String>| pair.unwrap().split(',').next().unwrap().to_owned();
     let [first, last] = [pairs.first(), pairs.last()].map(referrer);

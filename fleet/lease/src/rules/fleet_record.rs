@@ -22,11 +22,11 @@ use super::nodes::Nodes;
 use super::reserve::{Recorded, Reserve, Stage};
 use crate::{Remedy, StoreError};
 
-/// The format number of a namespace that every release of idgen can use.
+/// The format number of a namespace without a range of node ids, a move or a vote.
 pub(crate) const PLAIN: u64 = 1;
 
-/// The format number of a namespace whose users must obey the [`Fleet`] record. Releases that do
-/// not know the record refuse this number, and so cannot take node ids outside the range.
+/// The format number of a namespace whose users must obey the [`Fleet`] record. If a store loses that
+/// record, this number reveals the loss, and so no process takes node ids outside the range.
 pub(crate) const FENCED: u64 = 2;
 
 /// The most bytes of the target's address that the source of a move records.

@@ -99,8 +99,8 @@ pub(crate) struct Fences {
     begins: u64,
     /// The binding change that ends the namespace.
     ending_change: Option<Change>,
-    /// Whether programs that know no changes are kept out, because of `ending_change`.
-    excludes_old_releases: bool,
+    /// Whether this process has fenced the namespace, because of `ending_change`.
+    is_fenced: bool,
     refreshed_at: UnixTime,
 }
 
@@ -114,7 +114,7 @@ impl Fences {
             past_changes: Vec::new(),
             begins: 0,
             ending_change: None,
-            excludes_old_releases: false,
+            is_fenced: false,
             refreshed_at: UnixTime::EPOCH,
         }
     }
@@ -139,7 +139,7 @@ impl Fences {
     /// Makes the next refresh check the namespace's record again, which may have been created only
     /// now.
     pub(crate) fn recheck_at_next_refresh(&mut self) {
-        self.excludes_old_releases = false;
+        self.is_fenced = false;
 
         // If the store has once forgotten a change, the first tick depends on the time of the loss
         // in that record. `refresh` computes the first tick only if its list of changes differs
@@ -161,13 +161,14 @@ impl Fences {
         let end = sync_change(store, self.namespace)?.filter(Change::is_binding);
         if end != self.ending_change {
             self.ending_change = end;
-            self.excludes_old_releases = false;
+            self.is_fenced = false;
         }
 
-        // Keep old releases out. The operator's command does this too, but it may have been killed.
-        if self.ending_change.is_some() && !self.excludes_old_releases {
+        // A fenced namespace reveals the loss of its change. The operator's command fences it too, but
+        // may have been killed.
+        if self.ending_change.is_some() && !self.is_fenced {
             store.set_fenced(self.namespace, true)?;
-            self.excludes_old_releases = true;
+            self.is_fenced = true;
         }
         Ok(())
     }

@@ -375,7 +375,7 @@ pub(crate) fn advance_stage(
     Err(contention_error(store))
 }
 
-/// The format that a namespace needs in this fleet. One that ends at a fence must keep old releases out.
+/// The format that a namespace needs in this fleet. One that ends at a voted change is fenced.
 pub(crate) fn format_of(
     store: &dyn Records,
     namespace: Name,
@@ -385,8 +385,8 @@ pub(crate) fn format_of(
     Ok(if is_bound { FENCED } else { fleet.format() })
 }
 
-/// Fails if a namespace has the format that keeps old releases out, but the store shows no reason for
-/// that: no range, no move and no change. It must then have lost that record.
+/// Fails if a namespace is fenced, but the store shows no reason for that: no range, no move and no
+/// change. It must then have lost that record.
 pub(crate) fn check_format_has_reason(
     store: &dyn Records,
     fleet: &Fleet,

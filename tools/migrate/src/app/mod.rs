@@ -42,35 +42,3 @@ pub use fresh::MintError;
 pub use idgen_dual::{Either, Known, New, Old, Stale, Untimely};
 pub use live::Live;
 pub use moment::Moment;
-
-#[cfg(test)]
-mod moved {
-    use std::error::Error;
-    use std::fmt::{Debug, Display};
-    use std::hash::Hash;
-
-    use super::{Either, Known, Moment, New, Old, Untimely};
-    use crate::{Phase, Reads, UnknownPhase, Writes};
-
-    fn value<T: Copy + Debug + Eq + Send + Sync + Unpin>() {}
-    fn key<T: Copy + Debug + Ord + Hash>() {}
-    fn id<T: Copy + Debug + Eq + Hash + Display>() {}
-    fn error<T: Clone + Eq + Error + Send + Sync>() {}
-
-    /// Releases defined these types in this crate. cargo-semver-checks cannot follow them into
-    /// `idgen-dual`.
-    #[test]
-    fn the_types_from_idgen_dual_keep_their_released_traits() {
-        value::<(Phase, Reads, Writes, Moment, Untimely, Known<u8, u8>)>();
-        key::<(Phase, Old<u8>, New<u8>)>();
-        id::<Phase>();
-        id::<Either<u8, u8>>();
-        error::<UnknownPhase>();
-        error::<Untimely>();
-        for phase in Phase::ALL {
-            let stored = format!("\"{phase}\"");
-            assert_eq!(serde_json::to_string(&phase).unwrap(), stored);
-            assert_eq!(serde_json::from_str::<Phase>(&stored).unwrap(), phase);
-        }
-    }
-}

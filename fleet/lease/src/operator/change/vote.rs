@@ -27,7 +27,6 @@ pub struct Vote {
     realm: Realm,
     /// How long before the fence the change must be committed.
     commit_lead: Duration,
-    opened_at: UnixTime,
     /// When the vote stops waiting for silent holders.
     deadline: UnixTime,
     voters: Vec<Voter>,
@@ -97,7 +96,7 @@ impl Vote {
 
         let deadline = after(now, proposal.wait);
         let voters = Vec::new();
-        Ok(Self { change, realm, commit_lead, opened_at: now, deadline, voters })
+        Ok(Self { change, realm, commit_lead, deadline, voters })
     }
 
     /// What the vote is about.
@@ -116,13 +115,6 @@ impl Vote {
     #[must_use]
     pub fn voters(&self) -> &[Voter] {
         &self.voters
-    }
-
-    /// Whether a holder has renewed its node id since the vote began. If it is silent all the same,
-    /// it is a release of idgen that knows no votes.
-    #[must_use]
-    pub fn has_renewed(&self, voter: &Voter) -> bool {
-        voter.node.record.written > after(self.opened_at, Duration::from_secs(1))
     }
 
     /// Whether it is too late to commit, by this machine's clock.
@@ -286,7 +278,7 @@ fn forgotten_wait(store: &dyn Records, mut namespace: Name) -> Result<Duration, 
     Ok(longest)
 }
 
-/// Aborts the latest change of a realm, and returns it. Old releases may use the namespace again.
+/// Aborts the latest change of a realm, and returns it.
 ///
 /// # Errors
 /// If the store cannot be reached, if there is no change, or if a process has begun to follow it.
@@ -319,7 +311,7 @@ pub fn abort(store: &dyn Records, realm: &Realm) -> Result<Change, StoreError> {
             Some(_) => Ok(Stage::Aborted),
         })?;
 
-    // Let older releases in again, unless the fleet's range or reserve must keep them out.
+    // Without the change, only the fleet's range or reserve is a reason to stay fenced.
     store.set_fenced(namespace, fleet.restricts())?;
     Ok(aborted)
 }

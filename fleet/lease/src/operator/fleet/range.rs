@@ -27,8 +27,6 @@ pub struct Effect {
     pub namespace: Name,
     /// Why the namespace has no node id in the range, if it has none. All its ids then stop.
     pub refusal: Option<String>,
-    /// How many holders the namespace has.
-    pub holders: usize,
     /// The holders whose node ids lie outside the range.
     pub outside: Vec<Node>,
     /// How long the windows that were granted before the change can still last.
@@ -70,12 +68,10 @@ fn effects_of(
         };
         let is_unused_and_refused = range.is_err() && contents.nodes.is_empty();
 
-        let held: Vec<_> =
-            contents.nodes.into_iter().filter(|node| node.record.has_holder()).collect();
-        let holders = held.len();
-        let outside = held.into_iter().filter(|node| !is_inside(node)).collect();
+        let held = contents.nodes.into_iter().filter(|node| node.record.has_holder());
+        let outside = held.filter(|node| !is_inside(node)).collect();
         let settles_in = contents.reach;
-        let effect = Effect { namespace, refusal: range.err(), holders, outside, settles_in };
+        let effect = Effect { namespace, refusal: range.err(), outside, settles_in };
 
         if is_unused_and_refused {
             unused.push(effect);

@@ -106,7 +106,7 @@ impl CopiedNamespace {
 
         let mut copied = Self { namespace, source, granted_until };
 
-        // Older releases know nothing of moves. This format keeps them out during the copy.
+        // If the target loses its record of the move during the copy, this format reveals that.
         copied.begin_incarnation(to, FENCED)?;
         copied.raise_marks(to)?;
         Ok(copied)

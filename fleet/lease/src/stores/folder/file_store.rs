@@ -239,7 +239,7 @@ impl<D: Disk> FileStore<D> {
         let fleet = self.fleet()?;
 
         // Setting a range or moving the fleet fences only the namespaces that exist at that time.
-        // Fence one that was created later now, so that earlier releases cannot use it either.
+        // Fence one that was created later now, so that it too reveals a lost fleet record.
         if fleet.restricts() && !namespace.is_fenced() {
             self.fence(realm.namespace(), &fleet)?;
         }

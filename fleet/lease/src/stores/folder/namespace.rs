@@ -2,7 +2,7 @@
 //! may be.
 //!
 //! A store may have a second folder, and then keeps a copy of the record in each. A *fenced* record has
-//! a format number that older releases refuse.
+//! a format number of its own, which reveals the loss of the fleet record.
 
 use core::time::Duration;
 use std::io;

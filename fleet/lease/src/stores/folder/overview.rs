@@ -2,7 +2,7 @@
 //!
 //! They list and read whole namespaces, and keep *notes*: short strings under a key. To *fence* a
 //! namespace is to make the next renewal of each holder fail, so that it reads the notes again.
-//! A *fenced* namespace also has a format number that older releases refuse. The *seal* is the note
+//! A *fenced* namespace also has a format number that reveals lost notes. The *seal* is the note
 //! that says that the fleet has moved to another store.
 //!
 //! Several users may share the folder. A write is refused if it would create files that the others
@@ -382,7 +382,7 @@ impl<D: Disk> Changes for FileStore<D> {
         let Some(first) = folders.first() else { return Ok(()) };
         let _lock = first.wait_for_lock(LOCK, &*self.clock)?;
 
-        // Letting older releases in again requires nothing of the present holders.
+        // Returning to the plain format requires nothing of the present holders.
         if !is_fenced {
             return self.write_format(&folders, false);
         }

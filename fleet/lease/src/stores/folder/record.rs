@@ -12,8 +12,8 @@ use crate::rules::stored_scheme::StoredScheme;
 const FORMAT: u32 = 1;
 
 /// The format of a namespace's record if the folder has a range of node ids or a vote, or if its fleet
-/// has moved away. The fields are the same. Programs that know only format 1 would ignore these facts,
-/// so they must not read this record.
+/// has moved away. The fields are the same. If the notes that hold these facts are lost, this format
+/// reveals that.
 const FENCED: u32 = 2;
 
 /// A value that is stored as the contents of a file.
@@ -61,7 +61,7 @@ pub(super) struct NamespaceRecord {
     longest_window_ns: u64,
     /// The node id that is tried first when a process accepts any node id. The value is 0 in
     /// records without this field.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default)]
     pub(super) first_node: u64,
 }
 
@@ -194,12 +194,6 @@ pub(super) fn decode<T: Stored>(bytes: &[u8]) -> Result<T, String> {
 #[derive(Deserialize)]
 struct Format {
     format: u32,
-}
-
-/// Fields that are zero are omitted, so that the record looks as older versions wrote it.
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde calls it with a reference")]
-const fn is_zero(number: &u64) -> bool {
-    *number == 0
 }
 
 /// The time in milliseconds, or the nearest number that 64 bits can hold.

@@ -23,10 +23,14 @@ fn a_folder_of_an_older_version_keeps_its_order() {
     let folder = tempfile::tempdir().unwrap();
     let clock = noon();
     assert_eq!(nodes(&store(folder.path(), &clock), 1), [0]);
-    // Older versions did not write `first_node` to the record. This version omits the field if its
-    // value is 0, so this folder looks like an old one.
-    let record = fs::read_to_string(folder.path().join("snowflake/namespace.json")).unwrap();
-    assert!(!record.contains("first_node"), "{record}");
+
+    // The first release stored no `first_node`.
+    let path = folder.path().join("snowflake/namespace.json");
+    let record = fs::read_to_string(&path).unwrap();
+    let json = record.lines().next().unwrap().replace(",\"first_node\":0", "");
+    assert!(!json.contains("first_node"), "{json}");
+    fs::write(path, format!("{json}\ncrc32 {:08x}\n", crc32fast::hash(json.as_bytes()))).unwrap();
+
     assert_eq!(nodes(&store(folder.path(), &clock).first_node(700), 2), [0, 1]);
 }
 

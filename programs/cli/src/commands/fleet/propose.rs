@@ -104,7 +104,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let yes = vote.in_favour();
     let all = vote.voters().len();
     let new = vote.configuration();
-    let others = vote.voters().iter().filter_map(|voter| consequence(&vote, voter));
+    let others = vote.voters().iter().filter_map(consequence);
     let others: String = others.map(|line| format!("\n  {line}")).collect();
     let result = format!("{yes} of {} can follow", counted(all as u64, "holder"));
 
@@ -197,11 +197,10 @@ fn decide(vote: &mut Vote, store: &dyn Records, leave_behind: bool) -> Result<St
 }
 
 /// Describes what the change would do to a holder that has not voted for it.
-fn consequence(vote: &Vote, voter: &Voter) -> Option<String> {
+fn consequence(voter: &Voter) -> Option<String> {
     let what = match &voter.ballot {
         Some(ballot) if ballot.is_yes => return None,
         Some(ballot) => format!("stops at the change: {}", escaped(&ballot.reason)),
-        None if vote.has_renewed(voter) => "stops at the commit: it is an older release".into(),
         None => "has not answered: if it is only paused, it switches when it resumes, or stops if \
             it cannot"
             .into(),

@@ -9,7 +9,6 @@ use idgen::lease::fleet::{self, Effect, Nodes};
 use super::{deployed, deployment, print};
 use crate::exit::{Failure, note};
 use crate::leases::state::{self, StoreFlags};
-use crate::text::count::counted;
 
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
@@ -55,7 +54,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
 
     let effects = fleet::effects(records, nodes).map_err(failed)?;
-    let consequences = consequences(&effects, nodes != Nodes::All);
+    let consequences = consequences(&effects);
     if !yes && !consequences.is_empty() {
         let lines = consequences.join("\n");
         return Err(Failure::usage(format!(
@@ -88,11 +87,10 @@ fn may_gain_node_ids(old: Nodes, new: Nodes) -> bool {
     }
 }
 
-/// Lists the namespaces and the holders that a change would stop. `restricts` is true if the change
-/// leaves fewer than all node ids.
-pub(super) fn consequences(effects: &[Effect], restricts: bool) -> Vec<String> {
+/// Lists the namespaces and the holders that a change would stop.
+pub(super) fn consequences(effects: &[Effect]) -> Vec<String> {
     let mut lines = Vec::new();
-    for Effect { namespace, refusal, holders, outside, .. } in effects {
+    for Effect { namespace, refusal, outside, .. } in effects {
         lines.extend(
             refusal.iter().map(|why| format!("{namespace}: id generation stops, because {why}")),
         );
@@ -106,12 +104,6 @@ pub(super) fn consequences(effects: &[Effect], restricts: bool) -> Vec<String> {
                 node.holder
             )
         }));
-        if restricts && *holders > 0 {
-            let holders = counted(*holders as u64, "holder");
-            lines.push(format!(
-                "{namespace}: has {holders}; any that run an older version of idgen will stop"
-            ));
-        }
     }
     lines
 }

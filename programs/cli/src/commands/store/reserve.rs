@@ -73,7 +73,7 @@ fn open(store: &RemoteStore, reserve: Reserve, is_confirmed: bool) -> Result<(),
     let failed = |error| failure(&error);
 
     let lines = match records.fleet().map_err(failed)?.reserve() {
-        None => consequences(&effects_of_reserve(records, reserve).map_err(failed)?, true),
+        None => consequences(&effects_of_reserve(records, reserve).map_err(failed)?),
         Some(_) => Vec::new(),
     };
     if !is_confirmed && !lines.is_empty() {

@@ -1,6 +1,6 @@
 # The steps `shown` and `released`, which hold this checkout against the last release. Sourced by scripts/test.
 
-last_release=7f4bbe79
+last_release=b7493d75
 
 # Runs the programs of the last release's manual against today's libraries, and looks up the names on its pages.
 step_shown() {

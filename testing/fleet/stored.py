@@ -19,10 +19,13 @@ from lenders import output_of
 from processes import report, running_in
 
 FIXTURES = Path(__file__).resolve().with_name("fixtures")
+# The folders of these releases cannot show that they were restored.
+WITHOUT_BIRTH_TIMES = {"c8a9c35", "ec6ade7", "7f4bbe79"}
 
 # The namespaces of each store, and their node ids. A counter has no clock that could hide a lost record.
 GENERATORS = {"snowflake": "--node 40", "snowflake --namespace blocks": "--node 64 --block 3", "lamport": "--node 45"}
-PLAIN_SEQUENCES = {"orders": "--first 1000", "odd": "--stride odd --limit 2147483647"}
+# After `--first`, which suggests a lost folder, a new folder would refuse a sequence without it.
+PLAIN_SEQUENCES = {"odd": "--stride odd --limit 2147483647", "orders": "--first 1000"}
 OTHER_SEQUENCES = {
     "codes": "--cycle 1..9999 --reuse-after 12h",
     "tickets": "--format T-{date}-{n:05} --per year --zone UTC",
@@ -81,7 +84,7 @@ def record_store(stores: Stores, name: str, has_all_formats: bool) -> dict[str, 
     if name == "ranged":
         store.run("store range 32-511 --yes")
 
-    facts = fill(store, PLAIN_SEQUENCES | (OTHER_SEQUENCES if has_all_formats and name != "plain" else {}))
+    facts = fill(store, (OTHER_SEQUENCES if has_all_formats and name != "plain" else {}) | PLAIN_SEQUENCES)
     if name == "reserved":
         store.run("store reserve 1h --yes")
     if name == "voted":
@@ -130,7 +133,7 @@ def assert_numbers_continue(store: Store, numbers: dict[str, str]) -> None:
         assert is_next or after[:-1] > before[:-1], f"{name} of {store.address} continues at {after}, after {last}"
 
 
-def continue_store(store: Store, name: str, facts: dict[str, Any]) -> None:
+def continue_store(store: Store, release: str, name: str, facts: dict[str, Any]) -> None:
     if name == "sealed":
         store.assert_refuses("generate", "moved")
         store.assert_refuses("sequence next orders", "moved")
@@ -139,8 +142,8 @@ def continue_store(store: Store, name: str, facts: dict[str, Any]) -> None:
     # The vote has taken effect since, and its namespace has no record yet.
     records = facts["records"] | ({"snowflake": []} if name == "voted" else {})
     assert store.records() == records, f"{store.address}: {store.records()}"
-    # A server notices that it was loaded from a dump, and stops the sequences.
-    if not store.is_folder:
+    # A store notices that it was loaded from a dump, and stops the sequences.
+    if not store.is_folder or release not in WITHOUT_BIRTH_TIMES:
         store.run("store recover --nothing-was-lost --yes")
     assert store.sequences() == facts["sequences"], f"{store.address}: {store.sequences()}"
     assert_numbers_continue(store, facts["numbers"])
@@ -171,7 +174,7 @@ def open_all(kinds: list[str]) -> None:
                 stores.create()
                 stores.load((release / f"{kind}.{stores.suffix}").read_text())
                 for name, facts in json.loads((release / f"{kind}-facts.json").read_text()).items():
-                    runs.append(pool.submit(continue_store, Store(stores, name), name, facts))
+                    runs.append(pool.submit(continue_store, Store(stores, name), release.name, name, facts))
     for run in runs:
         run.result()
     report(f"{len(runs)} stores of {len(releases)} releases continue")

@@ -4,7 +4,7 @@
 //! [`Ended`] that it gets.
 
 use std::env;
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsString;
 use std::process::{Child, Command, Output};
 
 use idgen_rig::isolated;
@@ -19,13 +19,6 @@ pub(crate) fn process() -> Command {
 /// The command, which can also take an input and a timeout.
 pub(crate) fn command() -> assert_cmd::Command {
     process().into()
-}
-
-/// The command of another release, which takes the state folder if `IDGEN_STORE` is not set.
-pub(crate) fn other_release(path: &OsStr) -> Command {
-    let mut command = isolated(path);
-    command.env_remove("IDGEN_STORE");
-    command
 }
 
 /// The path of the last release's command.

@@ -325,12 +325,13 @@ mod released {
         let Schema(schema) = &Schema::new("idgen_upgraded");
         for scheme in ["snowflake", "sonyflake", "instagram"] {
             psql(&format!("DROP TABLE IF EXISTS {schema}.t; CREATE TABLE {schema}.t (id bigint)"));
-            let line =
-                format!("sql {scheme} --node 7 --schema {schema} --table {schema}.t --column id");
+            let line = format!(
+                "sql {scheme} --node 7 --never-leased --schema {schema} --table {schema}.t --column id"
+            );
             let Ended { code, stdout: old, stderr: err, .. } =
-                program::other_release(&program::last_release()).args(words(&line)).run();
+                idgen_rig::isolated(program::last_release()).args(words(&line)).run();
             assert_eq!(code, 0, "{err}");
-            let new = stdout(&words(&format!("{line} --never-leased")));
+            let new = stdout(&words(&line));
             let ids = [&old, &new, &old, &new].map(|script| {
                 assert_eq!(install(script).exits(0).streams(), ["", ""], "{line}");
                 let id = psql(&format!("INSERT INTO {schema}.t DEFAULT VALUES RETURNING id"));

@@ -51,11 +51,7 @@ impl Machine {
 
     /// A `·` stands for a space within an argument.
     pub(crate) fn command(&self, line: &str) -> Command {
-        let mut command = if self.program == program::PATH {
-            program::process()
-        } else {
-            program::other_release(&self.program)
-        };
+        let mut command = idgen_rig::isolated(&self.program);
         command
             .env("IDGEN_STATE", self.folder())
             .args(line.split(' ').map(|it| it.replace('·', " ")));

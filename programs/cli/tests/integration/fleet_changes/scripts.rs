@@ -14,13 +14,9 @@ use super::released::released;
 use crate::migrate::database::{Database, on_server};
 use crate::program::Run;
 
-/// The keys whose removal the changelog announces.
-const REMOVED: [&str; 2] = [".node_ids.store", ".node_ids.warning"];
-
 /// A script that is running, and what it has seen.
 struct Script {
     machine: Machine,
-    is_release: bool,
     variable: Option<(&'static str, String)>,
     outcomes: Vec<Outcome>,
 }
@@ -48,18 +44,6 @@ impl Script {
         }
     }
 
-    /// Like `run`, for lines that a release may have refused and that must work. If it did refuse,
-    /// `instead` brings it to the same state.
-    fn run_or(&mut self, line: &str, instead: &str) {
-        self.run(line);
-        let outcome = self.outcomes.pop_if(|it| it.code != 0 && self.is_release);
-        if let Some(Outcome { line, errors, .. }) = outcome {
-            println!("the release refuses `{line}`: {errors}");
-            self.run(instead);
-        }
-        self.assert_success();
-    }
-
     #[track_caller]
     fn assert_success(&self) {
         let last = self.outcomes.last().unwrap();
@@ -81,26 +65,20 @@ fn keys(path: &str, value: &Value) -> Vec<String> {
 }
 
 fn compare(steps: impl Fn(&mut Script) + Sync) {
-    let run = |(machine, is_release)| {
-        let mut script = Script { machine, is_release, variable: None, outcomes: Vec::new() };
+    let run = |machine| {
+        let mut script = Script { machine, variable: None, outcomes: Vec::new() };
         steps(&mut script);
         script.assert_success();
         script.outcomes
     };
     let [old, new] = thread::scope(|scope| {
-        [(released(), true), (Machine::new(), false)]
-            .map(|it| scope.spawn(|| run(it)))
-            .map(|it| it.join().unwrap())
+        [released(), Machine::new()].map(|it| scope.spawn(|| run(it))).map(|it| it.join().unwrap())
     });
     assert!(old.iter().any(|outcome| !outcome.keys.is_empty()), "no line printed JSON");
     for (old, new) in old.iter().zip(&new) {
         assert!(!old.errors.contains("--help"), "the script has a mistake: {old:?}");
         assert_eq!(old.code, new.code, "{}: {}; now: {}", new.line, old.errors, new.errors);
-        let lost: Vec<_> = old
-            .keys
-            .difference(&new.keys)
-            .filter(|key| !REMOVED.iter().any(|it| key.starts_with(it)))
-            .collect();
+        let lost: Vec<_> = old.keys.difference(&new.keys).collect();
         assert!(lost.is_empty(), "{} no longer prints {lost:?}", new.line);
     }
 }
@@ -120,7 +98,7 @@ fn on_one_machine() {
         script.run("sequence create orders; sequence create orders; sequence next orders -n 4");
         script.run(LOOK);
         script.variable = Some(("IDGEN_STORE", script.machine.sqlite("store")));
-        script.run_or("sequence create orders --first 6", "sequence create orders --first 7");
+        script.run("sequence create orders --first 6");
     });
 }
 
@@ -167,15 +145,15 @@ fn in_each_phase_of_a_migration() {
                  INSERT INTO o VALUES (71, 1)"
             ));
             if server == Some("IDGEN_TEST_POSTGRES") {
-                // A plan has a key for each column with settings. d2df35aa also took an internal
-                // option of some servers for a setting, so the columns get real ones.
+                // A plan has a key for each column with settings.
                 database.run("COMMENT ON COLUMN acc.id IS 'a'; COMMENT ON COLUMN o.acc_id IS 'b'");
             }
             script.variable = Some(("IDGEN_DATABASE", database.address.clone()));
             script.run("migrate start acc --to snowflake --json");
             let advance = "migrate advance acc --json --yes --quiet 0s --accept shadow";
             for phase in &Phase::ALL[1..] {
-                script.run_or(advance, &format!("{advance} --accept key-default"));
+                script.run(advance);
+                script.assert_success();
                 script.run(
                     "migrate status --json; migrate status acc --json; migrate verify acc --json",
                 );

@@ -32,7 +32,7 @@ fn on_every_engine(check: impl Fn(&Database) + Sync) {
 
 /// Like `Database::output`, with the released command.
 fn released(database: &Database, command: &str, code: i32) -> String {
-    let mut idgen = program::other_release(&program::last_release());
+    let mut idgen = idgen_rig::isolated(program::last_release());
     idgen.arg("migrate").args(command.split(' ')).env("IDGEN_DATABASE", &database.address);
     words(&idgen.run().exits(code).text())
 }

@@ -56,7 +56,7 @@
 //! | `sqlx09-postgres`, `sqlx09-mysql`, `sqlx09-sqlite` | support for sqlx 0.9 |
 //! | `diesel-postgres`, `diesel-mysql`, `diesel-sqlite` | support for diesel 2.3 and 2.4 |
 //! | `tokio-postgres`, `sea-orm` | support for tokio-postgres 0.7 or sea-orm 2 |
-//! | `rusqlite`, `rusqlite044` | support for rusqlite 0.32 to 0.43, or rusqlite 0.44 |
+//! | `rusqlite`, `rusqlite044` | support for rusqlite 0.42 and 0.43, or rusqlite 0.44 |
 //!
 //! Without any of them the crate is `no_std` and needs a target with 64-bit atomics.
 

@@ -257,7 +257,7 @@
 //! | `sqlx09-postgres`, `sqlx09-mysql`, `sqlx09-sqlite` | ids as sqlx 0.9 values; the `db` module lists the column types |
 //! | `diesel-postgres`, `diesel-mysql`, `diesel-sqlite` | the same for diesel 2.3 and 2.4 |
 //! | `tokio-postgres`, `sea-orm` | the same for tokio-postgres 0.7 and postgres 0.19, or for sea-orm 2 |
-//! | `rusqlite`, `rusqlite044` | the same for rusqlite 0.32 to 0.43, or for rusqlite 0.44 |
+//! | `rusqlite`, `rusqlite044` | the same for rusqlite 0.42 and 0.43, or for rusqlite 0.44 |
 //! | `arbitrary`, `proptest` | ids as test input, for version 1 of either crate |
 //! | `jiff1` | conversions between [`UnixTime`] and the `Timestamp` of jiff 1 |
 //! | `counter` | `clock::CounterClock`, which reads the CPU's timestamp counter |

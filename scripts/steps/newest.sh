@@ -12,6 +12,9 @@ step_newest() {
     newest_rusqlite
     older_rusqlite
     newest_sqlx
+    refuses_old_sqlite idgen idgen store-sqlite
+    refuses_old_sqlite idgen idgen sqlx09-sqlite
+    refuses_old_sqlite idgen-migrate tools/migrate sqlite
 }
 
 # diesel, and the crates that do not link SQLite.
@@ -27,23 +30,22 @@ newest_diesel() (
     test_program
 )
 
-# rusqlite beside `sqlx-postgres`, which must not bring a libsqlite3-sys of its own.
+# rusqlite beside `sqlx09-postgres`, which must not bring a libsqlite3-sys of its own.
 newest_rusqlite() (
-    new_program rusqlite rusqlite044,sqlx-postgres testing/databases/tests/integration/rusqlite.rs
+    new_program rusqlite rusqlite044,sqlx09-postgres testing/databases/tests/integration/rusqlite.rs
     # It needs a newer SQLite than Debian has.
     run cargo add -q rusqlite --features bundled
-    run cargo add -q sqlx@0.8 --no-default-features --features mysql
+    run cargo add -q sqlx --no-default-features
     cat >src/lib.rs <<'RUST'
-//! The feature `sqlx-postgres` also enables sqlx's driver, and UUIDs on both servers.
+//! The feature `sqlx09-postgres` also enables sqlx's driver, and its UUIDs.
 pub fn bind(id: idgen::Id<idgen::uuid::UuidV7>) {
     let _ = sqlx::query::<sqlx::Postgres>("").bind(id).bind(sqlx::types::Uuid::from(id));
-    let _ = sqlx::query::<sqlx::MySql>("").bind(sqlx::types::Uuid::from(id));
 }
 RUST
     test_program
 )
 
-# The feature `rusqlite` implements the trait of 0.43 and earlier. Cargo must choose such a version
+# The feature `rusqlite` implements the trait of 0.42 and 0.43. Cargo must choose such a version
 # even if the program allows any.
 older_rusqlite() (
     new_program older-rusqlite rusqlite testing/databases/tests/integration/rusqlite.rs
@@ -54,11 +56,22 @@ older_rusqlite() (
 # sqlx, and sea-orm, which is built on it.
 newest_sqlx() (
     new_program sqlx sqlx09-postgres,sqlx09-mysql,sqlx09-sqlite,sea-orm \
-        testing/databases/tests/integration/{sqlx09.rs,sqlx_checks,sea_orm.rs}
-    run cargo add -q sqlx --rename sqlx09 --no-default-features --features runtime-tokio
+        testing/databases/tests/integration/{sqlx.rs,sea_orm.rs}
+    run cargo add -q sqlx --no-default-features --features runtime-tokio
     run cargo add -q sea-orm --no-default-features \
         --features macros,runtime-tokio,sqlx-postgres,sqlx-mysql,sqlx-sqlite
     test_program
+)
+
+# refuses_old_sqlite CRATE FOLDER FEATURE: Cargo must not build this feature with a SQLite before 3.54.
+refuses_old_sqlite() (
+    local folder=$scratch/newest/old-$3 errors
+    run cargo new -q --vcs none "$folder"
+    run cargo add -q --manifest-path "$folder/Cargo.toml" "$1" --path "$2" --no-default-features --features "$3"
+    cd "$folder"
+    run cargo tree --invert libsqlite3-sys --depth 0
+    errors=$(cargo update libsqlite3-sys --precise 0.30.1 2>&1) || true
+    [[ $errors == *'libsqlite3-sys = "'*'0.40"'* ]] || fail "the feature $3 accepts an old SQLite:" "$errors"
 )
 
 # new_program NAME FEATURES TEST...: makes a package with these features of idgen and copies of these

@@ -1,4 +1,4 @@
-<!-- scripts/test spring copies this project, and runs replicas.py on it with both versions of Boot. -->
+<!-- scripts/test spring copies this project, and runs replicas.py on it. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <parent>
@@ -42,7 +42,7 @@
     </dependency>
     <!-- This module is not published in every version that Boot manages. -->
     <dependency>
-      <groupId>tools.jackson.datatype</groupId><artifactId>jackson-datatype-hibernate7</artifactId><version>3.1.8</version>
+      <groupId>tools.jackson.datatype</groupId><artifactId>jackson-datatype-hibernate7</artifactId><version>3.1.9</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

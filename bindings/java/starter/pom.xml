@@ -4,7 +4,7 @@
     <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.3.0</version>
   </parent>
   <artifactId>idgen-spring-boot-starter</artifactId>
-  <description>idgen for Spring Boot 3 and 4</description>
+  <description>idgen for Spring Boot 4</description>
   <properties>
     <maven.compiler.proc>full</maven.compiler.proc>
   </properties>
@@ -14,31 +14,27 @@
     </dependency>
     <!-- The application has its own versions of these, or does without them. -->
     <dependency>
-      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-autoconfigure</artifactId><version>3.5.16</version>
+      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-autoconfigure</artifactId><version>4.2.1</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-configuration-processor</artifactId><version>3.5.16</version>
+      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-configuration-processor</artifactId><version>4.2.1</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-actuator</artifactId><version>3.5.16</version>
+      <groupId>org.springframework</groupId><artifactId>spring-orm</artifactId><version>7.1.1</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>org.springframework</groupId><artifactId>spring-orm</artifactId><version>6.2.12</version>
+      <groupId>org.springframework.data</groupId><artifactId>spring-data-jdbc</artifactId><version>4.2.1</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>org.springframework.data</groupId><artifactId>spring-data-jdbc</artifactId><version>3.5.5</version>
+      <groupId>jakarta.persistence</groupId><artifactId>jakarta.persistence-api</artifactId><version>3.2.0</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>jakarta.persistence</groupId><artifactId>jakarta.persistence-api</artifactId><version>3.1.0</version>
-      <scope>provided</scope>
-    </dependency>
-    <dependency>
-      <groupId>io.micrometer</groupId><artifactId>micrometer-core</artifactId><version>1.15.5</version>
+      <groupId>io.micrometer</groupId><artifactId>micrometer-core</artifactId><version>1.18.1</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
@@ -46,17 +42,16 @@
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>2.19.2</version>
+      <groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>2.23.1</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>3.1.9</version>
+      <groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>3.3.1</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId><artifactId>spring-boot-health</artifactId><version>4.2.1</version>
       <scope>provided</scope>
-      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
   </dependencies>
 </project>

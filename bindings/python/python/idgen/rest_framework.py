@@ -17,8 +17,8 @@ from idgen._types import ROUNDED, SAFE_INTEGER, allows_json_numbers
 __all__ = ["IdField"]
 
 LARGEST = (1 << 63) - 1
-# The classes that the framework chooses for an id. Earlier versions have no BigIntegerField.
-USUAL = (serializers.IntegerField, serializers.ReadOnlyField, getattr(serializers, "BigIntegerField", None))
+# The classes that the framework chooses for an id.
+USUAL = (serializers.IntegerField, serializers.ReadOnlyField, serializers.BigIntegerField)
 HAS_SPECTACULAR = find_spec("drf_spectacular") is not None
 # Turns each digit into 0, and each character that can precede a JSON number into a space.
 SHAPES = bytes.maketrans(b"123456789[,:\t\r\n", b"000000000      ")

@@ -98,11 +98,7 @@ def new_ids(pickled: bytes, is_number: bool) -> Column:
         return make(pickle.loads(pickled), len(rows), is_number)
 
     data_type = "long" if is_number else "string"
-    udf: Any
-    if hasattr(functions, "arrow_udf"):
-        udf = functions.arrow_udf(of_arrow, data_type)  # type: ignore[call-overload, unused-ignore]
-    else:  # before Spark 4.1
-        udf = functions.pandas_udf(lambda rows: of_arrow(rows).to_pandas(), data_type)  # type: ignore[call-overload, unused-ignore]
+    udf = functions.arrow_udf(of_arrow, data_type)  # type: ignore[call-overload, unused-ignore]
     # The argument only tells the size of a batch, and takes one bit for a row.
     made: Column = udf.asNondeterministic()(functions.lit(True))
     return made

@@ -164,7 +164,6 @@ final class Rows {
         @Id @GeneratedId UUID id;
     }
 
-    /** On H2, HQL of Hibernate 6.6 loses this key and ours, but not that of a pooled sequence. The guide says so. */
     @Entity(name = "TheirBase")
     @Inheritance(strategy = InheritanceType.JOINED)
     static class TheirBase extends Row<TheirBase> {

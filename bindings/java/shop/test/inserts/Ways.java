@@ -1,6 +1,5 @@
 package inserts;
 
-import static org.springframework.test.util.ReflectionTestUtils.invokeMethod;
 import static org.springframework.test.util.ReflectionTestUtils.setField;
 
 import inserts.Rows.Row;
@@ -15,7 +14,6 @@ import org.hibernate.ReplicationMode;
 import org.hibernate.Session;
 import org.hibernate.SessionFactory;
 import org.hibernate.StatelessSession;
-import org.hibernate.Version;
 import org.springframework.beans.BeanUtils;
 import org.springframework.data.jpa.repository.support.SimpleJpaRepository;
 import org.springframework.util.ReflectionUtils;
@@ -29,15 +27,8 @@ record Ways(SessionFactory factory, Class<? extends Row<?>> type) {
         Map<String, BiConsumer<Session, Object>> calls = new LinkedHashMap<>();
         calls.put("persist", Session::persist);
         calls.put("merge", Session::merge);
-        // Each version lacks the methods of the other.
-        if (Version.getVersionString().startsWith("6.")) {
-            calls.put("save", (session, row) -> invokeMethod(session, "save", row));
-            calls.put("saveOrUpdate", (session, row) -> invokeMethod(session, "saveOrUpdate", row));
-        } else {
-            all.put("insertMultiple", it -> it.stateless(session -> invokeMethod(session, "insertMultiple", it.two())));
-            all.put("upsertMultiple", it -> it.stateless(session ->
-                invokeMethod(session, "upsertMultiple", List.of(it.deleted()))));
-        }
+        all.put("insertMultiple", it -> it.stateless(session -> session.insertMultiple(it.two())));
+        all.put("upsertMultiple", it -> it.stateless(session -> session.upsertMultiple(List.of(it.deleted()))));
         calls.forEach((name, call) -> {
             all.put(name, it -> it.stateful(session -> it.two().forEach(row -> call.accept(session, row))));
             all.put(name + " with a cascade", it -> it.stateful(session -> call.accept(session, it.child())));

@@ -94,7 +94,8 @@ public class IdgenGenerator implements BeforeExecutionGenerator, AnnotationBased
     public static final class BesideKey extends IdgenGenerator {
         private static final long serialVersionUID = 1;
 
-        /** Without this, Hibernate 7 would leave the column out of updates. Version 6.6 lacks the method. */
+        /** Without this, Hibernate would leave the column out of updates. */
+        @Override
         public boolean allowMutation() {
             return true;
         }

@@ -12,6 +12,8 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.health.contributor.Health;
+import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
@@ -94,24 +96,12 @@ public class IdgenAutoConfiguration {
     }
 
     @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
-    static class Boot3 {
+    @ConditionalOnClass(HealthIndicator.class)
+    static class Actuator {
         @Bean
         @ConditionalOnProperty(name = "management.health.idgen.enabled", matchIfMissing = true)
-        org.springframework.boot.actuate.health.HealthIndicator idgenHealthIndicator(Generators all) {
-            return () -> org.springframework.boot.actuate.health.Health.status(all.status())
-                .withDetails(all.details()).build();
-        }
-    }
-
-    @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(org.springframework.boot.health.contributor.HealthIndicator.class)
-    static class Boot4 {
-        @Bean
-        @ConditionalOnProperty(name = "management.health.idgen.enabled", matchIfMissing = true)
-        org.springframework.boot.health.contributor.HealthIndicator idgenHealthIndicator(Generators all) {
-            return () -> org.springframework.boot.health.contributor.Health.status(all.status())
-                .withDetails(all.details()).build();
+        HealthIndicator idgenHealthIndicator(Generators all) {
+            return () -> Health.status(all.status()).withDetails(all.details()).build();
         }
     }
 

@@ -2,6 +2,7 @@
 // installs the package from git. It needs Cargo and a C compiler.
 //
 // With a folder as its argument, it only compiles the TypeScript into that folder.
+// On Linux, IDGEN_BUILT can name a folder with a library that is built already.
 
 import { execFileSync } from "node:child_process";
 import { copyFileSync, rmSync, writeFileSync } from "node:fs";
@@ -57,7 +58,8 @@ try {
   console.error("idgen: building the package needs Rust; install it with rustup, or use the .tgz");
   process.exit(1);
 }
-const library = compileRust();
+const built = process.env.IDGEN_BUILT;
+const library = built ? join(built, "libidgen_node.so") : compileRust();
 rmSync(join(here, "dist"), { recursive: true, force: true });
 compileTypeScript(join(here, "dist"));
 copyFileSync(library, join(here, "dist", `idgen.${process.platform}-${process.arch}.node`));

@@ -1,5 +1,7 @@
 # The steps `bindings`, `python`, `nogil`, `shipped` and `c`. Sourced by scripts/test.
 
+# The other steps take the packages' native libraries from the build of the tests, which has further features.
+# This step builds each package as a user does, and runs the first program of its guide.
 step_bindings() {
     local name changed edges=(-e 'normal,build')
     for name in python node java c; do
@@ -7,8 +9,24 @@ step_bindings() {
         [[ -z $changed ]] || fail "idgen-$name adds features to these crates, so they and all that depends on" \
             "them are compiled again; enable the features in bindings/shared/Cargo.toml too:" "$changed"
     done
-    run scripts/release version --check
-    run cargo build --locked --profile "$IDGEN_PROFILE" -p idgen-c -p idgen-java -p idgen-node
+
+    local builds_apart=1 wheel jar
+    export CARGO_TARGET_DIR=$target_dir/packages
+    build_wheel
+    new_venv "$scratch/venv" python3 "$wheel"
+    python_page "$scratch/venv/bin/python"
+
+    mkdir "$scratch/node"
+    install_for_node "$scratch/node"
+    node_page "$scratch/node"
+
+    build_jar
+    java_page
+
+    enter_c
+    first_block c docs/guides/c.md >"$scratch/first.c"
+    compile_c "$scratch/first.c" $(pkg-config --libs idgen)
+    run "$scratch/first"
 }
 
 # first_block LANGUAGE PAGE: prints the page's first block of code in this language.
@@ -21,6 +39,7 @@ first_block() {
 # build_wheel [PYTHON]: builds the wheel in $scratch, and sets `wheel` to its path.
 build_wheel() {
     need_python
+    (($#)) || share_native_libraries
     wheel=$(run bindings/python/package "$scratch" "$@")
 }
 
@@ -105,6 +124,7 @@ test_shipped() {
 # Installs the library in $scratch, where the compiler and programs then find it.
 enter_c() {
     need_debian pkg-config pkg-config
+    share_native_libraries
     run bindings/c/install "$scratch/prefix"
     export PKG_CONFIG_PATH=$scratch/prefix/lib/pkgconfig LD_LIBRARY_PATH=$scratch/prefix/lib
 }

@@ -4,7 +4,7 @@
 # $common/programs-BUILD. Steps then run them without Cargo, which would wait for other builds.
 #
 #   root       what `cargo test` builds
-#   rest       the tests of the other crates; it reuses every library of `root`
+#   rest       the tests of the other crates, and the language packages' libraries; it reuses every library of `root`
 #   libraries  all features, and so the libraries of other projects; only the second tier needs it
 # shellcheck shell=bash disable=SC2154 # scripts/test sets the other variables
 
@@ -12,7 +12,7 @@
 # in the first line belong to `libraries`, and those in the second have steps of their own.
 with_the_rest=(
     --workspace --exclude=idgen-{bench,benches,databases}
-    --exclude=idgen-{c,fuzz,java,node,python,wasm-test}
+    --exclude=idgen-{fuzz,wasm-test}
     --features=idgen-examples/redis
 )
 
@@ -29,7 +29,7 @@ on_workspace() {
 }
 
 # on_libraries SUBCOMMAND ARGUMENT...: like `on_workspace`, without the large crates whose tests
-# `cargo test` runs with every feature that matters.
+# the first tier runs with every feature that matters.
 on_libraries() {
     on_workspace "$1" --exclude=idgen-{command,lease,migrate,server} "${@:2}"
 }
@@ -40,7 +40,7 @@ build_root() {
 
 build_rest() {
     once build_root
-    list_programs rest run cargo build --locked "${with_the_rest[@]}" --tests --examples --bins
+    PYO3_NO_PYTHON=1 list_programs rest run cargo build --locked "${with_the_rest[@]}" --lib --tests --examples --bins
     # Keep only the programs that `root` lacks.
     comm -13 "$common"/programs-{root,rest} >"$scratch/added"
     mv "$scratch/added" "$common/programs-rest"
@@ -63,6 +63,13 @@ list_programs() {
 # Builds the programs and examples that steps run from $target_dir/debug.
 build_with_tests() {
     once build_rest
+}
+
+# Lets the scripts of bindings/ take their native libraries from the build `rest`, unless they must be optimised.
+share_native_libraries() {
+    [[ $IDGEN_PROFILE == dev && -z ${builds_apart:-} ]] || return 0
+    build_with_tests
+    export IDGEN_BUILT=$target_dir/debug
 }
 
 # find_program SOURCE: sets `binary` to the test program of this source file, from the first of the

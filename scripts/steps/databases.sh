@@ -40,7 +40,6 @@ beyond_the_sample=(
     course::{postgres,sqlite}::sequence_to_snowflake
     course::{postgres,mariadb}::snowflake_to_uuid
     crashes::mariadb::killed
-    crashes::postgres::killed_at_every_step
     crashes::sqlite::killed_at_random
     drift::mariadb::a_dropped_object
     races::postgres::
@@ -52,7 +51,7 @@ beyond_the_sample=(
 commands_beyond_the_sample=(migrate::{second_attempt,text_references,unlinked}::)
 
 # migration_tests ARGUMENT...: runs eight tests at a time. Each has its own database, and mostly waits for
-# the server. The tests on SQLite need no server, so `cargo test` runs all but the slow ones.
+# the server. The tests on SQLite need no server, so the step `test` runs all but the slow ones.
 migration_tests() {
     need_debian postgresql-client pg_dump
     need_debian sqlite3 sqlite3
@@ -77,7 +76,7 @@ step_schemas() {
 step_migrate() {
     local shop=$target_dir/debug/examples/shop
     need_debian pgbouncer /usr/sbin/pgbouncer
-    # `cargo test` continues the migrations of further releases, on SQLite.
+    # The step `test` continues the migrations of all releases, on SQLite.
     # shellcheck disable=SC2046 # words
     IDGEN_TEST_MIGRATE_RELEASES=${IDGEN_TEST_MIGRATE_RELEASES:-$(size "d2ba41d $last_release" '' '')} \
         migration_tests "${migration_promises[@]}" $(skipped $(size "${beyond_the_sample[*]}" '' ''))

@@ -6,9 +6,7 @@ step_java() {
     need_debian checkstyle checkstyle
     start_redis
     build_jar
-    first_block java docs/guides/java.md >"$scratch/First.java"
-    (cd "$scratch" && run java -cp "$jar" First.java) | grep -E '[0-9]{18}' ||
-        fail "the program of the manual printed no id"
+    java_page
     [[ $(cd "$scratch" && env -u IDGEN_STORE java -cp "$jar" First.java 2>&1) == *"IllegalArgumentException: IDGEN_STORE is not set"* ]] ||
         fail "the program of the manual runs without a store"
     run checkstyle -c bindings/java/checkstyle.xml bindings/java/{src/idgen,test,bench,{hibernate,starter}/src} \
@@ -16,6 +14,13 @@ step_java() {
     build_with_tests
     IDGEN_TEST_COMMAND=$target_dir/debug/idgen java_tests
     ((!thorough)) || java_benchmark
+}
+
+# Runs the first program of the manual with $jar.
+java_page() {
+    first_block java docs/guides/java.md >"$scratch/First.java"
+    (cd "$scratch" && run java -cp "$jar" First.java) | grep -E '[0-9]{18}' ||
+        fail "the program of the manual printed no id"
 }
 
 # Runs the tests against $jar.
@@ -41,6 +46,7 @@ java_tests() {
 # Builds the jar in $scratch, and sets `jar` to its path.
 build_jar() {
     need_java
+    share_native_libraries
     jar=$(run bindings/java/package "$scratch")
 }
 
@@ -57,11 +63,12 @@ maven() {
 }
 
 step_spring() {
-    local boot redis shop=$scratch/shop
+    local jackson redis shop=$scratch/shop
     need_java
     need_debian postgresql-client psql
     lint_python bindings/java/shop/replicas.py
     build_with_tests
+    share_native_libraries
     # The test stops its Redis, and so needs its own servers.
     unset IDGEN_TEST_REDIS IDGEN_TEST_POSTGRES
     start_redis
@@ -72,14 +79,14 @@ step_spring() {
     local -x IDGEN_TEST_GUIDE=$PWD/docs/guides/spring.md
     rm -rf bindings/java/*/target "$target_dir/maven/idgen"
     maven -f bindings/java install
-    for boot in 4.2.1 $(form '' 3.5.16); do
+    for jackson in 3 $(form '' 2); do
         rm -rf "$shop"
         cp -r bindings/java/shop "$shop"
         cp bindings/roomy.toml "$shop/resources"
-        [[ $boot == 4.* ]] || shop_on_boot3
-        local -x SHOP_DATABASE=${IDGEN_TEST_POSTGRES%/*}/shop${boot::1}
+        ((jackson == 3)) || shop_with_jackson2
+        local -x SHOP_DATABASE=${IDGEN_TEST_POSTGRES%/*}/shop$jackson
         local -x SPRING_DATASOURCE_URL=jdbc:postgresql://${SHOP_DATABASE#*@} SPRING_DATASOURCE_USERNAME=idgen
-        psql -qd "$IDGEN_TEST_POSTGRES" -c "CREATE DATABASE shop${boot::1}"
+        psql -qd "$IDGEN_TEST_POSTGRES" -c "CREATE DATABASE shop$jackson"
         # This also runs the tests of slices and of inserts, which must leave the new database empty.
         maven -f "$shop" package
         psql -qd "$SHOP_DATABASE" -f "$shop/schema.sql"
@@ -88,17 +95,17 @@ step_spring() {
     java_install_lines
 }
 
-# Changes the copy in $shop to the version $boot.
-shop_on_boot3() {
-    sed -i -E -e "s/>4\.2\.1</>$boot</; s/boot4(-starter.*<version>)[0-9.]+/boot3\13.5.18/" \
-        -e 's/starter-data-jpa-test/starter-test/; s/boot-starter-data-jdbc-test/boot-test-autoconfigure/' \
-        -e 's/tools.jackson/com.fasterxml.jackson/; s/hibernate7(<.artifactId>).*/hibernate6\1/' "$shop/pom.xml"
-    sed -i -e 's/boot.data.jpa.test.autoconfigure/boot.test.autoconfigure.orm.jpa/' \
-        -e 's/tools.jackson/com.fasterxml.jackson/; s/Jackson3/Jackson2/; s/ser.std.Simple/ser.impl.Simple/' \
+# Makes the copy in $shop write its JSON with Jackson 2.
+shop_with_jackson2() {
+    local module='<dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-jackson2</artifactId></dependency>'
+    sed -i -E -e "s#<dependencies>#&$module#" \
+        -e 's/tools.jackson/com.fasterxml.jackson/; s/(hibernate7<.artifactId>).*/\1/' "$shop/pom.xml"
+    echo spring.http.converters.preferred-json-mapper=jackson2 >"$shop/resources/application.properties"
+    sed -i -e 's/tools.jackson/com.fasterxml.jackson/; s/Jackson3/Jackson2/; s/ser.std.Simple/ser.impl.Simple/' \
         -e 's/ValueSerializerModifier/BeanSerializerModifier/; s/SerializationContext/SerializerProvider/' \
-        -e 's/ValueSerializer/JsonSerializer/g; s/\([Hh]ibernate\)7/\16/g; s/streamWriteContext/getOutputContext/' \
+        -e 's/ValueSerializer/JsonSerializer/g; s/streamWriteContext/getOutputContext/' \
         -e 's/BeanDescription.Supplier/BeanDescription/; s/\(serializeAs\|writeString\)Property/\1Field/' \
-        -e 's/boot.data.jdbc.test.autoconfigure/boot.test.autoconfigure.data.jdbc/' "$shop"/test/slices/*/*.java
+        "$shop"/test/slices/*/*.java
 }
 
 # The guide's lines for a built jar.

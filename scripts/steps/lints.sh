@@ -83,6 +83,7 @@ step_purity() {
         --prefix none -f '{p}' | cut -d ' ' -f 1 | LC_ALL=C sort -u | xargs)
     [[ $light == "$expected" ]] || fail "the feature light compiles $light; it should compile $expected"
     check_one_build
+    run scripts/release version --check
 }
 
 # enabled_by FEATURE [FOLDER]: prints what this feature enables, one entry on each line. The default crate is idgen.
@@ -128,7 +129,7 @@ lint_python() {
     need_python
     run ruff format --no-cache --line-length 120 --diff "$@"
     run ruff check --no-cache --line-length 120 "$@"
-    run mypy --strict --follow-imports silent --cache-dir /dev/null "$@"
+    run mypy --strict --follow-imports silent --cache-dir "$common/mypy" "$@"
 }
 
 step_docs() {
@@ -149,11 +150,13 @@ step_docs() {
     run shellcheck -x .ci/run testing/rig/without-settings scripts/{package,release,licences,steps/{chroot,systems}.sh} \
         scripts/platforms/{*.sh,*-windows} bindings/*/package bindings/java/add-libraries
     # Leave out the command's binary, because it is also called `idgen` and its pages would
-    # overwrite the library's. Include the examples, so that dependencies get the same features as
-    # in the step `clippy`, and Cargo can reuse that step's results.
+    # overwrite the library's. Include an example, so that dependencies get the same features as in the
+    # step `clippy`. With the variables that `cargo clippy` sets, Cargo reuses that step's results for our crates too.
     enter_lints_folder
     rm -rf "$CARGO_TARGET_DIR/doc"
-    RUSTDOCFLAGS='-D warnings' on_workspace doc --no-deps --lib --examples
+    RUSTC_WORKSPACE_WRAPPER=$(rustc --print sysroot)/bin/clippy-driver \
+        CLIPPY_ARGS=-D__CLIPPY_HACKERY__warnings__CLIPPY_HACKERY__ \
+        RUSTDOCFLAGS='-D warnings' on_workspace doc --no-deps --lib --example handwritten
     # The crate `idgen` re-exports items from the other crates. Check that a few of these items have
     # their own pages in the documentation of `idgen`.
     local page
@@ -197,7 +200,7 @@ step_powerset() {
     need_cargo cargo-hack hack
     # The features in `foreign` each affect only one file. So this step checks them one by one, not
     # in every combination. The step clippy checks all of them together.
-    local foreign=counter,js,schemars,ulid,uuid,sqlx-postgres,sqlx-mysql,sqlx-sqlite,diesel-postgres,diesel-mysql,diesel-sqlite
+    local foreign=counter,js,schemars,ulid,uuid,diesel-postgres,diesel-mysql,diesel-sqlite
     foreign+=,sqlx09-postgres,sqlx09-mysql,sqlx09-sqlite,tokio-postgres,rusqlite,sea-orm
     foreign+=,jiff1,utoipa,arbitrary,proptest
     # `rusqlite044` needs a newer rusqlite than our lock file has. The step `newest` tests it.

@@ -69,6 +69,7 @@ node_block() {
 install_for_node() {
     local package
     need_node
+    share_native_libraries
     package=$(run bindings/node/package "$scratch")
     [[ $(tar -xzOf "$package" package/package.json) != *'"scripts"'* ]] || fail "npm would ask to approve a script"
     (cd "$1" && npm_install "idgen@file:$package")

@@ -60,8 +60,8 @@ step_whole() {
     local is_whole=1 thorough=0
     step_migrate
     # `cargo test` runs only a sample of these.
-    tests tools/migrate released::sqlite::
     tests programs/cli --ignored migrate_killed::killed_on_sqlite released::new_ids_are_greater
+    torture_folder light
     step_shown
     step_simulate
 }

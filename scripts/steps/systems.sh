@@ -1,4 +1,4 @@
-# The steps `wine` and `macos`: the tests of `cargo test` for other systems. Sourced by scripts/test.
+# The steps `wine` and `macos`: the tests of the main crates, for other systems. Sourced by scripts/test.
 # shellcheck shell=bash disable=SC2154,SC2034 # scripts/test and scripts/platforms share the other variables
 
 wine=/usr/lib/wine/wine64
@@ -12,7 +12,9 @@ cross_tools_for() {
     source scripts/platforms/compile.sh
     enter_cross
 
-    target_flags=(--ignore-rust-version --target "$triple" --target-dir "$cross/tests")
+    target_flags=(--ignore-rust-version --target "$triple" --target-dir "$cross/tests" --package=idgen
+        --package=idgen-{128,instagram,lamport,snowflake,sonyflake,uuid}
+        --package=idgen-{command,core,dual,lease,migrate,range,rig,server,testkit})
     has_target || target_flags+=(-Zbuild-std)
 }
 

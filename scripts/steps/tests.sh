@@ -2,8 +2,17 @@
 
 step_test() {
     every_test rest
+    doctests idgen-{lease,migrate,range,server}
     ((!thorough)) || tests tools/guess --ignored thorough
     ((!thorough)) || IDGEN_TEST_DUAL_SEEDS=20000 tests tools/dual simulation::prop_
+}
+
+# doctests CRATE...: runs the doctests of these crates. With `--package`, Cargo would choose other features and
+# compile them again, so this selects the whole build `rest`, and a stand-in for rustdoc skips the other crates.
+doctests() {
+    printf '#!/bin/sh\ncase " %s " in *" $CARGO_PKG_NAME "*) exec rustdoc "$@" ;; esac\n' "$*" >"$scratch/rustdoc"
+    chmod +x "$scratch/rustdoc"
+    RUSTDOC=$scratch/rustdoc run cargo test --locked "${with_the_rest[@]}" --doc
 }
 
 step_features() {
@@ -52,7 +61,7 @@ step_untouched() {
 }
 
 step_lease() {
-    local disk=$scratch/disk what
+    local disk=$scratch/disk
     mkdir "$disk"
     need_debian util-linux unshare
     need_debian mount mount
@@ -79,8 +88,14 @@ step_lease() {
     # finds duplicates. Check that this patch still applies.
     need_debian git git
     run git apply --check testing/apps/without-window-check.patch
-    light_command
-    run "$target_dir/light/idgen" torture --seconds "${IDGEN_TORTURE_SECONDS:-$(form 10 600)}" --json \
+    torture_folder "$(form debug light)"
+}
+
+# torture_folder PROFILE: runs `idgen torture` of the debug or the light build on a state folder.
+torture_folder() {
+    local what
+    if [[ $1 == light ]]; then light_command; else build_with_tests; fi
+    run "$target_dir/$1/idgen" torture --seconds "${IDGEN_TORTURE_SECONDS:-$(form 10 600)}" --json \
         >"$scratch/torture" || fail "the torture test found a fault:" "$(<"$scratch/torture")"
     cat "$scratch/torture"
     for what in started killed paused forked skewed; do

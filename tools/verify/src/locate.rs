@@ -51,6 +51,8 @@ pub(crate) struct History {
     /// The total length of those steps, in ticks.
     pub(crate) ticks_back: u64,
     pub(crate) longest_step: StepBack,
+    /// How many ids follow an id with a later tick in the same file.
+    pub(crate) late_ids: u64,
     /// The file in which the node last occurred. The next two fields refer to this file.
     file: u32,
     last_tick: u64,
@@ -142,7 +144,9 @@ impl History {
 
         self.last_tick = tick;
         self.max_tick = self.max_tick.max(tick);
-        tick < self.max_tick
+        let is_late = tick < self.max_tick;
+        self.late_ids += u64::from(is_late);
+        is_late
     }
 }
 

@@ -5,13 +5,13 @@ use std::io::Read;
 use idgen_core::Scheme;
 use idgen_core::layout::LayoutError;
 
-use crate::causes::{Runs, diagnose};
+use crate::causes::{Cause, Runs, diagnose};
 use crate::error::Error;
 use crate::format::Format;
 use crate::locate::locate;
 use crate::options::{Options, Progress};
 use crate::order::{Order, Record};
-use crate::profile::Profiler;
+use crate::profile::{Clocks, Profiler};
 use crate::read::{self, Expected};
 use crate::report::{Duplicates, Report};
 use crate::rounding::Evidence;
@@ -157,8 +157,10 @@ impl<W: Record> Work for Typed<W> {
         // Scan the sorted ids for duplicates and gaps.
         let mut evidence = Evidence::new(&scheme.layout);
         let mut runs = Runs::new(tally.order);
+        let mut jump_ends = tally.clocks.as_ref().map(Clocks::jump_ends).unwrap_or_default();
         let mut on_duplicate = |found: Repeated<W>| {
             runs.see(found);
+            jump_ends.see_duplicate(found.word.into());
             match &mut tally.versions {
                 Some(versions) => versions.see_duplicate(found.word.into()),
                 None => evidence.see(found.word.into()),
@@ -193,6 +195,13 @@ impl<W: Record> Work for Typed<W> {
             |&(word, times): &(W, u64)| write.duplicate(word.into(), times, found.of(word));
         let rounded = write.rounded(&tally, &evidence);
         let counts = [repeated, distinct, rounded.as_ref().map_or(0, |rounded| rounded.duplicates)];
+        let causes = diagnose(&scheme, &suspects, &found, counts);
+        if let Some(clocks) = &mut tally.clocks
+            && !causes.iter().any(|found| found.cause == Cause::ClockSetBack)
+        {
+            clocks.forget_copies(&jump_ends);
+        }
+
         Ok(Report {
             scheme: scheme.name.to_string(),
             ids: total,
@@ -202,7 +211,7 @@ impl<W: Record> Work for Typed<W> {
                 further,
                 first: first.iter().map(duplicate).collect(),
             },
-            causes: diagnose(&scheme, &suspects, &found, counts),
+            causes,
             bad: write.bad(&tally),
             skipped: write.skipped(&tally),
             order: write.disorder(&tally),

@@ -240,6 +240,10 @@ impl<W: Record> Case<'_, W> {
         let is_google = is_google_v6(self.scheme, suspect.word.into());
         // Ids that collide by chance do not form long runs in which all repeat equally often.
         let is_block = (suspect.run >= 10 || is_all_repeated) && suspect.times == self.most_times;
+        let follows_step = copies.is_late && has_clock_steps(node);
+        // A clock that was set back stays behind for a while. After a copied line, the node's next
+        // id is on time again.
+        let are_steps_single_lines = node.late_ids == node.steps_back;
 
         // The first matching arm wins. Equal rows are direct evidence, so they come first. Then
         // come the explanations that do not depend on ticks and sequence numbers, then the specific
@@ -259,7 +263,8 @@ impl<W: Record> Case<'_, W> {
             _ if is_random => Sign::RandomBits,
             // The remaining signs need both a tick and a sequence number.
             _ if layout.tick_bits() == 0 || layout.sequence_bits() == 0 => return None,
-            _ if copies.is_late && has_clock_steps(node) => Sign::StepBack,
+            None if follows_step && are_steps_single_lines => Sign::TooFew,
+            _ if follows_step => Sign::StepBack,
             _ if is_sequence_stuck && is_one_file && self.suggests_many_generators() => {
                 Sign::StuckSequence
             }

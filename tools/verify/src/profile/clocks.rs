@@ -1,5 +1,7 @@
 //! Finds clock faults, in files that list their ids in the order of creation.
 
+use std::collections::BTreeMap;
+
 use super::events::{Extent, Found, Greatest, Point};
 use super::result::EventKind;
 use crate::nodes::NodeIndex;
@@ -22,6 +24,22 @@ pub(super) struct Verdict {
     pub(super) events: Vec<Found>,
     /// The number of steps back that come from the order of the file.
     pub(super) restarts: u64,
+}
+
+/// The ids on both sides of the backward jumps, and whether each of them is a duplicate.
+#[derive(Debug, Default)]
+pub(crate) struct JumpEnds(BTreeMap<u128, bool>);
+
+impl JumpEnds {
+    pub(crate) fn see_duplicate(&mut self, word: u128) {
+        if let Some(is_duplicate) = self.0.get_mut(&word) {
+            *is_duplicate = true;
+        }
+    }
+
+    fn is_duplicate(&self, end: Point) -> bool {
+        self.0.get(&end.word) == Some(&true)
+    }
 }
 
 /// Collects evidence of wrong clocks: ids whose time is earlier than that of the id before them.
@@ -75,6 +93,20 @@ impl Clocks {
             let extent = &mut self.disagreements[at].1[side];
             *extent = Extent { size: extent.size + 1, from, to };
         }
+    }
+
+    pub(crate) fn jump_ends(&self) -> JumpEnds {
+        let ends = self.jumps.found.iter().flat_map(|jump| [jump.extent.from, jump.extent.to]);
+        JumpEnds(ends.map(|end| (end.word, false)).collect())
+    }
+
+    /// Forgets the jumps to or from a duplicate. The copy of a record is out of order with its
+    /// neighbours, although no clock went back.
+    pub(crate) fn forget_copies(&mut self, ends: &JumpEnds) {
+        let copies = self.jumps.found.extract_if(.., |jump| {
+            ends.is_duplicate(jump.extent.from) || ends.is_duplicate(jump.extent.to)
+        });
+        self.jump_count -= copies.count() as u64;
     }
 
     /// Returns the clock events that were found among `ids` ids. `None` if the order of the ids

@@ -107,6 +107,15 @@ fn a_few_copied_lines_blame_no_generator() {
 }
 
 #[test]
+fn a_line_that_is_copied_further_down_blames_no_clock() {
+    for pause in PAUSES {
+        let mut ids = generated(7, &calls(8, pause));
+        ids.insert(2_000, ids[1_000]);
+        assert!(matches!(*causes(&[&ids]), [Cause::Unknown | Cause::ExportedTwice]), "{pause}");
+    }
+}
+
+#[test]
 fn a_coarse_clock_is_not_rounding() {
     let times: Vec<_> = calls(7, 40_000).iter().map(|time| time - time % 25_000).collect();
     for node in 0..25 {

@@ -4,7 +4,7 @@
 use idgen_core::Scheme;
 use idgen_snowflake::Twitter;
 use idgen_uuid::AnyUuid;
-use idgen_verify::{Checker, EventKind, Format, Options, Report, Rounding};
+use idgen_verify::{Cause, Checker, EventKind, Format, Options, Report, Rounding};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -85,6 +85,32 @@ fn wrong_clocks_are_named() {
     assert!(matches!(*skewed, [(EventKind::ClockAhead, Some(3), ..)]), "{skewed:?}");
     // A file sorted newest first must not be reported as clock jumps.
     assert_eq!(events(steady().into_iter().rev()), []);
+}
+
+#[test]
+fn a_copied_line_is_not_a_clock_jump() {
+    for (original, place) in [(100, 6_000), (100, 3_000), (5_000, 3_000)] {
+        let mut ids = steady();
+        ids.insert(place, ids[original]);
+        assert_eq!(events(ids), [], "line {original} copied to {place}");
+    }
+
+    // A real jump elsewhere in the file is still reported.
+    let mut ids = steady();
+    ids.swap(3_002, 3_006);
+    ids.push(ids[100]);
+    assert_eq!(events(ids.clone()), [(EventKind::ClockJump, Some(2), ids[3_002], ids[3_006])]);
+}
+
+#[test]
+fn a_clock_jump_that_causes_duplicates_is_reported() {
+    // The second pass has more ids in each tick, so it is not a copy of the first.
+    let before = (0..2_000).map(|tick| id(tick, 1, 0));
+    let after = (1_900..3_000).flat_map(|tick| [id(tick, 1, 0), id(tick, 1, 1)]);
+    let report = twitter(before.chain(after));
+
+    assert_eq!(report.causes[0].cause, Cause::ClockSetBack);
+    assert_eq!(report.profile.unwrap().events[0].kind, EventKind::ClockJump);
 }
 
 #[test]

@@ -37,6 +37,7 @@ mod namespaces;
 #[cfg(unix)] // uses signals and libfaketime
 mod never_twice;
 mod other_layouts;
+mod pages;
 #[cfg(unix)] // tests POSIX's rules for pipes
 mod pipes;
 mod plan;

@@ -55,12 +55,18 @@ pub(super) fn write(
     write!(
         out,
         "\n{bold}{}{bold:#}",
-        hanging("", 0, &verdict(outcome, max_entries, declared), width)
+        hanging("", 0, &verdict(outcome, max_entries, declared, "above"), width)
     )
 }
 
-/// Returns the report's last line, which says whether the check passed and why.
-fn verdict(outcome: &Outcome, max_entries: usize, declared: Declarations) -> String {
+/// Returns the line that says whether the check passed and why. `lists` says where the reader finds
+/// the lists of records: `above` or `below`.
+pub(super) fn verdict(
+    outcome: &Outcome,
+    max_entries: usize,
+    declared: Declarations,
+    lists: &str,
+) -> String {
     let needs_order = declared.needs_order;
     let Report { ids, duplicates, bad, order, .. } = &outcome.report;
     let mut problems = Vec::new();
@@ -68,7 +74,7 @@ fn verdict(outcome: &Outcome, max_entries: usize, declared: Declarations) -> Str
     let mut add = |problem: String, count: u64, listed: usize| {
         if (listed as u64) < count {
             longest_cut_list = longest_cut_list.max(count);
-            problems.push(format!("{problem} ({} listed above)", grouped(listed as u64)));
+            problems.push(format!("{problem} ({} listed {lists})", grouped(listed as u64)));
         } else if count > 0 {
             problems.push(problem);
         }

@@ -139,7 +139,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     };
 
     if let Some((mut page, path)) = page.zip(arguments.html.as_deref()) {
-        page.write_all(page::html(&outcome).as_bytes()).map_err(cannot_write(path))?;
+        let html = page::html(&outcome, arguments.list, arguments.declarations());
+        page.write_all(html.as_bytes()).map_err(cannot_write(path))?;
         page.keep()?;
     }
     // The note comes first, so that the verdict is the last line on a terminal.
@@ -155,10 +156,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             outcome.title()
         )));
     }
-    let found = !report.is_clean()
-        || (arguments.ordered && !report.is_ordered())
-        || outcome.doubt(arguments.declarations()).is_some();
-    if found { Err(Failure::Reported) } else { Ok(()) }
+    if outcome.fails(arguments.declarations()) { Err(Failure::Reported) } else { Ok(()) }
 }
 
 /// Creates the file for the HTML report. An existing file is replaced only if it is empty or has an

@@ -142,6 +142,15 @@ impl Outcome {
         self
     }
 
+    /// Returns whether the check fails.
+    pub(super) fn fails(&self, declared: Declarations) -> bool {
+        let report = &self.report;
+        let is_ordered = report.order.meant && report.is_ordered();
+        !report.is_clean()
+            || (declared.needs_order && !is_ordered)
+            || self.doubt(declared).is_some()
+    }
+
     /// Returns why the check fails even without duplicates and invalid records.
     pub(super) fn doubt(&self, declared: Declarations) -> Option<String> {
         let Report { ids, rounded, .. } = &self.report;

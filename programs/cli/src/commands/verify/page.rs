@@ -7,14 +7,15 @@ use idgen_support::html::{self, Page};
 use idgen_verify::{Moment, Profile};
 
 use super::charts::{bars, strips, timeline};
-use super::findings::checks;
-use super::outcome::{Outcome, when};
+use super::findings::{checks, verdict};
+use super::outcome::{Declarations, Outcome, when};
 use crate::text::count::{counted, grouped};
 
 /// Number of nodes that get a bar.
 const MAX_BARS: usize = 16;
 
-pub(super) fn html(outcome: &Outcome) -> String {
+/// Renders the page, which opens with the verdict. `max_entries` is the limit of each list.
+pub(super) fn html(outcome: &Outcome, max_entries: usize, declared: Declarations) -> String {
     let report = &outcome.report;
     let style = concat!(include_str!("../bench/page.css"), include_str!("page.css"));
     let title = escaped(&outcome.title()).into_owned();
@@ -28,18 +29,23 @@ pub(super) fn html(outcome: &Outcome) -> String {
         layouts => charts_by_layout(layouts),
     };
 
+    // The reader of a failed check wants the records at fault before any chart.
+    let fails = outcome.fails(declared);
     let sections = [
-        Some(cards(outcome)),
+        Some(cards(outcome, declared)),
         outcome.rounding().map(|rounding| section("Rounded ids", &sentence(&rounding), "")),
+        fails.then(|| details(outcome, declared)),
         versions(outcome),
         Some(charts),
-        Some(details(outcome)),
+        (!fails).then(|| details(outcome, declared)),
     ];
     let sections: String = sections.into_iter().flatten().collect();
 
+    let class = if fails { "fault" } else { "passed" };
+    let verdict = text(&verdict(outcome, max_entries, declared, "below"));
     let main = format!(
-        "<h1>{}</h1>\n<p>Read from {files} by <code>idgen verify</code>. Times are in UTC.</p>\n\
-         {sections}",
+        "<p id=verdict class={class}>{verdict}</p>\n<h1>{}</h1>\n\
+         <p>Read from {files} by <code>idgen verify</code>. Times are in UTC.</p>\n{sections}",
         html::escaped(&title)
     );
     Page { title: &title, style, main: &main, has_style_attributes: true }.html()
@@ -69,13 +75,17 @@ fn charts(outcome: &Outcome) -> String {
     sections.into_iter().flatten().collect()
 }
 
-fn cards(outcome: &Outcome) -> String {
+fn cards(outcome: &Outcome, declared: Declarations) -> String {
     let report = &outcome.report;
     let mut cards = card("distinct", report.distinct, "");
     cards += &fault_card("repeated", report.duplicates.ids);
     cards += &fault_card("invalid", report.bad.records);
     if report.order.meant {
-        cards += &card("out of order", report.order.of_nodes, "");
+        let disorder = report.order.of_nodes;
+        cards += &match declared.needs_order {
+            true => fault_card("out of order", disorder),
+            false => card("out of order", disorder, ""),
+        };
     }
     format!("<div class=cards>{cards}</div>\n")
 }
@@ -190,21 +200,29 @@ fn sequences(outcome: &Outcome, profile: &Profile) -> Option<String> {
     Some(section("Sequence use", &about, &bars(&counts)))
 }
 
-fn details(outcome: &Outcome) -> String {
-    let mut rows = String::new();
-    for (label, about) in checks(outcome) {
-        if !label.is_empty() {
-            rows += &format!("<dt>{}</dt>", text(&label));
-        }
-        rows += &format!("<dd>{}</dd>\n", text(&about));
+/// Renders the rows of the text report, beginning with those that fail the check.
+fn details(outcome: &Outcome, declared: Declarations) -> String {
+    let report = &outcome.report;
+    let mut failed = String::new();
+    let mut others = String::new();
+
+    // A row without a label continues the row above, and moves with it.
+    for group in checks(outcome).chunk_by(|_, (label, _)| label.is_empty()) {
+        let (label, _) = &group[0];
+        let fails = match label.as_str() {
+            "duplicates" => report.duplicates.ids > 0,
+            "invalid" => report.bad.records > 0,
+            "order" => declared.needs_order && !report.is_ordered(),
+            _ => false,
+        };
+
+        let (rows, class) = if fails { (&mut failed, " class=fault") } else { (&mut others, "") };
+        *rows += &format!("<dt{class}>{}</dt>", text(label));
+        rows.extend(group.iter().map(|(_, about)| format!("<dd>{}</dd>\n", text(about))));
     }
 
-    let verdict = if outcome.report.is_clean() {
-        "Every record is an id, and no id occurs twice."
-    } else {
-        "The first records with each problem, and their locations."
-    };
-    section("Checks", verdict, &format!("<dl class=checks>{rows}</dl>"))
+    let about = "The result of each check, with the first records that fail it.";
+    section("Checks", about, &format!("<dl class=checks>{failed}{others}</dl>"))
 }
 
 /// Renders a section. `body` is HTML; `heading` and `about` are plain text.

@@ -2,7 +2,7 @@
 
 A page is any Markdown file of the repository, except the generated reference of the command. The
 script checks paths, tests and other names in the code, messages, and commands with their flags. It
-also checks the other way round, that each page exists that a source names.
+also checks the other way round, that each page exists that a source names, and each command that the dashboard advises.
 It reads sources and builds nothing. It also runs the checks of structure.py and settings.py.
 book.sh checks the links.
 """
@@ -210,6 +210,15 @@ def wrong_titles(pages: dict[str, str]) -> structure.Problems:
             yield f"docs/{link}", f"its title is not “{title}”, as in the contents"
 
 
+def dashboard_commands() -> structure.Problems:
+    """Yields each command that the dashboard or its alerts advise, but that the CLI lacks."""
+    for path, text in texts(r"^programs/server/dashboard/|^(programs/server|fleet/metrics)/src/.*alerts\.rs$").items():
+        # A string may continue after a backslash.
+        for command in re.findall(r"\bidgen ([a-z-][a-z -]*)", re.sub(r"\\\n *", "", text)):
+            for problem in missing_flags(command):
+                yield path, problem
+
+
 def main():
     pages = texts(r"\.md$")
     count = 0
@@ -231,6 +240,7 @@ def main():
     for page, problem in (
         *missing_pages(pages),
         *wrong_titles(pages),
+        *dashboard_commands(),
         *structure.problems(pages),
         *settings.problems(pages, sources),
     ):

@@ -23,6 +23,9 @@ use crate::lock::lock;
 pub struct ClockSnapshot {
     /// The time that a new id would have.
     pub now: UnixTime,
+    /// When the current second of each [`History`](crate::History) began. Histories count seconds
+    /// of monotonic time, which do not begin at whole seconds of wall time.
+    pub second_began: UnixTime,
     /// What the clock reports about itself.
     pub health: ClockHealth,
     /// The larger of two differences:
@@ -205,9 +208,18 @@ impl SampledClock {
     }
 
     pub(crate) fn snapshot(&self) -> ClockSnapshot {
-        self.monotonic(); // An idle process gets its samples from snapshots.
-        let (now, health) = (self.wall(), self.clock.report());
-        ClockSnapshot { now, health, skew: skew(&health), skews: lock(self.skews.here()).clone() }
+        let monotonic = self.monotonic(); // An idle process gets its samples from snapshots.
+        let now = self.wall();
+        let health = self.clock.report();
+        ClockSnapshot {
+            now,
+            second_began: UnixTime::from_nanos(
+                now.as_nanos() - i128::from(monotonic.subsec_nanos()),
+            ),
+            health,
+            skew: skew(&health),
+            skews: lock(self.skews.here()).clone(),
+        }
     }
 }
 

@@ -16,6 +16,8 @@ pub struct Activity {
     pub count: u64,
     /// Calls that failed through no fault of the caller.
     pub errors: u64,
+    /// Requests that were invalid, had no valid token, or exceeded a rate limit.
+    pub refused: u64,
     /// The number of ticks in which a caller found all sequence numbers used up.
     pub overflows: u64,
     /// For a generator, each call's duration divided by its number of ids. For a protocol, each
@@ -28,6 +30,7 @@ impl Activity {
     pub fn add(&mut self, other: &Self) {
         self.count += other.count;
         self.errors += other.errors;
+        self.refused += other.refused;
         self.overflows += other.overflows;
         self.latency.add(&other.latency);
     }

@@ -63,6 +63,7 @@ mod metrics;
 mod requests;
 mod sequence_handles;
 mod snapshot;
+mod throughput;
 
 pub use alerts::{ALERT_RULES, Alert, Severity};
 pub use clock::ClockSnapshot;
@@ -82,3 +83,5 @@ pub use requests::{Outcome, Requests, RequestsSnapshot};
 #[doc(hidden)]
 pub use sequence_handles::WatchedSequence;
 pub use snapshot::Snapshot;
+#[doc(hidden)]
+pub use throughput::Throughput;

@@ -24,6 +24,7 @@ use crate::metered::Metered;
 use crate::requests::Requests;
 use crate::sequence_handles::{SequenceHandles, WatchedSequence};
 use crate::snapshot::{MAX_SEQUENCES, Snapshot, most_urgent};
+use crate::throughput::Throughput;
 
 /// All measurements of a process. Clones share their measurements.
 ///
@@ -148,6 +149,13 @@ impl Metrics {
         requests
     }
 
+    /// Creates a rate on the clock of these metrics. It is not exported.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn throughput(&self) -> Throughput {
+        Throughput::new(Arc::clone(&self.clock))
+    }
+
     /// Adds `sequences` to the metrics. Each sequence appears once the process has opened it. A
     /// later call replaces the sequences of an earlier call.
     pub fn watch_sequences(&self, sequences: &Sequences) {
@@ -231,7 +239,6 @@ impl Metrics {
             requests: sources.requests.values().map(Requests::snapshot).collect(),
             sequences_open: in_use.len(),
             numbers_issued: sources.sequences.as_ref().map_or(0, Sequences::issued),
-            numbers_rate: in_use.iter().fold(0.0, |sum, sequence| sum + sequence.rate),
             sequences: most_urgent(in_use, MAX_SEQUENCES),
             gossip: sources.gossip.and_then(|source| source.0()),
             dual_writes: dual_writes.collect(),

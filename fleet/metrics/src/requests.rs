@@ -105,8 +105,10 @@ impl Requests {
         let activity = state.history.at(second);
         activity.count += count;
         activity.latency.record(took);
-        if outcome == Outcome::Failed {
-            activity.errors += count;
+        match outcome {
+            Outcome::Ok => {}
+            Outcome::Invalid | Outcome::Denied | Outcome::Limited => activity.refused += count,
+            Outcome::Failed => activity.errors += count,
         }
     }
 

@@ -31,8 +31,6 @@ pub struct Snapshot {
     pub sequences_open: usize,
     /// How many numbers all sequences together have issued.
     pub numbers_issued: u64,
-    /// How many numbers per second all sequences together have issued recently.
-    pub numbers_rate: f64,
     /// The fleet, if the process takes part in gossip.
     pub gossip: Option<GossipSnapshot>,
     /// Each migration by dual write, with its name.

@@ -420,6 +420,44 @@ fn only_failures_of_the_server_alert() {
 }
 
 #[test]
+fn refused_requests_are_counted_apart_from_failures() {
+    let process = Process::new();
+    let requests = process.metrics.requests("http");
+    for (status, count) in [(200, 1), (401, 2), (404, 4), (429, 8), (503, 16)] {
+        requests.record_many(Outcome::of_status(status), count, SECOND);
+    }
+
+    process.clock.advance(SECOND);
+    let minute = requests.snapshot().history.last(60);
+    assert_eq!((minute.count, minute.refused, minute.errors), (31, 14, 16));
+}
+
+#[test]
+fn a_throughput_covers_the_same_seconds_as_the_rate_of_requests() {
+    let process = Process::new();
+    let requests = process.metrics.requests("http");
+    let numbers = process.metrics.throughput();
+
+    for count in [[30; 6], [0; 6]].concat() {
+        numbers.add(count);
+        requests.record_many(Outcome::Ok, count, SECOND);
+        process.clock.advance(SECOND);
+        assert_eq!(numbers.rate(), requests.snapshot().history.rate());
+    }
+    assert_eq!(numbers.rate(), 0.0);
+}
+
+#[test]
+fn a_second_of_the_histories_has_one_time_in_all_snapshots() {
+    let process = Process::new();
+    let first = process.metrics.snapshot().clock.second_began;
+    process.clock.advance(Duration::from_millis(2_700));
+
+    let later = process.metrics.snapshot().clock.second_began;
+    assert_eq!(later.as_millis() - first.as_millis(), 2_000);
+}
+
+#[test]
 fn special_characters_in_a_label_are_escaped() {
     let process = Process::new();
     process.metrics.meter("a\"} 9\n\\", &SCHEME).collided(7_u64);

@@ -21,6 +21,12 @@ export function stored(storage, key) {
 
 export const token = stored("sessionStorage", "idgen-token");
 
+/** Returns a command that fetches a path. It names a variable, so that the token stays off the screen. */
+export function curl(path) {
+  const header = token.get() ? '-H "Authorization: Bearer $IDGEN_TOKEN" ' : "";
+  return `curl ${header}${new URL(path, location)}`;
+}
+
 /** Fetches JSON. */
 export const get = async (path) => (await request(path)).json();
 

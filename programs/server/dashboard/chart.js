@@ -43,8 +43,8 @@ export class Chart {
   #end = 0;
   #format;
   #scale;
-  /** The index of the selected second, or null to follow the latest second. */
-  #cursor = null;
+  /** The Unix time of the selected second, or null to follow the latest second. */
+  #selected = null;
 
   constructor(parent, className, format, scale) {
     this.#format = format;
@@ -58,7 +58,7 @@ export class Chart {
     this.figure.addEventListener("keydown", (event) => {
       if (!(event.key in KEY_STEPS) || event.altKey || event.metaKey || event.ctrlKey) return;
       event.preventDefault();
-      this.#select((this.#cursor ?? this.#last) + KEY_STEPS[event.key]);
+      this.#select(this.#index + KEY_STEPS[event.key]);
     });
     for (const name of ["pointerleave", "blur"]) {
       this.figure.addEventListener(name, () => this.#select(null));
@@ -78,14 +78,23 @@ export class Chart {
     return this.#values.length - 1;
   }
 
+  /** The index of the selected second. If that second has left the chart, the oldest one. */
+  get #index() {
+    return this.#clamp(this.#last - this.#end + (this.#selected ?? this.#end));
+  }
+
+  #clamp(index) {
+    return Math.max(0, Math.min(this.#last, index));
+  }
+
   #select(index) {
-    this.#cursor = index == null ? null : Math.max(0, Math.min(this.#last, index));
+    this.#selected = index == null ? null : this.#end - this.#last + this.#clamp(index);
     this.#draw();
   }
 
   #draw() {
     const last = this.#last;
-    const index = Math.min(this.#cursor ?? last, last);
+    const index = this.#index;
     const { marks, share } = this.#scale(this.#values);
     const runs = unbrokenRuns(this.#values, share);
     const time = (second) => clockTime(this.#end - last + second);
@@ -103,7 +112,7 @@ export class Chart {
         // `h0` adds a zero-length segment, so that a lone point is drawn as a dot by the round line
         // cap.
         path("curve", runs.map((run) => `M${run.join(" ")}h0`)),
-        path("cursor", this.#cursor == null ? [] : [`M${index},0V${HEIGHT}`]),
+        path("cursor", this.#selected == null ? [] : [`M${index},0V${HEIGHT}`]),
       ),
       element("div", "times", ...[0, last / 2, last].map((second) => text(time(second)))),
     );

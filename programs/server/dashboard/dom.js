@@ -53,6 +53,13 @@ export function show(id, ...children) {
   if (!fresh.isEqualNode(target)) target.replaceChildren(...fresh.childNodes);
 }
 
+/** Marks each scrolling table that has more rows below, because a phone shows no scroll bar. */
+export function markHiddenRows() {
+  for (const box of document.querySelectorAll(".scroll")) {
+    box.classList.toggle("has-more", box.scrollHeight - box.scrollTop - box.clientHeight > 1);
+  }
+}
+
 /**
  * Sets a menu's options, as pairs of value and label, and returns the chosen value. The menu keeps
  * its choice. If it has none yet, it begins with `initial`.

@@ -1,5 +1,6 @@
 // Shows the fields of recent ids, and how often each bit is 1.
 
+import { curl } from "./api.js";
 import { code, element, note, offer, picture, shape, show, table } from "./dom.js";
 
 export function showIds({ generators }) {
@@ -8,9 +9,8 @@ export function showIds({ generators }) {
   const chosen = offer("generator", options, busiest?.namespace);
   const sample = generators.find(({ namespace }) => namespace === chosen)?.sample;
   if (!sample?.size) {
-    const address = new URL(chosen ? `v1/ids/${chosen}` : "v1/ids", location);
     show("bits");
-    show("recent", note("No ids yet. Try ", code(`curl ${address}`)));
+    show("recent", note("No ids yet. Try ", code(curl(chosen ? `v1/ids/${chosen}` : "v1/ids"))));
     return;
   }
   show(

@@ -2,7 +2,7 @@
 // round a 64-bit id.
 
 import { get } from "./api.js";
-import { badge, byId, element, note, offer, show } from "./dom.js";
+import { badge, byId, code, element, note, offer, show } from "./dom.js";
 import { percent } from "./format.js";
 
 /** Counts the requests, so that a slow answer cannot replace the answer to a later request. */
@@ -30,19 +30,29 @@ export function offerFormats({ generators }) {
 
 async function inspect() {
   const request = ++requests;
-  const query = new URLSearchParams({ id: byId("id").value.trim() });
+  const query = new URLSearchParams({ id: byId("id").value });
   if (byId("read-as").value) query.set("namespace", byId("read-as").value);
   const content = await get(`v1/inspect?${query}`).then(
-    ({ readings, certainty }) => readings.map((each) => reading(each, certainty != null)),
+    (first) => (first.others ? [first, ...first.others].flatMap(titled) : inspection(first)),
     (error) => [element("p", "critical", error.message)],
   );
   if (request === requests) show("readings", ...content);
 }
 
-function reading({ scheme, time, fields, probability, why, note: remark }, isGuess) {
+function inspection({ readings, certainty }) {
+  return readings.map((each) => reading(each, certainty != null));
+}
+
+/** One of several ids needs a heading, which says whose readings follow. */
+function titled(inspected) {
+  return [element("h3", "inspected", code(inspected.id)), ...inspection(inspected)];
+}
+
+function reading({ scheme, time, node, fields, probability, why, note: remark }, isGuess) {
   const entry = ({ name, value }) =>
     element("div", "", element("dt", "", name), element("dd", "", value));
-  const entries = time ? [{ name: "time", value: time }, ...fields] : fields;
+  const derived = [{ name: "time", value: time }, { name: "node id", value: node }];
+  const entries = [...derived.filter(({ value }) => value != null), ...fields];
   const chance = probability < 0.01 ? "under 1%" : percent(probability);
   return element(
     "div", "reading",

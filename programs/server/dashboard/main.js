@@ -3,7 +3,7 @@
 import { cards } from "./alerts.js";
 import { get, request, stored, token } from "./api.js";
 import { showBorrowers } from "./borrowers.js";
-import { badge, byId, show } from "./dom.js";
+import { badge, byId, markHiddenRows, show } from "./dom.js";
 import { clockTime } from "./format.js";
 import { showIds } from "./ids.js";
 import { offerFormats, startInspector } from "./inspector.js";
@@ -50,6 +50,7 @@ function showStatus() {
   show("version", `idgen ${status.version}`);
   const parts = [showOverview, showTables, showBorrowers, showMembers, showIds, offerFormats];
   for (const part of parts) part(status);
+  markHiddenRows();
 }
 
 function showOffline(error) {
@@ -99,8 +100,13 @@ byId("pause").addEventListener("click", () => {
 });
 byId("metrics").addEventListener("click", openMetrics);
 byId("source").addEventListener("change", () => showOverview(status));
-byId("generator").addEventListener("change", () => showIds(status));
+byId("generator").addEventListener("change", () => {
+  showIds(status);
+  markHiddenRows();
+});
 document.addEventListener("visibilitychange", poll);
+document.addEventListener("scroll", markHiddenRows, { capture: true });
+window.addEventListener("resize", markHiddenRows);
 
 startThemeMenu();
 startInspector();

@@ -18,7 +18,7 @@ export function showOverview(status) {
 function tiles({ ids, numbers, requests, clock, generators }) {
   const tile = (title, value, remark, severity) =>
     element("div", "tile", note(title), element("strong", severity, value), note(remark));
-  const { count, errors } = requests.last_minute;
+  const { count, errors, refused } = requests.last_minute;
   const [fullest] = generators.toSorted((a, b) => b.space_used - a.space_used);
   return [
     tile("Ids per second", amount(ids.rate), `${amount(ids.total)} since startup`),
@@ -31,6 +31,10 @@ function tiles({ ids, numbers, requests, clock, generators }) {
     tile(
       "Failed requests", count ? percent(errors / count) : NONE,
       `${amount(errors)} in the last minute`, errors ? "critical" : "",
+    ),
+    tile(
+      "Refused requests", count ? percent(refused / count) : NONE,
+      `${amount(refused)} in the last minute`, refused ? "warning" : "",
     ),
     tile(
       "Clock skew", clock.skew_seconds < 1e-3 ? "< 1 ms" : duration(clock.skew_seconds),
@@ -49,7 +53,7 @@ function showCharts({ ids, requests, generators, clock, uptime_seconds }) {
   const source = sources.get(offer("source", [...sources.keys()].map((name) => [name, name])));
   const [plural, singular] = source === requests ? ["Requests", "Request"] : ["Ids", "Id"];
   // The series end with the last finished second. The seconds before the start have no value.
-  const end = Math.floor(Date.parse(clock.now) / 1_000) - 1;
+  const end = Math.floor(Date.parse(clock.second_began) / 1_000) - 1;
   const series = (name) => {
     const all = source.series[name];
     const shown = all.slice(-60 * Math.max(1, Math.ceil(uptime_seconds / 60)));

@@ -1,5 +1,6 @@
 // Shows three tables: the fleet, the generators and the sequences.
 
+import { curl } from "./api.js";
 import { badge, code, element, name, note, picture, shape, show, table } from "./dom.js";
 import { NONE, ago, amount, day, duration, percent } from "./format.js";
 
@@ -33,7 +34,7 @@ function showFleet({ store, error, age_seconds, namespaces }) {
     ["Node ids in use", ({ space }) => `${space.held} of ${space.capacity.toLocaleString("en")}`],
   ];
   const omitted = namespaces.reduce((sum, space) => sum + space.omitted, 0);
-  show("fleet", table(rows, columns), omission(omitted, "idgen nodes"));
+  show("fleet", table(rows, columns), omission(omitted, "idgen node list"));
 }
 
 function holder({ host, process, is_here }) {
@@ -74,14 +75,14 @@ function gauge(share) {
 
 function showSequences(sequences, omitted) {
   if (!sequences.length) {
-    const address = new URL("v1/sequences/orders/numbers", location);
-    return show("sequences", note("No sequence is in use. Try ", code(`curl ${address}`)));
+    const command = curl("v1/sequences/orders/numbers");
+    return show("sequences", note("No sequence is in use. Try ", code(command)));
   }
   const columns = [
     ["Sequence", (row) => name(row.name)],
     ["State", (row) => stateBadge(row.state)],
     ["Kind", (row) => name(row.kind)],
-    ["Numbers/s", (row) => amount(row.rate)],
+    ["Numbers/s, smoothed", (row) => amount(row.rate)],
     ["Issued", (row) => amount(row.issued)],
     ["Buffered", (row) => amount(row.buffered)],
     ["Buffer lasts", (row) => duration(row.buffer_seconds)],

@@ -12,7 +12,7 @@ use idgen::Place;
 use idgen::gossip::Gossip;
 use idgen::lease::StoreError;
 use idgen::lease::remote::Lending;
-use idgen_metrics::Metrics;
+use idgen_metrics::{Metrics, Throughput};
 use idgen_range::{Sequence, Sequences, Status, Texts};
 use prometheus_client::collector::Collector;
 use sha2::{Digest, Sha256};
@@ -47,6 +47,8 @@ pub(crate) struct Service {
     pub(crate) scope: Scope,
     pub(crate) gossip: Option<Gossip>,
     pub(crate) numbers: Numbers,
+    /// The numbers that all sequences have issued in recent seconds.
+    pub(crate) numbers_served: Throughput,
     pub(crate) leftovers: Leftovers,
     pub(crate) failure_log: Arc<FailureLog>,
     pub(crate) outage: Arc<Outage>,
@@ -94,6 +96,7 @@ impl Service {
         Ok(Self {
             generators: Generators::new(arguments, place.clone(), metrics.clone())?,
             gossip,
+            numbers_served: metrics.throughput(),
             metrics,
             lending: Mutex::default(),
             leftovers: Leftovers::new(&place, &sequences),
@@ -177,6 +180,7 @@ impl Service {
         };
 
         charge.served();
+        self.numbers_served.add(count);
         Ok(taken)
     }
 

@@ -89,7 +89,8 @@ async function readCharts() {
 }
 
 async function useKeyboard() {
-  await page.keyboard.type(`/${MARKUP}\n`);
+  // Without the last letter, the inspector would remove the angle brackets as it removes quotes.
+  await page.keyboard.type(`/${MARKUP}x\n`);
   await see("#readings", MARKUP);
   assert.equal(await page.locator("main img").count(), 0);
   await page.locator("#source").focus();

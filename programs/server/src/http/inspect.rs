@@ -1,7 +1,7 @@
 //! The `/v1/inspect` route, which decodes an id into its fields.
 
 use idgen::clock::{Clock, SystemClock};
-use idgen::input::{MAX_ID_BYTES, bare, excerpt};
+use idgen::input::{self, Invalid, MAX_ID_BYTES, Options, Reader, excerpt};
 use idgen::succession::Succession;
 use idgen::{Recipe, Scheme, Timebase, UnixTime};
 use idgen_guess::{Certainty, Format, Guesser, Reading, Text};
@@ -9,10 +9,15 @@ use serde_json::{Value, json};
 
 use super::answer::{self, Answer};
 use super::call::Call;
-use crate::refusal::Reason;
+use crate::access::Caller;
+use crate::generators::Generators;
+use crate::refusal::{Reason, Refusal};
 
 /// The most candidate formats in an answer. They are listed with the likeliest first.
 const MAX_READINGS: usize = 5;
+
+/// The most ids in one request. Each of them costs a guess.
+const MAX_IDS: usize = 16;
 
 /// How far ahead of this server's clock an id of another replica may be.
 const CLOCKS_APART_MILLIS: i128 = 60_000;
@@ -27,17 +32,58 @@ const SERVED_SHARE: f64 = 0.9;
 pub(super) async fn inspect(call: Call) -> Answer {
     let caller = call.caller()?;
     let [id, namespace] = call.parameters(["id", "namespace"])?;
-    let id = id.filter(|id| (1..=MAX_ID_BYTES).contains(&id.len())).ok_or_else(|| {
+    let pasted = id.filter(|id| (1..=MAX_ID_BYTES).contains(&id.len())).ok_or_else(|| {
         Reason::BadRequest.because(format!(
             "the parameter id is required, and must have 1 to {MAX_ID_BYTES} bytes"
         ))
     })?;
-    let bare = bare(&id);
-    let now = SystemClock.wall();
-    let text = Text { id: bare.text, form: bare.form };
+    let ids = ids_in(&pasted).map_err(|invalid| Reason::BadRequest.because(invalid))?;
+    if ids.len() > MAX_IDS {
+        let message = format!("the text has {} ids; pass at most {MAX_IDS}", ids.len());
+        return Err(Reason::BadRequest.because(message));
+    }
 
     let generators = &call.service.generators;
     let namespace = namespace.as_deref().map(|name| generators.own_name(name));
+    let inspections = ids
+        .iter()
+        .map(|id| inspection(Text { id: &id.text, form: id.form }, namespace, generators, &caller));
+    let mut inspections = inspections.collect::<Result<Vec<_>, _>>()?;
+
+    let mut first = inspections.remove(0);
+    if !inspections.is_empty() {
+        first["others"] = inspections.into();
+    }
+    Ok(answer::json(&first))
+}
+
+/// Returns the ids in a pasted text, as `idgen inspect` finds them in an argument. There is at least
+/// one.
+fn ids_in(pasted: &str) -> Result<Vec<input::Value>, Invalid> {
+    let whole = input::Value::id(pasted);
+    let is_word = whole.as_ref().is_ok_and(|id| !id.text.contains([' ', ',', ';', ':', '=']));
+    if is_word {
+        return Ok(vec![whole?]);
+    }
+
+    // The text may be a list, JSON or a sentence. If it is none of them, it counts as one id.
+    let reader = Reader::new(pasted.as_bytes(), &Options::ids().searching());
+    match reader.and_then(Iterator::collect::<Result<Vec<_>, _>>) {
+        Ok(records) if !records.is_empty() => {
+            records.into_iter().map(|record| record.value).collect()
+        }
+        _ => Ok(vec![whole?]),
+    }
+}
+
+/// Decodes one id in the scheme of the namespace, or else in each format that fits it.
+fn inspection(
+    text: Text<'_>,
+    namespace: Option<&str>,
+    generators: &Generators,
+    caller: &Caller,
+) -> Result<Value, Refusal> {
+    let now = SystemClock.wall();
     let may_see = |name: &str| caller.check_monitor().or_else(|_| caller.check_namespace(name));
 
     let scheme = match &namespace {
@@ -68,7 +114,7 @@ pub(super) async fn inspect(call: Call) -> Answer {
     };
 
     if readings.is_empty() {
-        let id = excerpt(&id);
+        let id = excerpt(text.id);
         let kind = namespace.unwrap_or("any known format");
         let since = namespace.and_then(|name| generators.present(name).ok());
         let since = since.and_then(|recipe| recipe.succession?.predecessor().since);
@@ -79,11 +125,11 @@ pub(super) async fn inspect(call: Call) -> Answer {
         return Err(Reason::BadRequest.because(message));
     }
 
-    Ok(answer::json(&json!({
+    Ok(json!({
         "id": text.id,
         "certainty": namespace.is_none().then(|| Certainty::of(&readings).label()),
         "readings": readings.iter().take(MAX_READINGS).map(description).collect::<Vec<_>>(),
-    })))
+    }))
 }
 
 /// Ranks the formats that fit the id. The served ones come first if they could have generated it.
@@ -169,9 +215,20 @@ fn description(reading: &Reading<'_>) -> Value {
         "scheme": reading.format.name(),
         "form": reading.spelling.name(),
         "time": reading.time.map(|time| time.to_string()),
+        "node": node_id(reading).map(|node| node.to_string()),
         "fields": fields,
         "probability": reading.probability,
         "why": reading.why(),
         "note": reading.note,
     })
+}
+
+/// Returns the node id, which a layout may split into fields such as a datacenter and a worker.
+fn node_id(reading: &Reading<'_>) -> Option<u64> {
+    let Scheme { layout, timebase, .. } = reading.format.scheme.as_ref()?;
+    let word = reading.word?;
+
+    // An id that is older than its system's layout, such as an early tweet's, has no time or node.
+    let has_layout = timebase.is_none() || reading.time.is_some();
+    (has_layout && layout.node_bits() > 0).then(|| layout.unpack(word).node)
 }

@@ -11,6 +11,9 @@ use crate::advice::Advice;
 use crate::health::{self, Report};
 use crate::service::Service;
 
+/// Alerts and figures about recent activity cover this many seconds.
+pub(super) const MINUTE_SECONDS: u64 = 60;
+
 #[derive(Serialize)]
 pub(super) struct Alert {
     name: &'static str,
@@ -70,6 +73,13 @@ const TOKEN_NEAR_CAP: Alert = Alert::new(
     Severity::Warning,
     "A token has more than 80% of the node ids that it may borrow",
     "Raise its lease and reload, before the next rollout needs more node ids.",
+);
+const REQUESTS_REFUSED: Alert = Alert::new(
+    "IdgenRequestsRefused",
+    Severity::Warning,
+    "Over 1% of the last minute's requests were refused",
+    "Check the clients' tokens, their rate limits, and the names that they ask for. With \
+     --access-log, the log has the cause of each refusal.",
 );
 const CERTIFICATE_EXPIRING: Alert = Alert::new(
     "IdgenCertificateExpiring",
@@ -132,7 +142,7 @@ pub(super) fn firing(
     }
 
     let place = &service.place;
-    let of_fleet = [
+    let with_subjects = [
         Alert { subjects: fleet::nodes_in(NodeHealth::Damaged, survey, place), ..RECORD_DAMAGED },
         Alert { subjects: fleet::nodes_in(NodeHealth::Silent, survey, place), ..HOLDER_SILENT },
         Alert { subjects: fleet::crowded(survey), ..NODE_IDS_LOW },
@@ -142,9 +152,19 @@ pub(super) fn firing(
             detail: accounts.first_problem(advice),
             ..BORROWERS_REFUSED
         },
+        Alert { subjects: refusing_protocols(snapshot), ..REQUESTS_REFUSED },
     ];
-    alerts.extend(of_fleet.into_iter().filter(|alert| !alert.subjects.is_empty()));
+    alerts.extend(with_subjects.into_iter().filter(|alert| !alert.subjects.is_empty()));
     alerts
+}
+
+/// Returns the protocols that refused over 1% of the last minute's requests.
+fn refusing_protocols(snapshot: &Snapshot) -> Vec<String> {
+    let refusing = snapshot.requests.iter().filter(|requests| {
+        let minute = requests.history.last(MINUTE_SECONDS);
+        minute.refused * 100 > minute.count
+    });
+    refusing.map(|requests| requests.protocol.into()).collect()
 }
 
 /// Returns the `detail` for the alert named `rule`, which is the id that was issued twice or an

@@ -3,9 +3,10 @@
 use idgen_metrics::{Activity, GeneratorSnapshot, History};
 use serde_json::{Value, json};
 
+use super::alerts::{self, MINUTE_SECONDS};
 use super::lending::Accounts;
 use super::survey::Survey;
-use super::{alerts, fleet, members, sample};
+use super::{fleet, members, sample};
 use crate::access::Caller;
 use crate::advice::Advice;
 use crate::health::Report;
@@ -13,8 +14,6 @@ use crate::service::Service;
 
 /// The most sequences that the status lists.
 const MAX_SEQUENCES: usize = 200;
-
-const MINUTE_SECONDS: u64 = 60;
 
 pub(crate) fn status(service: &Service, survey: Survey, caller: &Caller) -> Value {
     let advice = Advice::without_commands(&service.place, caller.may_see_store());
@@ -32,11 +31,12 @@ pub(crate) fn status(service: &Service, survey: Survey, caller: &Caller) -> Valu
         "alerts": alerts::firing(&snapshot, &report, survey, &accounts, service, &advice),
         "clock": {
             "now": snapshot.clock.now.to_string(),
+            "second_began": snapshot.clock.second_began.to_string(),
             "skew_seconds": snapshot.clock.skew.as_secs_f64(),
             "time_service": snapshot.clock.health.ntp.to_string(),
         },
         "ids": activity(snapshot.generators.iter().map(|each| &each.history)),
-        "numbers": { "total": snapshot.numbers_issued, "rate": snapshot.numbers_rate },
+        "numbers": { "total": snapshot.numbers_issued, "rate": service.numbers_served.rate() },
         "requests": activity(snapshot.requests.iter().map(|each| &each.history)),
         "generators": generators.collect::<Vec<_>>(),
         "fleet": fleet::describe(survey, &service.place, &snapshot, &advice),
@@ -112,6 +112,7 @@ fn activity<'a>(histories: impl IntoIterator<Item = &'a History>) -> Value {
         "last_minute": {
             "count": minute.count,
             "errors": minute.errors,
+            "refused": minute.refused,
             "p50_seconds": minute.latency.quantile_seconds(0.5),
             "p99_seconds": minute.latency.quantile_seconds(0.99),
         },

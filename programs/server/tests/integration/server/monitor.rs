@@ -64,6 +64,26 @@ fn the_metrics_count_by_token_name_also_after_a_reload() {
 }
 
 #[test]
+fn refused_requests_are_counted_and_raise_an_alert() {
+    let server = Server::start(
+        "[tokens.app]\nsecret = 'for-the-app'\nnamespaces = ['*']\n[anonymous]\nmonitor = true",
+    );
+    let ask = |line, token| {
+        server.request(line, &format!("authorization: Bearer {token}\r\n"), "").status
+    };
+    let last_minute = || status(&server)["requests"]["last_minute"].take();
+
+    assert_eq!(ask("GET /v1/ids/ulid", "for-the-app"), 200);
+    eventually(|| last_minute()["count"] == 1);
+    assert_eq!(alert(&server, "IdgenRequestsRefused"), Value::Null);
+
+    assert_eq!(ask("GET /v1/ids/ulid", "an-old-token"), 401);
+    assert_eq!(ask("GET /v1/ids/uuid-v9", "for-the-app"), 404);
+    eventually(|| last_minute()["refused"] == 2);
+    assert_eq!(alert(&server, "IdgenRequestsRefused")["subjects"], json!(["http"]));
+}
+
+#[test]
 fn the_status_takes_the_issued_ids_apart() {
     let server = Server::start("");
     let ids = server.get("/v1/ids/uuid-v7?count=3").json();

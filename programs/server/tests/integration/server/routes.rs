@@ -157,6 +157,23 @@ fn a_configured_generator_is_the_default_and_its_ids_are_inspected() {
 }
 
 #[test]
+fn each_id_of_a_pasted_list_is_inspected_with_its_node_id() {
+    let server = Server::start("");
+    let [first, second] = [277_u64, 3].map(|node| 1 << 60 | node << 12);
+    let inspect = |ids: &str| server.get(&format!("/v1/inspect?namespace=snowflake&id={ids}"));
+
+    for list in [format!("{first}+{second}"), format!("%5B{first},{second}%5D")] {
+        let found = inspect(&list).json();
+        assert_eq!(found["readings"][0]["node"], "277");
+        assert_eq!(found["others"][0]["id"], second.to_string());
+        assert_eq!(found["others"][0]["readings"][0]["node"], "3");
+    }
+
+    assert_eq!(inspect(&["1"; 16].join("%0A")).status, 200);
+    inspect(&["1"; 17].join("%0A")).assert_refused(400, "at most 16");
+}
+
+#[test]
 fn a_served_layout_is_the_first_guess_for_an_id_that_it_can_have_made() {
     let folder = TempDir::new().unwrap();
     let scheme = "[scheme]\nname = 'event'\nlayout = 'tick=44:sequence=20:random=64'\n\
@@ -219,6 +236,8 @@ fn an_invalid_request_gets_an_error_that_names_the_cause() {
         ("GET /v1/sequences/a/numbers?count=100001&format=text", 400, "too_many_ids"),
         ("GET /v1/sequences/a%0Ab/numbers", 400, "name of a sequence"),
         ("GET /v1/inspect", 400, "parameter id"),
+        ("GET /v1/inspect?id=9.29781393118024E%2B17", 400, "has rounded this number"),
+        ("GET /v1/inspect?id=+++", 400, "the value is empty"),
         ("GET /v1/inspect?id=x&namespace=ulid", 400, "not an id of ulid"),
         ("DELETE /v1/ids", 405, "Allow"),
         ("GET /v1/idsx", 404, "/openapi.json"),

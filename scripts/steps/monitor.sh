@@ -13,6 +13,7 @@ step_monitor() {
     run promtool test rules "$scratch/outages.yml"
     build_with_tests
     scrape_server
+    browse_pages
     ((!thorough)) || browse_dashboard
 }
 
@@ -48,17 +49,30 @@ TEXT
     stop "${started[-3]}"
 }
 
-# Tests pages of other origins and the dashboard in Chromium. The test starts its own Redis, because
-# it pauses and resumes the store.
-browse_dashboard() {
+# Tests a report and a lender's dashboard in Chromium.
+browse_pages() {
     local folder=$scratch/browser port
     need_node
     need_debian chromium chromium
+    need_debian nginx /usr/sbin/nginx
     need_debian redis-tools redis-check-rdb
     cp -r testing/apps/monitor "$folder"
     (cd "$folder" && run npm install --no-audit --no-fund --no-package-lock --loglevel=error)
-    run node "$folder/strangers.mjs" "$target_dir/debug/idgen-server" "$(command -v chromium)" "$folder/states"
     ln -s "$(command -v redis-check-rdb)" "$folder/redis-server"
+    mkdir "$folder/pages"
+    port=$(free_port)
+    start lent "$folder/redis-server" --bind 127.0.0.1 --port "$port" --dir "$folder" --save ''
+    wait_for lent listens "$port"
+    run node "$folder/pages.mjs" "$target_dir/debug" "$(command -v chromium)" /usr/sbin/nginx \
+        "redis://127.0.0.1:$port" "$folder/pages"
+    stop "${started[-1]}"
+}
+
+# Tests pages of other origins and the dashboard under load, in the folder that browse_pages has
+# prepared. The test starts its own Redis, because it pauses and resumes the store.
+browse_dashboard() {
+    local folder=$scratch/browser port
+    run node "$folder/strangers.mjs" "$target_dir/debug/idgen-server" "$(command -v chromium)" "$folder/states"
     port=$(free_port)
     start browsed "$folder/redis-server" --bind 127.0.0.1 --port "$port" --dir "$folder" --save ''
     wait_for browsed listens "$port"

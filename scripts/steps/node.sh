@@ -11,7 +11,7 @@ step_node() {
     (cd bindings/node && run "$tools/biome" ci --error-on-warnings --colors off . \
         ../../testing/fleet/{,services/}*.mjs ../../testing/apps/orm/drizzle)
     run "$tools/biome" lint --error-on-warnings --colors off \
-        programs/server/dashboard/*.js testing/apps/monitor/strangers.mjs testing/apps/clients/typed.ts
+        programs/server/dashboard/*.js testing/apps/monitor/{pages,strangers}.mjs testing/apps/clients/typed.ts
     run "$tools/tsc" --noEmit --strict --checkJs --module node16 --types node bindings/node/build.mjs
     node_page "$scratch/test"
     node_block web.mjs >"$scratch/test/web.mjs"

@@ -149,7 +149,7 @@
 //! use idgen::dual::{Dual, Either, Phase};
 //! use idgen::prelude::*;
 //!
-//! // An app calls `Dual::open`, which follows the phase record in its database.
+//! // An app calls `Dual::connect`, which follows the phase record in its database.
 //! let ids = Dual::for_test(UuidV4::generate, Ids::<Snowflake>::from_env()?, Phase::DualWrite);
 //!
 //! // Store both ids of a new record in one write. A vector stands in for the database.
@@ -169,11 +169,9 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! The phases are `planned`, `expanded`, `dual-write`, `backfilling`, `backfilled`, `constrained`,
-//! `verified`, `reading-new`, `swapped`, `old-writes-stopped` and `contracted`, and `phase.next()`
-//! returns the following one. An [`Operator`](dual::Operator) moves the phase record one step at a
-//! time, and refuses a step until it is safe. Existing records get their new ids from a
-//! [`Backfill`](dual::Backfill). The [`dual`] module lists the steps.
+//! [`Operator::advance`](dual::Operator::advance) moves the migration from `planned` to `verified`,
+//! `swapped` and `contracted`. On the way, it gives existing records their new ids, and refuses a
+//! step until it is safe. The [`dual`] module lists the rules for the app.
 //!
 //! # Testing uniqueness
 //!
@@ -247,6 +245,7 @@
 //! | `all-stores` | all of these stores; it needs one of the TLS features |
 //! | `sequence` | `Sequence` and the `sequence` module: named sequences of plain numbers |
 //! | `sequence-zones` | time zones, for sequences that restart each day, month or year |
+//! | `dual-commands` | `dual::Commands`: the operator's commands for dual write, as a clap 4 subcommand |
 //! | `public` | the `public` module: encrypted ids for use in URLs |
 //! | `metrics` | the `metrics` module: rate, latency and clock skew, for Prometheus |
 //! | `gossip` | the `gossip` module: detects duplicate node ids |
@@ -587,7 +586,7 @@ pub struct GossipPage;
 
 /// Runs the examples in the page on dual write as doctests.
 #[cfg(all(doctest, feature = "default"))]
-#[doc = include_str!("../../docs/guides/dual-write.md")]
+#[doc = include_str!("../../docs/reference/dual-write.md")]
 pub struct DualWritePage;
 
 /// Runs the examples in the README as doctests.

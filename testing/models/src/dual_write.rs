@@ -12,7 +12,7 @@ use std::fmt;
 use idgen_dual::Phase;
 use stateright::{Model, Property};
 
-use self::shop::{Customer, Shop};
+use self::shop::{CUSTOMERS, Customer, Shop};
 use self::state::{Aged, Job, Record, State, Task};
 
 /// An instance may start a request until its read of the record is this many ticks old.
@@ -27,6 +27,17 @@ pub struct DualWrite {
     /// The protections that are switched off. With [`Protection::ALL`], the phase is a plain
     /// setting, and only the guide tells the operator what to do.
     pub without: &'static [Protection],
+    /// What the app does wrong. Instances can then read wrongly, but never in `contracted`.
+    pub mistake: Option<Mistake>,
+}
+
+/// A fault of the app that the passes must notice before the old ids are given up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mistake {
+    /// A job without `Dual` writes only old ids.
+    ForgottenJob,
+    /// The store's `find` looks among the wrong records, so every reference dangles.
+    WrongFind,
 }
 
 /// A rule of the phase record.
@@ -53,10 +64,16 @@ pub enum Protection {
     /// A job stops at a reference with only a new id, unless the operator declares it cleared. The
     /// model's operator does so, except between an import and the next clean pass.
     StopAtLoneNewId,
+    /// The step to `reading-new` needs a clean pass.
+    PassBeforeReadingNew,
+    /// The step to `contracted` needs a clean pass, which only reads.
+    PassBeforeContracted,
+    /// That pass fails at a dangling reference without a new id.
+    DanglingLimit,
 }
 
 impl Protection {
-    /// All protections.
+    /// All protections that a correct app needs. The others guard against a [`Mistake`].
     pub const ALL: [Self; 10] = [
         Self::Expiry,
         Self::ThirdLimit,
@@ -92,6 +109,10 @@ pub enum Action {
     Abandon(Actor),
     /// The job takes its next step.
     Work,
+    /// The job without `Dual` inserts the second customer.
+    StrayInsert,
+    /// The job without `Dual` writes the reference's old id.
+    StrayRefer(Option<Customer>),
 }
 
 /// A process that writes.
@@ -117,6 +138,8 @@ impl fmt::Display for Action {
             Self::Abandon(Actor::Request) => write!(f, "the request times out"),
             Self::Abandon(Actor::Job) => write!(f, "the job is killed"),
             Self::Work => write!(f, "the job takes a step"),
+            Self::StrayInsert => write!(f, "a job without Dual inserts Grace"),
+            Self::StrayRefer(to) => write!(f, "a job without Dual refers to {to:?}"),
         }
     }
 }
@@ -136,11 +159,16 @@ impl DualWrite {
     }
 
     fn allows_step(&self, record: Record, to: Phase) -> bool {
-        let direction =
-            if to > record.phase { Protection::PassForwards } else { Protection::PassBackwards };
-        let by_phase = record.phase.needs_clean_pass(to) && self.has(direction);
+        let has_rule = match to {
+            _ if to < record.phase => self.has(Protection::PassBackwards),
+            _ if !self.has(Protection::PassForwards) => false,
+            Phase::ReadingNew => self.has(Protection::PassBeforeReadingNew),
+            Phase::Contracted => self.has(Protection::PassBeforeContracted),
+            _ => true,
+        };
+        let by_phase = record.phase.needs_clean_pass(to) && has_rule;
         let by_import = record.is_unproven
-            && (has_backfill(record.phase) || to == Phase::Contracted)
+            && has_backfill(record.phase)
             && self.has(Protection::PassAfterImport);
 
         let has_settled = self.is_settled(record) || !self.has(Protection::SettledStep);
@@ -170,13 +198,29 @@ impl DualWrite {
         let Some(job) = state.job else {
             let has_settled = self.is_settled(record) || !self.has(Protection::SettledJob);
             state.job = Some(Job { phase: record.phase, is_current: true, task: Task::Read });
-            return (has_settled && has_backfill(record.phase)).then_some(());
+            let has_pass = has_backfill(record.phase) || record.phase == Phase::OldWritesStopped;
+            return (has_settled && has_pass).then_some(());
         };
 
+        let finds_targets = self.mistake != Some(Mistake::WrongFind);
         let task = match job.task {
+            Task::Read if job.phase == Phase::OldWritesStopped => {
+                let checks_reference = finds_targets || self.has(Protection::DanglingLimit);
+                let is_clean = state.shop.customers_have_new_ids()
+                    && (state.shop.reference_has_new_id() || !checks_reference)
+                    && !(finds_targets && state.shop.reference_disagrees());
+                Some(is_clean.then_some(Task::Mark)?)
+            }
+            Task::Read
+                if job.phase >= Phase::Verified
+                    && finds_targets
+                    && state.shop.reference_disagrees() =>
+            {
+                return None;
+            }
             Task::Read => {
                 let doubts = record.is_unproven && self.has(Protection::StopAtLoneNewId);
-                match state.shop.next_repair(job.phase) {
+                match state.shop.next_repair(job.phase, finds_targets) {
                     Some(repair) if doubts && repair.erases_lone_new_id() => return None,
                     Some(repair) => Some(Task::Check(repair)),
                     None => Some(Task::Mark),
@@ -199,6 +243,28 @@ impl DualWrite {
         state.job = task.map(|task| Job { task, ..job });
         Some(())
     }
+
+    /// Adds the actions of a run with a mistake. Lagging instances and imports are left to the runs
+    /// without one.
+    fn mistaken_actions(&self, state: &State, actions: &mut Vec<Action>) {
+        // In `expanded`, a reference can get a stale new id, which a wrong `find` cannot notice.
+        let ignored = [Action::Refresh, Action::Import, Action::Step(Phase::Expanded)];
+        actions.retain(|action| !ignored.contains(action));
+
+        // No pass notices what is written after it, and `advance` steps right after its pass.
+        let phase = state.record.phase;
+        let precedes_pass = state.job.is_none() && !state.record.is_clean;
+        if self.mistake != Some(Mistake::ForgottenJob) || !precedes_pass || phase.is_destructive() {
+            return;
+        }
+        actions.push(Action::StrayInsert);
+        actions.extend(CUSTOMERS.map(|customer| Action::StrayRefer(Some(customer))));
+
+        // Later, a reference with only a new id is what the app itself may write.
+        if phase <= Phase::Verified {
+            actions.push(Action::StrayRefer(None));
+        }
+    }
 }
 
 impl Model for DualWrite {
@@ -206,6 +272,9 @@ impl Model for DualWrite {
     type Action = Action;
 
     fn init_states(&self) -> Vec<State> {
+        if self.mistake.is_some() {
+            return vec![State::new(Record::at(Phase::DualWrite), Shop::before_migration())];
+        }
         let mut states = vec![State::new(Record::at(Phase::Planned), Shop::before_migration())];
 
         // Apps that have skipped passes without harm so far. Without any record, there is no import.
@@ -225,6 +294,9 @@ impl Model for DualWrite {
             actions.push(Action::Import);
         }
         actions.extend(state.job.map(|_| Action::Abandon(Actor::Job)));
+        if self.mistake.is_some() {
+            self.mistaken_actions(state, actions);
+        }
 
         if state.request.is_none() {
             actions.extend(state.phases().map(Action::Request));
@@ -250,13 +322,16 @@ impl Model for DualWrite {
             Action::Abandon(Actor::Request) => state.request = None,
             Action::Abandon(Actor::Job) => state.job = None,
             Action::Work => self.work(&mut state)?,
+            Action::StrayInsert => state.shop.insert_grace(Phase::Planned)?,
+            Action::StrayRefer(to) => state.shop.refer_without_dual(to)?,
         }
         Some(state)
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        let mut properties = vec![Property::always("right target", |_, state: &State| {
-            state.phases().all(|phase| state.shop.reads_right(phase))
+        let mut properties = vec![Property::always("right target", |model: &Self, state| {
+            let is_promised = model.mistake.is_none() || state.record.phase == Phase::Contracted;
+            !is_promised || state.phases().all(|phase| state.shop.reads_right(phase))
         })];
 
         // With a second property, the checker would not stop at the first counterexample.

@@ -50,7 +50,7 @@ mod vote;
 mod windows;
 
 pub use copies::{Check, Copies};
-pub use dual_write::{DualWrite, Protection};
+pub use dual_write::{DualWrite, Mistake, Protection};
 pub use failover::{Confirmation, Failover};
 pub use fleet::{Change, Fleet, Guard, Loss};
 pub use lease::Lease;

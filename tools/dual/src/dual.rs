@@ -3,6 +3,8 @@
 use std::error::Error;
 use std::fmt;
 use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
 
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::{ErrorKind, GenerateError, Stall};
@@ -20,8 +22,8 @@ use crate::{
 /// [`PhaseRecord`]. `O` is the type of the old ids, and `N` is the type of the new ids.
 ///
 /// Call [`mint`](Self::mint) when you insert a record, and [`lookup`](Self::lookup) when you read
-/// one. Neither makes a request or takes a lock for the phase, so call [`refresh`](Self::refresh)
-/// in the background. All methods take `&self`, so threads and tasks can share a `Dual` in an
+/// one. Neither makes a request or takes a lock for the phase, which [`connect`](Self::connect)
+/// refreshes in the background. All methods take `&self`, so threads and tasks can share a `Dual` in an
 /// `Arc`. The [overview](crate#phases) lists the steps of a migration.
 pub struct Dual<O, N> {
     old: Box<dyn AnySource<O>>,
@@ -31,8 +33,13 @@ pub struct Dual<O, N> {
 }
 
 impl<O, N> Dual<O, N> {
-    /// Reads the phase record from `store`, and creates a `Dual` that follows it. `old` and `new`
-    /// can each be a generator such as `idgen::Ids`, or a closure.
+    /// Reads the phase record from `store`, and creates a `Dual` that follows it by itself. `old`
+    /// and `new` can each be a generator such as `idgen::Ids`, or a closure.
+    ///
+    /// A background thread reads the record ten times per [staleness limit](PhaseRecord::limit),
+    /// until the `Dual` is dropped. If a read fails, the thread reports the cause on standard error
+    /// and keeps trying, so `store` must time out and reconnect, as the adapters do. A forked child
+    /// has no such thread, so connect after forking.
     ///
     /// # Errors
     /// Returns an error if the store fails, or has no readable record. Only the
@@ -40,24 +47,55 @@ impl<O, N> Dual<O, N> {
     ///
     /// # Example
     /// ```
-    /// use std::sync::Arc;
-    /// use std::thread;
-    /// use std::time::Duration;
-    ///
     /// use idgen_dual::{Dual, PhaseError, PhaseStore};
     ///
-    /// fn start(mut store: impl PhaseStore + Send + 'static) -> Result<Arc<Dual<u8, char>>, PhaseError> {
-    ///     let ids = Arc::new(Dual::open(|| 1, || 'a', &mut store)?);
-    ///     let refreshed = Arc::clone(&ids);
-    ///     thread::spawn(move || loop {
-    ///         thread::sleep(Duration::from_secs(1));
-    ///         if let Err(error) = refreshed.refresh(&mut store) {
-    ///             eprintln!("{error}");
-    ///         }
-    ///     });
-    ///     Ok(ids)
+    /// fn start(store: impl PhaseStore + Send + 'static) -> Result<Dual<u8, char>, PhaseError> {
+    ///     Dual::connect(|| 1, || 'a', store)
     /// }
     /// ```
+    pub fn connect<A, B>(
+        old: impl Source<A, Id = O>,
+        new: impl Source<B, Id = N>,
+        mut store: impl PhaseStore + Send + 'static,
+    ) -> Result<Self, PhaseError> {
+        let ids = Self::open(old, new, &mut store)?;
+
+        let follower = Arc::downgrade(&ids.follower);
+        let refresh = move || {
+            let sleep = |duration| async move { SystemClock.wait(duration) };
+            finish(Follower::keep_fresh(follower, &mut Blocking(&mut store), sleep));
+        };
+        let thread = thread::Builder::new().name("idgen-dual".into());
+        thread.spawn(refresh).map_err(|error| PhaseError::Store(error.into()))?;
+        Ok(ids)
+    }
+
+    /// Creates a `Dual` like [`connect`](Self::connect), but from an async store. It also returns
+    /// the task that refreshes the phase, which you must spawn. `sleep` is your runtime's timer.
+    ///
+    /// ```text
+    /// let (ids, refresh) = Dual::connect_async(old, new, store.clone(), tokio::time::sleep).await?;
+    /// tokio::spawn(refresh);
+    /// ```
+    ///
+    /// # Errors
+    /// Returns the same errors as `connect`.
+    pub async fn connect_async<A, B, F: Future<Output = ()>>(
+        old: impl Source<A, Id = O>,
+        new: impl Source<B, Id = N>,
+        mut store: impl AsyncPhaseStore,
+        sleep: impl FnMut(Duration) -> F,
+    ) -> Result<(Self, impl Future<Output = ()>), PhaseError> {
+        let ids = Self::open_async(old, new, &mut store).await?;
+        let follower = Arc::downgrade(&ids.follower);
+        Ok((ids, async move { Follower::keep_fresh(follower, &mut store, sleep).await }))
+    }
+
+    /// Creates a `Dual` like [`connect`](Self::connect), but leaves it to you to call
+    /// [`refresh`](Self::refresh). Use it where no background thread can run.
+    ///
+    /// # Errors
+    /// Returns the same errors as `connect`.
     pub fn open<A, B>(
         old: impl Source<A, Id = O>,
         new: impl Source<B, Id = N>,
@@ -214,6 +252,42 @@ impl<O, N> Dual<O, N> {
         self.complete_async(Known { old: None, new: None }).await
     }
 
+    /// Generates the ids for a new record like [`mint`](Self::mint), but includes an old id in every
+    /// phase before `contracted`. Use it if the old id is the record's key: the backfill cannot
+    /// change a key, so after a rollback the original app would not find a record without one.
+    ///
+    /// # Errors
+    /// Returns an error if the phase is stale, or a generator fails.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_dual::{Dual, Known, Phase};
+    ///
+    /// let ids = Dual::for_test(|| 1, || 'a', Phase::OldWritesStopped);
+    /// assert_eq!(ids.mint_keyed()?, Known::new(Some(1), Some('a')));
+    /// # Ok::<(), idgen_dual::MintError>(())
+    /// ```
+    pub fn mint_keyed(&self) -> Result<Known<O, N>, MintError> {
+        self.complete_for(Known { old: None, new: None }, self.keyed_writes()?)
+    }
+
+    /// Generates the ids for a new record like [`mint_keyed`](Self::mint_keyed), but waits like
+    /// [`mint_async`](Self::mint_async).
+    ///
+    /// # Errors
+    /// Returns an error if the phase is stale, or a generator fails.
+    pub async fn mint_keyed_async(&self) -> Result<Known<O, N>, MintError> {
+        let writes = self.keyed_writes()?;
+        self.complete_for_async(Known { old: None, new: None }, writes).await
+    }
+
+    fn keyed_writes(&self) -> Result<Writes, MintError> {
+        match self.follower.fresh_phase().map_err(MintError::Stale)? {
+            Phase::OldWritesStopped => Ok(Writes::Both),
+            phase => Ok(phase.writes()),
+        }
+    }
+
     /// Generates the ids for a new record like [`mint`](Self::mint), but calls `new` for the new
     /// id, for example to include the record's shard. `new` is called only if the phase writes new
     /// ids.
@@ -332,10 +406,12 @@ impl<O, N> Dual<O, N> {
     /// of its [`Known`] ids. For a reference, call [`follow`](Self::follow) instead.
     ///
     /// A record never loses or changes its own ids. So a lookup works even if the phase is stale,
-    /// and an old id works in every phase.
+    /// and an old id works in every phase. A new id works from `dual-write` on. Before that, it
+    /// finds nothing, and the store is not asked.
     ///
     /// # Errors
-    /// Returns an error if there is no id, or only a new id before `constrained`.
+    /// Returns an error if there is no id. Also fails for a new id alone, if the phase that was last
+    /// read is before `dual-write` and is stale.
     ///
     /// # Example
     /// ```
@@ -346,13 +422,11 @@ impl<O, N> Dual<O, N> {
     /// // Your query, which returns `None` if no record has the id.
     /// let get = |id| Ok::<_, std::io::Error>((id == Either::Old(Old(1))).then_some("Ada"));
     /// assert_eq!(ids.lookup(Old(1))?.read(get)?, Some("Ada"));
-    ///
-    /// // New ids are not complete or indexed yet.
-    /// assert!(ids.lookup(New('a')).is_err());
+    /// assert_eq!(ids.lookup(New('b'))?.read(get)?, None);
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn lookup(&self, known: impl Into<Known<O, N>>) -> Result<Lookup<'_, O, N>, Untimely> {
-        Lookup::of_record(Moment::of(self.phase()), known.into(), &self.counters)
+        Lookup::of_record(&self.follower, known.into(), &self.counters)
     }
 
     /// Prepares to read a reference's target, given the reference's two fields. Returns `None` if

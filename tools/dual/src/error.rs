@@ -59,8 +59,13 @@ pub enum PhaseError {
         /// The requested phase.
         to: Phase,
     },
-    /// The step to `contracted` is refused, because no pass has been clean since the import.
-    Unproven,
+    /// `advance` was given an earlier phase, or `rollback` a later one.
+    WrongDirection {
+        /// The current phase.
+        from: Phase,
+        /// The requested phase.
+        to: Phase,
+    },
     /// The backfill does not run in this phase.
     NoBackfill {
         /// The phase in which the backfill was attempted.
@@ -94,12 +99,12 @@ impl fmt::Display for PhaseError {
             Self::Store(error) => write!(f, "cannot access the phase record: {error}"),
             Self::Missing => f.write_str(
                 "the store has no phase record; check the store's address and the migration's \
-                 name. If the migration has begun, call `Operator::import` with its phase. Call \
-                 `Operator::create` only if no new id was ever written, or references can be lost",
+                 name. If the migration has begun, `import` its phase. Use `create` \
+                 only if no new id was ever written, or references can be lost",
             ),
             Self::Exists { phase } => write!(
                 f,
-                "the store already has a phase record, in {phase}; continue with `set_phase`"
+                "the store already has a phase record, in {phase}; continue with `advance`"
             ),
             Self::Unreadable { text } => write!(
                 f,
@@ -144,12 +149,14 @@ impl fmt::Display for PhaseError {
                 "cannot go from {from} to {to} without a clean pass in {from}; call \
                  `Backfill::run` first"
             ),
-            Self::Unproven => f.write_str(
-                "cannot go to contracted, because no pass has been clean since the import and \
-                 references may lack their new ids; go back to swapped, and call `Backfill::run`",
-            ),
+            Self::WrongDirection { from, to } if to < from => {
+                write!(f, "the phase is already {from}; use `rollback` to return to {to}")
+            }
+            Self::WrongDirection { from, to } => {
+                write!(f, "the phase is only {from}; use `advance` to reach {to}")
+            }
             Self::NoBackfill { phase } => {
-                write!(f, "the backfill runs from backfilling through swapped, not in {phase}")
+                write!(f, "passes run from backfilling through old-writes-stopped, not in {phase}")
             }
             Self::Changed => {
                 f.write_str("the phase changed during the pass or the wait; start it again")

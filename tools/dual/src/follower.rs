@@ -1,12 +1,16 @@
 //! An instance's copy of the phase record, which requests read without a lock.
 
-use std::sync::Arc;
+use std::io::{self, Write};
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use idgen_core::clock::Clock;
 
 use crate::{AsyncPhaseStore, Freshness, Phase, PhaseError, PhaseRecord, Stale, phase_store};
+
+/// A background refresh runs this many times per staleness limit, so several in a row may fail.
+const REFRESHES_PER_LIMIT: u32 = 10;
 
 /// The newest phase that an instance has read, and how long it may use it.
 pub(crate) struct Follower {
@@ -66,6 +70,37 @@ impl Follower {
         self.seen.fetch_max(seen.0, Ordering::Relaxed);
         freshness.renew(began);
         Ok(record)
+    }
+
+    /// Refreshes the phase until its `Dual` is dropped, or it can no longer change.
+    pub(crate) async fn keep_fresh<F: Future<Output = ()>>(
+        follower: Weak<Self>,
+        store: &mut impl AsyncPhaseStore,
+        mut sleep: impl FnMut(Duration) -> F,
+    ) {
+        let mut last_failure = None;
+        while let Some(interval) = follower.upgrade().and_then(|follower| follower.interval()) {
+            sleep(interval).await;
+            let Some(follower) = follower.upgrade() else { return };
+
+            // No caller gets this error, and a later `Stale` does not know its cause.
+            let failure = follower.refresh(store).await.err().map(|error| error.to_string());
+            if let Some(cause) = &failure
+                && failure != last_failure
+            {
+                _ = writeln!(
+                    io::stderr(),
+                    "idgen: cannot refresh the phase of dual write: {cause}"
+                );
+            }
+            last_failure = failure;
+        }
+    }
+
+    /// Returns the time between two refreshes, or `None` if the phase needs none.
+    fn interval(&self) -> Option<Duration> {
+        let limit = self.expiry.as_ref()?.freshness.limit();
+        (!self.seen().is_final()).then(|| limit / REFRESHES_PER_LIMIT)
     }
 
     /// Returns the phase, however old it is.

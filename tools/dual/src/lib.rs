@@ -3,9 +3,10 @@
 //!
 //! Most programs use this crate through the `dual` feature of `idgen`.
 //!
-//! The migration's phase is a [`PhaseRecord`] in your store. An [`Operator`] moves it, and each
-//! instance of the app follows it with a [`Dual`]. Your app does all reads and writes itself, so any
-//! database works, with or without `async`.
+//! The migration's phase is a [`PhaseRecord`] in your store. [`Operator::advance`] moves it, and each
+//! instance of the app follows it with [`Dual::connect`]. The crates `idgen-redis` and
+//! `idgen-mongodb` are adapters for those stores. For any other, implement [`PhaseStore`] and
+//! [`BackfillStore`], with or without `async`.
 //!
 //! ```
 //! use idgen_dual::{Dual, MemoryPhase, Operator, Phase};
@@ -13,7 +14,7 @@
 //! # let object_id = || "507f1f77bcf86cd799439011";
 //! # let snowflakes = || 794_354_201_395_228_672_u64;
 //! // `snowflakes` is a generator, such as `idgen::Ids::<Snowflake>::from_env()?`.
-//! // A real app keeps the record in its database, and calls `Dual::open`.
+//! // A real app keeps the record in its database, and calls `Dual::connect`.
 //! let mut record = MemoryPhase::new();
 //! let ids = Dual::in_memory(object_id, snowflakes, &record);
 //! assert!(ids.mint()?.new.is_none());
@@ -38,7 +39,8 @@
 //! | reading-new, swapped | both | the new id, then the old |
 //! | old-writes-stopped, contracted | the new id | the new id |
 //!
-//! A lookup by a record's old id alone works in every phase.
+//! A lookup by a record's old id alone works in every phase, and by its new id alone from
+//! `dual-write` on.
 //!
 //! The record refuses a step until every instance has followed the last one, and until the
 //! [`Backfill`] has done what the step needs. An instance that cannot read the record stops writing.
@@ -48,19 +50,22 @@
 //! - Write references with [`Moment::set_reference`] and [`Moment::clear_reference`], and read them
 //!   with [`Dual::follow`].
 //! - Finish each request within twice the [staleness limit](Operator::limit).
-//! - In `expanded`, make the store accept the new fields, and index the new ids. Make the old id
+//! - In `planned`, make the store accept the new fields, and index the new ids. Make the old id
 //!   optional in references before `swapped`, and in records before `old-writes-stopped`.
 //! - Remove the references' old fields only in `contracted`. Keep the records' old ids, so that old
 //!   links keep working.
 //!
-//! `docs/guides/dual-write.md` in the repository describes each phase in detail.
+//! `docs/guides/dual-write.md` in the repository is the guide.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
 
 mod backfill;
 mod blocking;
+#[cfg(feature = "commands")]
+mod commands;
 mod dual;
 mod error;
+mod event;
 mod follower;
 mod freshness;
 mod ids;
@@ -80,8 +85,11 @@ mod update;
 pub use backfill::{
     AsyncBackfillStore, Backfill, BackfillError, BackfillStore, Page, Progress, Stored,
 };
+#[cfg(feature = "commands")]
+pub use commands::Commands;
 pub use dual::{Dual, MintError};
 pub use error::PhaseError;
+pub use event::Event;
 #[doc(hidden)]
 pub use freshness::Freshness;
 pub use freshness::Stale;

@@ -1,7 +1,8 @@
 //! Reads a record by one id, and falls back to the other.
 
+use crate::follower::Follower;
 use crate::shadow::Counters;
-use crate::{Either, Known, Moment, Untimely};
+use crate::{Either, Known, Moment, Phase, Untimely};
 
 /// A prepared read of one record. It holds the ids to try, in the order that the phase prefers.
 ///
@@ -22,7 +23,8 @@ use crate::{Either, Known, Moment, Untimely};
 #[derive(Debug)]
 #[must_use = "a lookup does not query the store until you read it"]
 pub struct Lookup<'d, O, N> {
-    first: Either<O, N>,
+    /// `None` if the phase rules out that a record has the id.
+    first: Option<Either<O, N>>,
     second: Option<Either<O, N>>,
     counters: &'d Counters,
 }
@@ -30,15 +32,30 @@ pub struct Lookup<'d, O, N> {
 impl<'d, O, N> Lookup<'d, O, N> {
     /// Looks for a record by its own ids.
     pub(crate) fn of_record(
-        moment: Moment,
+        follower: &Follower,
         known: Known<O, N>,
         counters: &'d Counters,
     ) -> Result<Self, Untimely> {
-        // Only a reference's old id can be stale, so an old link works in every phase.
-        if let Known { old: Some(old), new: None } = known {
-            return Ok(Self { first: Either::Old(old), second: None, counters });
+        // A new id alone is reported as missing only on the word of a fresh phase.
+        let mut phase = follower.last_phase();
+        if phase < Phase::DualWrite && known.old.is_none() && known.new.is_some() {
+            phase = follower.fresh_phase().map_err(Untimely::Stale)?;
         }
-        Self::of_reference(moment, known, counters).ok_or(moment.refusal())
+
+        // Only a reference's ids can be stale, so a link keeps working in any direction.
+        let first = match known {
+            Known { old: Some(old), new: None } => Some(Either::Old(old)),
+            Known { old: None, new: Some(new) } if phase >= Phase::DualWrite => {
+                Some(Either::New(new))
+            }
+            // The store may have no field or index for new ids yet.
+            Known { old: None, new: Some(_) } => None,
+            known => {
+                let moment = Moment::of(phase);
+                return Self::of_reference(moment, known, counters).ok_or(moment.refusal());
+            }
+        };
+        Ok(Self { first, second: None, counters })
     }
 
     /// Looks for a reference's target. Returns `None` if the phase allows none of its ids.
@@ -48,7 +65,7 @@ impl<'d, O, N> Lookup<'d, O, N> {
         counters: &'d Counters,
     ) -> Option<Self> {
         let mut usable = moment.usable(known);
-        Some(Self { first: usable.next()?, second: usable.next(), counters })
+        Some(Self { first: Some(usable.next()?), second: usable.next(), counters })
     }
 
     /// Reads by the preferred id. If that finds nothing, reads by the other id, provided that it is
@@ -60,7 +77,8 @@ impl<'d, O, N> Lookup<'d, O, N> {
         self,
         mut get: impl FnMut(Either<O, N>) -> Result<Option<T>, E>,
     ) -> Result<Option<T>, E> {
-        match (get(self.first)?, self.second) {
+        let Some(first) = self.first else { return Ok(None) };
+        match (get(first)?, self.second) {
             (None, Some(second)) => get(second),
             (found, _) => Ok(found),
         }
@@ -74,7 +92,8 @@ impl<'d, O, N> Lookup<'d, O, N> {
         self,
         mut get: impl FnMut(Either<O, N>) -> F,
     ) -> Result<Option<T>, E> {
-        let found = get(self.first).await?;
+        let Some(first) = self.first else { return Ok(None) };
+        let found = get(first).await?;
         match self.second {
             Some(second) if found.is_none() => get(second).await,
             _ => Ok(found),
@@ -95,7 +114,8 @@ impl<'d, O, N> Lookup<'d, O, N> {
         self,
         mut get: impl FnMut(Either<O, N>) -> Result<Option<T>, E>,
     ) -> Result<Option<T>, E> {
-        let found = get(self.first)?;
+        let Some(first) = self.first else { return Ok(None) };
+        let found = get(first)?;
         let Some(second) = self.second else {
             self.counters.count_unpaired();
             return Ok(found);
@@ -111,7 +131,8 @@ impl<'d, O, N> Lookup<'d, O, N> {
         self,
         mut get: impl FnMut(Either<O, N>) -> F,
     ) -> Result<Option<T>, E> {
-        let found = get(self.first).await?;
+        let Some(first) = self.first else { return Ok(None) };
+        let found = get(first).await?;
         let Some(second) = self.second else {
             self.counters.count_unpaired();
             return Ok(found);

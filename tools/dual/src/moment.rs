@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::{Change, Either, Known, New, Old, Phase, Reads, Update, Writes};
+use crate::{Change, Either, Known, New, Old, Phase, Reads, Stale, Update, Writes};
 
 /// A snapshot of the phase, for one request to use from start to finish. It determines which ids
 /// the request may read and write.
@@ -26,7 +26,7 @@ impl Moment {
     }
 
     /// Checks that the phase allows this id. To read a record by the id that a client sent, call
-    /// [`Dual::lookup`](crate::Dual::lookup), which accepts an old id in every phase.
+    /// [`Dual::lookup`](crate::Dual::lookup), which accepts either id in every phase.
     ///
     /// # Errors
     /// Returns an error if `by` is an old id after `swapped`, or a new id before `constrained`.
@@ -150,6 +150,8 @@ pub enum Untimely {
         /// The phase in which the request ran.
         phase: Phase,
     },
+    /// The phase that was last read has no new ids, but it is stale, so the record may exist.
+    Stale(Stale),
 }
 
 impl fmt::Display for Untimely {
@@ -168,15 +170,19 @@ impl fmt::Display for Untimely {
                 "in phase {phase}, a reference needs its target's other id too; read the target, and \
                  pass all of its ids"
             ),
+            Self::Stale(stale) => stale.fmt(f),
         }
     }
 }
 
 impl Untimely {
-    /// Returns the kind of error, which is always `Invalid`.
+    /// Returns the kind of error, which is `Unavailable` for a stale phase, and otherwise `Invalid`.
     #[must_use]
     pub const fn kind(&self) -> idgen_core::ErrorKind {
-        idgen_core::ErrorKind::Invalid
+        match self {
+            Self::Stale(stale) => stale.kind(),
+            _ => idgen_core::ErrorKind::Invalid,
+        }
     }
 }
 

@@ -1,17 +1,20 @@
 //! The operator's calls, which create the phase record and move it.
 
 use std::fmt;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
 use idgen_core::clock::{Clock, SystemClock};
 
+use crate::backfill::Waiting;
 use crate::blocking::{Blocking, finish};
 use crate::{
-    AsyncPhaseStore, Declaration, Phase, PhaseError, PhaseRecord, PhaseStore, phase_store,
+    AsyncBackfillStore, AsyncPhaseStore, Backfill, BackfillError, BackfillStore, Declaration, Dual,
+    Event, Phase, PhaseError, PhaseRecord, PhaseStore, phase_store,
 };
 
-const DEFAULT_LIMIT_MILLIS: u32 = 10_000;
+pub(crate) const DEFAULT_LIMIT_MILLIS: u32 = 10_000;
 
 /// A phase settles after this many staleness limits. An instance can start a request in the previous
 /// phase during the first, and that request has the other two to finish.
@@ -20,39 +23,42 @@ const LIMITS_TO_SETTLE: u32 = 3;
 /// Creates the [`PhaseRecord`] of a migration, and moves it through the phases.
 ///
 /// An `Operator` keeps no state, so any process can continue what another has begun. Each call
-/// returns the record as it left it. A call that is refused changes nothing.
+/// returns the record as it left it. [`advance`](Self::advance) and [`rollback`](Self::rollback) run
+/// the whole procedure. They are built from [`settle`](Self::settle), [`Backfill`] and
+/// [`set_phase`](Self::set_phase).
 ///
 /// # Example
 /// ```
-/// use std::ops::ControlFlow;
+/// use idgen_dual::{BackfillError, BackfillStore, Dual, Operator, Phase};
 ///
-/// use idgen_dual::{Backfill, BackfillError, BackfillStore, Dual, Operator, Phase};
-///
-/// /// Advances or rolls back by one phase.
-/// fn step<S: BackfillStore<u32, u64>>(
+/// fn backfill<S: BackfillStore<u32, u64>>(
 ///     ids: &Dual<u32, u64>,
 ///     store: &mut S,
-///     to: Phase,
 /// ) -> Result<(), BackfillError<S::Error>> {
-///     let operator = Operator::new();
-///     if operator.settle(store)?.needs_clean_pass(to) {
-///         Backfill::new(ids).run(store, |_progress, _cursor| ControlFlow::Continue(()))?;
-///     }
-///     operator.set_phase(store, to)?;
+///     let record = Operator::new().advance(ids, store, Phase::Verified, |event| println!("{event}"))?;
+///     assert_eq!(record.phase(), Phase::Verified);
 ///     Ok(())
 /// }
 /// ```
 #[derive(Clone)]
 pub struct Operator {
     limit_millis: u32,
+    max_dangling: u64,
     clock: Arc<dyn Clock>,
+}
+
+/// The phase at which a procedure ends, and the direction in which the caller expects it.
+#[derive(Clone, Copy)]
+pub(crate) enum Goal {
+    Advance(Phase),
+    Rollback(Phase),
 }
 
 impl Operator {
     /// Creates an operator with the default staleness limit of 10 seconds.
     #[must_use]
     pub fn new() -> Self {
-        Self { limit_millis: DEFAULT_LIMIT_MILLIS, clock: Arc::new(SystemClock) }
+        Self { limit_millis: DEFAULT_LIMIT_MILLIS, max_dangling: 0, clock: Arc::new(SystemClock) }
     }
 
     /// Sets the staleness limit that [`create`](Self::create) and [`import`](Self::import) put into
@@ -64,6 +70,14 @@ impl Operator {
     pub fn limit(self, limit: Duration) -> Self {
         let millis = limit.as_nanos().div_ceil(1_000_000);
         Self { limit_millis: u32::try_from(millis).unwrap_or(u32::MAX), ..self }
+    }
+
+    /// Sets how many references may have neither a target nor a new id when
+    /// [`advance`](Self::advance) goes beyond `swapped`, after which they read as cleared. The
+    /// default is 0. See [`Backfill::max_dangling`].
+    #[must_use]
+    pub fn max_dangling(self, references: u64) -> Self {
+        Self { max_dangling: references, ..self }
     }
 
     /// Waits by `clock` instead of the system clock, for idgen's own tests.
@@ -98,8 +112,7 @@ impl Operator {
     ///
     /// Then restart every instance and job, and declare
     /// [`NoEarlierProcessRuns`](Declaration::NoEarlierProcessRuns). From `backfilling` through
-    /// `swapped`, the first step needs a clean pass. From `old-writes-stopped`, roll back to
-    /// `swapped` for that pass.
+    /// `swapped`, the first step needs a clean pass.
     ///
     /// # Errors
     /// Returns the same errors as [`create`](Self::create).
@@ -140,6 +153,150 @@ impl Operator {
         store: &mut impl AsyncPhaseStore,
     ) -> Result<PhaseRecord, PhaseError> {
         phase_store::read(store).await
+    }
+
+    /// Moves the migration forwards to `to`, and returns when every instance follows that phase.
+    ///
+    /// For each phase on the way, it waits for the instances, lets the store
+    /// [prepare](BackfillStore::prepare_for), runs a fresh pass if the step needs one, and takes the
+    /// step. After an error or a crash, call it again. It does not ask before `contracted`, which
+    /// cannot be rolled back.
+    ///
+    /// `progress` is called with each [`Event`], and can sleep to throttle the backfill.
+    ///
+    /// # Errors
+    /// Returns an error if the record is missing, is already past `to`, or is
+    /// [final](PhaseRecord::is_final) in another phase. Also returns the errors of
+    /// [`settle`](Self::settle) and [`Backfill::run`]. The record stays in the last phase it reached.
+    pub fn advance<O: Clone + PartialEq, N: Clone + PartialEq, S: BackfillStore<O, N>>(
+        &self,
+        ids: &Dual<O, N>,
+        store: &mut S,
+        to: Phase,
+        progress: impl FnMut(Event),
+    ) -> Result<PhaseRecord, BackfillError<S::Error>> {
+        let sleep = |duration| async move { self.clock.wait(duration) };
+        let store = &mut Blocking(store);
+        finish(self.go(ids, store, Goal::Advance(to), Waiting::Blocks, sleep, progress))
+    }
+
+    /// Moves the migration like [`advance`](Self::advance), but in an async store. `sleep` is your
+    /// runtime's timer, such as `tokio::time::sleep`.
+    ///
+    /// # Errors
+    /// Returns the same errors as `advance`.
+    pub async fn advance_async<O, N, S, F>(
+        &self,
+        ids: &Dual<O, N>,
+        store: &mut S,
+        to: Phase,
+        sleep: impl FnMut(Duration) -> F,
+        progress: impl FnMut(Event),
+    ) -> Result<PhaseRecord, BackfillError<S::Error>>
+    where
+        O: Clone + PartialEq,
+        N: Clone + PartialEq,
+        S: AsyncBackfillStore<O, N>,
+        F: Future<Output = ()>,
+    {
+        self.go(ids, store, Goal::Advance(to), Waiting::Yields, sleep, progress).await
+    }
+
+    /// Moves the migration back to `to`, in the same way as [`advance`](Self::advance). Its passes
+    /// add the old ids that were not written in `swapped` and `old-writes-stopped`.
+    ///
+    /// # Errors
+    /// Returns an error if the record has not reached `to`, and otherwise the errors of `advance`.
+    pub fn rollback<O: Clone + PartialEq, N: Clone + PartialEq, S: BackfillStore<O, N>>(
+        &self,
+        ids: &Dual<O, N>,
+        store: &mut S,
+        to: Phase,
+        progress: impl FnMut(Event),
+    ) -> Result<PhaseRecord, BackfillError<S::Error>> {
+        let sleep = |duration| async move { self.clock.wait(duration) };
+        let store = &mut Blocking(store);
+        finish(self.go(ids, store, Goal::Rollback(to), Waiting::Blocks, sleep, progress))
+    }
+
+    /// Moves the migration like [`rollback`](Self::rollback), but in an async store. `sleep` is your
+    /// runtime's timer, such as `tokio::time::sleep`.
+    ///
+    /// # Errors
+    /// Returns the same errors as `rollback`.
+    pub async fn rollback_async<O, N, S, F>(
+        &self,
+        ids: &Dual<O, N>,
+        store: &mut S,
+        to: Phase,
+        sleep: impl FnMut(Duration) -> F,
+        progress: impl FnMut(Event),
+    ) -> Result<PhaseRecord, BackfillError<S::Error>>
+    where
+        O: Clone + PartialEq,
+        N: Clone + PartialEq,
+        S: AsyncBackfillStore<O, N>,
+        F: Future<Output = ()>,
+    {
+        self.go(ids, store, Goal::Rollback(to), Waiting::Yields, sleep, progress).await
+    }
+
+    pub(crate) async fn go<O, N, S, F>(
+        &self,
+        ids: &Dual<O, N>,
+        store: &mut S,
+        goal: Goal,
+        waiting: Waiting,
+        mut sleep: impl FnMut(Duration) -> F,
+        mut progress: impl FnMut(Event),
+    ) -> Result<PhaseRecord, BackfillError<S::Error>>
+    where
+        O: Clone + PartialEq,
+        N: Clone + PartialEq,
+        S: AsyncBackfillStore<O, N>,
+        F: Future<Output = ()>,
+    {
+        loop {
+            // Refuse a wrong goal before the wait.
+            let found = ids.refresh_async(store).await?;
+            let next = goal.step_from(found)?;
+            if !found.is_settled() {
+                found.check_confirmed()?;
+                let wait = found.limit() * LIMITS_TO_SETTLE;
+                progress(Event::Settling { phase: found.phase(), wait });
+            }
+            let record = self.settle_async(store, &mut sleep).await?;
+            record.check_unchanged(found)?;
+
+            let Some(to) = next else { return Ok(ids.refresh_async(store).await?) };
+            let phase = record.phase();
+            if to > phase {
+                store.prepare_for(to).await.map_err(BackfillError::Store)?;
+            }
+
+            // An earlier clean pass says nothing about what a job without `Dual` has written since.
+            if record.step_has_pass(to) {
+                let mut pass =
+                    Backfill::new(ids).max_dangling(self.max_dangling).before_step_to(to);
+                while pass.prepare_page(ControlFlow::Continue(()))? {
+                    pass.repair_page(store, waiting).await?;
+                    progress(Event::Page { phase, progress: pass.progress() });
+                }
+                progress(Event::Clean { phase, report: pass.to_string() });
+            }
+
+            let step = |stored: PhaseRecord| {
+                stored.check_unchanged(record)?;
+                let moved = stored.moved_to(to)?;
+
+                // One declaration serves all passes on the way, but none of a later call.
+                if stored.may_be_empty() && to != goal.phase() {
+                    return moved.declared(Declaration::StoreIsEmpty);
+                }
+                Ok(moved)
+            };
+            phase_store::update(store, step).await?;
+        }
     }
 
     /// Waits until no instance or job can still be acting on the previous phase, and marks the
@@ -250,6 +407,28 @@ impl Default for Operator {
 impl fmt::Debug for Operator {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Operator").field("limit_millis", &self.limit_millis).finish_non_exhaustive()
+    }
+}
+
+impl Goal {
+    pub(crate) fn phase(self) -> Phase {
+        let (Self::Advance(phase) | Self::Rollback(phase)) = self;
+        phase
+    }
+
+    /// Returns the next phase on the way from `record`, or `None` if it has arrived.
+    pub(crate) fn step_from(self, record: PhaseRecord) -> Result<Option<Phase>, PhaseError> {
+        let from = record.phase();
+        let to = self.phase();
+        let next = match self {
+            _ if from == to => return Ok(None),
+            _ if from == Phase::Contracted => return Err(PhaseError::Unreachable { from, to }),
+            _ if record.is_final() => return Err(PhaseError::Final),
+            Self::Advance(_) if from < to => from.next(),
+            Self::Rollback(_) if from > to => from.previous(),
+            _ => return Err(PhaseError::WrongDirection { from, to }),
+        };
+        Ok(next)
     }
 }
 

@@ -8,8 +8,10 @@ use std::str::FromStr;
 
 /// The phase of a migration. An earlier phase compares as less than a later phase.
 ///
-/// Each variant describes what `idgen-migrate` does to a database in that phase. An app that uses
-/// [`Dual`](crate::Dual) has no triggers, and does [that work](crate#phases) itself.
+/// Each variant describes how the app behaves, and what holds for its data. With
+/// [`Dual`](crate::Dual), the operator stops only in `planned`, `verified`, `swapped` and
+/// `contracted`. `idgen-migrate` also changes a SQL database's schema in these phases, as
+/// `docs/guides/migration.md` in the repository describes.
 ///
 /// # Example
 /// ```
@@ -25,28 +27,27 @@ use std::str::FromStr;
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(feature = "serde", serde(rename_all = "kebab-case"))]
 pub enum Phase {
-    /// The plan is stored in the database. Nothing else has changed.
+    /// The migration exists, and the app uses only old ids.
     Planned,
-    /// The columns for new ids exist, and triggers fill them for new rows.
+    /// The store is being prepared for new ids. The app still uses only old ids.
     Expanded,
-    /// The app writes both ids of every new row.
+    /// The app writes both ids of every new record.
     DualWrite,
-    /// Each existing row's new id has been determined, and the backfill is writing these ids.
+    /// The backfill is giving existing records and references their new ids.
     Backfilling,
-    /// Every row and every reference has its new id.
+    /// Every record and every reference has its new id.
     Backfilled,
-    /// The database enforces that new ids are unique, present and referenced correctly.
+    /// New ids are complete and indexed, so the app can follow a reference by its new id.
     Constrained,
-    /// The count, order and references of the new ids have been checked, and the report is stored.
+    /// The new ids have been checked. The app still prefers the old ids.
     Verified,
-    /// The app looks up rows by their new ids.
+    /// The app prefers the new ids, and gives them to clients.
     ReadingNew,
-    /// The new id is the primary key, and the old id has only a unique constraint.
+    /// The new id is a record's main id. The app still writes the old id too.
     Swapped,
-    /// The app writes only the new id. Triggers still generate old ids, so that the migration can
-    /// be rolled back.
+    /// The app writes only the new id. The migration can still be rolled back.
     OldWritesStopped,
-    /// The old ids have been dropped, and the migration can no longer be rolled back.
+    /// References no longer have valid old ids, and the migration can no longer be rolled back.
     Contracted,
 }
 
@@ -161,14 +162,22 @@ impl Phase {
             (Self::Backfilling, Self::Backfilled)
                 | (Self::Backfilled, Self::Constrained)
                 | (Self::Constrained, Self::Verified)
+                | (Self::Verified, Self::ReadingNew)
+                | (Self::Swapped, Self::OldWritesStopped)
+                | (Self::OldWritesStopped, Self::Contracted)
                 | (Self::Swapped, Self::ReadingNew)
                 | (Self::ReadingNew, Self::Verified)
         )
     }
 
-    /// Returns `true` if the backfill of a store without triggers can run in this phase.
+    /// Returns `true` if the backfill of a store without triggers repairs ids in this phase.
     pub(crate) fn has_backfill(self) -> bool {
         (Self::Backfilling..=Self::Swapped).contains(&self)
+    }
+
+    /// Returns `true` if a pass can run in this phase. In `old-writes-stopped`, it only reads.
+    pub(crate) fn has_pass(self) -> bool {
+        self.has_backfill() || self == Self::OldWritesStopped
     }
 
     /// Returns `true` if entering this phase destroys data permanently.

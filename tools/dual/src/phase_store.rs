@@ -14,7 +14,7 @@ pub trait PhaseStore {
     /// Reads the record, or returns `None` if there is none.
     ///
     /// The read must see every write that finished before it started, so use the primary, and no
-    /// cache.
+    /// cache. It should time out, and work again once a lost connection can be restored.
     ///
     /// # Errors
     /// Returns an error if the store fails.

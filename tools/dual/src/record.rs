@@ -143,8 +143,13 @@ impl PhaseRecord {
     /// [`Backfill`](crate::Backfill) pass.
     #[must_use]
     pub fn needs_clean_pass(self, to: Phase) -> bool {
+        self.step_has_pass(to) && !self.marks.is_clean
+    }
+
+    /// Returns `true` if the step to `to` depends on a pass, whether or not one has been clean.
+    pub(crate) fn step_has_pass(self, to: Phase) -> bool {
         let follows_import = self.marks.is_unproven && self.phase.has_backfill();
-        (self.phase.needs_clean_pass(to) || follows_import) && !self.marks.is_clean
+        self.phase.needs_clean_pass(to) || follows_import
     }
 
     pub(crate) fn created(limit_millis: u32) -> Self {
@@ -183,7 +188,7 @@ impl PhaseRecord {
     /// Fails unless a pass that began in the record `began` may read, write or mark now.
     pub(crate) fn check_pass(self, began: Self) -> Result<(), PhaseError> {
         self.check_unchanged(began)?;
-        if !self.phase.has_backfill() {
+        if !self.phase.has_pass() {
             return Err(PhaseError::NoBackfill { phase: self.phase });
         }
 
@@ -228,9 +233,6 @@ impl PhaseRecord {
         self.check_settled()?;
         if self.needs_clean_pass(to) {
             return Err(PhaseError::NeedsCleanPass { from: self.phase, to });
-        }
-        if to == Phase::Contracted && self.marks.is_unproven {
-            return Err(PhaseError::Unproven);
         }
 
         let marks = Marks { is_unproven: self.marks.is_unproven, ..Marks::default() };

@@ -7,7 +7,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use idgen::clock::{ScriptedClock, Ticks};
-use idgen::dual::{Dual, Fallible, New, Phase};
+use idgen::dual::{Dual, Fallible, Known, Phase};
 use idgen::generator::Builder;
 use idgen::generator::Shared;
 use idgen::lease::Leased;
@@ -100,7 +100,7 @@ fn the_errors_of_dual_have_the_kind_of_their_cause() {
 
     let dual = Dual::for_test(Fallible(|| "x".parse::<u8>()), || 'n', Phase::Expanded);
     assert_eq!(dual.mint().unwrap_err().kind(), ErrorKind::Unavailable);
-    assert_eq!(dual.lookup(New('n')).unwrap_err().kind(), ErrorKind::Invalid);
+    assert_eq!(dual.lookup(Known::new(None, None)).unwrap_err().kind(), ErrorKind::Invalid);
 }
 
 #[cfg(unix)]

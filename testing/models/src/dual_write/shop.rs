@@ -15,7 +15,7 @@ pub enum Customer {
 pub(super) type Ids = Known<Customer, Customer>;
 
 const EMPTY: Ids = Known { old: None, new: None };
-const CUSTOMERS: [Customer; 2] = [Customer::Ada, Customer::Grace];
+pub(super) const CUSTOMERS: [Customer; 2] = [Customer::Ada, Customer::Grace];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Shop {
@@ -94,6 +94,29 @@ impl Shop {
         Some(())
     }
 
+    /// Writes only the reference's old id, unless the target has none.
+    pub(super) fn refer_without_dual(&mut self, target: Option<Customer>) -> Option<()> {
+        self.reference.old = match target {
+            Some(customer) => Some(self.customers[customer as usize].old?),
+            None => None,
+        };
+        self.target = target;
+        Some(())
+    }
+
+    pub(super) fn customers_have_new_ids(self) -> bool {
+        self.customers.iter().all(|ids| *ids == EMPTY || ids.new.is_some())
+    }
+
+    /// Also returns `true` for a cleared reference.
+    pub(super) fn reference_has_new_id(self) -> bool {
+        self.reference == EMPTY || self.reference.new.is_some()
+    }
+
+    pub(super) fn reference_disagrees(self) -> bool {
+        matches!(self.reference, Known { old: Some(Old(old)), new: Some(New(new)) } if old != new)
+    }
+
     /// Returns `true` if an instance in `phase` finds the right target.
     pub(super) fn reads_right(self, phase: Phase) -> bool {
         let first = Moment::of(phase).choose(self.reference);
@@ -113,16 +136,20 @@ impl Shop {
     }
 
     /// Returns the first write of a pass in `phase`, or `None` if the pass is clean.
-    pub(super) fn next_repair(self, phase: Phase) -> Option<Repair> {
+    pub(super) fn next_repair(self, phase: Phase, finds_targets: bool) -> Option<Repair> {
         for customer in CUSTOMERS {
             if ![EMPTY, both(customer)].contains(&self.customers[customer as usize]) {
                 return Some(Repair::Customer(customer));
             }
         }
 
+        if !finds_targets {
+            return None;
+        }
+
         let ids = match self.reference {
             Known { old: Some(Old(customer)), .. } => both(customer),
-            Known { new: Some(New(customer)), .. } if phase >= Phase::Verified => both(customer),
+            Known { new: Some(New(customer)), .. } if phase > Phase::Verified => both(customer),
             _ => EMPTY,
         };
         (ids != self.reference).then_some(Repair::Reference { read: self.reference, ids })

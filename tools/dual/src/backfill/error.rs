@@ -3,9 +3,9 @@
 use std::error::Error;
 use std::fmt;
 
-use crate::{MintError, PhaseError};
+use crate::{MintError, PhaseError, Stale};
 
-/// An error from the backfill. `E` is the store's error type.
+/// An error from the backfill, or from the operator's `advance` or `rollback`. `E` is the store's error type.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum BackfillError<E> {
@@ -26,12 +26,26 @@ pub enum BackfillError<E> {
         /// The record's location, formatted with `Debug`.
         record: String,
     },
-    /// A pass before `verified` found a reference with only a new id. An instance in `expanded` may
-    /// have cleared it. But it is valid if the app was in `swapped` or later, and then skipped the
-    /// passes of a rollback or lost its phase record. The reference is unchanged, and its target has
-    /// both ids.
+    /// A pass before `reading-new` found a reference with only a new id. An instance in `expanded`,
+    /// or a job without `Dual`, may have cleared it. But it is valid if the app was in `swapped` or
+    /// later, and then skipped the passes of a rollback or lost its phase record. The reference is
+    /// unchanged, and its target has both ids.
     LoneNewId {
         /// The reference's location, formatted with `Debug`.
+        reference: String,
+    },
+    /// The pass in `old-writes-stopped` found a record or reference that lacks its new id, or a
+    /// reference whose ids disagree. That pass repairs nothing.
+    Incomplete {
+        /// The entry's location, formatted with `Debug`.
+        entry: String,
+    },
+    /// More references than [expected](crate::Backfill::max_dangling) have neither a target nor a
+    /// new id. From `old-writes-stopped` on, they read as cleared.
+    Dangling {
+        /// The number of such references.
+        count: u64,
+        /// The location of the first, formatted with `Debug`.
         reference: String,
     },
     /// A whole pass read no record and no reference. It does not count as clean, because the job
@@ -61,6 +75,12 @@ impl<E> From<PhaseError> for BackfillError<E> {
     }
 }
 
+impl<E> From<Stale> for BackfillError<E> {
+    fn from(stale: Stale) -> Self {
+        Self::Mint(MintError::Stale(stale))
+    }
+}
+
 impl<E: fmt::Display> fmt::Display for BackfillError<E> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -70,7 +90,8 @@ impl<E: fmt::Display> fmt::Display for BackfillError<E> {
             Self::Conflict { reference } => write!(
                 f,
                 "the old and new ids of the reference {reference} do not belong to one record; \
-                 write it again with `set_reference`"
+                 stop any job that writes without `Dual`, and write the reference again with \
+                 `set_reference`"
             ),
             Self::WrongRecord { record } => write!(
                 f,
@@ -84,6 +105,18 @@ impl<E: fmt::Display> fmt::Display for BackfillError<E> {
                  again with `set_reference`, or erase its new id if it was cleared. Declare \
                  `LoneNewIdsWereCleared` only if the app never reached swapped, or left it with \
                  its clean passes, or valid references are lost"
+            ),
+            Self::Incomplete { entry } => write!(
+                f,
+                "{entry} lacks its new id, or has ids that disagree; stop any job that writes \
+                 without `Dual`, use `rollback` to return to swapped, and `advance` again"
+            ),
+            Self::Dangling { count, reference } => write!(
+                f,
+                "references without a target and without a new id read as cleared after swapped, \
+                 and the pass found {count}, such as {reference}; check that the store looks for \
+                 their targets among the right records. Set max-dangling to {count} only if those \
+                 targets were deleted, or the references are lost"
             ),
             Self::NothingRead => f.write_str(
                 "the pass read no record; check that `page` reads the app's table or key prefix. \

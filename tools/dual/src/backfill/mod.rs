@@ -11,4 +11,5 @@ mod store;
 pub use error::BackfillError;
 pub use pass::Backfill;
 pub use progress::Progress;
+pub(crate) use repair::Waiting;
 pub use store::{AsyncBackfillStore, BackfillStore, Page, Stored};

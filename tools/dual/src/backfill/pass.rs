@@ -19,8 +19,11 @@ const MAX_PASSES: u32 = 10;
 /// the record moves. A pass is *clean* if it read every page and found nothing to repair. It then
 /// marks the record, which lets the [`Operator`](crate::Operator) take the next step.
 ///
-/// All instances must write references with [`set_reference`](crate::Moment::set_reference). Before
-/// `verified`, the pass [stops](BackfillError::LoneNewId) at a reference that has only a new id.
+/// All instances must write references with [`set_reference`](crate::Moment::set_reference). Through
+/// `verified`, the pass [stops](BackfillError::LoneNewId) at a reference that has only a new id. In
+/// `old-writes-stopped`, it only reads, and [stops](BackfillError::Incomplete) where a repair is needed.
+///
+/// [`Operator::advance`](crate::Operator::advance) runs the passes for you.
 ///
 /// Displaying a pass prints its [`totals`](Self::totals), followed by its first five dangling
 /// references.
@@ -55,6 +58,9 @@ pub struct Backfill<'d, O, N> {
     /// The passes of `run` that found something to repair.
     unclean_passes: u32,
     max_passes: u32,
+    max_dangling: u64,
+    /// The pass precedes the step from `swapped` to `old-writes-stopped`.
+    leaves_old_ids: bool,
 }
 
 impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
@@ -69,6 +75,8 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
             tally: Tally::default(),
             unclean_passes: 0,
             max_passes: MAX_PASSES,
+            max_dangling: 0,
+            leaves_old_ids: false,
         }
     }
 
@@ -84,6 +92,20 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
     /// 10. The first pass always runs.
     pub fn max_passes(self, passes: u32) -> Self {
         Self { max_passes: passes, ..self }
+    }
+
+    /// Sets how many references may have neither a target nor a new id. The default is 0.
+    ///
+    /// Such a reference reads as cleared in `contracted`, so the pass in `old-writes-stopped`
+    /// [fails](BackfillError::Dangling) if it finds more. Either their targets were deleted before
+    /// the backfill, or the store looks for them among the wrong records.
+    pub fn max_dangling(self, references: u64) -> Self {
+        Self { max_dangling: references, ..self }
+    }
+
+    /// Names the phase that follows this pass.
+    pub(crate) fn before_step_to(self, to: Phase) -> Self {
+        Self { leaves_old_ids: to == Phase::OldWritesStopped, ..self }
     }
 
     /// Finishes this pass, and runs more until one is clean. Afterwards, `self` is that clean pass.
@@ -133,8 +155,8 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
     /// Returns an error if the store or a generator fails, or a reference cannot be repaired. The
     /// next call then retries the page.
     ///
-    /// Also fails if the phase is outside `backfilling` through `swapped`, is not settled, or has
-    /// changed since the pass started.
+    /// Also fails if the phase is outside `backfilling` through `old-writes-stopped`, is not
+    /// settled, or has changed since the pass started.
     pub fn next_page<S: BackfillStore<O, N>>(
         &mut self,
         store: &mut S,
@@ -203,7 +225,10 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
 
     /// Returns whether `run` needs another page. If a pass has finished but is not clean, starts
     /// the next one.
-    fn prepare_page<E>(&mut self, flow: ControlFlow<()>) -> Result<bool, BackfillError<E>> {
+    pub(crate) fn prepare_page<E>(
+        &mut self,
+        flow: ControlFlow<()>,
+    ) -> Result<bool, BackfillError<E>> {
         if self.is_clean() {
             return Ok(false);
         }
@@ -228,7 +253,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         Ok(true)
     }
 
-    async fn repair_page<S: AsyncBackfillStore<O, N>>(
+    pub(crate) async fn repair_page<S: AsyncBackfillStore<O, N>>(
         &mut self,
         store: &mut S,
         waiting: Waiting,
@@ -240,13 +265,23 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         let record = self.read_record(store).await?;
         let page = store.page(self.cursor.as_deref()).await.map_err(BackfillError::Store)?;
         let tally = &mut self.tally;
-        Repair { dual: self.dual, record, store, tally, waiting }.page(&page).await?;
+        let mut stranded = tally.stranded.clone();
+        Repair { dual: self.dual, record, store, tally, stranded: &mut stranded, waiting }
+            .page(&page)
+            .await?;
 
         let is_last = page.next.is_none();
         if is_last && self.is_clean_so_far() {
             // A job with a mistyped prefix or table finds nothing to repair either.
             if self.progress().checked == 0 && !record.may_be_empty() {
                 return Err(BackfillError::NothingRead);
+            }
+
+            // A `find` that looks among the wrong records finds nothing to repair either.
+            let needs_new_ids = self.leaves_old_ids || record.phase() == Phase::OldWritesStopped;
+            if needs_new_ids && stranded.count > self.max_dangling {
+                let reference = stranded.first.unwrap_or_default();
+                return Err(BackfillError::Dangling { count: stranded.count, reference });
             }
 
             let mark = |stored: PhaseRecord| {
@@ -256,6 +291,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
             phase_store::update(store, mark).await?;
         }
 
+        self.tally.stranded = stranded;
         self.is_finished = is_last;
         self.cursor = page.next;
         Ok(!is_last)

@@ -42,6 +42,8 @@ pub(super) struct Tally {
     pub(super) progress: Progress,
     /// The first dangling references.
     pub(super) dangling: Vec<String>,
+    /// Those of the pages that have succeeded, so that a retried page counts once.
+    pub(super) stranded: Stranded,
     /// The last entry that needed a repair.
     pub(super) last_found: Option<String>,
     /// The totals of the earlier passes.
@@ -76,5 +78,20 @@ impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.totals().fmt(f)?;
         self.dangling.iter().try_for_each(|reference| write!(f, "\n  dangling: {reference}"))
+    }
+}
+
+/// The dangling references that have no new id. They read as cleared once old ids are ignored.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Stranded {
+    pub(super) count: u64,
+    /// The location of the first, as `Debug` prints it.
+    pub(super) first: Option<String>,
+}
+
+impl Stranded {
+    pub(super) fn add(&mut self, reference: &impl fmt::Debug) {
+        self.count += 1;
+        self.first.get_or_insert_with(|| format!("{reference:?}"));
     }
 }

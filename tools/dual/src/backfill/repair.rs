@@ -5,7 +5,10 @@
 //!   `expanded` may have changed the old id and left the new one. But a phase record that was lost
 //!   or restored can hide a later phase, so only a declaration lets a pass erase a lone new id.
 //! - From `verified` on, a reference only gains ids. An instance in `swapped` or later may have
-//!   written the new id alone.
+//!   written the new id alone. The passes of a rollback complete those references, so one that is
+//!   found in `verified` was probably cleared by a job without `Dual`, and is treated as before.
+//! - In `old-writes-stopped`, a pass only reads. Instances already ignore the old ids there, so
+//!   they have read an incomplete entry wrongly, and the operator must know that.
 //!
 //! A pass with a stale phase would erase such references, so it reads the phase record again before
 //! each batch of writes.
@@ -14,7 +17,7 @@
 //! not say which of them happened, so a target that lacked an id is read again.
 
 use super::error::BackfillError;
-use super::progress::Tally;
+use super::progress::{Stranded, Tally};
 use super::store::{AsyncBackfillStore, Page, Stored};
 use crate::{Dual, Either, Known, New, Phase, PhaseRecord, Writes};
 
@@ -25,11 +28,13 @@ pub(super) struct Repair<'a, O, N, S> {
     pub(super) record: PhaseRecord,
     pub(super) store: &'a mut S,
     pub(super) tally: &'a mut Tally,
+    pub(super) stranded: &'a mut Stranded,
     pub(super) waiting: Waiting,
 }
 
 /// How a generator waits for an id.
-pub(super) enum Waiting {
+#[derive(Clone, Copy)]
+pub(crate) enum Waiting {
     Blocks,
     Yields,
 }
@@ -69,11 +74,38 @@ where
 {
     pub(super) async fn page(&mut self, page: &Page<S::Location, O, N>) -> Outcome<(), S::Error> {
         self.tally.progress.checked += (page.records.len() + page.references.len()) as u64;
+        if self.record.phase() == Phase::OldWritesStopped {
+            return self.inspect(page).await;
+        }
+
         self.complete(&page.records).await?;
-        if self.old_decides() && !self.record.may_erase() {
+        if self.doubts_lone_new_ids() && !self.record.may_erase() {
             self.refuse_lone_new_ids(&page.references).await?;
         }
         self.references(&page.references).await
+    }
+
+    /// Fails unless the new ids alone are enough to read this page.
+    async fn inspect(&mut self, page: &Page<S::Location, O, N>) -> Outcome<(), S::Error> {
+        let incomplete = |entry: &Entry<O, N, S>| BackfillError::Incomplete {
+            entry: format!("{:?}", entry.location),
+        };
+        if let Some(record) = page.records.iter().find(|record| record.ids.new.is_none()) {
+            return Err(incomplete(record));
+        }
+
+        let references = Vec::from_iter(page.references.iter().filter(|entry| has_any(entry)));
+        let targets = self.targets(&references).await?;
+        for (reference, target) in references.into_iter().zip(targets) {
+            let Some(target) = target else {
+                self.count_dangling(reference);
+                continue;
+            };
+            if reference.ids.new.is_none() || disagrees(&reference.ids, &target.ids) {
+                return Err(incomplete(reference));
+            }
+        }
+        Ok(())
     }
 
     /// Fails if a reference has only a new id.
@@ -82,13 +114,21 @@ where
         references: &[Entry<O, N, S>],
     ) -> Outcome<(), S::Error> {
         let lone = Vec::from_iter(references.iter().filter(|entry| has_only_new(entry)));
-        let Some(first) = lone.first() else { return Ok(()) };
+        let targets = self.targets(&lone).await?;
+
+        // A rollback from `swapped` cannot complete a dangling reference, and arrives in `verified`
+        // with it.
+        let mut found = lone.iter().zip(&targets);
+        let Some((first, _)) = found.find(|(_, target)| target.is_some() || self.old_decides())
+        else {
+            return Ok(());
+        };
 
         // To write such a reference again, the operator needs its target's old id. The target may
         // lack one, and be on a page that the pass cannot reach.
-        let targets = Vec::from_iter(self.targets(&lone).await?.into_iter().flatten());
-        self.complete(&targets).await?;
-        Err(BackfillError::LoneNewId { reference: format!("{:?}", first.location) })
+        let reference = format!("{:?}", first.location);
+        self.complete(&Vec::from_iter(targets.into_iter().flatten())).await?;
+        Err(BackfillError::LoneNewId { reference })
     }
 
     /// Gives each record the id that it lacks.
@@ -170,18 +210,20 @@ where
         target: Option<Entry<O, N, S>>,
     ) -> Outcome<Need<S::Location, O, N>, S::Error> {
         let Some(target) = target else {
-            self.tally.count_dangling(&reference.location);
+            self.count_dangling(reference);
             return Ok(Need::Nothing);
         };
 
-        let Known { old, new } = &reference.ids;
-        let has_other_old = old.is_some() && *old != target.ids.old;
-        let has_other_new = new.is_some() && *new != target.ids.new;
-        if !self.old_decides() && (has_other_old || has_other_new) {
+        if !self.old_decides() && disagrees(&reference.ids, &target.ids) {
             return Err(BackfillError::Conflict { reference: format!("{:?}", reference.location) });
         }
 
-        Ok(if has_other_old {
+        let has_other_old = reference.ids.old.is_some() && reference.ids.old != target.ids.old;
+        let is_cleared =
+            has_only_new(reference) && self.doubts_lone_new_ids() && self.record.may_erase();
+        Ok(if is_cleared {
+            Need::Erasure
+        } else if has_other_old {
             // The old id's target was deleted. If the stale new id stayed, reads would fall back to
             // the previous target.
             Need::Erasure
@@ -192,6 +234,13 @@ where
         } else {
             Need::Nothing
         })
+    }
+
+    fn count_dangling(&mut self, reference: &Entry<O, N, S>) {
+        self.tally.count_dangling(&reference.location);
+        if reference.ids.new.is_none() {
+            self.stranded.add(&reference.location);
+        }
     }
 
     /// For each reference, finds the record that has its old id, or else its new id.
@@ -265,6 +314,21 @@ where
     fn old_decides(&self) -> bool {
         self.record.phase() < Phase::Verified
     }
+
+    fn doubts_lone_new_ids(&self) -> bool {
+        self.record.phase() <= Phase::Verified
+    }
+}
+
+/// Returns `true` if the reference has an id that is not its target's.
+fn disagrees<O: PartialEq, N: PartialEq>(reference: &Known<O, N>, target: &Known<O, N>) -> bool {
+    let has_other_old = reference.old.is_some() && reference.old != target.old;
+    let has_other_new = reference.new.is_some() && reference.new != target.new;
+    has_other_old || has_other_new
+}
+
+fn has_any<L, O, N>(entry: &Stored<L, O, N>) -> bool {
+    entry.ids.old.is_some() || entry.ids.new.is_some()
 }
 
 fn has_both<L, O, N>(entry: &Stored<L, O, N>) -> bool {

@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 
 use crate::blocking::Blocking;
-use crate::{AsyncPhaseStore, Either, Known, PhaseStore};
+use crate::{AsyncPhaseStore, Either, Known, Phase, PhaseStore};
 
 /// The old and new id fields of a record or reference, read together in one atomic operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -122,6 +122,19 @@ pub trait BackfillStore<O, N>: PhaseStore {
         let _ = record;
         Ok(None)
     }
+
+    /// Does the store's own work for `phase`, such as creating indexes. The default implementation
+    /// does nothing.
+    ///
+    /// [`Operator::advance`](crate::Operator::advance) calls it once the previous phase has settled,
+    /// before the step's pass. It calls it again after a crash, so the work must be repeatable.
+    ///
+    /// # Errors
+    /// Returns an error if the store fails, which prevents the step.
+    fn prepare_for(&mut self, phase: Phase) -> Result<(), Self::Error> {
+        let _ = phase;
+        Ok(())
+    }
 }
 
 /// The async version of [`BackfillStore`], for any runtime. Implement its methods with `async fn`.
@@ -189,6 +202,12 @@ pub trait AsyncBackfillStore<O, N>: AsyncPhaseStore {
         let _ = record;
         async { Ok(None) }
     }
+
+    /// Does the store's own work for `phase`. See [`BackfillStore::prepare_for`].
+    fn prepare_for(&mut self, phase: Phase) -> impl Future<Output = Result<(), Self::Error>> {
+        let _ = phase;
+        async { Ok(()) }
+    }
 }
 
 impl<O, N, S: BackfillStore<O, N>> AsyncBackfillStore<O, N> for Blocking<'_, S> {
@@ -234,5 +253,9 @@ impl<O, N, S: BackfillStore<O, N>> AsyncBackfillStore<O, N> for Blocking<'_, S> 
         record: &Stored<S::Location, O, N>,
     ) -> Result<Option<N>, S::Error> {
         self.0.new_id_for(record)
+    }
+
+    async fn prepare_for(&mut self, phase: Phase) -> Result<(), S::Error> {
+        self.0.prepare_for(phase)
     }
 }

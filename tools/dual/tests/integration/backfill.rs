@@ -58,10 +58,11 @@ fn before_verified_the_old_id_of_a_reference_decides() {
 }
 
 #[test]
-fn from_verified_on_a_reference_only_gains_ids() {
+fn from_verified_on_neither_id_of_a_reference_decides() {
     for phase in [Phase::Verified, Phase::ReadingNew, Phase::Swapped] {
         assert_eq!(repaired(phase, Old(2).into()), Ok(GRACE));
-        assert_eq!(repaired(phase, New(102).into()), Ok(GRACE));
+        let declared_cleared = if phase == Phase::Verified { EMPTY } else { GRACE };
+        assert_eq!(repaired(phase, New(102).into()), Ok(declared_cleared));
         for conflict in [both(2, 101), both(3, 101), both(2, 103)] {
             let error = repaired(phase, conflict).unwrap_err();
             assert!(error.contains("reference Reference(0) do not belong to one"), "{error}");
@@ -70,8 +71,20 @@ fn from_verified_on_a_reference_only_gains_ids() {
 }
 
 #[test]
-fn no_backfill_runs_before_backfilling_or_after_swapped() {
-    for phase in Phase::ALL {
+fn the_pass_in_old_writes_stopped_only_reads() {
+    let inspected = |reference| repaired(Phase::OldWritesStopped, reference);
+    for complete in [EMPTY, GRACE, New(102).into(), New(103).into(), both(3, 103)] {
+        assert_eq!(inspected(complete), Ok(complete));
+    }
+    for incomplete in [Old(2).into(), both(2, 101), both(3, 101), both(2, 103)] {
+        let error = inspected(incomplete).unwrap_err();
+        assert!(error.starts_with("Reference(0) lacks its new id"), "{error}");
+    }
+}
+
+#[test]
+fn no_pass_runs_before_backfilling_or_in_contracted() {
+    for phase in Phase::ALL.into_iter().filter(|phase| *phase != Phase::OldWritesStopped) {
         let runs = Phase::Backfilling <= phase && phase <= Phase::Swapped;
         let refusal = PhaseError::NoBackfill { phase }.to_string();
         assert_eq!(repaired(phase, Old(2).into()), if runs { Ok(GRACE) } else { Err(refusal) });
@@ -135,7 +148,7 @@ fn a_job_takes_its_phase_from_the_record() {
     let store = Memory::with(&[(ADA, New(102).into()), (GRACE, EMPTY)]);
     store.allow_erasures();
     let ids = Dual::open(|| 9, || 109, &mut &store).unwrap();
-    store.enter(Phase::OldWritesStopped);
+    store.enter(Phase::Contracted);
     let error = finish(&mut Backfill::new(&ids), &store).unwrap_err();
     assert!(matches!(error, BackfillError::Phase(PhaseError::NoBackfill { .. })));
     assert_eq!(store.get(0).reference, New(102).into());

@@ -12,7 +12,7 @@ use idgen_dual::{
 };
 use idgen_testkit::block_on;
 
-use crate::memory::{LIMIT, Memory, Slow, both, clock, poll, settled};
+use crate::memory::{LIMIT, Memory, Slow, both, clock, poll, settled, yield_once};
 
 const MOMENT: Duration = Duration::from_nanos(1);
 
@@ -61,6 +61,39 @@ fn a_stale_instance_only_looks_up_records_until_it_refreshes() {
     store.enter(Phase::OldWritesStopped);
     ids.refresh(&mut &store).unwrap();
     assert_eq!(ids.mint().unwrap(), New(101).into());
+}
+
+#[test]
+fn a_stale_instance_does_not_report_a_new_id_as_missing() {
+    let (_, clock, ids) = start_in(Phase::Expanded);
+    clock.advance(LIMIT + MOMENT);
+    assert_eq!(ids.lookup(New(101)).unwrap_err().kind(), ErrorKind::Unavailable);
+    assert!(ids.lookup(Old(1)).is_ok());
+}
+
+#[test]
+fn the_task_of_connect_follows_the_record_through_failures_until_the_dual_is_dropped() {
+    let store = Memory::default();
+    let missing = block_on(Dual::connect_async(|| 1, || 101, Slow(&store), |_| yield_once()));
+    assert!(matches!(missing, Err(PhaseError::Missing)) && store.phase_record().is_none());
+
+    store.enter(Phase::Planned);
+    let sleep = |interval| {
+        assert_eq!(interval, LIMIT / 10);
+        yield_once()
+    };
+    let (ids, task) = block_on(Dual::connect_async(|| 1, || 101, Slow(&store), sleep)).unwrap();
+    let mut task = pin!(task);
+    let mut runs = || (0..10).all(|_| poll(task.as_mut()).is_pending());
+
+    store.phase.take();
+    assert!(runs());
+    store.phase.replace(Some(settled(Phase::Expanded, 2)));
+    assert!(runs());
+    assert_eq!(ids.phase(), Phase::Expanded);
+
+    drop(ids);
+    assert!(!runs());
 }
 
 #[test]

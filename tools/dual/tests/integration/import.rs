@@ -79,13 +79,15 @@ fn the_old_ids_are_not_given_up_without_a_clean_pass() {
         operator().set_phase(&mut store, to)?;
         operator().settle(&mut store)
     };
-    assert!(matches!(step(store, Phase::Contracted), Err(PhaseError::Unproven)));
+    assert!(matches!(step(store, Phase::Contracted), Err(PhaseError::NeedsCleanPass { .. })));
+    assert!(matches!(run(store), Err(BackfillError::Incomplete { entry }) if entry == "Record(0)"));
 
     step(store, Phase::Swapped).unwrap();
     let forwards = operator().set_phase(&mut store, Phase::OldWritesStopped);
     assert!(matches!(forwards, Err(PhaseError::NeedsCleanPass { .. })));
     run(store).unwrap();
     step(store, Phase::OldWritesStopped).unwrap();
+    run(store).unwrap();
     step(store, Phase::Contracted).unwrap();
     assert_eq!(store.get(0).reference, both(1, 109));
 }
@@ -115,7 +117,7 @@ fn a_declaration_allows_erasures_until_the_phase_changes() {
 }
 
 #[test]
-fn from_verified_on_a_lone_new_id_gets_its_old_id() {
+fn after_verified_a_lone_new_id_gets_its_old_id() {
     let store = imported(Phase::Swapped, &[(New(101).into(), New(101).into())]);
     run(&store).unwrap();
     assert_eq!((store.get(0).ids, store.get(0).reference), (both(9, 101), both(9, 101)));

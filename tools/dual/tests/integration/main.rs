@@ -2,15 +2,19 @@
 
 #![allow(clippy::unwrap_used, reason = "a test ends where it fails")]
 
+mod advance;
 mod backfill;
 mod batches;
+mod faults;
 mod following;
 mod ids;
 mod import;
 mod memory;
 mod operator;
+mod reachable;
 mod reads;
 mod references;
+mod released;
 mod run;
 mod simulation;
 mod store_check;

@@ -66,6 +66,8 @@ pub(crate) struct Memory {
     pub(crate) loses_answer: Cell<bool>,
     /// Makes `find` return the record with this key.
     pub(crate) wrong_index: Cell<Option<usize>>,
+    /// Makes `find` look among other records, and so find nothing.
+    pub(crate) finds_nothing: Cell<bool>,
     pub(crate) phase: RefCell<Option<String>>,
     /// Decides when the simulation's batches fail.
     pub(crate) faults: RefCell<Option<SplitMix64>>,
@@ -145,7 +147,7 @@ impl BackfillStore<u32, u32> for &Memory {
     }
 
     fn find(&mut self, _: &Location, id: Either<u32, u32>) -> Result<Option<Entry>, &'static str> {
-        let key = self.wrong_index.get().or(self.key_of(id));
+        let key = self.wrong_index.get().or(self.key_of(id)).filter(|_| !self.finds_nothing.get());
         Ok(key.map(|key| Stored { location: Location::Record(key), ids: self.get(key).ids }))
     }
 

@@ -92,9 +92,22 @@ fn shadow_reads_that_disagree_are_counted() {
 }
 
 #[test]
-fn an_id_that_the_phase_cannot_use_is_refused() {
+fn a_lookup_without_any_id_is_refused() {
     let ids = Dual::for_test(|| 1, || 'a', Phase::Backfilled);
-    assert_eq!(ids.lookup(New('a')).unwrap_err(), Untimely::Early { phase: Phase::Backfilled });
+    let error = ids.lookup(Known::new(None, None)).unwrap_err();
+    assert_eq!(error, Untimely::Early { phase: Phase::Backfilled });
+}
+
+#[test]
+fn before_dual_write_a_new_id_finds_nothing_without_a_query() {
+    for phase in [Phase::Planned, Phase::Expanded] {
+        let ids = Dual::for_test(|| 1, || 'a', phase);
+        let lookup = || ids.lookup(New('a')).unwrap();
+        assert_eq!(lookup().read(|_| DOWN), MISSING);
+        assert_eq!(lookup().shadow_read(|_| DOWN), MISSING);
+        assert_eq!(block_on(lookup().read_async(|_| ready(DOWN))), MISSING);
+        assert_eq!(block_on(lookup().shadow_read_async(|_| ready(DOWN))), MISSING);
+    }
 }
 
 #[test]

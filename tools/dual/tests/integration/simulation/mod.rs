@@ -10,6 +10,7 @@
 mod app;
 mod checks;
 mod job_store;
+mod mistakes;
 mod operator;
 mod world;
 
@@ -22,11 +23,14 @@ const SEEDS: u64 = 300;
 
 type Outcome = Result<(), String>;
 
+fn seeds() -> u64 {
+    std::env::var("IDGEN_TEST_DUAL_SEEDS").map_or(SEEDS, |text| text.parse().unwrap())
+}
+
 #[test]
 fn prop_no_operator_loses_a_reference_or_leads_it_to_another_record() {
-    let seeds = std::env::var("IDGEN_TEST_DUAL_SEEDS").map_or(SEEDS, |text| text.parse().unwrap());
     let mut events = BTreeMap::<_, u64>::new();
-    for seed in 0..seeds {
+    for seed in 0..seeds() {
         let store = Memory::default();
         let mut world = World::new(seed, &store);
         assert_eq!(world.play(), Ok(()), "seed {seed}");

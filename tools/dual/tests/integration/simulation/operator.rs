@@ -17,7 +17,7 @@ const INSTANCES: usize = 3;
 const FIRST_RECORDS: usize = 4;
 
 impl<'a> World<'a> {
-    fn operator(&self) -> Operator {
+    pub(super) fn operator(&self) -> Operator {
         Operator::new().clock(self.clock.clone())
     }
 
@@ -43,7 +43,7 @@ impl<'a> World<'a> {
 
     /// Stores records that read correctly in `phase`. Where a read falls back to the other id,
     /// references lack the one that a skipped pass would have added.
-    fn fill(&mut self, phase: Phase) {
+    pub(super) fn fill(&mut self, phase: Phase) {
         let next = self.generator();
         for _ in 0..FIRST_RECORDS {
             let ids = both(next(), next());
@@ -109,10 +109,12 @@ impl<'a> World<'a> {
         let mut store = JobStore::new(self.store, self.clock.clone());
         let cursor = if self.below(4) == 0 { self.any_key() } else { None };
         Some(Box::pin(async move {
-            let mut pass = match cursor {
+            let pass = match cursor {
                 Some(key) => Backfill::resume(&ids, key.to_string()),
                 None => Backfill::new(&ids),
             };
+            // In these runs, a reference dangles only if its target was deleted.
+            let mut pass = pass.max_dangling(u64::MAX);
             pass.run_async(&mut store, |_, _| ready(ControlFlow::Continue(()))).await
         }))
     }
@@ -204,7 +206,7 @@ impl<'a> World<'a> {
     /// Writes each valid reference with only a new id again, and then declares the others cleared.
     pub(super) fn resolve_lone_new_ids(&mut self) {
         self.events.insert("a lone new id");
-        if self.record.phase() >= Phase::Verified || self.is_restored {
+        if self.record.phase() > Phase::Verified || self.is_restored {
             return;
         }
 
@@ -238,9 +240,7 @@ impl<'a> World<'a> {
             if self.record.needs_clean_pass(to) {
                 self.run_job()?;
             }
-            if let Err(PhaseError::Unproven) = self.operator().set_phase(&mut self.store, to) {
-                _ = self.operator().set_phase(&mut self.store, Phase::Swapped);
-            }
+            _ = self.operator().set_phase(&mut self.store, to);
             self.check()?;
         }
         Err(format!("the migration is stuck at {}", self.record))

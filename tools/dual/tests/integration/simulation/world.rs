@@ -197,7 +197,7 @@ impl<'a> World<'a> {
             | BackfillError::NoCleanPass { .. }
             | BackfillError::Store(BROKEN_BATCH | TIMED_OUT) => {}
             // A job that has paused can judge a page by the rules of an earlier phase.
-            BackfillError::Conflict { .. } => {}
+            BackfillError::Conflict { .. } | BackfillError::Incomplete { .. } => {}
             _ => return Err(error.to_string()),
         }
         Ok(())

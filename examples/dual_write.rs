@@ -1,14 +1,11 @@
 //! Changes the ids of customers from UUIDs to snowflakes, while the app runs. A vector stands for
-//! the store, which could be MongoDB, DynamoDB or any other. `dual_redis` is a whole migration, with
-//! references and several instances.
+//! the store, which could be MongoDB, DynamoDB or any other. `dual_redis` has references, and uses
+//! the Redis adapter.
 //!
 //! `IDGEN_STORE=this-machine cargo run -p idgen-examples --example dual_write`
 
-use std::ops::ControlFlow;
-
 use idgen::dual::{
-    Backfill, BackfillStore, Dual, Either, Known, MemoryPhase, Operator, Page, Phase, PhaseStore,
-    Stored,
+    BackfillStore, Dual, Either, Known, MemoryPhase, Operator, Page, Phase, PhaseStore, Stored,
 };
 use idgen::prelude::*;
 
@@ -22,7 +19,7 @@ type Customer = Stored<&'static str, Uuid, Flake>;
 #[derive(Default)]
 struct Shop {
     customers: Vec<Customer>,
-    /// A real app keeps the phase record in its database, and calls `Dual::open`.
+    /// A real app keeps the phase record in its database, and calls `Dual::connect`.
     phase: MemoryPhase,
 }
 
@@ -32,14 +29,8 @@ fn main() -> Result<(), Error> {
     let ids = Dual::in_memory(UuidV4::generate, snowflakes, &shop.phase);
     shop.customers.push(Customer { location: "Ada", ids: ids.mint()? }); // a UUID only
 
-    // The record refuses each step until it is safe. The backfill gives Ada a snowflake.
-    let operator = Operator::new();
-    while let Some(next) = ids.phase().next().filter(|next| *next <= Phase::ReadingNew) {
-        if operator.settle(&mut shop)?.needs_clean_pass(next) {
-            Backfill::new(&ids).run(&mut shop, |_, _| ControlFlow::Continue(()))?;
-        }
-        operator.set_phase(&mut shop, next)?;
-    }
+    // On the way, the backfill gives Ada a snowflake.
+    Operator::new().advance(&ids, &mut shop, Phase::Swapped, |_progress| {})?;
     shop.customers.push(Customer { location: "Grace", ids: ids.mint()? }); // both ids
 
     for customer in &shop.customers {

@@ -34,7 +34,8 @@ step_stores() {
         $(skipped durable_sequences_outlast) "${debian[@]}"
     open_fixtures postgres mariadb sqlite redis etcd zookeeper folder
     three_replicas
-    run "$target_dir/debug/examples/dual_redis" "$IDGEN_TEST_REDIS"
+    tests adapters/redis --ignored check::
+    order_service
     torture_over_servers
 }
 

@@ -23,6 +23,7 @@ LAYERS = [
     ["idgen-core"],
     ["idgen-.*", "fleet/.*"],
     ["tools/.*"],
+    ["adapters/.*"],
     ["idgen"],
     ["programs/.*", "bindings/.*"],
     ["testing/.*|benches.*|examples"],

@@ -49,7 +49,7 @@ use crate::{Violation, block_on};
 /// Panics if the store breaks a rule or returns an error. The message names the rule.
 ///
 /// # Example
-/// `examples/dual_redis/check.rs` in the repository checks a store on Redis.
+/// `adapters/redis/tests/integration/check.rs` in the repository checks a store on Redis.
 #[track_caller]
 pub fn backfill_store<S, O, N>(
     mut open: impl FnMut() -> S,

@@ -17,6 +17,7 @@ step_mongodb() {
     # The tests also initiate the replica sets, because the package has no shell.
     run cargo test --locked "${adapter[@]}"
     run cargo run --locked "${adapter[@]}" --example shop -- "$IDGEN_TEST_MONGODB"
+    run cargo run --locked "${adapter[@]}" --example shop -- "$programs/mongod"
     guide_to_mongodb
     ((!thorough)) || run cargo test --locked "${adapter[@]}" --release --test integration -- --ignored --nocapture
 }

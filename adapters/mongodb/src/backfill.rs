@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use idgen_dual::{AsyncBackfillStore, Either, Known, Old, Page};
+use idgen_dual::{AsyncBackfillStore, Either, Known, Old, Page, Phase};
 use mongodb::bson::{Bson, Document, doc};
 use mongodb::error::{ErrorKind, WriteFailure};
 
 use crate::cursor::Cursor;
 use crate::entry::{Entry, Location, entries, records, refuse_record_without_ids};
+use crate::error::warn;
 use crate::write::Write;
 use crate::{BsonId, Error, Fields, MongoStore, bulk};
 
@@ -101,6 +102,21 @@ impl<O: BsonId, N: BsonId> AsyncBackfillStore<O, N> for MongoStore<O, N> {
         let Some(Old(old)) = &record.ids.old else { return Err(location.foreign()) };
         let made = (maker.make)(old, &location.document);
         made.map(Some).map_err(|cause| location.error(format!("cannot make the new id: {cause}")))
+    }
+
+    async fn prepare_for(&mut self, phase: Phase) -> Result<(), Error> {
+        match phase {
+            // From here on, the app queries by new ids.
+            Phase::ReadingNew => {
+                for index in self.create_query_indexes().await?.skipped {
+                    warn(&format!("skipped {index}"));
+                }
+                Ok(())
+            }
+            // Instances look up new ids from `dual-write` on. An imported record may begin later.
+            _ if phase >= Phase::DualWrite => self.create_indexes().await,
+            _ => Ok(()),
+        }
     }
 }
 

@@ -52,6 +52,7 @@ impl<O, N> MongoStore<O, N> {
     }
 
     /// Creates the indexes that [`check`](Self::check) requires, and waits until they are built.
+    /// `Operator::advance_async` calls this before `dual-write`.
     ///
     /// Each is partial, so that records may lack the id. The index of new ids is also unique, except
     /// in an array: there, all elements that lack the id would collide.

@@ -13,27 +13,27 @@ use crate::fields::Paths;
 
 const PAGE_SIZE: NonZeroU32 = NonZeroU32::new(500).unwrap();
 
-/// The collections of one migration, and its phase record. It is the store for `Dual::open_async`,
-/// the `Operator` and `Backfill::run_async`. `O` is the type of the old ids, and `N` of the new.
+/// The collections of one migration, and its phase record. It is the store for `Dual::connect_async`,
+/// the `Operator` and its `Commands`. `O` is the type of the old ids, and `N` of the new.
 ///
 /// It reads from the primary, whatever the client's settings are. A clone shares the connections.
 ///
 /// # Example
 /// ```no_run
-/// use std::ops::ControlFlow;
-///
-/// use idgen::dual::{Backfill, Dual};
+/// use idgen::dual::{Dual, Operator, Phase};
 /// use idgen::prelude::*;
 /// use idgen_mongodb::{Fields, MongoStore};
 /// use mongodb::bson::oid::ObjectId;
+/// use tokio::time::sleep;
 ///
 /// # async fn job(database: mongodb::Database) -> Result<(), Box<dyn std::error::Error>> {
 /// let customers = Fields::new("customers", "_id", "uuid")?;
 /// let buyer = Fields::new("orders", "buyer", "buyerUuid")?;
 /// let mut store = MongoStore::new(&database, "uuids").records(&customers).references(&buyer, &customers);
 ///
-/// let ids = Dual::open_async(ObjectId::new, UuidV7::generate, &mut store).await?;
-/// Backfill::new(&ids).run_async(&mut store, |_, _| async { ControlFlow::Continue(()) }).await?;
+/// let (ids, refresh) = Dual::connect_async(ObjectId::new, UuidV7::generate, store.clone(), sleep).await?;
+/// tokio::spawn(refresh);
+/// Operator::new().advance_async(&ids, &mut store, Phase::Verified, sleep, |event| println!("{event}")).await?;
 /// # Ok(())
 /// # }
 /// ```

@@ -47,7 +47,8 @@ struct Renames(BTreeMap<String, String>);
 
 impl<O, N> MongoStore<O, N> {
     /// Creates the indexes that the app's queries need for new ids, and waits until they are built.
-    /// It calls [`create_indexes`](Self::create_indexes) first.
+    /// It calls [`create_indexes`](Self::create_indexes) first. `Operator::advance_async` calls it
+    /// before `reading-new`.
     ///
     /// - The new id of each kind of records gets a plain index, for `$lookup` and for sorting.
     /// - Each index on an old id gets a *twin*, which has the new id in its place.

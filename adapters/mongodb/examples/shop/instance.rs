@@ -3,12 +3,14 @@
 
 use std::sync::Arc;
 
-use idgen::dual::{Either, Lookup, MintError, Phase, Stale, Update};
+use idgen::dual::{Dual, Either, Lookup, MintError, Phase, Stale, Update};
 use idgen::prelude::*;
 use idgen_testkit::SplitMix64;
 use mongodb::bson::oid::ObjectId;
 use mongodb::bson::{Bson, Document, doc};
+use mongodb::error::ErrorKind;
 use tokio::sync::Mutex;
+use tokio::time::sleep;
 
 use crate::shop::{Error, Generators, IdFields, Shop};
 
@@ -43,33 +45,52 @@ impl Ledger {
 pub(crate) struct Instance {
     pub(crate) ids: Generators,
     pub(crate) shop: Shop,
+    /// While this is locked, the background refresh stands still, as in a frozen process.
+    pub(crate) freezer: Arc<Mutex<()>>,
     ledger: Arc<Ledger>,
     random: SplitMix64,
 }
 
 impl Instance {
-    pub(crate) async fn start(
-        mut shop: Shop,
-        ledger: Arc<Ledger>,
-        seed: u64,
-    ) -> Result<Self, Error> {
-        let ids = shop.generators().await?;
-        Ok(Self { ids, shop, ledger, random: SplitMix64::new(seed) })
+    pub(crate) async fn start(shop: Shop, ledger: Arc<Ledger>, seed: u64) -> Result<Self, Error> {
+        let freezer = Arc::new(Mutex::new(()));
+        let shared = Arc::clone(&freezer);
+        let timer = move |interval| {
+            let freezer = Arc::clone(&shared);
+            async move {
+                sleep(interval).await;
+                drop(freezer.lock().await);
+            }
+        };
+
+        let store = shop.store.clone();
+        let (ids, refresh) =
+            Dual::connect_async(ObjectId::new, UuidV7::generate, store, timer).await?;
+        tokio::spawn(refresh);
+        Ok(Self { ids, shop, freezer, ledger, random: SplitMix64::new(seed) })
     }
 
     pub(crate) async fn refresh(&mut self) -> Result<Phase, Error> {
         Ok(self.ids.refresh_async(&mut self.shop.store).await?.phase())
     }
 
-    /// Serves one request. Returns `false` if it was refused, because the phase is stale.
+    /// Serves one request. Returns `false` if it failed, because the phase is stale or the server
+    /// is down.
     pub(crate) async fn serve(&mut self) -> Result<bool, Error> {
-        Ok(!is_stale(self.change_any_order().await)?)
-    }
-
-    async fn change_any_order(&mut self) -> Result<(), Error> {
         let ledger = Arc::clone(&self.ledger);
         let index = self.below(ORDERS);
         let mut slot = ledger.orders[index].lock().await;
+        match self.change_order(index, &mut slot).await {
+            // A write may or may not have happened, so the ledger gives up this order.
+            Err(error) if is_outage(&error) => {
+                *slot = None;
+                Ok(false)
+            }
+            outcome => Ok(!is_stale(outcome)?),
+        }
+    }
+
+    async fn change_order(&mut self, index: usize, slot: &mut Option<Order>) -> Result<(), Error> {
         let Some(order) = &mut *slot else {
             let key = self.insert(&self.shop.orders).await?;
             let order = slot.insert(Order { key, buyer: None, recipients: Vec::new() });
@@ -125,7 +146,7 @@ impl Instance {
 
     async fn insert(&self, records: &IdFields) -> Result<ObjectId, Error> {
         let mut document = Document::new();
-        records.insert(&mut document, self.ids.mint_async().await?)?;
+        records.insert(&mut document, self.ids.mint_keyed_async().await?)?;
         self.shop.collection(records).insert_one(&document).await?;
         Ok(document.get_object_id("_id")?)
     }
@@ -229,4 +250,15 @@ fn is_stale<T>(outcome: Result<T, Error>) -> Result<bool, Error> {
         Err(error) if matches!(error.downcast_ref(), Some(MintError::Stale(_))) => Ok(true),
         Err(error) => Err(error),
     }
+}
+
+fn is_outage(error: &Error) -> bool {
+    matches!(
+        error.downcast_ref::<mongodb::error::Error>().map(|error| &*error.kind),
+        Some(
+            ErrorKind::Io(_)
+                | ErrorKind::ServerSelection { .. }
+                | ErrorKind::ConnectionPoolCleared { .. }
+        )
+    )
 }

@@ -4,13 +4,15 @@
 //! its buyer in a subdocument, and to the recipients of its gifts in an array.
 
 use std::num::NonZeroU32;
+use std::time::Duration;
 
-use idgen::dual::Dual;
+use idgen::dual::{BackfillError, Declaration, Dual, Event, Operator, Phase};
 use idgen::prelude::*;
 use idgen_mongodb::{Fields, MongoStore};
 use mongodb::bson::Document;
 use mongodb::bson::oid::ObjectId;
 use mongodb::{Collection, Database};
+use tokio::time::sleep;
 
 pub(crate) type Error = Box<dyn std::error::Error + Send + Sync>;
 pub(crate) type IdFields = Fields<ObjectId, Id<UuidV7>>;
@@ -18,6 +20,9 @@ pub(crate) type Generators = Dual<ObjectId, Id<UuidV7>>;
 
 /// Small, so that a pass over this small shop has many pages.
 const PAGE_SIZE: NonZeroU32 = NonZeroU32::new(20).unwrap();
+
+/// How often the operator repeats a call that has failed.
+const ATTEMPTS: usize = 20;
 
 #[derive(Clone)]
 pub(crate) struct Shop {
@@ -49,7 +54,44 @@ impl Shop {
         self.database.collection(fields.collection())
     }
 
-    pub(crate) async fn generators(&mut self) -> Result<Generators, Error> {
-        Ok(Dual::open_async(ObjectId::new, UuidV7::generate, &mut self.store).await?)
+    /// Advances or rolls back, and repeats the call after an error, as an operator would.
+    pub(crate) async fn go(
+        &mut self,
+        to: Phase,
+        mut progress: impl FnMut(Event),
+    ) -> Result<(), Error> {
+        let mut outcome = self.try_to_go(to, &mut progress).await;
+        for _ in 0..ATTEMPTS {
+            match &outcome {
+                Ok(()) => break,
+                // This program has kept its phase record and skipped no pass. So such a reference
+                // was cleared by an instance in `expanded`.
+                Err(BackfillError::LoneNewId { .. }) => {
+                    let fact = Declaration::LoneNewIdsWereCleared;
+                    Operator::new().declare_async(&mut self.store, fact).await?;
+                }
+                Err(error) => {
+                    println!("trying again: {error}");
+                    sleep(Duration::from_millis(500)).await;
+                }
+            }
+            outcome = self.try_to_go(to, &mut progress).await;
+        }
+        Ok(outcome?)
+    }
+
+    async fn try_to_go(
+        &mut self,
+        to: Phase,
+        progress: impl FnMut(Event),
+    ) -> Result<(), BackfillError<idgen_mongodb::Error>> {
+        let store = &mut self.store;
+        let ids = Dual::open_async(ObjectId::new, UuidV7::generate, store).await?;
+        if ids.phase() <= to {
+            Operator::new().advance_async(&ids, store, to, sleep, progress).await?;
+        } else {
+            Operator::new().rollback_async(&ids, store, to, sleep, progress).await?;
+        }
+        Ok(())
     }
 }

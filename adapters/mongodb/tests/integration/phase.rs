@@ -38,8 +38,7 @@ async fn a_job_that_runs_too_late_erases_nothing() {
     let orders = Vec::from_iter((0..100).map(|key| doc! { "_id": key, "buyerUuid": &uuid }));
     insert(&database, "customers", [doc! { "_id": 7, "uuid": &uuid }]).await;
     insert(&database, "orders", orders.clone()).await;
-    let outcome = pass(&mut store).await;
-    assert!(matches!(outcome, Err(BackfillError::Phase(PhaseError::NoBackfill { .. }))));
+    assert_eq!(pass(&mut store).await.unwrap().found, 0);
     assert_eq!(all(&database, "orders").await, orders);
 }
 

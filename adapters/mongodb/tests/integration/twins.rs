@@ -1,10 +1,13 @@
 //! The indexes for the app's queries.
 
-use idgen_mongodb::Fields;
+use std::time::Duration;
+
+use idgen::dual::{Operator, Phase};
+use idgen_mongodb::{Error, Fields};
 use mongodb::Database;
 use mongodb::bson::{Document, doc};
 
-use crate::server::{all, begin, database, insert, pass, shop};
+use crate::server::{all, begin, database, insert, job, pass, shop};
 
 async fn create(database: &Database, indexes: Vec<Document>) {
     database.create_collection("customers").await.unwrap();
@@ -143,5 +146,25 @@ async fn the_report_names_each_index_that_gets_no_twin() {
     assert_eq!((report.created.len(), report.skipped.len()), (1, 6), "{report}");
     for name in ["hidden", "text", "typed", "wild", "both"] {
         assert!(report.to_string().contains(&format!("skipped the twin of {name} in orders: ")));
+    }
+}
+
+#[tokio::test]
+async fn advance_creates_each_index_before_the_phase_that_needs_it() {
+    let database = database().await;
+    create(&database, vec![doc! { "key": { "buyer": 1 }, "name": "buyer" }]).await;
+    insert(&database, "customers", [doc! { "_id": 1 }]).await;
+    let mut store = shop::<i32>(&database, "buyer", "buyerUuid");
+    let operator = Operator::new().limit(Duration::from_millis(1));
+    operator.create_async(&mut store).await.unwrap();
+    assert!(matches!(store.check().await, Err(Error::MissingIndex { .. })));
+
+    for (phase, has_twin) in [(Phase::DualWrite, false), (Phase::ReadingNew, true)] {
+        operator
+            .advance_async(&job(), &mut store, phase, tokio::time::sleep, |_| {})
+            .await
+            .unwrap();
+        store.check().await.unwrap();
+        assert_eq!(twin_of(&database, "buyer").await.is_some(), has_twin);
     }
 }

@@ -49,7 +49,11 @@ pub(crate) fn decompressed(mut source: ByteStream<'_>) -> io::Result<ByteStream<
         };
         match MAGIC.iter().find(|(_, magic)| begins(magic)) {
             Some(&(format, magic)) if start.len() == magic.len() => break format,
-            Some(_) if source.by_ref().take(1).read_to_end(&mut start)? == 0 => {
+            Some(&(format, _)) if source.by_ref().take(1).read_to_end(&mut start)? == 0 => {
+                // Let the decoder report a file that is cut off inside its first bytes.
+                if start.len() >= 3 && !start.contains(&b'\n') {
+                    break format;
+                }
                 return Ok(Box::new(Cursor::new(start)));
             }
             Some(_) => {}

@@ -17,8 +17,8 @@ use crate::head::{Head, Line};
 use crate::header::{has_values, named_column, numbered_column, only_column};
 use crate::json::{Json, begins_object};
 use crate::lines::{Kind, Lines};
-use crate::log::values_of;
-use crate::name::is_same_name;
+use crate::log::has_pair;
+use crate::name::{Key, is_same_name};
 use crate::number::is_digits;
 use crate::options::{Content, Options};
 use crate::path::Choice;
@@ -51,7 +51,16 @@ pub(crate) fn structure(text: &mut Text<'_>, options: &Options) -> Result<Struct
     match detected(text, options)? {
         Structure::Lines(lines) if options.has_rows && !lines.has_rows => Err(Error::NoTable),
         Structure::Document(_) | Structure::Dump(_) if options.has_rows => Err(Error::NoTable),
-        structure => Ok(structure),
+        // The other cells of CSV and TSV are copied as they are, even with colour codes.
+        Structure::Table(table) if options.has_rows && table.is_delimited() => {
+            Ok(Structure::Table(table))
+        }
+        structure => {
+            if options.has_rows && options.content != Content::Names {
+                text.without_colours();
+            }
+            Ok(structure)
+        }
     }
 }
 
@@ -63,7 +72,7 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     if options.is_by_line && !has_selection {
         return Ok(plain_lines(options));
     }
-    if content != Content::Names {
+    if content != Content::Names && !options.has_rows {
         text.without_colours();
     }
     check_is_text(text.line_at(0)?.unwrap_or_default())?;
@@ -200,7 +209,8 @@ impl Detector<'_, '_> {
             Content::Names => None,
             _ => options.key.as_deref().or(expanded),
         };
-        let has_key = |line: &str| log_key.is_some() && has_pair(line, name, content);
+        let log_key = log_key.map(Key::new);
+        let has_key = |line: &str| log_key.as_ref().is_some_and(|key| has_pair(line, key, content));
         let first_pair = |head: &[Line]| {
             head.iter()
                 .find(|line| line.rule.is_none() && has_key(&line.text))
@@ -220,16 +230,16 @@ impl Detector<'_, '_> {
         }
 
         let head = &*self.head.lines;
-        if let Some(key) = log_key {
+        if let Some(key) = log_key.clone() {
             let table =
                 column.as_ref().ok().filter(|column| !is_expanded && is_table(column, head));
             match (first_pair(head), table) {
                 (Some(pair), Some(table)) if pair < table.start => {
-                    return Err(Error::KeyOrColumn(key.into()));
+                    return Err(Error::KeyOrColumn(key.written));
                 }
                 (Some(pair), Some(table)) if pair > table.start => {}
                 (None, _) if column.is_ok() => {}
-                _ => return Ok(lines_of(Kind::Log { key: key.into(), is_found: false }, options)),
+                _ => return Ok(lines_of(Kind::Log { key, is_found: false }, options)),
             }
         }
 
@@ -276,11 +286,6 @@ fn lines_of(kind: Kind, options: &Options) -> Structure {
     Structure::Lines(Box::new(Lines::new(kind, Choice::fixed(path), options)))
 }
 
-/// Whether the line has this key with a value, as in `order_id=42`.
-fn has_pair(line: &str, key: &str, content: Content) -> bool {
-    !values_of(key, line, content).is_empty()
-}
-
 /// Returns whether the line may be a statement above the rows of an SQL script, which is skipped.
 ///
 /// A line that the caller wants to read is not: one with an id, such as `DELETE /users/ID` in a log,
@@ -325,7 +330,16 @@ fn unselected(head: &[Line], options: &Options) -> Result<Option<Structure>, Err
     if head.iter().any(|line| begins_object(&line.text) || line.text.len() > MAX_LINE_BYTES) {
         return Ok(None);
     }
-    Ok(only_column(head, options)?.map(|column| table(column, head, options)))
+
+    let column = match only_column(head, options) {
+        Err(error @ Error::Column { has_header: true, .. }) => {
+            let usual = named_column(head, options.content.usual_name(), options).or(Err(error))?;
+            check_cells(&usual, head, options)?;
+            Some(usual)
+        }
+        only => only?,
+    };
+    Ok(column.map(|column| table(column, head, options)))
 }
 
 /// Whether the line is a list of ids of about the same length, as from SQL's `IN (…)` or `echo`.
@@ -424,6 +438,7 @@ fn json(head: &mut Head<'_, '_>, first: &str, options: &Options) -> Result<Struc
     }
     let mut json = Json::new(choice, options.content);
     json.counts_items = start.values > 1;
+    json.is_exact = options.is_exact;
     Ok(Structure::Document(json.into()))
 }
 
@@ -447,6 +462,7 @@ impl Trial {
     fn of<'a>(lines: impl IntoIterator<Item = &'a str>, choice: Choice, is_preview: bool) -> Self {
         let mut json = Json::new(choice, Content::Names);
         json.is_preview = is_preview;
+        json.is_exact = true;
 
         let mut records = VecDeque::new();
         let mut values = 0;
@@ -469,7 +485,8 @@ fn is_dump(head: &mut Head<'_, '_>, selection: Option<&str>) -> Result<bool, Err
         match head.first(index + 1)?.get(index) {
             Some(line) if sql::is_statement(&line.text) => return Ok(true),
             // A script may empty hundreds of tables first, or begin with a long comment.
-            Some(line) if is_preamble(&line.text, selection) || line.text.starts_with("-- ") => {}
+            Some(line) if is_preamble(&line.text, selection) => {}
+            Some(line) if line.text.trim_start().starts_with("-- ") => {}
             Some(line) if !looks_like_id(bare(&line.text).text) => other_lines += 1,
             _ => break,
         }
@@ -482,7 +499,12 @@ fn is_dump(head: &mut Head<'_, '_>, selection: Option<&str>) -> Result<bool, Err
 fn erase_client_messages(head: &mut Head<'_, '_>) {
     let above = head.lines.last().map_or(0, |statement| statement.number);
     for (line, _) in head.text.held.split_mut(|&byte| byte == b'\n').zip(1..above) {
-        if sql::is_client_message(&String::from_utf8_lossy(unmarked(line))) {
+        let text = String::from_utf8_lossy(unmarked(line));
+        // A row such as `(7, '5% off')` looks like a prompt, so leave all from the first rows on.
+        if sql::may_begin_rows(&text) {
+            break;
+        }
+        if sql::is_client_message(&text) {
             line.fill(b' ');
         }
     }

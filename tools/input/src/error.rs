@@ -14,8 +14,8 @@ pub const MAX_ID_BYTES: usize = 256;
 /// of ids, this is also the limit for a name.
 pub const MAX_LINE_BYTES: usize = 1 << 20;
 
-/// Number of lines in which a header is searched.
-pub(crate) const HEADER_LINES: usize = 1_000;
+/// Number of lines in which a header is searched: 1,000 above it, and the header itself.
+pub(crate) const HEADER_LINES: usize = 1_001;
 
 /// Why an input cannot be read at all.
 #[derive(Debug, thiserror::Error)]
@@ -183,6 +183,24 @@ pub enum Fault {
     /// The row is a second header with other columns, as where different files were concatenated.
     #[error("a second header with other columns, so the rows below it may be read wrongly")]
     OtherHeader,
+    /// A line has the selected key only under this path, as in `{"user": {"id": 7}}` for the key `id`.
+    #[error("the key is ambiguous here, because it is only under the path {}", excerpt(.0))]
+    OtherPath(String),
+    /// A line has the selected key with a value, in a notation that the reader does not know.
+    #[error("has the key with a value, but not as key=value, key: value or JSON")]
+    UnreadKey,
+    /// The value is binary data of MongoDB, and is not 16 bytes in base 64.
+    #[error("binary data that is not a UUID")]
+    NoUuid,
+    /// The value is binary data of MongoDB, whose subtype does not define the order of a UUID's bytes.
+    /// [`Options::exact`](crate::Options::exact) reads them in the stored order.
+    #[error("the byte order of this UUID is ambiguous, because its subtype is not 04")]
+    ByteOrder,
+    /// The input has both standard and legacy UUIDs of MongoDB, whose byte orders may differ.
+    #[error(
+        "the subtype of this UUID differs from that of the first; export each subtype on its own"
+    )]
+    MixedByteOrders,
 }
 
 fn no_column(wanted: Option<&str>, found: &[String], has_header: bool) -> String {

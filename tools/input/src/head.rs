@@ -5,7 +5,7 @@ use crate::cells::Separator;
 use crate::duckdb::is_row_of_types;
 use crate::error::{Error, MAX_LINE_BYTES};
 use crate::options::Content;
-use crate::text::{Text, unmarked};
+use crate::text::{Text, colourless, unmarked};
 use crate::time::looks_like_time;
 use crate::words::{is_comment, is_decoration, is_rule, is_single};
 use crate::wrapper::bare;
@@ -65,6 +65,9 @@ impl<'t, 'a> Head<'t, 'a> {
             // Later code recognises a truncated line by its length. Removing byte-order marks may
             // have shortened the line, so pad it to its original length.
             let mut text = String::from_utf8_lossy(unmarked(bytes)).into_owned();
+            if self.content != Content::Names && text.contains('\x1b') {
+                text = colourless(&text);
+            }
             if bytes.len() > MAX_LINE_BYTES {
                 text += &" ".repeat(bytes.len().saturating_sub(text.len()));
             }

@@ -2,10 +2,11 @@
 
 use idgen_core::text::Form;
 
+use crate::binary::Binary;
 use crate::error::{Error, Fault, MAX_ID_BYTES};
 use crate::options::Content;
-use crate::path::{Choice, Position};
-use crate::record::{Record, Sink, Value};
+use crate::path::{Choice, Position, Role};
+use crate::record::{Invalid, Record, Sink, Value};
 use crate::tokens::{Token, Tokens};
 
 const MAX_DEPTH: usize = 128;
@@ -36,10 +37,23 @@ pub(crate) struct Json {
     pub(crate) has_failed: bool,
     /// Whether the stream only helps to choose a path, and gives no values.
     pub(crate) is_preview: bool,
-    /// Whether letter case does not matter in the path, as for the pairs of a log.
-    pub(crate) ignores_case: bool,
+    /// See [`Options::exact`](crate::Options::exact).
+    pub(crate) is_exact: bool,
     /// The number of outermost objects and arrays so far.
     pub(crate) documents: u64,
+    binary: Option<Binary>,
+    /// Whether the first binary value had the subtype of a standard UUID.
+    has_standard_uuids: Option<bool>,
+    substitute: Option<Substitute>,
+}
+
+/// A value under another spelling of the chosen path. It waits for the end of its object, which may
+/// have the chosen spelling too.
+#[derive(Debug)]
+struct Substitute {
+    path_len: usize,
+    lines: u64,
+    value: Result<Value, Invalid>,
 }
 
 /// An object or an array that has not ended yet.
@@ -97,6 +111,23 @@ impl Json {
         }
     }
 
+    /// Reads the object with which a text begins, and returns its length. Returns `None` if it is not
+    /// valid, and the sink may then have received some of its values.
+    pub(crate) fn feed_object(&mut self, text: &[u8], sink: &mut dyn Sink) -> Option<usize> {
+        let mut rest = text;
+        while let Some(token) = self.tokens.next(&mut rest)
+            && self.token(token, sink).is_ok()
+        {
+            if self.open.is_empty() {
+                return Some(text.len() - rest.len());
+            }
+        }
+
+        self.has_failed = true;
+        self.end(sink);
+        None
+    }
+
     /// Ends the stream. Another stream may follow.
     pub(crate) fn end(&mut self, sink: &mut dyn Sink) {
         self.feed(b"\n", sink);
@@ -109,6 +140,8 @@ impl Json {
         self.path.clear();
         self.expected = Expected::Value;
         self.has_failed = false;
+        self.binary = None;
+        self.substitute = None;
     }
 
     fn fail(&mut self, reason: &'static str, sink: &mut dyn Sink) {
@@ -183,6 +216,9 @@ impl Json {
     fn key(&mut self) -> Expected {
         self.path.truncate(self.open.last().map_or(0, |object| object.path_len));
         let key = &self.tokens.text[..self.tokens.text.len().min(MAX_ID_BYTES)];
+        if key == b"$binary" {
+            self.binary = Some(Binary::new(self.open.len()));
+        }
         if !TYPE_KEYS.contains(&key) {
             self.path.push(b'.');
             self.path.extend_from_slice(key);
@@ -200,10 +236,22 @@ impl Json {
     /// If an object on the wanted path ends without having produced a record, this reports an
     /// invalid record. An example is `{"order": {}}` when the path is `order.id`.
     fn close(&mut self, sink: &mut dyn Sink) {
+        if self.binary.as_ref().is_some_and(|binary| binary.depth == self.open.len()) {
+            self.close_binary(sink);
+        }
+
         let Some(container) = self.open.pop() else { return };
         self.path.truncate(container.path_len);
-        if container.closer != b'}' || container.records < self.records {
+        if container.closer != b'}' {
             return;
+        }
+
+        let substitute = self.substitute.take_if(|held| container.path_len < held.path_len);
+        if container.records < self.records {
+            return;
+        }
+        if let Some(Substitute { lines, value, .. }) = substitute {
+            return sink.record(Record { number: self.next_number(lines), value });
         }
 
         let below = self.choice.path.as_bytes().strip_prefix(self.path());
@@ -214,14 +262,44 @@ impl Json {
         }
     }
 
+    /// Ends an object of MongoDB's binary data, which counts as one scalar at the object's path.
+    #[cold]
+    fn close_binary(&mut self, sink: &mut dyn Sink) {
+        let Some(binary) = self.binary.take() else { return };
+        self.path.truncate(self.open.last().map_or(0, |object| object.path_len));
+
+        let is_wanted = self.role() != Role::Other;
+        // No single byte order is right for two subtypes.
+        let is_mixed = is_wanted
+            && *self.has_standard_uuids.get_or_insert(binary.is_uuid) != binary.is_uuid
+            && self.is_exact;
+
+        match if is_mixed { Err(Fault::MixedByteOrders) } else { binary.uuid(self.is_exact) } {
+            Ok(uuid) => {
+                self.tokens.text = uuid;
+                self.scalar(true, sink);
+            }
+            Err(fault) if is_wanted => {
+                let number = self.next_number(self.tokens.lines);
+                sink.record(Record::invalid(number, &binary.base64, fault));
+            }
+            Err(_) => {}
+        }
+    }
+
     fn scalar(&mut self, is_quoted: bool, sink: &mut dyn Sink) {
+        if let Some(binary) = &mut self.binary {
+            binary.see(&self.path, &self.tokens.text);
+        }
         match (&*self.choice.path, self.path()) {
             ("id", b"scheme") => self.scheme.clone_from(&self.tokens.text),
             ("id", b"form") => self.form = String::from_utf8_lossy(&self.tokens.text).parse().ok(),
             _ => {}
         }
-        if !self.is_value() {
-            return;
+        match self.role() {
+            Role::Value => {}
+            Role::Substitute => return self.hold_substitute(is_quoted),
+            Role::Other => return,
         }
 
         // Nested arrays such as `[[1, "a"], [2, "b"]]` are read as a table, with one inner array
@@ -233,34 +311,54 @@ impl Json {
         let text = &*self.tokens.text;
         if is_further_cell {
             sink.record(Record::invalid(number, text, Fault::Several));
-        } else if !is_quoted && matches!(text, b"null" | b"None") {
+        } else if self.is_null(is_quoted) {
             sink.record(Record::invalid(number, text, Fault::Empty));
         } else if !str::from_utf8(text).is_ok_and(|text| sink.take_plain(number, text, self.form)) {
-            let is_named = (1..=MAX_ID_BYTES).contains(&self.scheme.len());
-            let scheme = is_named.then(|| String::from_utf8_lossy(&self.scheme).into_owned());
-            let value = Value::read(text, self.content).map(|value| Value {
-                scheme: scheme.or(value.scheme),
-                form: value.form.or(self.form),
-                ..value
-            });
-            sink.record(Record { number, value });
+            sink.record(Record { number, value: self.value() });
         }
     }
 
-    /// Returns whether the current scalar is at the chosen path, or in an array without any key.
-    fn is_value(&mut self) -> bool {
+    #[cold]
+    fn hold_substitute(&mut self, is_quoted: bool) {
+        let text = &*self.tokens.text;
+        let value = match self.substitute {
+            Some(_) => Err(Invalid::new(text, Fault::Several)),
+            None if self.is_null(is_quoted) => Err(Invalid::new(text, Fault::Empty)),
+            None => self.value(),
+        };
+        let lines = self.tokens.lines;
+        self.substitute = Some(Substitute { path_len: self.path.len(), lines, value });
+    }
+
+    fn is_null(&self, is_quoted: bool) -> bool {
+        !is_quoted && matches!(&*self.tokens.text, b"null" | b"None")
+    }
+
+    /// Returns the current scalar, with the scheme and the form that its object names.
+    fn value(&self) -> Result<Value, Invalid> {
+        let is_named = (1..=MAX_ID_BYTES).contains(&self.scheme.len());
+        let scheme = is_named.then(|| String::from_utf8_lossy(&self.scheme).into_owned());
+        Value::read(&self.tokens.text, self.content).map(|value| Value {
+            scheme: scheme.or(value.scheme),
+            form: value.form.or(self.form),
+            ..value
+        })
+    }
+
+    /// Returns the role of the current scalar. In an array without any key, each scalar is a value.
+    #[inline]
+    fn role(&mut self) -> Role {
         let (Some(path), Some(container)) = (self.path.get(1..), self.open.last()) else {
-            return true;
+            return Role::Value;
         };
         let &Container { is_listed, has_listed_object, .. } = container;
         let position = Position { path, has_listed_object, is_listed };
 
         if self.is_preview {
             self.choice.preview(position);
-            return false;
+            return Role::Other;
         }
-        self.choice.accepts(position)
-            || (self.ignores_case && path.eq_ignore_ascii_case(self.choice.path.as_bytes()))
+        self.choice.role(position)
     }
 
     fn next_number(&mut self, lines_before: u64) -> u64 {

@@ -35,6 +35,7 @@
 pub struct Readme;
 
 mod bars;
+mod binary;
 mod cells;
 mod column;
 #[cfg(feature = "compressed")]
@@ -44,6 +45,7 @@ mod doubt;
 mod duckdb;
 mod encoding;
 mod error;
+mod guard;
 mod head;
 mod header;
 mod json;

@@ -8,8 +8,10 @@ use crate::cells::Separator;
 use crate::doubt::{Doubt, Origin};
 use crate::encoding::lossy;
 use crate::error::{Error, Fault, MAX_LINE_BYTES};
+use crate::guard;
 use crate::json::{Json, begins_object};
 use crate::log;
+use crate::name::Key;
 use crate::options::{Content, Options};
 use crate::path::Choice;
 use crate::record::{Record, Sink, Value, fault_of_name};
@@ -69,7 +71,7 @@ pub(crate) enum Kind {
     Objects,
     /// Log lines, of which some contain `key` with a value. `is_found` tells whether any line did
     /// so far.
-    Log { key: String, is_found: bool },
+    Log { key: Key, is_found: bool },
     /// Log lines, of which most begin with a time.
     Stamped,
 }
@@ -78,7 +80,7 @@ impl Lines {
     /// Creates a reader of lines. `choice` says where the values are in JSON objects.
     pub(crate) fn new(kind: Kind, choice: Choice, options: &Options) -> Self {
         let mut json = Json::new(choice, options.content);
-        json.ignores_case = matches!(kind, Kind::Log { .. });
+        json.is_exact = options.is_exact;
         Self {
             has_rows: options.has_rows && matches!(kind, Kind::Ids | Kind::Names),
             kind,
@@ -118,7 +120,7 @@ impl Lines {
     pub(crate) fn end(&self) -> Result<(), Error> {
         match &self.kind {
             Kind::Log { key, is_found: false } => {
-                Err(Error::Key { wanted: key.clone(), found: Vec::new() })
+                Err(Error::Key { wanted: key.written.clone(), found: Vec::new() })
             }
             _ => self.json.choice.check_found(),
         }
@@ -127,10 +129,11 @@ impl Lines {
     pub(crate) fn line(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) {
         let text = lossy(line);
         let outcome = self.outcome(line, &text);
-        if self.has_rows && outcome == Some(Outcome::Skipped(Skip::Decoration)) {
-            sink.row_start(line);
-        } else if self.has_rows {
-            sink.row_start(&Separator::NONE.row_start(line, 1));
+        if self.has_rows {
+            // A comment gets no new cell, but it needs quotes like any other text in CSV.
+            let start = Separator::NONE.row_start(line, 1);
+            let is_comment = outcome == Some(Outcome::Skipped(Skip::Decoration));
+            sink.row_start(&start[..start.len() - usize::from(is_comment)]);
         }
 
         let unit = Unit::line(number, line);
@@ -140,11 +143,14 @@ impl Lines {
 
         match &mut self.kind {
             Kind::Log { key, is_found } => {
-                match log::read(number, &text, key, self.content, &mut self.json, sink) {
-                    true => *is_found = true,
-                    false => unit.report(Outcome::Skipped(Skip::WithoutKey), self.content, sink),
+                if log::read(number, &text, key, self.content, &mut self.json, sink) {
+                    *is_found = true;
+                    return;
                 }
-                return;
+
+                let outcome = guard::skip_or_refuse(&text, key, Skip::WithoutKey);
+                *is_found |= matches!(outcome, Outcome::Invalid(_));
+                return unit.report(outcome, self.content, sink);
             }
             _ if begins_object(&text) => self.object(number, line),
             Kind::Ids if self.content == Content::Times => {
@@ -251,6 +257,7 @@ impl Lines {
             && id.text.len() < line.len()
             && (self.content == Content::Times || id.text.chars().all(is_word_char))
             && !line.contains('\\')
+            && !line.contains("$binary")
             // Whether a part of a link is an id depends on that part.
             && (!(before.contains('/') || id.is_from_link) || begins_object(line))
             && line.rfind(&id.text) == Some(before.len())

@@ -2,82 +2,124 @@
 
 use std::collections::VecDeque;
 
-use crate::error::Fault;
+use crate::error::{Fault, MAX_ID_BYTES};
 use crate::json::Json;
-use crate::name::is_same_name;
+use crate::name::{Key, Mention, mentions};
 use crate::number::{decimal, is_digits};
 use crate::options::Content;
-use crate::record::{Record, Sink, deliver};
+use crate::record::{Record, Sink, Value, deliver};
 use crate::time::leading_time;
 use crate::words::is_word_char;
 
 const QUOTES: [char; 3] = ['"', '\'', '\\'];
 
+/// Only this much text after a separator is examined. It is ample for an id or a time, and keeps the
+/// work proportional to the length of a line that has the key many times.
+const ID_WINDOW_BYTES: usize = 2 * MAX_ID_BYTES;
+const TIME_WINDOW_BYTES: usize = 128;
+
 /// Passes the key's value to the sink, and returns whether the line has such a value.
 ///
-/// If the line ends with a JSON object, that part is parsed as JSON. A plain text search for the
-/// key `id` would wrongly match the nested key in `{"user": {"id": 7}}`.
+/// The objects in the line are parsed as JSON. A plain text search for the key `id` would wrongly match
+/// the nested key in `{"user": {"id": 7}}`.
 pub(crate) fn read(
     number: u64,
     line: &str,
-    key: &str,
+    key: &Key,
     content: Content,
     json: &mut Json,
     sink: &mut dyn Sink,
 ) -> bool {
-    let mut pairs = line;
+    let mut pairs = Pairs::new(key, content);
     let mut records = VecDeque::new();
-    if let Some(at) = line.find("{\"")
-        && line.trim_end().ends_with('}')
-    {
-        json.feed(&line.as_bytes()[at..], &mut records);
-        let is_object = json.is_complete();
-        json.end(&mut records);
-        records.retain(|record| is_object && !lacks_key(record));
-        pairs = if is_object { &line[..at] } else { line };
+    let mut objects_with_key = 0;
+
+    let mut rest = line;
+    while let Some(at) = start_of_object(rest) {
+        let mut found = VecDeque::new();
+        let Some(length) = json.feed_object(&rest.as_bytes()[at..], &mut found) else { break };
+        found.retain(|record| !lacks_key(record));
+        objects_with_key += usize::from(!found.is_empty());
+        records.append(&mut found);
+
+        pairs.add_all(&rest[..at]);
+        rest = &rest[at + length..];
+    }
+    pairs.add_all(rest);
+
+    // A string of an object may have pairs too, as in `{"message": "paid id=7"}`.
+    if rest.len() < line.len() && records.is_empty() && pairs.values().is_empty() {
+        let in_strings =
+            mentions(line, &key.path).filter(|key| !key.after.starts_with(['"', '\'']));
+        in_strings.for_each(|mention| pairs.add(mention));
     }
 
-    let mut values = values_of(key, pairs, content);
-    values.dedup();
-    match (&*values, records.is_empty()) {
-        ([], true) => return false,
-        ([], false) => {
-            records.into_iter().for_each(|record| sink.record(Record { number, ..record }))
+    match (pairs.values(), objects_with_key) {
+        ([], 0) => return false,
+        ([value], 0) => deliver(number, value.as_bytes(), content, sink),
+        ([], 1) => records.into_iter().for_each(|record| sink.record(Record { number, ..record })),
+        (values, _) => {
+            let of_pairs = values.iter().map(|value| Value::read(value.as_bytes(), content));
+            let mut all = of_pairs.chain(records.into_iter().map(|record| record.value));
+            match all.next().filter(|first| all.all(|other| other == *first)) {
+                Some(value) => sink.record(Record { number, value }),
+                None => sink.record(Record::invalid(number, line.as_bytes(), Fault::Several)),
+            }
         }
-        ([value], true) => deliver(number, value.as_bytes(), content, sink),
-        _ => sink.record(Record::invalid(number, line.as_bytes(), Fault::Several)),
     }
     true
 }
 
-fn lacks_key(record: &Record) -> bool {
-    matches!(&record.value, Err(invalid) if matches!(invalid.fault, Fault::NoKey(_)))
+/// Whether the line has the key with a value, as in `order_id=42`.
+pub(crate) fn has_pair(line: &str, key: &Key, content: Content) -> bool {
+    let mut pairs = Pairs::new(key, content);
+    pairs.add_all(line);
+    !pairs.values().is_empty()
 }
 
-/// The values of a key in a line: `key=value`, `key: value`, `"key": "value"` or `key | value`.
-pub(crate) fn values_of<'a>(key: &str, line: &'a str, content: Content) -> Vec<&'a str> {
-    let mut values = Vec::new();
-    for (at, _) in line.to_ascii_lowercase().match_indices(&key.to_ascii_lowercase()) {
-        if !line[..at].ends_with(is_key_char) {
-            push_values(&line[at + key.len()..], content, &mut values);
-        }
+/// Collects the values of a key in a line: `key=value`, `key: value`, `"key": "value"` or `key | value`.
+struct Pairs<'a> {
+    key: &'a Key,
+    content: Content,
+    /// The first different values of the key as the caller spells it, in any letter case.
+    exact: Vec<&'a str>,
+    /// The same for other spellings. The services that write to one log may disagree about them.
+    respelled: Vec<&'a str>,
+}
+
+impl<'a> Pairs<'a> {
+    fn new(key: &'a Key, content: Content) -> Self {
+        Self { key, content, exact: Vec::new(), respelled: Vec::new() }
     }
 
-    // The services that write to one log may spell the key differently: `request_id`, `requestId`.
-    if values.is_empty() {
-        let initial = key.bytes().next().map(|byte| byte.to_ascii_lowercase());
-        let mut end = 0;
-        for piece in line.split_inclusive(|next| !is_key_char(next)) {
-            let word = piece.trim_end_matches(|last| !is_key_char(last));
-            if word.bytes().next().map(|byte| byte.to_ascii_lowercase()) == initial
-                && is_same_name(word, key)
-            {
-                push_values(&line[end + word.len()..], content, &mut values);
-            }
-            end += piece.len();
+    fn values(&self) -> &[&'a str] {
+        if self.exact.is_empty() { &self.respelled } else { &self.exact }
+    }
+
+    fn add_all(&mut self, text: &'a str) {
+        mentions(text, &self.key.path).for_each(|mention| self.add(mention));
+    }
+
+    fn add(&mut self, mention: Mention<'a>) {
+        let is_exact = mention.word.eq_ignore_ascii_case(&self.key.path);
+        let values = if is_exact { &mut self.exact } else { &mut self.respelled };
+
+        let is_invalid = values.len() > 1 || values.iter().any(|value| value.len() > MAX_ID_BYTES);
+        if !is_invalid && !mention.is_nested() {
+            push_values(mention.after, self.content, values);
+            values.dedup();
         }
     }
-    values
+}
+
+/// Returns the offset of the first brace that a quoted key follows.
+fn start_of_object(text: &str) -> Option<usize> {
+    let has_key = |&at: &usize| text[at + 1..].trim_start().starts_with(['"', '\'']);
+    memchr::memchr_iter(b'{', text.as_bytes()).find(has_key)
+}
+
+fn lacks_key(record: &Record) -> bool {
+    matches!(&record.value, Err(invalid) if matches!(invalid.fault, Fault::NoKey(_)))
 }
 
 fn is_key_char(character: char) -> bool {
@@ -87,6 +129,9 @@ fn is_key_char(character: char) -> bool {
 /// Adds the value that follows a key. If it begins a list, adds the second item too.
 fn push_values<'a>(after_key: &'a str, content: Content, values: &mut Vec<&'a str>) {
     let Some(rest) = after_separator(after_key) else { return };
+    let window = if content == Content::Times { TIME_WINDOW_BYTES } else { ID_WINDOW_BYTES };
+    let rest = &rest[..rest.floor_char_boundary(window)];
+
     let Some(value) = leading_value(rest, content) else { return };
     values.push(value);
 
@@ -111,10 +156,11 @@ fn second_item<'a>(first: &str, after_first: &'a str) -> Option<&'a str> {
     (!is_key && (is_adjacent_number || is_alike)).then_some(item)
 }
 
-/// Skips the `=`, `:` or `|` that follows a key. Returns `None` if there is none.
+/// Skips the `=`, `=>`, `:` or `|` that follows a key. Returns `None` if there is none.
 fn after_separator(after_key: &str) -> Option<&str> {
     let rest = after_key.trim_start_matches(QUOTES).trim_start();
     match rest.strip_prefix('=') {
+        Some(value) if value.starts_with('>') => Some(value[1..].trim_start()),
         // In `id= next=1`, the id is empty.
         Some(value) if !after_key.starts_with(' ') => Some(value),
         _ => rest.strip_prefix([':', '=', '|']).map(str::trim_start),

@@ -75,7 +75,7 @@ impl Options {
     }
 
     /// Reads times as text, from the same structures as ids. A time may have blanks and commas in
-    /// it. For JSON and SQL dumps, the default key or column is `time`.
+    /// it. The default key or column is `time`.
     ///
     /// # Example
     /// ```
@@ -161,7 +161,8 @@ impl Options {
     }
 
     /// Declares that each name is exactly as it is written, even if it raises a
-    /// [`Doubt`](crate::Doubt).
+    /// [`Doubt`](crate::Doubt). The bytes of a legacy UUID from MongoDB are then read in their
+    /// stored order.
     #[must_use]
     pub fn exact(self) -> Self {
         Self { is_exact: true, ..self }

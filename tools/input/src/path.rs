@@ -4,7 +4,7 @@
 //! Arrays add nothing to a path, so `id` matches both in `{"id": 1}` and in `[{"id": 1}]`.
 
 use crate::error::Error;
-use crate::name::is_same_name;
+use crate::name::{Fit, Key, is_same_name, last_part};
 
 /// The paths to try if the caller selects no key. `id_str` comes first, because an `id` that is a
 /// JSON number may have been rounded. The paths with a dot are where web services usually put a list
@@ -26,9 +26,17 @@ const USUAL_PATHS: [&str; 10] = [
 const LISTED_PATHS: usize = 31;
 
 /// The ranks of the paths that fit a key. The smallest rank wins.
-const EXACT: usize = 0;
-const SAME_NAME: usize = 1;
-const LAST_PART: usize = 2;
+const EXACT: usize = Fit::Exact as usize;
+const NESTED: usize = Fit::Nested as usize;
+
+/// What a scalar is to the caller.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    Value,
+    /// Its path is the chosen one in another spelling. It is a value if its object has no other.
+    Substitute,
+    Other,
+}
 
 /// Where a scalar is.
 #[derive(Clone, Copy, Debug)]
@@ -43,7 +51,7 @@ pub(crate) struct Position<'a> {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Choice {
     /// The key that the caller selects.
-    key: Option<String>,
+    key: Option<Key>,
     /// The chosen path. Until one is found, it is the name for messages.
     pub(crate) path: String,
     rank: Option<usize>,
@@ -62,12 +70,12 @@ pub(crate) struct Choice {
 impl Choice {
     /// Creates a choice for the caller's key, or for the usual paths of ids.
     pub(crate) fn new(key: Option<&str>) -> Self {
-        Self { key: key.map(Into::into), path: key.unwrap_or("id").into(), ..Self::default() }
+        Self { key: key.map(Key::new), path: key.unwrap_or("id").into(), ..Self::default() }
     }
 
     /// Creates a choice that is already made.
-    pub(crate) fn fixed(path: &str) -> Self {
-        Self { rank: Some(EXACT), ..Self::new(Some(path)) }
+    pub(crate) fn fixed(key: &str) -> Self {
+        Self { rank: Some(EXACT), path: Key::new(key).path, ..Self::new(Some(key)) }
     }
 
     fn is_made(&self) -> bool {
@@ -94,17 +102,35 @@ impl Choice {
         }
     }
 
-    /// Returns whether the scalar is a value. If it is not, checks whether its path is a rival.
+    /// Returns the role of a scalar. If it has none, checks whether its path is a rival.
     #[inline]
-    pub(crate) fn accepts(&mut self, position: Position<'_>) -> bool {
+    pub(crate) fn role(&mut self, position: Position<'_>) -> Role {
         match self.rank {
-            Some(_) if position.path == self.path.as_bytes() => return true,
+            Some(_) if position.path == self.path.as_bytes() => return Role::Value,
+            Some(_) if self.is_substitute(position.path) => return Role::Substitute,
             Some(EXACT) if self.key.is_some() => {}
             Some(_) if !self.may_be_rival(position) => {}
             Some(_) => self.compare(position),
-            None => return self.search(position),
+            None => return if self.search(position) { Role::Value } else { Role::Other },
         }
-        false
+        Role::Other
+    }
+
+    /// Whether the path is the chosen one in another spelling, and no rival of it.
+    #[inline]
+    fn is_substitute(&self, path: &[u8]) -> bool {
+        // Comparing the first and the last letter rules out most paths.
+        let chosen = self.path.as_bytes();
+        let ends = |path: &[u8]| Some([path.first()? | 0x20, path.last()? | 0x20]);
+        if ends(path) != ends(chosen) || (self.key.is_some() && self.rank != Some(EXACT)) {
+            return false;
+        }
+
+        // A document of MongoDB often has an `id` of its own beside `_id`.
+        let is_private = |path: &str| last_part(path).starts_with('_');
+        str::from_utf8(path).is_ok_and(|path| {
+            is_same_name(path, &self.path) && is_private(path) == is_private(&self.path)
+        })
     }
 
     /// Fails if a second path fits.
@@ -157,7 +183,7 @@ impl Choice {
     #[inline]
     fn may_be_rival(&self, position: Position<'_>) -> bool {
         let last = position.path.last().copied().unwrap_or_default();
-        match self.key.as_ref().and_then(|key| key.as_bytes().last()) {
+        match self.key.as_ref().and_then(|key| key.written.as_bytes().last()) {
             Some(own) if own.is_ascii_alphanumeric() && last.is_ascii_alphanumeric() => {
                 own.eq_ignore_ascii_case(&last)
             }
@@ -202,14 +228,7 @@ impl Choice {
             return Some(2 * usual + usize::from(USUAL_PATHS[usual] != path));
         };
 
-        let whole = key.replace("[]", "");
-        let whole = whole.trim_start_matches(['$', '.']);
-        let last_part = path.rsplit('.').next().unwrap_or_default();
-        match path {
-            _ if path == whole || path == key => Some(EXACT),
-            _ if is_same_name(path, whole) => Some(SAME_NAME),
-            _ => is_same_name(last_part, key).then_some(LAST_PART),
-        }
+        key.fit(path).map(|fit| fit as usize)
     }
 
     fn list(&mut self, path: &str) {
@@ -220,9 +239,10 @@ impl Choice {
 
     fn ambiguity(&self, other: &str) -> Error {
         // A leading dot selects a key of the outermost object, and no nested one.
-        let is_hidden = self.rank == Some(LAST_PART) && self.key.as_deref() == Some(other);
+        let key = self.key.as_ref().map(|key| &*key.written);
+        let is_hidden = self.rank == Some(NESTED) && key == Some(other);
         let other = if is_hidden { format!(".{other}") } else { other.into() };
-        let wanted = self.key.clone().unwrap_or("id".into());
+        let wanted = key.unwrap_or("id").into();
         Error::SeveralKeys { wanted, found: vec![self.path.clone(), other] }
     }
 }

@@ -10,7 +10,7 @@ use crate::detect::{Structure, structure};
 use crate::error::{Error, Fault, MAX_LINE_BYTES};
 use crate::options::Options;
 use crate::record::{Record, Sink};
-use crate::text::{Counted, Text, unmarked};
+use crate::text::{Counted, PIECE_BYTES, Text, unmarked};
 
 /// Reads the records of an input. Use it as an iterator, or call [`read`](Self::read). See
 /// [the crate](crate) for an example.
@@ -127,10 +127,14 @@ impl<'a> Reader<'a> {
             if self.is_done && held.last().is_some_and(|&last| last != b'\n') {
                 held.push(b'\n');
             }
-            let used = self.lines(&held, sink);
+
+            // The preview may have buffered a million empty lines, and the caller keeps a row for each.
+            let end = held.len().min(self.searched + PIECE_BYTES);
+            self.is_done &= end == held.len();
+            let used = self.lines(&held[..end], sink);
             held.drain(..used);
+            self.searched = end - used;
         }
-        self.searched = held.len();
         self.text.held = held;
 
         self.check().inspect_err(|_| self.is_done = true)?;
@@ -149,7 +153,7 @@ impl<'a> Reader<'a> {
         // Validating UTF-8 for all lines at once is faster than line by line.
         let has_fast_path = match &self.structure {
             Structure::Lines(lines) => !lines.has_rows,
-            Structure::Table(table) => table.has_fast_path(),
+            Structure::Table(table) => table.is_delimited(),
             Structure::Document(_) | Structure::Dump(_) => false,
         };
         let text = if has_fast_path { str::from_utf8(&held[..complete]).unwrap_or("") } else { "" };

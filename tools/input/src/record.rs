@@ -10,6 +10,7 @@ use crate::error::{Fault, MAX_ID_BYTES, MAX_LINE_BYTES};
 use crate::number::is_scientific;
 use crate::options::Content;
 use crate::skip::Skip;
+use crate::text::colourless;
 use crate::words::is_null;
 use crate::wrapper::{Bare, bare, is_plain, unwrapped, verbatim};
 
@@ -142,7 +143,13 @@ impl Value {
         let fault = match (str::from_utf8(bytes), content) {
             _ if bytes.len() > MAX_LINE_BYTES => Fault::LongLine,
             _ if bytes.contains(&0) => Fault::ZeroBytes,
-            (Ok(text), Content::Ids | Content::Texts | Content::Times) => return id(text),
+            (Ok(text), Content::Ids | Content::Texts | Content::Times) => {
+                // A table that is written back has kept its colour codes.
+                return id(text).or_else(|invalid| match invalid.fault {
+                    Fault::Control => id(&colourless(text)),
+                    _ => Err(invalid),
+                });
+            }
             (Ok(""), Content::Names) => Fault::Empty,
             (Ok(text), Content::Names) if !text.contains(char::REPLACEMENT_CHARACTER) => {
                 return Ok(Self {
@@ -159,7 +166,7 @@ impl Value {
 }
 
 impl Invalid {
-    fn new(bytes: &[u8], fault: Fault) -> Self {
+    pub(crate) fn new(bytes: &[u8], fault: Fault) -> Self {
         let bytes = bytes.trim_ascii();
         let start = &bytes[..bytes.len().min(4 * (EXCERPT_CHARS + 1))];
         Self { found: excerpt(&String::from_utf8_lossy(start)), fault }

@@ -11,7 +11,7 @@ use crate::encoding::{Encoding, MARK, check_is_text, decoded};
 use crate::error::{Error, MAX_LINE_BYTES};
 
 /// Number of bytes that are read at once. It is small enough for the CPU cache.
-const PIECE_BYTES: usize = 1 << 17;
+pub(crate) const PIECE_BYTES: usize = 1 << 17;
 
 const ESCAPE: u8 = 0x1B;
 
@@ -47,6 +47,32 @@ pub(crate) fn unmarked(mut line: &[u8]) -> &[u8] {
         line = rest;
     }
     line
+}
+
+/// Returns the text without a terminal's colour codes.
+pub(crate) fn colourless(text: &str) -> String {
+    let mut code = Vec::new();
+    let mut plain = Vec::new();
+    append_colourless(text.as_bytes(), &mut code, &mut plain);
+    plain.append(&mut code);
+    String::from_utf8_lossy(&plain).into_owned()
+}
+
+/// Appends the bytes that are not part of a colour code. `code` has the start of a code whose end has
+/// not arrived.
+fn append_colourless(bytes: &[u8], code: &mut Vec<u8>, plain: &mut Vec<u8>) {
+    for &byte in bytes {
+        // Match `ESC [`, numeric parameters, and a final `m` or `K`. If the match fails, the part that
+        // has matched so far goes back into the text.
+        match (code.len(), byte) {
+            (2.., b'm' | b'K') => code.clear(),
+            (1, b'[') | (2..64, b'0'..=b'9' | b';' | b':') => code.push(byte),
+            _ => {
+                plain.append(code);
+                if byte == ESCAPE { code.push(byte) } else { plain.push(byte) }
+            }
+        }
+    }
 }
 
 /// Counts the bytes that a source returns, for progress reports.
@@ -158,18 +184,8 @@ impl<'a> Text<'a> {
             return;
         }
 
-        for byte in self.held.split_off(start) {
-            // Match `ESC [`, numeric parameters, and a final `m` or `K`. `code` holds the part that
-            // has matched so far. If the match fails, that part goes back into the text.
-            match (code.len(), byte) {
-                (2.., b'm' | b'K') => code.clear(),
-                (1, b'[') | (2..64, b'0'..=b'9' | b';' | b':') => code.push(byte),
-                _ => {
-                    self.held.append(code);
-                    if byte == ESCAPE { code.push(byte) } else { self.held.push(byte) }
-                }
-            }
-        }
+        let coloured = self.held.split_off(start);
+        append_colourless(&coloured, code, &mut self.held);
         if self.has_ended {
             self.held.append(code);
         }

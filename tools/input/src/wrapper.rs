@@ -5,7 +5,6 @@ use idgen_support::escape::is_invisible;
 
 use crate::error::MAX_ID_BYTES;
 use crate::link;
-use crate::number::is_digits;
 use crate::words::is_id_name;
 
 /// An id without the text around it.
@@ -123,6 +122,7 @@ pub fn is_plain(text: &str) -> bool {
     match text.as_bytes() {
         [] | [b'-', ..] | [b'0', b'x' | b'X', ..] | b"NULL" | b"null" => false,
         [digits @ .., b'n' | b'L'] if (16..=20).contains(&digits.len()) => false,
+        [b'x', digits @ ..] if is_long_number(digits) => false,
         bytes if bytes.len() > MAX_ID_BYTES => false,
         // The compiler tests 16 bytes at once. The last 16 may overlap the others.
         bytes => match bytes.last_chunk::<16>() {
@@ -188,7 +188,8 @@ fn labelled(text: &str) -> Option<(&str, &str)> {
     is_id_name(label).then_some((label, value))
 }
 
-/// The value in `UUID('…')`, `'…'::uuid`, and literals such as `123n` and `123L`.
+/// The value in `UUID('…')`, `'…'::uuid`, literals such as `123n` and `123L`, and `x123`, which
+/// keeps a number as text in the exports of R's rtweet.
 fn without_type(text: &str) -> Option<&str> {
     let is_type = |name: &str| {
         name.starts_with(|first: char| first.is_ascii_alphabetic())
@@ -202,8 +203,13 @@ fn without_type(text: &str) -> Option<&str> {
         return is_type(name).then_some(value);
     }
 
-    // A final `n` or `L` could also be the last digit of an id, for example in base 62. So remove
-    // it only after 16 to 20 decimal digits. The text then has 17 to 21 characters, and no text
-    // form with letters has ids of that length.
-    text.strip_suffix(['n', 'L']).filter(|rest| (16..=20).contains(&rest.len()) && is_digits(rest))
+    // Such a letter could also be a digit of an id, for example in base 62. So remove it only beside
+    // 16 to 20 decimal digits. The text then has 17 to 21 characters, and no text form with letters
+    // has ids of that length.
+    let rest = text.strip_suffix(['n', 'L']).or(text.strip_prefix('x'))?;
+    is_long_number(rest.as_bytes()).then_some(rest)
+}
+
+fn is_long_number(digits: &[u8]) -> bool {
+    (16..=20).contains(&digits.len()) && digits.iter().all(u8::is_ascii_digit)
 }

@@ -12,6 +12,27 @@ const WITHOUT_ROWS: &str = "\
     savepoint security select set show spool start stop throw truncate unlock update vacuum when \
     whenever while";
 
+/// Words that may stand between a statement's first word and the name of its table.
+pub(super) const BEFORE_NAME: [&str; 13] = [
+    "into",
+    "ignore",
+    "or",
+    "replace",
+    "delayed",
+    "low_priority",
+    "high_priority",
+    "if",
+    "not",
+    "exists",
+    "abort",
+    "fail",
+    "rollback",
+];
+
+/// The objects whose statements are not data.
+pub(super) const ROUTINES: [&str; 6] =
+    ["trigger", "function", "procedure", "proc", "rule", "event"];
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Insert,

@@ -2,16 +2,18 @@
 //!
 //! The values come from `INSERT … VALUES` and from `COPY … FROM stdin`. `CREATE TABLE` gives the
 //! names of the columns if an `INSERT` has none. `kinds` lists the statements that are skipped, and any
-//! other statement is invalid.
+//! other statement is invalid. So are rows that the parser has passed over, which `guard` notices.
 //!
 //! The `sqlparser` crate cannot be used, because it needs the whole text in memory, and a dump may have
 //! any size.
 
 mod definition;
 mod delimiter;
+mod guard;
 mod identity;
 mod kinds;
 mod lexer;
+mod routine;
 mod row;
 mod selection;
 mod statements;
@@ -53,6 +55,16 @@ pub(crate) fn is_client_message(line: &str) -> bool {
     is_known && !is_comment && !first.contains([',', ';', '\t', '{', '"'])
 }
 
+/// Whether the line has a word with which the rows of a statement may begin.
+pub(crate) fn may_begin_rows(line: &str) -> bool {
+    ["values", "value", "stdin"].iter().any(|keyword| has_word(line.as_bytes(), keyword))
+}
+
+fn has_word(text: &[u8], keyword: &str) -> bool {
+    let mut words = text.split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_');
+    words.any(|word| word.eq_ignore_ascii_case(keyword.as_bytes()))
+}
+
 /// Whether the line begins a statement that is usual at the start of a dump.
 pub(crate) fn is_statement(line: &str) -> bool {
     const STARTS: [&str; 15] = [
@@ -73,7 +85,7 @@ pub(crate) fn is_statement(line: &str) -> bool {
         "/*!40",
     ];
     let line = line.trim().chars().take(4_096).collect::<String>().to_ascii_lowercase();
-    let line = line.replace('\u{a0}', " ");
+    let line = Vec::from_iter(line.split_whitespace()).join(" ");
 
     // A pasted session may have a prompt before the statement, such as `mysql>` or `shop=#`.
     let prompt = line.split_once(['>', '#']).filter(|(name, _)| {
@@ -86,6 +98,8 @@ pub(crate) fn is_statement(line: &str) -> bool {
         || (line.starts_with("copy ") && line.contains(" from stdin"))
         || (["set ", "use "].iter().any(|start| line.starts_with(start)) && line.ends_with(';'))
         || line.starts_with("use [")
+        || matches!(line, "insert" | "insert into")
+        || (line.starts_with("insert ") && (line.contains("values (") || line.contains("values(")))
         || (is_preamble(line)
             && line.split(';').any(|part| part.trim_start().starts_with("insert into ")))
 }

@@ -1,6 +1,7 @@
 //! Parses the statements of a dump with a state machine, and passes on each row's selected cell.
 //!
-//! **Invariant:** each statement gives rows, is of a [`Kind`] that holds none, or is invalid.
+//! **Invariant:** each statement gives rows, is of a [`Kind`] that holds none, or is invalid. The
+//! [`Guard`] checks that independently.
 
 use std::mem;
 
@@ -8,34 +9,20 @@ use memchr::memchr;
 
 use super::definition::Definition;
 use super::delimiter::Delimiter;
-use super::kinds::Kind;
+use super::guard::Guard;
+use super::has_word;
+use super::kinds::{BEFORE_NAME, Kind, ROUTINES};
 use super::lexer::{Dialect, Lexer, Token};
+use super::routine::Routine;
 use super::row::Row;
 use super::selection::Selection;
-use crate::encoding::MARK;
-use crate::error::{Error, Fault, MAX_ID_BYTES};
+use crate::encoding::{MARK, lossy};
+use crate::error::{Error, Fault, MAX_ID_BYTES, MAX_LINE_BYTES};
 use crate::options::Options;
 use crate::record::{Record, Sink};
 
 /// More columns than any database allows in a table.
 const MAX_COLUMNS: usize = 32_768;
-
-/// Words that may stand between a statement's first word and the name of its table.
-const BEFORE_NAME: [&str; 13] = [
-    "into",
-    "ignore",
-    "or",
-    "replace",
-    "delayed",
-    "low_priority",
-    "high_priority",
-    "if",
-    "not",
-    "exists",
-    "abort",
-    "fail",
-    "rollback",
-];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Statement {
@@ -51,7 +38,7 @@ enum Stage {
     Skipped {
         is_after_verb: bool,
     },
-    /// In a definition, such as a rule, which may have an `INSERT` that it does not execute.
+    /// In `PREPARE` or `EXPLAIN`, whose `INSERT` gives no rows as it stands.
     Definition,
     /// In a statement that runs the SQL in a string.
     Dynamic,
@@ -61,12 +48,8 @@ enum Stage {
     Use,
     /// After `CREATE`.
     Create,
-    /// In a trigger, function or procedure, before its `BEGIN`. Its statements are not data.
+    /// In a trigger, a procedure or the like, whose statements are not data.
     Routine,
-    /// In the body of such a routine.
-    Body {
-        is_after_semicolon: bool,
-    },
     /// In the line of MySQL's `DELIMITER`.
     Delimiter,
     /// Before, in or after the table's name.
@@ -88,7 +71,8 @@ enum Stage {
     CopyRows,
 }
 
-/// Words that begin a statement at the start of a line, even if no semicolon has ended the last one.
+/// Words that begin a statement if they are the first of a line, even if no semicolon has ended the
+/// last one.
 const FIRST_WORDS: [&str; 11] = [
     "insert",
     "upsert",
@@ -103,10 +87,17 @@ const FIRST_WORDS: [&str; 11] = [
     "go",
 ];
 
+/// After one of these words, `CREATE` defines neither a table nor a routine, whatever name follows.
+const OTHER_OBJECTS: [&str; 8] =
+    ["as", "on", "schema", "database", "sequence", "index", "view", "type"];
+
 const SKIPPED: Stage = Stage::Skipped { is_after_verb: false };
 
 const UNKNOWN: &str = "this statement may hold rows, but only INSERT with VALUES and COPY from stdin \
     are read";
+
+const PASSED_OVER: &str = "it has rows inside another statement or a string; put each INSERT in a \
+    statement of its own";
 
 /// Reads a dump as its bytes arrive.
 #[derive(Debug)]
@@ -115,6 +106,10 @@ pub(crate) struct Dump {
     selection: Selection,
     lexer: Lexer,
     state: Stage,
+    guard: Guard,
+    /// Whether the current statement has been reported as invalid.
+    is_refused: bool,
+    routine: Routine,
     row: Row,
     table: String,
     columns: Vec<String>,
@@ -130,10 +125,13 @@ pub(crate) struct Dump {
     depth: usize,
     delimiter: Delimiter,
     line: u64,
-    /// Whether the last byte ended a line, and whether the current token began a line.
+    /// Whether the last byte ended a line.
     is_after_line: bool,
+    /// Whether the current token is the first of its line.
     begins_line: bool,
     last_token: Option<Token>,
+    /// The line in which the last token ended.
+    last_line: u64,
     /// Whether text in another encoding was reported. All that follows is usually such text too.
     is_garbled: bool,
 }
@@ -145,6 +143,9 @@ impl Dump {
             selection: Selection::new(selection),
             lexer: Lexer::default(),
             state: Stage::Start,
+            guard: Guard::default(),
+            is_refused: false,
+            routine: Routine::default(),
             row: Row::default(),
             table: String::new(),
             columns: Vec::new(),
@@ -159,6 +160,7 @@ impl Dump {
             is_after_line: true,
             begins_line: true,
             last_token: None,
+            last_line: 0,
             is_garbled: false,
         }
     }
@@ -187,7 +189,7 @@ impl Dump {
             }
             self.is_after_line = byte == b'\n';
             if self.is_after_line {
-                self.end_line(sink);
+                self.end_line(sink)?;
             }
         }
         Ok(())
@@ -203,7 +205,8 @@ impl Dump {
 
         let is_cut = match self.state {
             Stage::Row | Stage::Head(Statement::Insert) | Stage::Columns { .. } => true,
-            Stage::Body { .. } | Stage::CopyHead => true,
+            Stage::CopyHead => true,
+            Stage::Routine => self.routine.is_open(),
             Stage::Rows => self.last_token != Some(Token::Symbol(b')')),
             // Rows that were pasted from a dump often lack the end marker. They then also lack the
             // dump's header, so the dialect is unknown.
@@ -224,30 +227,79 @@ impl Dump {
         self.selection.note()
     }
 
-    fn end_line(&mut self, sink: &mut dyn Sink) {
+    fn end_line(&mut self, sink: &mut dyn Sink) -> Result<(), Error> {
         if mem::take(&mut self.lexer.has_copied_rows) {
             sink.record(Record::invalid(self.line, br"\copy", Fault::Sql(UNKNOWN)));
         }
+
+        // In Oracle's scripts, a line with only a slash ends a statement or a routine.
+        let is_slash = self.last_token == Some(Token::Symbol(b'/'))
+            && self.begins_line
+            && self.last_line == self.line;
+        match self.state {
+            _ if !is_slash || self.delimiter.is_changed() => {}
+            Stage::Row | Stage::Delimiter => {}
+            Stage::Routine => self.state = Stage::Start,
+            _ => self.token(Token::Symbol(b';'), sink)?,
+        }
+
         self.line += 1;
+        Ok(())
     }
 
     fn lex(&mut self, byte: u8, sink: &mut dyn Sink) -> Result<(), Error> {
         loop {
-            if self.lexer.is_between_tokens() {
-                self.begins_line = self.is_after_line;
-            }
             let (token, is_used) = self.lexer.step(byte);
-            if token == Some(Token::Word) && self.lexer.text.starts_with(MARK) {
-                self.lexer.text.drain(..MARK.len());
-            }
             if let Some(token) = token {
-                self.check_encoding(token, sink);
-                self.state = self.after(token, sink)?;
-                self.last_token = Some(token);
+                self.token(token, sink)?;
             }
             if is_used {
                 return Ok(());
             }
+        }
+    }
+
+    fn token(&mut self, token: Token, sink: &mut dyn Sink) -> Result<(), Error> {
+        if token == Token::Word && self.lexer.text.starts_with(MARK) {
+            self.lexer.text.drain(..MARK.len());
+        }
+        self.begins_line = mem::replace(&mut self.last_line, self.line) < self.line;
+        self.check_encoding(token, sink);
+
+        if self.state == Stage::Row {
+            self.state = self.in_row(token, sink);
+        } else {
+            self.state = self.after(token, sink)?;
+            self.check_skipped(token, sink);
+        }
+        self.last_token = Some(token);
+        Ok(())
+    }
+
+    /// Reports rows of a wanted table that the guard has found, and that the parser has neither read
+    /// nor refused.
+    fn check_skipped(&mut self, token: Token, sink: &mut dyn Sink) {
+        if self.state == Stage::Routine || self.delimiter.is_in_routine() {
+            return self.guard.reset();
+        }
+
+        let Self { guard, lexer, selection, .. } = self;
+        let is_wanted = |table: &[u8]| {
+            let table = lossy(table);
+            selection.allows(&whole_name(&lexer.database, &table), &table)
+        };
+        let has_rows_inside = matches!(token, Token::Text | Token::Name)
+            && !guard.expects_comment()
+            && !matches!(self.state, Stage::Columns { .. })
+            && Guard::finds_rows_in(&lexer.text, is_wanted);
+
+        let is_reading = matches!(self.state, Stage::Row | Stage::CopyHead);
+        let is_read = |table: &[u8]| is_reading && lossy(table) == self.table;
+        let begins_rows =
+            guard.see(token, lexer).is_some_and(|table| !is_read(table) && is_wanted(table));
+
+        if (has_rows_inside || begins_rows) && !self.is_refused {
+            self.refuse_statement(PASSED_OVER, sink);
         }
     }
 
@@ -266,44 +318,44 @@ impl Dump {
         }
     }
 
-    /// Returns the state after a token.
+    /// Returns the state after a token outside a row.
     fn after(&mut self, token: Token, sink: &mut dyn Sink) -> Result<Stage, Error> {
-        if self.state == Stage::Row {
-            return Ok(self.in_row(token, sink));
-        }
         if let Some(state) = self.under_delimiter(token, sink) {
             return Ok(state);
         }
 
+        if self.state == Stage::Routine
+            && self.routine.ends_before(token, &self.lexer, self.begins_line)
+        {
+            self.state = SKIPPED;
+        }
+
         let is = |keyword: &str| token == Token::Word && self.lexer.is(keyword);
         let is_end = token == Token::Symbol(b';');
-        // SQL Server's scripts have no semicolons. So a keyword at the start of a line, or after a
-        // client's prompt, can also begin a new statement.
-        let is_after_prompt = matches!(self.last_token, Some(Token::Symbol(b'>' | b'#')));
-        let begins = (self.begins_line || is_after_prompt) && FIRST_WORDS.into_iter().any(is);
 
-        // The order of the arms matters. Routine bodies treat a semicolon specially, so they come
-        // before the general `is_end` arm.
+        // The order of the arms matters.
         Ok(match self.state {
             Stage::Start | Stage::Delimiter => self.begin(token),
             Stage::Unknown => self.in_unknown(token, sink),
-            Stage::Routine | Stage::Body { .. } if begins && is("go") => Stage::Start,
+            Stage::Routine if self.begins_line && is("go") => Stage::Start,
+            Stage::Routine => Stage::Routine,
             Stage::Skipped { .. } | Stage::Definition | Stage::Dynamic | Stage::Create
-                if begins =>
+                if self.begins_statement(token) =>
             {
                 self.begin(token)
             }
-            Stage::Body { is_after_semicolon } if is("end") => {
-                if is_after_semicolon || self.begins_line { SKIPPED } else { self.state }
-            }
-            Stage::Body { .. } => Stage::Body { is_after_semicolon: is_end },
             Stage::CopyHead if is_end => Stage::CopyStart,
             Stage::Head(Statement::Insert) if is_end => {
                 self.refuse_rows(sink);
                 Stage::Start
             }
             _ if is_end => Stage::Start,
-            Stage::Skipped { is_after_verb: true } if is("into") => self.begin_insert(),
+            Stage::Skipped { is_after_verb: true }
+                if is("into") || token == Token::Symbol(b'[') =>
+            {
+                self.lexer.has_foreign_names |= token == Token::Symbol(b'[');
+                self.begin_insert()
+            }
             Stage::Skipped { .. } => Stage::Skipped {
                 is_after_verb: ["insert", "replace", "upsert"].into_iter().any(is),
             },
@@ -311,20 +363,21 @@ impl Dump {
             Stage::Definition | Stage::Create if self.begins_line && is("replace") => {
                 Stage::Skipped { is_after_verb: true }
             }
-            Stage::Dynamic if token == Token::Text && has_insert(&self.lexer.text) => {
+            Stage::Dynamic if token == Token::Text && may_insert(&self.lexer.text) => {
                 self.refuse_statement(UNKNOWN, sink)
             }
+            // MySQL's hint `USE INDEX (…)` may begin a line of a query.
+            Stage::Use if is("index") => SKIPPED,
             Stage::Use if !matches!(token, Token::Symbol(_)) => {
                 self.lexer.database = self.name();
                 SKIPPED
             }
             Stage::Create if is("table") => Stage::Head(Statement::Create),
-            Stage::Create if ["trigger", "function", "procedure", "proc"].into_iter().any(is) => {
+            Stage::Create if ROUTINES.into_iter().any(is) => {
+                self.routine = Routine::default();
                 Stage::Routine
             }
-            Stage::Create if is("rule") || is("event") => Stage::Definition,
-            Stage::Create if is("as") || is("on") => SKIPPED,
-            Stage::Routine if is("begin") => Stage::Body { is_after_semicolon: false },
+            Stage::Create if OTHER_OBJECTS.into_iter().any(is) => SKIPPED,
             Stage::Head(statement) => self.in_head(statement, token, sink)?,
             Stage::Columns { .. } if self.columns.len() > MAX_COLUMNS => {
                 self.refuse_statement("the table has more than the limit of 32,768 columns", sink)
@@ -341,9 +394,28 @@ impl Dump {
             // Such as ON CONFLICT.
             Stage::Rows if is("on") || is("as") || is("returning") => SKIPPED,
             Stage::Rows if token == Token::Word => self.begin(token),
+            Stage::Rows if token == Token::Symbol(b'/') && self.begins_line => Stage::Rows,
             Stage::Rows => self.fail("something other than a row follows VALUES", sink),
             state => state,
         })
+    }
+
+    /// Whether the token begins a statement, although no semicolon has ended the last one. SQL Server's
+    /// scripts have none, and a pasted session has a client's prompts.
+    fn begins_statement(&self, token: Token) -> bool {
+        let may_begin = match self.last_token {
+            Some(Token::Symbol(b'>' | b'#')) => true,
+            // A list of columns goes on, and one of them may be named `load`.
+            Some(Token::Symbol(b',' | b'(')) => false,
+            _ => self.begins_line,
+        };
+        // PostgreSQL's `DELIMITER` is an option of `COPY`.
+        let is_option = self.lexer.dialect == Dialect::Standard && self.lexer.is("delimiter");
+
+        may_begin
+            && token == Token::Word
+            && !is_option
+            && FIRST_WORDS.iter().any(|word| self.lexer.is(word))
     }
 
     /// Handles a token of MySQL's `DELIMITER`, or of the routines that follow it. Returns `None` for
@@ -416,6 +488,7 @@ impl Dump {
         self.definition = Definition::default();
         self.has_generated = false;
         self.first_line = self.line;
+        self.is_refused = false;
         Stage::Head(Statement::Insert)
     }
 
@@ -469,6 +542,9 @@ impl Dump {
             }
             // psql replies to each statement with `INSERT 0 1`.
             Token::Word if self.table.is_empty() && is("0") => return Ok(SKIPPED),
+            // The verb was a privilege or a function, at the start of a line.
+            Token::Word if self.table.is_empty() && is("on") => return Ok(SKIPPED),
+            Token::Symbol(b',' | b'(') if self.table.is_empty() => return Ok(SKIPPED),
             Token::Word | Token::Name | Token::Text if expects_name => self.table += &self.name(),
             // The last word was not the table's name, as in `INSERT ALL INTO`.
             _ if is("into") || is("table") => return Ok(self.refuse_statement(UNKNOWN, sink)),
@@ -533,13 +609,8 @@ impl Dump {
         Stage::Columns { of, is_at_name: false }
     }
 
-    /// Returns the table's name, qualified with its database if that is known.
     fn whole_name(&self) -> String {
-        match &*self.lexer.database {
-            "" => self.table.clone(),
-            name if self.table.starts_with(&format!("{name}.")) => self.table.clone(),
-            name => format!("{name}.{}", self.table),
-        }
+        whole_name(&self.lexer.database, &self.table)
     }
 
     fn in_row(&mut self, token: Token, sink: &mut dyn Sink) -> Stage {
@@ -577,19 +648,30 @@ impl Dump {
     }
 
     /// Reports a statement whose rows are not in the dump, unless the caller selects another table.
-    fn refuse_rows(&self, sink: &mut dyn Sink) -> Stage {
+    fn refuse_rows(&mut self, sink: &mut dyn Sink) -> Stage {
         if self.selection.allows(&self.whole_name(), &self.table) {
             self.refuse_statement(UNKNOWN, sink);
         }
         SKIPPED
     }
 
-    fn refuse_statement(&self, reason: &'static str, sink: &mut dyn Sink) -> Stage {
+    fn refuse_statement(&mut self, reason: &'static str, sink: &mut dyn Sink) -> Stage {
+        self.is_refused = true;
         sink.record(Record::invalid(self.first_line, &self.first_word, Fault::Sql(reason)));
         SKIPPED
     }
 }
 
-fn has_insert(text: &[u8]) -> bool {
-    text.windows("insert ".len()).any(|word| word.eq_ignore_ascii_case(b"insert "))
+/// Returns a table's name, qualified with its database if that is known.
+fn whole_name(database: &str, table: &str) -> String {
+    match database {
+        "" => table.into(),
+        name if table.starts_with(&format!("{name}.")) => table.into(),
+        name => format!("{name}.{table}"),
+    }
+}
+
+/// Whether running this SQL may insert rows. The lexer has dropped the end of a longer string.
+fn may_insert(sql: &[u8]) -> bool {
+    has_word(sql, "insert") || sql.len() > MAX_LINE_BYTES
 }

@@ -59,8 +59,9 @@ impl Table {
         Self { column, cutter, reporter }
     }
 
-    /// Whether any line may take [`plain_line`](Self::plain_line).
-    pub(crate) fn has_fast_path(&self) -> bool {
+    /// Whether the table is CSV or TSV with several columns. Only its lines may take
+    /// [`plain_line`](Self::plain_line).
+    pub(crate) fn is_delimited(&self) -> bool {
         self.column.separator.delimiter().is_some()
     }
 

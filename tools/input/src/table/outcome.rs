@@ -9,6 +9,8 @@ use crate::doubt::{Doubt, Origin};
 use crate::duckdb;
 use crate::encoding::lossy;
 use crate::error::Fault;
+use crate::guard;
+use crate::name::Key;
 use crate::options::{Content, Options};
 use crate::record::fault_of_name;
 use crate::skip::Skip;
@@ -21,6 +23,8 @@ use crate::words::{
 #[derive(Debug)]
 pub(super) struct Judge {
     pub(super) options: Options,
+    /// The key, if the caller has selected the column as one.
+    key: Option<Key>,
     /// The selected cell of the header.
     name: Option<String>,
     /// All cells of the header, or only the selected one if the header is a guess.
@@ -61,6 +65,7 @@ impl Judge {
 
         Self {
             options: options.clone(),
+            key: options.key.as_deref().map(Key::new),
             name,
             name_lengths: names.iter().fold(0, |bits, name| bits | length_bit(name.as_bytes())),
             names,
@@ -114,7 +119,10 @@ impl Judge {
             let text = lossy(row.unit.raw);
             if let Some(skip) = self.skip(column, row, &text) {
                 self.count(skip, row, &text);
-                return Outcome::Skipped(skip);
+                return match &self.key {
+                    Some(key) if skip != Skip::Header => guard::skip_or_refuse(&text, key, skip),
+                    _ => Outcome::Skipped(skip),
+                };
             }
         }
 
@@ -134,7 +142,7 @@ impl Judge {
 
         match &column.header {
             Some(header) if header.number == number => {
-                let is_safe = !header.is_guess || self.guard(column, number, text);
+                let is_safe = !header.is_guess || self.remember(column, number, text);
                 is_safe.then_some(Skip::Header)
             }
             _ if self.repeats_header(column, row, text) => Some(Skip::Header),
@@ -159,12 +167,12 @@ impl Judge {
             self.cells_above.push(cell);
             return None;
         }
-        self.guard(column, number, text).then_some(Skip::Title)
+        self.remember(column, number, text).then_some(Skip::Title)
     }
 
     /// Remembers the selected cell of a line that is skipped on a guess. Returns `false` if skipping
     /// the line would hide a duplicate of an earlier one.
-    fn guard(&mut self, column: &Column, number: u64, text: &str) -> bool {
+    fn remember(&mut self, column: &Column, number: u64, text: &str) -> bool {
         let Some(cell) = column.any_cell(text).filter(|cell| !cell.is_empty()) else { return true };
         let is_full = column.cell(text).is_some();
         let is_value = self.options.is_value(&cell);

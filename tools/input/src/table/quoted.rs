@@ -125,18 +125,34 @@ fn may_be_several(row: &Row<'_>, column: &Column, options: &Options) -> bool {
 
     let lines: Vec<_> = text.split('\n').collect();
     let [first, middle @ .., last] = &*lines else { return false };
-    let is_row =
-        |line: &&str| !(may_be_prose && separator.is_spaced(line)) && value_of(line).is_some();
-    if middle.iter().any(is_row) {
-        return true;
-    }
 
-    // After the closing quote come the row's own cells. If its value is among them, nothing is
-    // hidden unless the first line has a value too.
+    // The line with the row's own value hides nothing, unless the first line has a value too.
+    let own_line = line_of_cell(row, column);
+    let hides_value = |at: usize, line: &str| {
+        value_of(line).is_some_and(|value| {
+            let is_own = at == own_line && value.as_bytes() == row.cell.trim_ascii();
+            !is_own || value_of(first).is_some()
+        })
+    };
+    let is_prose = |line: &str| may_be_prose && separator.is_spaced(line);
+
+    // After the closing quote come the row's own cells, which are no prose.
     let inside = last.split('"').next().unwrap_or_default();
-    let Some(value) = value_of(last) else { return false };
-    let is_own = value.as_bytes() == row.cell.trim_ascii();
-    !(may_be_prose && separator.is_spaced(inside)) && (!is_own || value_of(first).is_some())
+    middle.iter().zip(1..).any(|(line, at)| !is_prose(line) && hides_value(at, line))
+        || (!is_prose(inside) && hides_value(lines.len() - 1, last))
+}
+
+/// Returns the index of the row's line in which the selected cell begins.
+fn line_of_cell(row: &Row<'_>, column: &Column) -> usize {
+    let mut index = 0;
+    let mut line = 0;
+    column.separator.split(row.unit.raw, &mut |cell| {
+        if index < column.index {
+            line += memchr::memchr_iter(b'\n', cell).count();
+        }
+        index += 1;
+    });
+    line
 }
 
 /// Whether a later line of the row has enough separators to be a row of its own. Few have.

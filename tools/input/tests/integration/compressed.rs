@@ -25,7 +25,7 @@ fn every_member_of_a_concatenated_file_is_read() {
 #[test]
 fn a_file_that_is_cut_off_is_an_error_that_names_its_format() {
     for (name, bytes) in FILES {
-        for length in (10..bytes.len()).chain(bytes.len() + 10..2 * bytes.len()) {
+        for length in (3..bytes.len()).chain(bytes.len() + 10..2 * bytes.len()) {
             let error = ids(&bytes.repeat(2)[..length]).expect_err(&format!("{name} {length}"));
             assert!(error.to_string().contains(name), "{name} {length}: {error}");
         }

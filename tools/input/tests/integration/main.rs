@@ -5,6 +5,8 @@
 #[cfg(feature = "compressed")]
 mod compressed;
 mod conservation;
+mod metamorphic;
 mod reader;
+mod skipping;
 mod streams;
 mod written_csv;

@@ -36,7 +36,7 @@ fn read(source: impl Read, options: &Options) -> Vec<String> {
 /// Reads `text`, in which `@` and `%` are placeholders for two ids. Returns the values and error
 /// messages joined by ` / `, with the same placeholders. Also checks that reading one byte at a
 /// time gives the same result.
-fn ids(text: &str, options: &Options) -> String {
+pub(crate) fn ids(text: &str, options: &Options) -> String {
     let text = text.replace('@', ONE).replace('%', TWO);
     let found = read(text.as_bytes(), options);
     assert_eq!(found, read(Pieces(text.as_bytes(), 1), options), "{text}");
@@ -49,6 +49,8 @@ fn unambiguous_input_needs_no_option() {
         "\u{feff}@\r\n\r\n\u{feff}%\r\n\x1a",
         "'@\r = \"%\"\r",
         "OrderId\n@\n%",
+        "name,ID,user_id\na,@,7\nb,%,7\n",
+        "\"status_id\"\n\"x@\"\n\"x%\"\n",
         "#TYPE System.Object\n\"Id\"\n\"@\"\n\"%\"\n",
         "id;;\n@;;\n;;\n%;;\n",
         "  no  \n------\n @\n %\n(2 rows)\n",
@@ -81,6 +83,7 @@ fn columns_are_selected() {
         ("id", "sep=;\nOrders of March\n\nname, first;ID\na, b;@\nc;%\n"),
         ("order_id", "Order ID\tnote\n@\t5\" nail\nOrder ID\tnote\n%\t\"a\" b\n"),
         ("id", "@,a\n%,b\nid,name\n"),
+        ("id", "address,id,note\n\"12 High St\nSmallton\",@,\"ring twice\nthen wait\"\nb,%,c\n"),
         ("id", "a | b,id\nc,@\nd,%\n"),
         ("2", "a|@\nb|%\n"),
         ("2", "name,no\na,@\nb,%\n"),
@@ -109,7 +112,7 @@ fn keys_are_selected() {
 
 #[test]
 fn a_log_may_spell_its_key_in_several_ways() {
-    let text = "got order_id=@\ngot orderId=%\ngot sub.order-id=7\n";
+    let text = "got order_id=@\ngot orderId=%\ngot sub-order-id=7\n";
     for key in ["order_id", "orderId", "order-id"] {
         assert_eq!(ids(text, &Options::ids().key(key)), "@ / %", "{key}");
     }
@@ -119,7 +122,7 @@ fn a_log_may_spell_its_key_in_several_ways() {
 fn doubtful_input_is_refused_with_its_cause() {
     let (any, column) = (Options::ids(), Options::ids().column("id"));
     for (options, text, expected) in [
-        (&any, "id,name\n@,a\n", "it is a table (columns: id, name)"),
+        (&any, "no,name\n@,a\n", "it is a table (columns: no, name)"),
         (&any, "@,%\n%,@\n", "(no header; first row: @, %)"),
         (&any, r#"{"no":@,"user":{"id":%}}"#, "key 'id' was not found (keys: no, user.id)"),
         (&any, "[[@,5]]", "@ / 1: has several values"),
@@ -138,6 +141,8 @@ fn doubtful_input_is_refused_with_its_cause() {
         (&Options::ids().key("id"), "got id=@\ngot id=@,% ok", "@ / 2: has several values"),
         (&Options::ids().key("id"), "got id=@\ngot id=@, %", "@ / 2: has several values"),
         (&column, "id,user\n@,7\nuser,id\n7,%\n", "@ / 3: a second header"),
+        (&column, "a,id,b\n\"x,@,y\nz\",%,\"p\nq\"\n", "hides the rows up to line 4"),
+        (&column, "a,id,b\n\"x\nz\",@,\"p\nq,@,r\"\n", "hides the rows up to line 4"),
         (&column, "id,id\n@,%\n", "several columns are named 'id'"),
         (&column, "no,name\n@,a\n", "column 'id' was not found"),
         (&column, "price,id\n1,50,@\n2,\n", "but this row has 3 / 3: the value is empty"),
@@ -146,6 +151,24 @@ fn doubtful_input_is_refused_with_its_cause() {
     ] {
         let found = ids(text, options);
         assert!(found.contains(expected), "{text}: {found}");
+    }
+}
+
+#[test]
+fn binary_uuids_of_mongodb_are_read_in_both_versions_of_its_json() {
+    const BASE64: &str = "bxwqNBERQiKDM0REVVVmZg==";
+    for value in [
+        json!({"$binary": {"base64": BASE64, "subType": "04"}}),
+        json!({"$binary": BASE64, "$type": "04"}),
+    ] {
+        let export = json!({"_id": value, "file": {"$binary": "AA==", "$type": "00"}}).to_string();
+        let uuid = "6f1c2a34-1111-4222-8333-444455556666";
+        for options in [Options::ids(), Options::ids().key("_id")] {
+            assert_eq!(ids(&export, &options), uuid);
+            assert!(ids(&export.replace("04", "03"), &options).contains("byte order"));
+            assert_eq!(ids(&export.replace("04", "03"), &options.exact()), uuid);
+        }
+        assert_eq!(ids(&export, &Options::ids().key("file")), "1: binary data that is not a UUID");
     }
 }
 

@@ -1,0 +1,14 @@
+CREATE TABLE orders (id bigint, note text, amount integer, KEY by_id (id));
+CREATE TABLE audit (what text);
+INSERT INTO orders VALUES (1763493252823306241,'plain',1),(1763493252823306242,'it''s; (odd)',2),(1763493252823306243,NULL,3),(1763493252823306244,'5% off > cost',4),(1763493252823306245,'END; -- no',5),(1763493252823306246,'last',6);
+INSERT INTO audit VALUES ('INSERT INTO orders VALUES (1)');
+DELIMITER //
+CREATE PROCEDURE seed() BEGIN
+  IF 1 = 1 THEN
+    INSERT INTO orders VALUES (1, 'seed', 0);
+  END IF;
+  INSERT INTO orders VALUES (2, 'seed', 0);
+END//
+CREATE TRIGGER copying AFTER INSERT ON audit FOR EACH ROW BEGIN
+  INSERT INTO orders VALUES (3, 'copy', 0);
+END//

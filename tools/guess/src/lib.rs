@@ -28,6 +28,7 @@
 #[doc = include_str!("../README.md")]
 pub struct Readme;
 
+mod byte_order;
 mod codec;
 mod decoded;
 mod dominant;
@@ -64,6 +65,7 @@ pub use verdict::{Certainty, Verdict};
 // Only idgen's own programs use these.
 #[doc(hidden)]
 pub use {
+    byte_order::SwapEvidence,
     codec::is_usual_uuid,
     dominant::CertainTime,
     guesser::{Guess, put_layout_first},

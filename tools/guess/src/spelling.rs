@@ -10,8 +10,6 @@ use crate::codec::{SHORTCODE, media_and_user};
 use crate::habits::count_cost;
 use crate::uuid::Swap;
 
-const SWAPS: [Swap; 2] = [Swap::Microsoft, Swap::Mysql];
-
 /// The text of an id, without quotes or other wrappers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Text<'t> {
@@ -85,7 +83,7 @@ pub(crate) struct Spelled {
 /// All integers that a text may encode.
 pub(crate) enum Words {
     /// A UUID as written, and with each [`Swap`] undone. This common case needs no allocation.
-    OfUuid([Spelled; 3]),
+    OfUuid([Spelled; 4]),
     /// A decimal number as an integer of 64 bits, and of 128. It needs no allocation either.
     OfNumber([Spelled; 2]),
     Any(Vec<Spelled>),
@@ -148,7 +146,7 @@ impl<'t> Text<'t> {
     }
 
     /// The fast path of [`words`](Self::words) for an ordinary UUID, which fits no other form.
-    fn words_of_uuid(self) -> Option<[Spelled; 3]> {
+    fn words_of_uuid(self) -> Option<[Spelled; 4]> {
         if self.form.is_some_and(|form| form != Form::Uuid) {
             return None;
         }
@@ -162,12 +160,12 @@ impl<'t> Text<'t> {
             cost: 0.0,
             looks_rounded: false,
         };
-        let [microsoft, mysql] = SWAPS.map(|swap| Spelled {
+        let [microsoft, mysql, java] = Swap::ALL.map(|swap| Spelled {
             word: swap.undo(word),
             spelling: Spelling::Swapped(swap, Form::Uuid),
             ..written
         });
-        Some([written, microsoft, mysql])
+        Some([written, microsoft, mysql, java])
     }
 
     fn words_in_every_form(self) -> Vec<Spelled> {
@@ -209,7 +207,7 @@ impl<'t> Text<'t> {
             let Some(word) = decoded::<u128>(form, digits) else { continue };
             add(word, 128, Spelling::Form(form), cost);
             if matches!(form, Form::Hex | Form::Uuid) {
-                for swap in SWAPS {
+                for swap in Swap::ALL {
                     add(swap.undo(word), 128, Spelling::Swapped(swap, form), cost);
                 }
             }

@@ -92,9 +92,24 @@ pub enum Swap {
     Microsoft,
     /// MySQL's `UUID_TO_BIN(id, 1)` exchanges the first and the third group.
     Mysql,
+    /// MongoDB's legacy Java driver reverses the bytes within each half.
+    Java,
 }
 
 impl Swap {
+    /// All byte orders other than the standard one, with the commonest first.
+    pub const ALL: [Self; 3] = [Self::Microsoft, Self::Mysql, Self::Java];
+
+    /// Returns the order's name: `microsoft`, `mysql` or `java`.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Microsoft => "microsoft",
+            Self::Mysql => "mysql",
+            Self::Java => "java",
+        }
+    }
+
     /// Takes a UUID in the standard byte order, and returns it in this byte order.
     ///
     /// # Example
@@ -110,6 +125,7 @@ impl Swap {
         match self {
             Self::Microsoft => reordered(uuid, [3, 2, 1, 0, 5, 4, 7, 6]),
             Self::Mysql => reordered(uuid, [6, 7, 4, 5, 0, 1, 2, 3]),
+            Self::Java => uuid.swap_bytes().rotate_left(64),
         }
     }
 
@@ -117,7 +133,7 @@ impl Swap {
     #[must_use]
     pub fn undo(self, stored: u128) -> u128 {
         match self {
-            Self::Microsoft => self.apply(stored),
+            Self::Microsoft | Self::Java => self.apply(stored),
             Self::Mysql => reordered(stored, [4, 5, 6, 7, 2, 3, 0, 1]),
         }
     }
@@ -130,6 +146,7 @@ impl Swap {
                 "the first three groups are byte-swapped, as SQL Server and .NET store them"
             }
             Self::Mysql => "the third group comes first, as MySQL's UUID_TO_BIN(…, 1) stores it",
+            Self::Java => "each half is byte-swapped, as MongoDB's legacy Java driver stores it",
         }
     }
 }
@@ -156,6 +173,7 @@ pub(crate) fn uuid_kind(word: u128) -> &'static str {
 }
 
 /// The version of a UUID; `None` for variants that have no version.
+#[inline]
 pub(crate) fn version(word: u128) -> Option<u64> {
     matches!(variant(word), 0b100 | 0b101).then(|| bits(word, 76, 4))
 }

@@ -154,7 +154,7 @@ proptest! {
 
     #[test]
     fn prop_swaps_can_be_undone(word: u128) {
-        for swap in [Swap::Microsoft, Swap::Mysql] {
+        for swap in Swap::ALL {
             prop_assert_eq!(swap.undo(swap.apply(word)), word);
         }
     }

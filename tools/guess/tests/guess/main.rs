@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
 mod accuracy;
+mod byte_orders;
 mod codecs;
 mod fitting;
 mod formats;

@@ -60,7 +60,14 @@ pub(super) fn document(text: &str, faults: &mut Faults) -> Option<Table> {
             let line = before.matches('\n').count() + 1;
             let column = before[start..].chars().count() + 1;
 
-            let cause = error.message();
+            // Text that is copied from a web page often has such spaces, which look like ordinary ones.
+            let after = text.get(before.len()..).unwrap_or_default();
+            let is_special = |space: char| space.is_whitespace() && !space.is_ascii();
+            let word = after.split([' ', '\t', '\n', '"', '\'', '#']).next().unwrap_or_default();
+            let cause = match word.contains(is_special) || before.ends_with(is_special) {
+                true => "a no-break space or another special space; replace it with a plain one",
+                false => error.message(),
+            };
             let message = format!("invalid TOML at line {line}, column {column}: {cause}");
             faults.push(Fault::new("", message, SCHEME_EXAMPLE));
             None

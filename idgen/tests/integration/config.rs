@@ -71,6 +71,7 @@ fn each_error_names_the_value_and_the_way_out() {
     let minimal = |rest: &str| format!("[scheme]\nlike = 'snowflake'\n{rest}");
     for (text, path, message) in [
         ("[scheme".to_owned(), "", "invalid TOML at line"),
+        (minimal("tick =\u{a0}'1ms'"), "", "invalid TOML at line 3, column 7: a no-break space"),
         (String::new(), "scheme", "required but missing"),
         ("scheme = 5".to_owned(), "scheme", "expected a table, found integer"),
         ("[scheme]\nlike = 'twiter'".to_owned(), "scheme.like", "'twiter' is not a known scheme"),

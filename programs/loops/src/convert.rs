@@ -3,10 +3,11 @@
 use idgen::text::Form;
 use idgen::uuid::{Carrier, UuidV1, UuidV6};
 use idgen::{Id, Scheme, Word, typed};
-use idgen_guess::Codec;
+use idgen_guess::{Codec, Swap};
 use idgen_input::{is_plain, prefixed};
 
 use crate::batch::Quick;
+use crate::doubts::Doubts;
 
 /// The format of the ids on one side of a conversion.
 #[derive(Clone, Copy, Debug)]
@@ -15,12 +16,9 @@ pub struct Side {
     pub scheme: Scheme,
     /// Their notation, if it is not that text form.
     pub codec: Option<Codec>,
-    /// If their bytes are in a non-standard order, the functions that convert to that order and
-    /// back.
-    pub swap: Option<[Reorder; 2]>,
+    /// The order of their bytes, if it is not the standard one.
+    pub swap: Option<Swap>,
 }
-
-type Reorder = fn(u128) -> u128;
 
 /// What happens to the bits.
 #[derive(Debug)]
@@ -50,6 +48,8 @@ pub struct Converter {
     pub upper: bool,
     /// Whether to write braces around an id.
     pub braces: bool,
+    /// Sees each id that is converted.
+    pub doubts: Doubts,
 }
 
 type Fault = Box<dyn std::error::Error>;
@@ -61,11 +61,13 @@ impl Converter {
     /// Returns an error, and appends nothing, if the id does not fit one of the schemes.
     pub fn append(&self, given: u128, tail: u32, out: &mut Vec<u8>) -> Result<(), Fault> {
         let Self { from, to, .. } = self;
-        let word = from.swap.map_or(given, |[_, undo]| undo(given));
+        self.doubts.see_inline(given);
+
+        let word = from.swap.map_or(given, |swap| swap.undo(given));
         from.scheme.layout.check(word)?;
         let word = self.conversion.apply(word)?;
         to.scheme.layout.check(word)?;
-        let word = to.swap.map_or(word, |[apply, _]| apply(word));
+        let word = to.swap.map_or(word, |swap| swap.apply(word));
 
         let start = out.len();
         if self.braces {

@@ -13,6 +13,7 @@ mod backlog;
 mod batch;
 pub mod column;
 pub mod convert;
+pub mod doubts;
 pub mod inspect;
 mod line;
 pub mod name;

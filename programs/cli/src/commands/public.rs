@@ -1,15 +1,13 @@
 //! `idgen public`: encrypts ids for use in URLs, and decrypts them.
 
-use std::cell::RefCell;
-
 use clap::{Args, Subcommand};
 use idgen::Scheme;
 use idgen::input::excerpt;
 use idgen::public::{Error, KEYS_VARIABLE, Numbers, PublicIds};
 use idgen::typed::Prefix;
+use idgen_loops::doubts::Doubts;
 
 use crate::exit::Failure;
-use crate::input::rounding::Watch;
 use crate::input::rows::{NewColumn, Rows};
 use crate::input::spelling::{Unread, word_of};
 use crate::input::{self, InputFlags};
@@ -104,19 +102,21 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
         None => idgen::Recipe::load_with_data(name).map_err(Failure::usage)?.scheme,
     };
 
-    let converter = Converter { public: &public, scheme: &scheme, given };
+    let doubts = match given.exact {
+        true => Doubts::default(),
+        false => Doubts::default().about_rounding(scheme.layout),
+    };
+    let converter = Converter { public: &public, scheme: &scheme, given, doubts: &doubts };
     let convert = |id: &input::Id| match action {
         Action::Encode(_) => converter.encode(id),
         _ => converter.decode(id),
     };
 
-    let rounding = RefCell::new(Watch::default());
-    let check = |ids: &[&input::Id]| rounding.borrow_mut().check(ids, &scheme);
     let is_encoding = matches!(action, Action::Encode(_));
     let rows = Rows {
         output,
         scheme: is_encoding.then_some(scheme),
-        check: (is_encoding && !given.exact).then_some(&check),
+        doubts: Some(&|has_ended| doubts.find(has_ended)),
         advice: "check the prefix, --scheme and --column",
         ..Rows::default()
     };
@@ -128,11 +128,13 @@ struct Converter<'a> {
     public: &'a PublicIds<Numbers>,
     scheme: &'a Scheme,
     given: &'a Conversion,
+    doubts: &'a Doubts,
 }
 
 impl Converter<'_> {
     fn encode(&self, id: &input::Id) -> Result<String, String> {
         let word = word_of(id, self.scheme, false).map_err(|why| self.explain(id, why))?;
+        self.doubts.see(word);
         let text = idgen_loops::public::encode(self.public, self.scheme, word);
         Ok(self.line(&id.text, &text, &text))
     }

@@ -1,6 +1,6 @@
 //! Prints the errors of input rows, and summarises those that repeat.
 
-use std::mem::Discriminant;
+use std::mem::{Discriminant, discriminant};
 
 use idgen::input::Fault;
 use idgen_loops::time::Refusal;
@@ -31,18 +31,25 @@ struct Kind {
 }
 
 impl RowErrors {
+    /// Returns whether [`report`](Self::report) would print this error.
+    pub(crate) fn would_show(&self, why: &Refusal, fault: Option<&Fault>) -> bool {
+        self.shows_all || self.kind_of(why, fault).is_none_or(|at| self.kinds[at].count < SHOWN)
+    }
+
+    fn kind_of(&self, why: &Refusal, fault: Option<&Fault>) -> Option<usize> {
+        // Parsed text: errors with equal advice are folded, so different causes need different advice.
+        let fault = fault.map(discriminant);
+        self.kinds.iter().position(|kind| kind.fault == fault && kind.advice == why.advice)
+    }
+
     pub(crate) fn report(
         &mut self,
         why: &Refusal,
         fault: Option<&Fault>,
         place: impl Fn() -> Option<String>,
     ) {
-        let fault = fault.map(std::mem::discriminant);
-
-        // Parsed text: errors with equal advice are folded, so different causes need different advice.
-        let known =
-            self.kinds.iter().position(|kind| (kind.fault, kind.advice) == (fault, why.advice));
-        let at = known.unwrap_or_else(|| {
+        let at = self.kind_of(why, fault).unwrap_or_else(|| {
+            let fault = fault.map(discriminant);
             self.kinds.push(Kind { fault, advice: why.advice, count: 0, first: place() });
             self.kinds.len() - 1
         });

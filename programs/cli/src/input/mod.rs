@@ -55,6 +55,9 @@ pub(crate) struct InputFlags {
     /// Declare that the table is valid CSV, even where the lines of a quoted cell look like rows
     #[arg(long)]
     valid_csv: bool,
+    /// Whether another flag has declared the byte order of the ids.
+    #[arg(skip)]
+    has_byte_order: bool,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -106,6 +109,7 @@ impl InputFlags {
             false => options,
         };
         let options = if self.valid_csv { options.valid_csv() } else { options };
+        let options = if self.has_byte_order { options.exact() } else { options };
 
         match self.encoding {
             Some(EncodingName::Utf8) => options.encoding(Encoding::Utf8),
@@ -123,6 +127,11 @@ impl InputFlags {
             Some(_) => Self { key: name, ..self.clone() },
             None => Self { column: name, ..self.clone() },
         }
+    }
+
+    /// Returns the same flags, which also read MongoDB's legacy UUIDs if their order is declared.
+    pub(crate) fn with_byte_order(&self, is_declared: bool) -> Self {
+        Self { has_byte_order: is_declared, ..self.clone() }
     }
 
     /// Returns the table of the selected column, if it is written like `orders.id`.
@@ -214,6 +223,13 @@ pub(crate) fn advice(fault: &Fault, is_selected: bool) -> &'static str {
         Fault::LongId => "if this is a log line, select a value with --key",
         Fault::LikeSkipped(_) => "if this is a header, pass the column's name with --column",
         Fault::OtherHeader => "pass the tables as separate files",
+        Fault::OtherPath(_) => {
+            "pass that path to --key, or put a dot before the key to skip lines where it is nested"
+        }
+        Fault::ByteOrder => {
+            "pass the order of the driver that wrote it to `idgen convert --from-bytes`: java, or \
+             microsoft for C#; for Python's driver, pass --exact to `idgen convert`"
+        }
         Fault::NoKey(_) => "check the name that you passed to --key",
         _ => "",
     }
@@ -260,6 +276,9 @@ fn tip(error: &Error) -> Option<&'static str> {
         Error::Fraction => {
             "if they are a column, pass --valid-csv; otherwise replace the comma before them with a \
              dot, and remove the text after them"
+        }
+        Error::Key { found, .. } if found.is_empty() => {
+            "check the name that you passed to --key; a log must have it as key=value or key: value"
         }
         Error::Key { .. } | Error::SeveralKeys { .. } => {
             "select a key with --key, spelled as in this list"

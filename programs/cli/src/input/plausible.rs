@@ -54,8 +54,13 @@ pub(crate) fn guess_set(
 pub(crate) fn swap_advice(ids: &[Text<'_>]) -> Option<String> {
     let verdict = Guesser::at(SystemClock.wall()).only(Format::is_uuid).verdict(ids)?;
     let Spelling::Swapped(swap, _) = verdict.spelling else { return None };
-    let order = if swap == Swap::Mysql { "mysql" } else { "microsoft" };
-    Some(format!("the bytes look swapped; restore them with `idgen convert --from-bytes {order}`"))
+    Some(advice_for(swap))
+}
+
+/// Returns advice on restoring UUIDs whose bytes are in this order.
+pub(crate) fn advice_for(swap: Swap) -> String {
+    let order = swap.name();
+    format!("the bytes look swapped; restore them with `idgen convert --from-bytes {order}`")
 }
 
 /// Returns the name of an id's scheme, if the guess is likely and the id is in that scheme's own

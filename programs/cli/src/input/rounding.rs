@@ -7,7 +7,7 @@ use idgen::Scheme;
 use idgen::text::Form;
 use idgen_verify::{Rounded, Rounding};
 
-use crate::exit::{Failure, note};
+use crate::exit::note;
 use crate::input::Id;
 
 /// The number of ids to examine, which is ample evidence.
@@ -17,7 +17,7 @@ const SAMPLE: usize = 100;
 pub(crate) const REMEDY: &str =
     "export the ids again as text; only if they are intact, pass --exact";
 
-/// Collects the first decimal ids of an input.
+/// Collects the first decimal ids of an input, for a command that only prints a note.
 #[derive(Default)]
 pub(crate) struct Watch(Vec<u128>);
 
@@ -31,19 +31,6 @@ impl Watch {
     /// Returns whether further ids of this scheme could change the note.
     pub(crate) fn needs_more(&self, scheme: &Scheme) -> bool {
         scheme.text == Form::Decimal && self.0.len() < SAMPLE
-    }
-
-    /// Sees the next ids, and fails as soon as it is certain that the input was rounded.
-    pub(crate) fn check(&mut self, ids: &[&Id], scheme: &Scheme) -> Result<(), Failure> {
-        if !self.needs_more(scheme) {
-            return Ok(());
-        }
-
-        self.see(ids);
-        match self.rounded(scheme) {
-            Some(rounded) => Err(Failure::data(sentence(&rounded)).tip(REMEDY)),
-            None => Ok(()),
-        }
     }
 
     fn rounded(&self, scheme: &Scheme) -> Option<Rounded> {

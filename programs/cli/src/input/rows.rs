@@ -10,13 +10,14 @@ use std::path::Path;
 use clap::Args;
 use idgen::Scheme;
 use idgen::input::{Fault, Options, Reader, Skip, Skipped, Value, escaped, excerpt};
+use idgen_loops::doubts::Doubt;
 use idgen_loops::time::Refusal;
 use idgen_loops::{Backlog, Batch, Quick, QuickTimes, Row};
 
 use crate::exit::{Failure, note};
 use crate::input::errors::RowErrors;
-use crate::input::plausible::looks_like_file;
-use crate::input::{InputFlags, ids_in, refusal, unreadable};
+use crate::input::plausible::{advice_for, looks_like_file};
+use crate::input::{InputFlags, ids_in, refusal, rounding, unreadable};
 use crate::output::stdout;
 use crate::text::count::grouped;
 
@@ -84,6 +85,8 @@ pub(crate) struct Rows<'a> {
     pub(crate) scheme: Option<Scheme>,
     /// Refuses input that would give wrong answers. It sees the values that `quick` does not answer.
     pub(crate) check: Option<Check<'a>>,
+    /// Calls `Doubts::find` for the ids that have been answered. No answer is printed after a doubt.
+    pub(crate) doubts: Option<&'a dyn Fn(bool) -> Option<Doubt>>,
     /// The fast path. Values that it answers never reach the subcommand's own function.
     pub(crate) quick: Option<&'a dyn Quick>,
     /// Answers an empty row, an empty cell or a null. By default, each gets an empty line, and an
@@ -115,12 +118,27 @@ impl Rows<'_> {
 
         if given.is_empty() {
             let options = self.scheme.into_iter().fold(Options::ids().searching(), Options::scheme);
-            return self.each_row(source, options, &mut handle);
+            self.each_row(source, options, &mut handle)?;
+            return self.check_doubts(true);
         }
         if source.has_files() {
             return Err(Failure::Usage("pass either ids or --input, not both".into()));
         }
         self.each_argument(given, source, &mut handle)
+    }
+
+    /// Fails if the ids so far look rounded or swapped. `has_ended` says that no more will follow.
+    fn check_doubts(&self, has_ended: bool) -> Result<(), Failure> {
+        match self.doubts.and_then(|find| find(has_ended)) {
+            Some(Doubt::Rounded(rounded)) => {
+                Err(Failure::data(rounding::sentence(&rounded)).tip(rounding::REMEDY))
+            }
+            Some(Doubt::Swapped(swap)) => {
+                let tip = "only if the byte order is right, pass --exact";
+                Err(Failure::data(advice_for(swap)).tip(tip))
+            }
+            None => Ok(()),
+        }
     }
 
     /// Prints the answer for each id in the arguments.
@@ -295,6 +313,9 @@ impl Feed<'_> {
     /// Prints the whole batch, and empties it.
     fn answer_all(&mut self, printer: &mut Printer<'_>, handle: Handle<'_>) -> Result<(), Failure> {
         let batch = &mut self.batch;
+        if batch.rows.first().is_none_or(|row| row.offset > 0) {
+            printer.rules.check_doubts(false)?;
+        }
 
         // The fast path has already put its answers into `batch.text`. Print that text piece by
         // piece, and insert the answers for the remaining rows at their offsets.
@@ -364,6 +385,8 @@ impl<'a> Printer<'a> {
         }
 
         let mut answers = if values.is_empty() { Vec::new() } else { handle(&values) }.into_iter();
+        self.rules.check_doubts(false)?;
+
         let mut text = Vec::new();
 
         for row in rows {
@@ -384,7 +407,8 @@ impl<'a> Printer<'a> {
 
             if let Some(Err(why)) = &answer {
                 // Print the earlier answers first, so that a terminal shows the error in its place.
-                let printed = self.write(&mem::take(&mut text));
+                let is_shown = self.errors.would_show(why, fault(row));
+                let printed = if is_shown { self.write(&mem::take(&mut text)) } else { Ok(()) };
                 self.report(row, why);
                 printed.map_err(|error| self.failure(error))?;
             }
@@ -395,12 +419,11 @@ impl<'a> Printer<'a> {
 
     /// Reports why a row has no answer.
     fn report(&mut self, row: &Row, why: &Refusal) {
-        let invalid = row.content.as_ref().ok().and_then(|value| value.as_ref().err());
         let place = || {
             let file = self.file.map(|name| format!(" of {name}")).unwrap_or_default();
             Some(format!("{} {}{file}", self.unit?, row.number))
         };
-        self.errors.report(why, invalid.map(|invalid| &invalid.fault), place);
+        self.errors.report(why, fault(row), place);
     }
 
     /// Returns whether to print this header. Several files form one table, which needs its header
@@ -555,4 +578,9 @@ fn has_column(header: &Row, name: &str) -> bool {
 /// Returns the row's value, or `None` if the row was skipped or is invalid.
 fn value(row: &Row) -> Option<&Value> {
     row.content.as_ref().ok()?.as_ref().ok()
+}
+
+/// Returns the reader's fault, if the row is invalid.
+fn fault(row: &Row) -> Option<&Fault> {
+    Some(&row.content.as_ref().ok()?.as_ref().err()?.fault)
 }

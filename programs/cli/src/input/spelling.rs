@@ -1,6 +1,7 @@
 //! Parses an id of a known scheme in any notation that `docs/reference/input.md` lists.
 
 use idgen::clock::{Clock, SystemClock};
+use idgen::input::decimal;
 use idgen::text::Form;
 use idgen::{ParseIdError, Scheme};
 use idgen_guess::{Format, Spelling, Text};
@@ -17,7 +18,7 @@ pub(crate) enum Unread {
 
 /// Parses an id in its scheme's text form. Also accepts notations that cannot be mistaken for
 /// another id: numbers as databases and spreadsheets print them, the UUID form and hex for 128-bit
-/// ids, and Instagram's own notations.
+/// ids, decimal for TSIDs, and Instagram's own notations.
 ///
 /// `is_decimal` says that the user has ruled out hex.
 pub(crate) fn word_of(id: &Id, scheme: &Scheme, is_decimal: bool) -> Result<u128, Unread> {
@@ -31,6 +32,15 @@ pub(crate) fn word_of(id: &Id, scheme: &Scheme, is_decimal: bool) -> Result<u128
 }
 
 fn in_other_notation(id: &str, scheme: &Scheme, form: Form) -> Option<u128> {
+    // Databases hold TSIDs as numbers. With over 16 digits, those can be neither base 32 nor hex.
+    let is_wide = scheme.layout.width() == 128;
+    if form == Form::Base32 && !is_wide && id.len() > Form::Hex.max_width::<u64>() {
+        let digits = decimal(id).ok().flatten();
+        if let Some(word) = digits.and_then(|digits| scheme.parse_as(&digits, Form::Decimal).ok()) {
+            return Some(word);
+        }
+    }
+
     // A configuration file can change a built-in scheme's layout and keep its name, so compare
     // both.
     let has_layout =
@@ -39,13 +49,13 @@ fn in_other_notation(id: &str, scheme: &Scheme, form: Form) -> Option<u128> {
     let format = known.copied().unwrap_or(Format::of(*scheme));
 
     let forms = [form, Form::Uuid, Form::Hex];
-    let forms = if scheme.layout.width() == 128 { &forms[..] } else { &forms[..1] };
+    let forms = if is_wide { &forms[..] } else { &forms[..1] };
     let read = |form| idgen_guess::read(&format, Text { id, form }, SystemClock.wall());
 
     let in_instagram_notation = || {
-        let reading = read(None)?;
-        let is_instagram = matches!(reading.spelling, Spelling::Base64 | Spelling::WithUser);
-        (form == Form::Decimal && is_instagram).then_some(reading)
+        let is_instagram = form == Form::Decimal && format.name() == "instagram";
+        let reading = is_instagram.then(|| read(None))??;
+        matches!(reading.spelling, Spelling::Base64 | Spelling::WithUser).then_some(reading)
     };
     forms.iter().find_map(|form| read(Some(*form))).or_else(in_instagram_notation)?.word
 }

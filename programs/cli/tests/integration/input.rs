@@ -64,7 +64,9 @@ fn every_command_reads_every_kind_of_input() {
         expect(command, [b"{\"a\":\"\xe9\",\"id\":\"", V7.as_bytes(), b"\"}"].concat(), 0, part);
         let (table, object) = (format!("name;ID\r\na;{V7}\r\n"), format!("{{\"no\":\"{V7}\"}}"));
         expect(&format!("{command} --column id"), &table, 0, part);
-        expect(command, &table, 1, "(columns: name, ID)\ntip: select a column with --column");
+        expect(command, &table, 0, part);
+        let table = table.replace("ID", "no");
+        expect(command, &table, 1, "(columns: name, no)\ntip: select a column with --column");
         expect(&format!("{command} --key no"), &object, 0, part);
         expect(command, &object, 1, "(keys: no)\ntip: select a key with --key");
         expect(command, "1.76349E+18", 1, "a spreadsheet");

@@ -6,6 +6,7 @@ mod bench;
 mod command;
 #[cfg(target_os = "linux")] // uses mount namespaces
 mod copies;
+mod decoded;
 mod doubts;
 #[cfg(all(feature = "migrate", feature = "stores", feature = "serve"))]
 mod every_tool;

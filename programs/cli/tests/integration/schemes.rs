@@ -177,11 +177,11 @@ proptest! {
     fn prop_uuids_convert_to_any_form_and_back(
         words in prop::collection::vec(any::<u128>(), 1..50),
         form in "hex|ulid|uuid|decimal",
-        order in "microsoft|mysql",
+        order in "microsoft|mysql|java",
     ) {
         let line = |&word| format!("{}\n", idgen::text::Form::Uuid.encode::<u128>(word));
         let uuids: String = words.iter().map(line).collect();
-        let stored = run(&format!("convert uuid {form} --to-bytes {order} --upper"), &uuids);
+        let stored = run(&format!("convert uuid {form} --to-bytes {order} --upper --exact"), &uuids);
         prop_assert_eq!(run(&format!("convert {form} uuid --from-bytes {order}"), &stored), uuids);
     }
 

@@ -30,6 +30,48 @@ fn an_unknown_statement_is_invalid() {
 }
 
 #[test]
+fn a_nested_key_in_a_log_is_ambiguous() {
+    let objects = [r#"{"request_id":7}"#, r#"{"requestId":7}"#, r#"{"ctx":{"request_id":8}}"#];
+    let log = lines(objects.map(|object| format!("10:00:01 INFO done {object}")));
+    let shown = expect("verify --key request_id", &log, 1, "7, 2 times");
+    assert!(shown.contains("under the path ctx.request_id"), "{shown}");
+
+    expect("convert number decimal --key request_id", &log, 1, "put a dot before the key");
+    assert_eq!(run("convert number decimal --key .request_id", &log).ok(), "7\n7\n");
+    assert_eq!(run("convert number decimal --key ctx.request_id", &log).ok(), "8\n");
+    expect("verify --key trace", &log, 1, "tip: check the name that you passed to --key");
+}
+
+#[test]
+fn indented_rows_are_read() {
+    let insert = |id| format!("INSERT [dbo].[orders] ([id]) VALUES ({id})");
+    let script =
+        format!("{}\nGO\nBEGIN TRANSACTION\n    {1}\n    {1}\nCOMMIT\n", insert(B), insert(A));
+    expect("verify", script, 1, &format!("{A}, 2 times"));
+}
+
+#[test]
+fn objects_without_the_key_at_the_start_do_not_hide_the_cause() {
+    let start = "{\"a\":1}\n".repeat(2_000);
+    expect("verify --key no", &start, 1, "key 'no' was not found (keys: a)");
+
+    let objects = start + &lines([A, B, A].map(|id| format!("{{\"no\":{id}}}")));
+    let shown = expect("verify --key no", objects, 1, "invalid     2,000 lines");
+    assert!(shown.contains(&format!("{A}, 2 times")), "{shown}");
+}
+
+#[test]
+fn a_new_column_leaves_the_other_cells_as_they_are() {
+    let convert = "convert number decimal --add-column n";
+    let rows = ["\x1b[1mid\x1b[m,note", "1\x1b[31m7\x1b[m,\x1b[31mlate\x1b[0m"];
+    let written = run(&format!("{convert} --column id"), &lines(rows)).ok();
+    assert_eq!(written, format!("{},n\n{},17\n", rows[0], rows[1]));
+
+    let written = run(convert, "7\n# sizes 3,\"5\n8\n# end\n").ok();
+    assert_eq!(written, "7,7\n\"# sizes 3,\"\"5\"\n8,8\n# end\n");
+}
+
+#[test]
 fn a_second_list_of_ids_is_ambiguous() {
     let two_lists = format!(r#"{{"data":[{{"id":{A}}}],"items":[{{"id":{A}}}]}}"#);
     expect("verify", &two_lists, 1, "key 'id' is ambiguous (keys: data.id, items.id)");
@@ -151,7 +193,8 @@ fn a_late_header_is_found_or_the_limit_is_named() {
     for column in ["id", "1"] {
         expect(&format!("verify --column {column}"), table(100), 0, "1 read, 0 invalid");
     }
-    expect("verify --column id", table(1_000), 1, "the limit of 1,000 lines");
+    expect("verify --column id", table(1_000), 0, "1 read, 0 invalid");
+    expect("verify --column id", table(1_001), 1, "the limit of 1,000 lines");
 }
 
 #[test]

@@ -7,34 +7,32 @@ pub(crate) use sides::obstacle;
 use std::cell::{Cell, RefCell};
 use std::error::Error;
 
-use clap::{Args, ValueEnum};
+use clap::Args;
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use idgen::Scheme;
 use idgen::clock::{Clock, SystemClock};
 use idgen::input::excerpt;
 use idgen::text::Form;
 use idgen::uuid::AnyUuid;
-use idgen::wide::Ulid;
-use idgen::{Scheme, UnixTime};
-use idgen_guess::{Codec, Format, Guesser, Swap, is_usual_uuid};
+use idgen_guess::{Codec, Guesser, Swap, is_usual_uuid};
 use idgen_loops::Quick;
 use idgen_loops::convert::{Conversion, Converter, Side};
+use idgen_loops::doubts::Doubts;
 use serde::Serialize;
 
 use self::sides::{SHORT_UUID, conversion, own_scheme, side_names, sides, target_names, usage};
 use crate::exit::Failure;
 use crate::input::plausible::swap_advice;
-use crate::input::rounding::Watch;
 use crate::input::rows::{NewColumn, Rows};
 use crate::input::spelling::{Unread, word_of};
 use crate::input::{self, Id, InputFlags};
 use crate::scheme::arguments::{Custom, SchemeNames, form, form_names};
 
-/// The number of ids at the start of the input that are examined to choose an alphabet and to find
-/// mistakes.
+/// The number of ids at the start of the input that are examined to tell their alphabet.
 const FIRST_IDS: usize = 100;
 
-/// The start of the year 2000. Backfills create ULIDs for old rows, but rarely for rows older than
-/// this.
-const OLDEST_ULID: UnixTime = UnixTime::from_seconds(946_684_800);
+/// Only this many errors get a guess at their cause. Guessing is slow, and few errors are printed.
+const EXPLAINED_ERRORS: u32 = 100;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -84,11 +82,11 @@ pub(crate) struct Arguments {
     #[arg(long)]
     pub(crate) braces: bool,
     /// Read the given ids with their bytes in this order
-    #[arg(long, value_name = "ORDER")]
-    pub(crate) from_bytes: Option<ByteOrder>,
+    #[arg(long, value_name = "ORDER", value_parser = byte_orders())]
+    pub(crate) from_bytes: Option<Swap>,
     /// Print the converted ids with their bytes in this order
-    #[arg(long, value_name = "ORDER")]
-    pub(crate) to_bytes: Option<ByteOrder>,
+    #[arg(long, value_name = "ORDER", value_parser = byte_orders())]
+    pub(crate) to_bytes: Option<Swap>,
     #[command(flatten)]
     pub(crate) custom: Custom,
     #[command(flatten)]
@@ -103,27 +101,10 @@ pub(crate) struct Arguments {
     pub(crate) json: bool,
 }
 
-/// An order in which programs store the bytes of a UUID.
-#[derive(Clone, Copy, Debug, ValueEnum)]
-pub(crate) enum ByteOrder {
-    /// SQL Server and .NET: the bytes in each of the first three groups are reversed
-    Microsoft,
-    /// UUID_TO_BIN(id, 1): the third group first
-    Mysql,
-    /// MongoDB's legacy Java driver: the bytes in each half are reversed
-    Java,
-}
-
-impl ByteOrder {
-    /// Returns two functions: one converts from the standard order to this order, and the other
-    /// converts back.
-    fn swap(self) -> [fn(u128) -> u128; 2] {
-        match self {
-            Self::Microsoft => [|id| Swap::Microsoft.apply(id), |id| Swap::Microsoft.undo(id)],
-            Self::Mysql => [|id| Swap::Mysql.apply(id), |id| Swap::Mysql.undo(id)],
-            Self::Java => [|id| id.swap_bytes().rotate_left(64); 2],
-        }
-    }
+fn byte_orders() -> impl TypedValueParser<Value = Swap> {
+    let names = Swap::ALL.map(|swap| PossibleValue::new(swap.name()).help(swap.explanation()));
+    PossibleValuesParser::new(names)
+        .try_map(|name| Swap::ALL.into_iter().find(|swap| swap.name() == name).ok_or("unknown"))
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
@@ -140,7 +121,6 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let quick = (!arguments.json).then_some(quick);
 
     let first = RefCell::new(Vec::new());
-    let rounding = RefCell::new(Watch::default());
     let check = |ids: &[&Id]| {
         let mut first = first.borrow_mut();
         let new = &ids[..ids.len().min(FIRST_IDS - first.len())];
@@ -148,9 +128,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         if arguments.exact || new.is_empty() {
             return Ok(());
         }
-
-        rounding.borrow_mut().check(ids, &all[0].from.scheme)?;
-        check_notation(arguments, &all[0].from, &texts(&first))
+        check_alphabet(&all[0].from, &texts(&first))
     };
 
     let output = arguments.new_column.output(arguments.json, !arguments.ids.is_empty())?;
@@ -158,11 +136,15 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         output,
         scheme: all[0].from.codec.is_none().then_some(all[0].from.scheme),
         check: Some(&check),
+        doubts: Some(&|has_ended| chosen.0.get()?.doubts.find(has_ended)),
         quick,
         advice: "check the source scheme, and the column or key that you selected",
         ..Rows::default()
     };
-    rows.each_id(&arguments.ids, &arguments.source, |ids| {
+    let source =
+        arguments.source.with_byte_order(arguments.exact || arguments.from_bytes.is_some());
+    let hints = Hints(Cell::new(EXPLAINED_ERRORS));
+    rows.each_id(&arguments.ids, &source, |ids| {
         if chosen.0.get().is_none() {
             let [(best, best_count), (_, other_count)] =
                 Codec::of_short_uuids(&texts(&first.borrow()));
@@ -175,7 +157,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
                 chosen.0.set(all.iter().find(is_best));
             }
         }
-        ids.iter().map(|id| answer(arguments, chosen.0.get(), id)).collect()
+        ids.iter().map(|id| answer(arguments, chosen.0.get(), id, &hints)).collect()
     })
 }
 
@@ -211,14 +193,42 @@ fn converter(arguments: &Arguments, from: &str, own: Option<Scheme>) -> Result<C
         if order.is_some() && (side.scheme.layout.width() != 128 || is_other) {
             return Err(usage(&format!("{flag} works only with 128-bit ids")));
         }
-        side.swap = order.map(ByteOrder::swap);
+        side.swap = order;
     }
 
     let conversion = conversion(&from.scheme, &to.scheme, arguments.namespace.as_deref())?;
-    Ok(Converter { from, to, conversion, upper: arguments.upper, braces: arguments.braces })
+    let doubts = doubts(arguments, &from);
+    Ok(Converter { from, to, conversion, upper: arguments.upper, braces: arguments.braces, doubts })
 }
 
-fn answer(arguments: &Arguments, converter: Option<&Converter>, id: &Id) -> Result<String, String> {
+/// Chooses what may be wrong with ids that convert without an error.
+fn doubts(arguments: &Arguments, from: &Side) -> Doubts {
+    let mut doubts = Doubts::default();
+    if arguments.exact {
+        return doubts;
+    }
+    if from.codec.is_none() {
+        doubts = doubts.about_rounding(from.scheme.layout);
+    }
+
+    // These two schemes accept any bits. If FROM is only an encoding, its scheme is that of TO.
+    let may_be_uuid = match from.scheme.name.as_str() {
+        "uuid" => true,
+        "ulid" => arguments.from != "ulid",
+        _ => false,
+    };
+    if may_be_uuid && from.swap.is_none() {
+        doubts = doubts.about_byte_order(SystemClock.wall());
+    }
+    doubts
+}
+
+fn answer(
+    arguments: &Arguments,
+    converter: Option<&Converter>,
+    id: &Id,
+    hints: &Hints,
+) -> Result<String, String> {
     let converter = converter.ok_or_else(|| {
         let shown = excerpt(&id.text);
         format!(
@@ -227,7 +237,7 @@ fn answer(arguments: &Arguments, converter: Option<&Converter>, id: &Id) -> Resu
         )
     })?;
 
-    let (word, tail) = read(&converter.from, id, arguments.from == "decimal")?;
+    let (word, tail) = read(&converter.from, id, arguments.from == "decimal", hints)?;
     let mut out = Vec::new();
     let done = converter.append(word, tail, &mut out);
     done.map_err(|error| conversion_error(converter, word, id, &*error))?;
@@ -260,9 +270,9 @@ fn conversion_error(converter: &Converter, word: u128, id: &Id, error: &dyn Erro
     }
 }
 
-/// Fails if the first ids seem to be written in another way than FROM says. The scheme
-/// `uuid` accepts any bits, so it would convert them without an error.
-fn check_notation(arguments: &Arguments, from: &Side, ids: &[&str]) -> Result<(), Failure> {
+/// Fails if the first ids seem to have another alphabet than FROM says. The scheme `uuid` accepts any
+/// bits, so it would convert them without an error.
+fn check_alphabet(from: &Side, ids: &[&str]) -> Result<(), Failure> {
     if from.scheme.text == Form::Base58 && from.scheme.name.as_str().starts_with("uuid") {
         let [(other, count), _] = Codec::of_short_uuids(ids);
         let own = ids.iter().filter(|id| Form::Base58.decode(id).is_ok_and(is_usual_uuid));
@@ -274,38 +284,16 @@ fn check_notation(arguments: &Arguments, from: &Side, ids: &[&str]) -> Result<()
             return Err(Failure::data(problem).tip(tip));
         }
     }
-
-    let may_be_swapped = from.scheme.name.as_str() == "uuid" && arguments.from_bytes.is_none();
-
-    // A correct id can look more plausible after a swap, by chance.
-    if !may_be_swapped || ids.iter().all(|id| is_correct_as_written(id)) {
-        return Ok(());
-    }
-    match swap_advice(&ids.iter().map(|&id| id.into()).collect::<Vec<_>>()) {
-        Some(advice) => {
-            Err(Failure::data(advice).tip("only if the byte order is right, pass --exact"))
-        }
-        None => Ok(()),
-    }
-}
-
-/// Returns whether a string is a UUID with the variant and a version from RFC 9562, or a ULID with
-/// a plausible time.
-fn is_correct_as_written(text: &str) -> bool {
-    let now = SystemClock.wall();
-    let any = Format::of(Scheme::of::<AnyUuid>());
-    let Some(word) = idgen_guess::read(&any, text.into(), now).and_then(|reading| reading.word)
-    else {
-        return false;
-    };
-
-    let is_uuid = (word >> 62) & 0b11 == 0b10 && matches!((word >> 76) & 0xf, 1..=8);
-    is_uuid
-        || Scheme::of::<Ulid>().time(word).is_some_and(|time| (OLDEST_ULID..=now).contains(&time))
+    Ok(())
 }
 
 /// Parses an id in the source's notation. Returns its word, and the tail that only a KSUID has.
-fn read(side: &Side, id: &Id, is_explicitly_decimal: bool) -> Result<(u128, u32), String> {
+fn read(
+    side: &Side,
+    id: &Id,
+    is_explicitly_decimal: bool,
+    hints: &Hints,
+) -> Result<(u128, u32), String> {
     // With `--from-bytes`, the version bits of a given UUID are not in their usual place. So parse
     // it as a UUID of any version. The converter checks the version after it has undone the swap.
     let layout = side.swap.map_or(side.scheme.layout, |_| Scheme::of::<AnyUuid>().layout);
@@ -323,8 +311,10 @@ fn read(side: &Side, id: &Id, is_explicitly_decimal: bool) -> Result<(u128, u32)
 
     let shown = || excerpt(&id.text);
     if let Some(codec) = &side.codec {
-        let refusal =
-            || format!("'{}' is not a valid {} id{}", shown(), codec.name, other_codec(id));
+        let refusal = || {
+            let hint = hints.next(|| other_codec(id));
+            format!("'{}' is not a valid {} id{hint}", shown(), codec.name)
+        };
         return codec.parse(&id.text).ok_or_else(refusal);
     }
 
@@ -333,12 +323,26 @@ fn read(side: &Side, id: &Id, is_explicitly_decimal: bool) -> Result<(u128, u32)
             format!("'{}' may be hex or decimal; pass hex or decimal as the source scheme", shown())
         }
         Unread::Invalid(error) => {
-            let advice = swap_advice(&[id.text.as_str().into()]);
-            let advice = advice.map_or_else(|| other_codec(id), |advice| format!("; {advice}"));
+            let advice = hints.next(|| match swap_advice(&[id.text.as_str().into()]) {
+                Some(advice) => format!("; {advice}"),
+                None => other_codec(id),
+            });
             format!("'{}' is not a valid {name} id: {error}{advice}", shown())
         }
     })?;
     Ok((word, 0))
+}
+
+/// The number of errors that may still get a hint.
+struct Hints(Cell<u32>);
+
+impl Hints {
+    /// Returns the hint for the next error, or an empty string if too many have had one.
+    fn next(&self, hint: impl FnOnce() -> String) -> String {
+        let Some(left) = self.0.get().checked_sub(1) else { return String::new() };
+        self.0.set(left);
+        hint()
+    }
 }
 
 /// Returns a hint to append to an error, if another source encoding would accept this id.

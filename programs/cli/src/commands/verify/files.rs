@@ -12,7 +12,7 @@ use crate::exit::Failure;
 use crate::input::unreadable;
 
 /// How many records are read from the start of each file to guess the scheme and text form of the
-/// ids. Empty cells do not count. The scheme is guessed again later, from a sample of all ids.
+/// ids. Missing values do not count. The scheme is guessed again later, from a sample of all ids.
 const FIRST_RECORDS: usize = 200;
 
 /// The size limit of the buffer for a pipe's first records. They are buffered because a pipe cannot
@@ -102,11 +102,10 @@ fn first_records(
     while has_more && first.len() < FIRST_RECORDS {
         has_more = reader.read(&mut records)? && reader.bytes_read() < max_bytes;
 
-        // Empty cells say nothing about the scheme. Keep a leading one anyway, to explain the
+        // Missing values say nothing about the scheme. Keep a leading one anyway, to explain the
         // failure if the input has nothing else.
         for Record { value, .. } in records.drain(..) {
-            let is_empty = value.as_ref().is_err_and(|invalid| invalid.fault == Fault::Empty);
-            if first.is_empty() || !is_empty {
+            if first.is_empty() || !is_missing(&value) {
                 first.push(value);
             }
         }
@@ -114,6 +113,11 @@ fn first_records(
 
     first.truncate(FIRST_RECORDS);
     Ok(first)
+}
+
+/// Whether the record is an empty cell, a null, or an object without the key.
+pub(super) fn is_missing(record: &Result<Value, Invalid>) -> bool {
+    record.as_ref().is_err_and(|invalid| matches!(invalid.fault, Fault::Empty | Fault::NoKey(_)))
 }
 
 /// A reader that also keeps a copy of the bytes if `held` is set.

@@ -350,7 +350,7 @@ fn options(arguments: &Arguments, scheme: Option<Scheme>) -> Options {
     options.compares_invalid = true;
     options.listed = arguments.list;
     options.folder = arguments.temp.clone().unwrap_or(options.folder);
-    options.input = arguments.source.applied_to(input);
+    options.input = arguments.source.with_byte_order(arguments.exact).applied_to(input);
     options.profile = arguments.html.is_some();
     options
 }

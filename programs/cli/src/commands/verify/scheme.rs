@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use idgen::Scheme;
 use idgen::clock::{Clock, SystemClock};
-use idgen::input::{Fault, Value, excerpt};
+use idgen::input::{Value, excerpt};
 use idgen::text::Form;
 use idgen::uuid::AnyUuid;
 use idgen_guess::{Format, Guesser, Spelling};
@@ -13,7 +13,7 @@ use idgen_loops::notation::Written;
 use idgen_verify::{Notation, Sample, id_of_line};
 use serde::Serialize;
 
-use super::files::Input;
+use super::files::{Input, is_missing};
 use crate::exit::Failure;
 use crate::input::plausible::{SetGuess, damage, guess_set};
 use crate::input::times::in_full;
@@ -192,11 +192,10 @@ fn without_prefix(value: &Value) -> Text {
 
 /// Builds the error for input whose first records are neither ids nor codes.
 fn why_no_scheme_fits(inputs: &[Input], source: &InputFlags) -> Failure {
-    // An empty cell explains a failure only if there is no other record.
+    // A missing value explains a failure only if there is no other record.
     let records =
         inputs.iter().flat_map(|input| input.first.iter().map(|record| (&input.name, record)));
-    let first = records
-        .min_by_key(|(_, record)| matches!(record, Err(invalid) if invalid.fault == Fault::Empty));
+    let first = records.min_by_key(|(_, record)| is_missing(record));
 
     match first {
         Some((_, Ok(id))) => Failure::data(format!(

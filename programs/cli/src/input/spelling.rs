@@ -32,13 +32,22 @@ pub(crate) fn word_of(id: &Id, scheme: &Scheme, is_decimal: bool) -> Result<u128
 }
 
 fn in_other_notation(id: &str, scheme: &Scheme, form: Form) -> Option<u128> {
-    // Databases hold TSIDs as numbers. With over 16 digits, those can be neither base 32 nor hex.
     let is_wide = scheme.layout.width() == 128;
-    if form == Form::Base32 && !is_wide && id.len() > Form::Hex.max_width::<u64>() {
-        let digits = decimal(id).ok().flatten();
-        if let Some(word) = digits.and_then(|digits| scheme.parse_as(&digits, Form::Decimal).ok()) {
-            return Some(word);
-        }
+    let is_instagram = form == Form::Decimal && scheme.name.as_str() == "instagram";
+    let digits = decimal(id).ok().flatten();
+
+    // Databases hold TSIDs as numbers. With over 16 digits, those can be neither base 32 nor hex.
+    if form == Form::Base32
+        && !is_wide
+        && let Some(digits) = digits.as_ref().filter(|digits| digits.len() > 16)
+    {
+        return scheme.parse_as(digits, Form::Decimal).ok();
+    }
+
+    // The search below is slow, so first rule out what no notation fits.
+    let may_be_hex = form == Form::Hex || (is_wide && matches!(id.len(), 32 | 36));
+    if !(may_be_hex || is_instagram || digits.is_some() || Text::from(id).prefix().is_some()) {
+        return None;
     }
 
     // A configuration file can change a built-in scheme's layout and keep its name, so compare
@@ -53,7 +62,6 @@ fn in_other_notation(id: &str, scheme: &Scheme, form: Form) -> Option<u128> {
     let read = |form| idgen_guess::read(&format, Text { id, form }, SystemClock.wall());
 
     let in_instagram_notation = || {
-        let is_instagram = form == Form::Decimal && format.name() == "instagram";
         let reading = is_instagram.then(|| read(None))??;
         matches!(reading.spelling, Spelling::Base64 | Spelling::WithUser).then_some(reading)
     };

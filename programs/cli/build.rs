@@ -1,5 +1,5 @@
 //! Finds the commit for `idgen --version`: in `IDGEN_COMMIT`, in the file `commit` of a published
-//! package, or in the checkout.
+//! package, or in the checkout. Also lets a debug build start sooner.
 
 use std::path::Path;
 use std::process::Command;
@@ -10,6 +10,13 @@ fn main() {
     let given = env::var("IDGEN_COMMIT").or_else(|_| fs::read_to_string("commit")).ok();
     let commit = given.or_else(checkout_commit).unwrap_or_else(|| "unknown commit".into());
     println!("cargo::rustc-env=IDGEN_COMMIT={}", commit.trim());
+
+    // Tests start the debug build thousands of times. If it is position-independent, it spends two
+    // thirds of a short run on its 250,000 relocations.
+    let is_debug = env::var("PROFILE").is_ok_and(|profile| profile == "debug");
+    if is_debug && env::var("TARGET").is_ok_and(|target| target.ends_with("-linux-gnu")) {
+        println!("cargo::rustc-link-arg-bins=-no-pie");
+    }
 }
 
 /// Returns the commit that is checked out, and tells Cargo to rebuild when it changes.

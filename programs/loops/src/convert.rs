@@ -66,7 +66,9 @@ impl Converter {
         let word = from.swap.map_or(given, |swap| swap.undo(given));
         from.scheme.layout.check(word)?;
         let word = self.conversion.apply(word)?;
-        to.scheme.layout.check(word)?;
+        if from.scheme.name != to.scheme.name {
+            to.scheme.layout.check(word)?;
+        }
         let word = to.swap.map_or(word, |swap| swap.apply(word));
 
         let start = out.len();

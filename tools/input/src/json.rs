@@ -71,6 +71,13 @@ struct Container {
     lines: u64,
 }
 
+/// How much of a text to read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Extent {
+    All,
+    FirstValue,
+}
+
 /// What the JSON grammar allows next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Expected {
@@ -101,31 +108,36 @@ impl Json {
     }
 
     /// Reads the next piece of the stream.
-    pub(crate) fn feed(&mut self, mut input: &[u8], sink: &mut dyn Sink) {
-        while let Some(token) = self.tokens.next(&mut input) {
+    pub(crate) fn feed(&mut self, input: &[u8], sink: &mut dyn Sink) {
+        self.read(input, Extent::All, sink);
+    }
+
+    /// Reads the object with which a text begins, and returns its length. Returns `None` if it is not
+    /// valid, and the sink may then have received records that should be ignored.
+    pub(crate) fn feed_object(&mut self, text: &[u8], sink: &mut dyn Sink) -> Option<usize> {
+        let length = self.read(text, Extent::FirstValue, sink);
+        if self.is_complete() {
+            return Some(length);
+        }
+
+        self.end(sink);
+        None
+    }
+
+    /// Returns the number of bytes that it has read.
+    fn read(&mut self, input: &[u8], extent: Extent, sink: &mut dyn Sink) -> usize {
+        let mut rest = input;
+        while let Some(token) = self.tokens.next(&mut rest) {
             if !self.has_failed
                 && let Err(reason) = self.token(token, sink)
             {
                 self.fail(reason, sink);
             }
-        }
-    }
-
-    /// Reads the object with which a text begins, and returns its length. Returns `None` if it is not
-    /// valid, and the sink may then have received some of its values.
-    pub(crate) fn feed_object(&mut self, text: &[u8], sink: &mut dyn Sink) -> Option<usize> {
-        let mut rest = text;
-        while let Some(token) = self.tokens.next(&mut rest)
-            && self.token(token, sink).is_ok()
-        {
-            if self.open.is_empty() {
-                return Some(text.len() - rest.len());
+            if extent == Extent::FirstValue && (self.open.is_empty() || self.has_failed) {
+                break;
             }
         }
-
-        self.has_failed = true;
-        self.end(sink);
-        None
+        input.len() - rest.len()
     }
 
     /// Ends the stream. Another stream may follow.
@@ -346,7 +358,7 @@ impl Json {
     }
 
     /// Returns the role of the current scalar. In an array without any key, each scalar is a value.
-    #[inline]
+    #[inline(always)]
     fn role(&mut self) -> Role {
         let (Some(path), Some(container)) = (self.path.get(1..), self.open.last()) else {
             return Role::Value;

@@ -103,7 +103,7 @@ impl Choice {
     }
 
     /// Returns the role of a scalar. If it has none, checks whether its path is a rival.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn role(&mut self, position: Position<'_>) -> Role {
         match self.rank {
             Some(_) if position.path == self.path.as_bytes() => return Role::Value,

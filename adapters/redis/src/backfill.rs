@@ -4,7 +4,7 @@ use std::fmt::{self, Display};
 use std::str::FromStr;
 use std::sync::Arc;
 
-use idgen_dual::{BackfillStore, Either, Known, New, Old, Page, Stored};
+use idgen_dual::{BackfillStore, Either, Known, New, Old, Page, Phase, Stored};
 use redis::{Cmd, InfoDict};
 
 use crate::kind::{Kind, OWN_KEYS, locator, script};
@@ -39,7 +39,10 @@ where
     type Error = Error;
 
     fn page(&mut self, cursor: Option<&str>) -> Result<Page<Location, O, N>, Error> {
-        let (keys, next) = self.scan(cursor)?;
+        if cursor.is_none() {
+            self.check_references()?;
+        }
+        let (keys, next) = self.scan(cursor, ["MATCH", &self.glob()?])?;
 
         let mut names = vec![Vec::new(); self.kinds.len()];
         let keys = keys.iter().filter_map(|key| str::from_utf8(key).ok());
@@ -112,11 +115,26 @@ where
     fn replace_many(&mut self, writes: &[(&Entry<O, N>, Known<O, N>)]) -> Result<u64, Error> {
         self.write_batch(writes.iter().map(|(read, ids)| (*read, ids)))
     }
+
+    fn prepare_for(&mut self, phase: Phase) -> Result<(), Error> {
+        match phase {
+            Phase::OldWritesStopped => {
+                self.check_fields()?;
+                self.record_references()
+            }
+            Phase::Contracted => self.check_fields(),
+            _ => self.forget_references(),
+        }
+    }
 }
 
 impl<O: FromStr + Display + PartialEq, N: FromStr + Display> RedisStore<O, N> {
-    /// Returns the keys of one SCAN, and the cursor of the next.
-    fn scan(&mut self, cursor: Option<&str>) -> Result<(Vec<Vec<u8>>, Option<String>), Error> {
+    /// Returns the keys of one SCAN with the option `filter`, and the cursor of the next.
+    pub(crate) fn scan(
+        &mut self,
+        cursor: Option<&str>,
+        filter: [&str; 2],
+    ) -> Result<(Vec<Vec<u8>>, Option<String>), Error> {
         let parts = cursor.map(|cursor| {
             cursor.split_once(' ').ok_or_else(|| {
                 Error::Invalid("the cursor is not from this store; begin another pass".into())
@@ -127,7 +145,7 @@ impl<O: FromStr + Display + PartialEq, N: FromStr + Display> RedisStore<O, N> {
         let mut requests = redis::pipe();
         requests.cmd("INFO").arg("server");
         requests.cmd("SCAN").arg(position.unwrap_or("0"));
-        requests.arg("MATCH").arg(self.glob()?).arg("COUNT").arg(self.page_size.get());
+        requests.arg(&filter).arg("COUNT").arg(self.page_size.get());
         let (info, (next, keys)): (InfoDict, (String, Vec<Vec<u8>>)) =
             self.server.request(|redis| requests.query(redis))?;
 

@@ -24,6 +24,7 @@
 
 mod app;
 mod backfill;
+mod declarations;
 mod error;
 mod kind;
 mod record;

@@ -35,6 +35,8 @@ pub struct RedisStore<O, N> {
     name: String,
     /// The longest pattern first, because a key belongs to the first that matches.
     pub(crate) kinds: Vec<Arc<Kind>>,
+    /// The fields whose values only look like ids.
+    pub(crate) ignored: Vec<String>,
     pub(crate) page_size: NonZeroU32,
     ids: PhantomData<fn() -> (O, N)>,
 }
@@ -53,6 +55,7 @@ impl<O, N> RedisStore<O, N> {
             server: Server::new(client),
             name: name.into(),
             kinds: Vec::new(),
+            ignored: Vec::new(),
             page_size: PAGE_SIZE,
             ids: PhantomData,
         })
@@ -85,6 +88,14 @@ impl<O, N> RedisStore<O, N> {
 
         kind.references.push(Reference::new(field, target));
         Ok(self)
+    }
+
+    /// Declares that the fields with this name are not references, although their values can equal
+    /// an old id, as a quantity can equal a serial key. Otherwise `advance` stops in `swapped`.
+    #[must_use]
+    pub fn ignore_field(mut self, field: &str) -> Self {
+        self.ignored.push(field.into());
+        self
     }
 
     /// Sets how long a connection attempt or a request may take. The default is 3 seconds. Keep it
@@ -124,6 +135,11 @@ impl<O, N> RedisStore<O, N> {
     pub(crate) fn phase_key(&self) -> String {
         // Stored text: the key of the phase record.
         format!("{OWN_KEYS}{}:phase", self.name)
+    }
+
+    pub(crate) fn references_key(&self) -> String {
+        // Stored text: the key of the set of references.
+        format!("{OWN_KEYS}{}:references", self.name)
     }
 }
 

@@ -82,6 +82,50 @@ fn a_reference_to_the_wrong_kind_stops_the_migration_until_it_is_corrected() {
 
 #[test]
 #[ignore = "needs Redis: scripts/test dual"]
+fn a_misspelt_or_omitted_reference_stops_the_migration_until_it_is_declared() {
+    for (pattern, field) in [(ORDER, "custommer"), ("orders:{id}", "customer")] {
+        let redis = Redis::start();
+        let [order, ada] = [(); 2].map(|()| UuidV4::generate());
+        redis.send(&format!("HSET customer:{ada} id {ada} name Ada"));
+        redis.send(&format!("HSET order:{order} customer {ada} token {}", UuidV4::generate()));
+        redis.send(&format!("HSET audit seen {ada}"));
+
+        let wrong = Store::new(redis.address(), "test").unwrap().ignore_field("seen");
+        let mut shop = Shop::create(wrong.references(pattern, field, CUSTOMER).unwrap());
+        let error = shop.go(Phase::Contracted).unwrap_err().to_string();
+        assert!(error.contains(&format!("`customer` in order:{order} holds")), "{error}");
+        assert_eq!(shop.ids.phase(), Phase::Swapped);
+
+        let mut shop = Shop::open(store(&redis.address()).ignore_field("seen"));
+        shop.go(Phase::Contracted).unwrap();
+        let order = shop.store.get(&shop.ids, ORDER, Old(order)).unwrap().unwrap();
+        assert_eq!(shop.customer_of(&order).unwrap(), "Ada");
+    }
+}
+
+#[test]
+#[ignore = "needs Redis: scripts/test dual"]
+fn a_rollback_needs_the_references_that_may_have_only_new_ids() {
+    let redis = Redis::start();
+    let mut shop = Shop::create(store(&redis.address()));
+    let ada = shop.customer("Ada");
+    shop.go(Phase::OldWritesStopped).unwrap();
+    let ada = shop.store.get(&shop.ids, CUSTOMER, ada.id).unwrap().unwrap();
+    let order = shop.order(&ada);
+
+    for (field, target) in [("custommer", CUSTOMER), ("customer", "customers:{id}")] {
+        let wrong = Store::new(redis.address(), "test").unwrap().references(ORDER, field, target);
+        let error = Shop::open(wrong.unwrap()).go(Phase::Planned).unwrap_err().to_string();
+        assert!(error.contains("'order:{id} customer customer:{id}'"), "{error}");
+    }
+
+    shop.go(Phase::Planned).unwrap();
+    let customer = redis.send(&format!("HGET {} customer", order.key));
+    assert_eq!(format!("customer:{customer}"), ada.key);
+}
+
+#[test]
+#[ignore = "needs Redis: scripts/test dual"]
 fn a_record_that_cannot_be_migrated_is_named_and_other_keys_are_left_alone() {
     let redis = Redis::start();
     let mut shop = Shop::create(store(&redis.address()));

@@ -500,8 +500,8 @@ fn erase_client_messages(head: &mut Head<'_, '_>) {
     let above = head.lines.last().map_or(0, |statement| statement.number);
     for (line, _) in head.text.held.split_mut(|&byte| byte == b'\n').zip(1..above) {
         let text = String::from_utf8_lossy(unmarked(line));
-        // A row such as `(7, '5% off')` looks like a prompt, so leave all from the first rows on.
-        if sql::may_begin_rows(&text) {
+        // A row such as `(7, '5% off')` looks like a prompt, and so does a routine's `AS $$ … $$;`.
+        if sql::may_begin_rows(&text) || sql::may_begin_routine(&text) {
             break;
         }
         if sql::is_client_message(&text) {

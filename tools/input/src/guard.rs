@@ -5,10 +5,10 @@
 //! spelling of names, so a line that they misunderstand becomes invalid, and cannot hide a duplicate.
 
 use crate::error::Fault;
-use crate::name::{Fit, Key, Mention, last_part, mentions};
+use crate::name::{ESCAPED_QUOTES, Fit, Key, Mention, is_word_char, last_part, mentions};
 use crate::skip::Skip;
 use crate::unit::Outcome;
-use crate::words::{is_word_char, looks_like_id};
+use crate::words::looks_like_id;
 
 const QUOTES: [char; 3] = ['"', '\'', '\\'];
 
@@ -41,7 +41,7 @@ fn hidden_value(line: &str, key: &Key) -> Option<Fault> {
 
 /// Whether a separator and a value follow the key.
 fn has_value(mention: &Mention<'_>) -> bool {
-    let rest = mention.after.trim_start_matches(QUOTES);
+    let rest = after_quotes(mention.after);
     if let Some(value) = rest.trim_start().strip_prefix(['=', ':', '|']) {
         return !value.trim_start().is_empty();
     }
@@ -50,10 +50,21 @@ fn has_value(mention: &Mention<'_>) -> bool {
     let spaced = rest.strip_prefix(']').unwrap_or(rest).trim_start();
     let after_arrow =
         ["=>", "->", "=", ":", "："].iter().find_map(|sign| spaced.strip_prefix(sign));
-    rest.strip_prefix(['>', '(', '[']).or(after_arrow).is_some_and(|value| {
-        let value = value.trim_start().trim_start_matches(QUOTES);
+
+    // Rails writes the parameters of a query as `["key", value]`.
+    let is_pair = mention.before.ends_with("[\"") && mention.after.starts_with("\",");
+    let in_pair = if is_pair { rest.strip_prefix(',') } else { None };
+
+    rest.strip_prefix(['>', '(', '[']).or(after_arrow).or(in_pair).is_some_and(|value| {
+        let value = after_quotes(value.trim_start());
         value.split(|next| !is_word_char(next)).next().is_some_and(looks_like_id)
     })
+}
+
+/// Removes the quotes at the start of a text, also if they are escaped.
+fn after_quotes(text: &str) -> &str {
+    let unescaped = ESCAPED_QUOTES.iter().find_map(|quote| text.strip_prefix(quote));
+    unescaped.unwrap_or(text).trim_start_matches(QUOTES)
 }
 
 /// The brackets that are open at a place in a line.

@@ -11,7 +11,7 @@ use crate::error::{Error, Fault, MAX_LINE_BYTES};
 use crate::guard;
 use crate::json::{Json, begins_object};
 use crate::log;
-use crate::name::Key;
+use crate::name::{Key, is_word_char};
 use crate::options::{Content, Options};
 use crate::path::Choice;
 use crate::record::{Record, Sink, Value, fault_of_name};
@@ -19,7 +19,7 @@ use crate::skip::Skip;
 use crate::stamp;
 use crate::unit::{Outcome, Unit};
 use crate::words::{
-    contains_id, is_comment, is_decoration, is_single, is_word_char, kind_of_decoration, only_id,
+    contains_id, is_comment, is_decoration, is_single, kind_of_decoration, only_id,
     padded_row_count,
 };
 use crate::wrapper::bare;

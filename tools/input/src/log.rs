@@ -4,12 +4,11 @@ use std::collections::VecDeque;
 
 use crate::error::{Fault, MAX_ID_BYTES};
 use crate::json::Json;
-use crate::name::{Key, Mention, mentions};
+use crate::name::{Key, Mention, is_word_char, mentions};
 use crate::number::{decimal, is_digits};
 use crate::options::Content;
 use crate::record::{Record, Sink, Value, deliver};
 use crate::time::leading_time;
-use crate::words::is_word_char;
 
 const QUOTES: [char; 3] = ['"', '\'', '\\'];
 

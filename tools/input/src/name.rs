@@ -5,7 +5,8 @@
 
 use memchr::memchr2_iter;
 
-use crate::words::is_word_char;
+/// How nginx, .NET's JSON and URLs write a double quote.
+pub(crate) const ESCAPED_QUOTES: [&str; 3] = [r"\x22", r"\u0022", "%22"];
 
 /// The key that the caller selects, such as `request_id`, `order.id` or `.id`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -103,6 +104,11 @@ fn after_name<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     Some(rest.as_str())
 }
 
+/// Whether the character can be part of an id or of a field's name.
+pub(crate) fn is_word_char(character: char) -> bool {
+    character.is_ascii_alphanumeric() || matches!(character, '-' | '_')
+}
+
 fn is_ignored(letter: char) -> bool {
     letter.is_whitespace() || matches!(letter, '-' | '_')
 }
@@ -111,6 +117,7 @@ fn ends_between_words(text: &str) -> bool {
     match text.as_bytes() {
         // A log escapes the line breaks and tabs of a message.
         [] | [.., b'\\', b'n' | b'r' | b't'] => true,
+        [.., b'2'] if ESCAPED_QUOTES.iter().any(|quote| text.ends_with(quote)) => true,
         [.., last] => !last.is_ascii_alphanumeric(),
     }
 }

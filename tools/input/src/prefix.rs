@@ -3,8 +3,8 @@
 use idgen_core::text::Form;
 
 use crate::error::MAX_ID_BYTES;
+use crate::name::is_word_char;
 use crate::number::is_digits;
-use crate::words::is_word_char;
 
 /// Splits a string into a prefix, the id after it, and that id's form.
 ///

@@ -1,12 +1,8 @@
 //! Guesses whether a piece of text is a column name, an id, or decoration such as a table border.
 
+use crate::name::is_word_char;
 use crate::number::{decimal, is_digits};
 use crate::skip::Skip;
-
-/// Whether the character can be part of an id or of a field's name.
-pub(crate) fn is_word_char(character: char) -> bool {
-    character.is_ascii_alphanumeric() || matches!(character, '-' | '_')
-}
 
 /// Whether the text is one word or one number.
 pub(crate) fn is_single(text: &str) -> bool {

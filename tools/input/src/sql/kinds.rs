@@ -7,8 +7,8 @@ const WITHOUT_ROWS: &str = "\
     abort alter analyse analyze attach begin bye call change checkpoint close cluster comment \
     commit connect database deallocate declare define delete deny desc describe detach disable \
     discard disconnect drop else elsif empty enable end exception exit fetch flush grant if \
-    import install listen lock loop notify open optimize print prompt query quit raise raiserror \
-    reassign records refresh reindex release rem rename repair reset return revoke rollback \
+    import install listen lock loop notify open optimize print query quit raise raiserror \
+    reassign records refresh reindex release rename repair reset return revoke rollback \
     savepoint security select set show spool start stop throw truncate unlock update vacuum when \
     whenever while";
 
@@ -43,6 +43,8 @@ pub(super) enum Kind {
     Pragma,
     /// SQL Server's `GO`, or a byte-order mark.
     Separator,
+    /// Oracle's `REM` or `PROMPT`, whose text ends with the line.
+    Remark,
     /// A statement that runs the SQL in a string.
     Dynamic,
     /// A statement that may have an `INSERT`, but does not execute it.
@@ -62,6 +64,7 @@ impl Kind {
             b"use" => Self::Use,
             b"pragma" => Self::Pragma,
             b"go" | b"" => Self::Separator,
+            b"prompt" | b"rem" => Self::Remark,
             b"do" | b"exec" | b"execute" => Self::Dynamic,
             b"explain" | b"prepare" => Self::Definition,
             word if WITHOUT_ROWS.split(' ').any(|listed| listed.as_bytes() == word) => {

@@ -74,8 +74,8 @@ pub(super) struct Lexer {
     escapes: Escapes,
     /// Whether the last token has a backslash that may or may not be an escape character.
     pub(super) has_unclear_backslash: bool,
-    /// Whether psql's `\copy … from` has just ended, which loads rows.
-    pub(super) has_copied_rows: bool,
+    /// The start of a comment or a psql command that has just ended, if it loads rows.
+    pub(super) unread_rows: Option<&'static [u8]>,
     /// The delimiter of the current dollar-quoted string, such as `$body$`.
     tag: Vec<u8>,
     /// The database of the last `USE` or `\connect`; empty before the first.
@@ -199,6 +199,11 @@ impl Lexer {
         }
     }
 
+    /// Treats the rest of the line as a comment.
+    pub(super) fn skip_line(&mut self) {
+        self.state = LexerMode::LineComment;
+    }
+
     /// Sets the dialect, unless it is already known.
     pub(super) fn learn(&mut self, dialect: Dialect) {
         if self.dialect == Dialect::Unknown {
@@ -212,9 +217,17 @@ impl Lexer {
             self.learn(Dialect::Standard);
         } else if self.text.starts_with(b"!") {
             self.learn(Dialect::MySql);
+
+            // MySQL executes such a comment, as in `/*!40000 INSERT … */`.
+            let comment = String::from_utf8_lossy(&self.text[1..]).to_lowercase();
+            let statement = comment.trim_start_matches(char::is_numeric).trim_start();
+            if statement.starts_with("insert") || statement.starts_with("replace") {
+                self.unread_rows = Some(b"/*!");
+            }
         } else if self.text.starts_with(b"\\copy ") {
-            self.has_copied_rows =
-                String::from_utf8_lossy(&self.text).to_lowercase().contains(" from ");
+            if String::from_utf8_lossy(&self.text).to_lowercase().contains(" from ") {
+                self.unread_rows = Some(br"\copy");
+            }
         } else if let Some(rest) =
             self.text.strip_prefix(b"\\connect ").or(self.text.strip_prefix(b"\\c "))
         {

@@ -60,6 +60,11 @@ pub(crate) fn may_begin_rows(line: &str) -> bool {
     ["values", "value", "stdin"].iter().any(|keyword| has_word(line.as_bytes(), keyword))
 }
 
+/// Whether the line may begin the definition of a routine.
+pub(crate) fn may_begin_routine(line: &str) -> bool {
+    line.split_whitespace().next().is_some_and(|first| first.eq_ignore_ascii_case("create"))
+}
+
 fn has_word(text: &[u8], keyword: &str) -> bool {
     let mut words = text.split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_');
     words.any(|word| word.eq_ignore_ascii_case(keyword.as_bytes()))

@@ -228,8 +228,8 @@ impl Dump {
     }
 
     fn end_line(&mut self, sink: &mut dyn Sink) -> Result<(), Error> {
-        if mem::take(&mut self.lexer.has_copied_rows) {
-            sink.record(Record::invalid(self.line, br"\copy", Fault::Sql(UNKNOWN)));
+        if let Some(start) = self.lexer.unread_rows.take() {
+            sink.record(Record::invalid(self.line, start, Fault::Sql(UNKNOWN)));
         }
 
         // In Oracle's scripts, a line with only a slash ends a statement or a routine.
@@ -474,6 +474,10 @@ impl Dump {
                 SKIPPED
             }
             Kind::Separator => Stage::Start,
+            Kind::Remark => {
+                self.lexer.skip_line();
+                Stage::Start
+            }
             Kind::Dynamic => Stage::Dynamic,
             Kind::Definition => Stage::Definition,
             Kind::WithoutRows => SKIPPED,
@@ -673,5 +677,11 @@ fn whole_name(database: &str, table: &str) -> String {
 
 /// Whether running this SQL may insert rows. The lexer has dropped the end of a longer string.
 fn may_insert(sql: &[u8]) -> bool {
-    has_word(sql, "insert") || sql.len() > MAX_LINE_BYTES
+    // In a description such as `Set on insert`, the word is not a verb.
+    let is_statement = has_word(sql, "into")
+        || sql
+            .trim_ascii_start()
+            .get(..6)
+            .is_some_and(|first| first.eq_ignore_ascii_case(b"insert"));
+    (has_word(sql, "insert") && is_statement) || sql.len() > MAX_LINE_BYTES
 }

@@ -84,10 +84,33 @@ fn rows_are_read_wherever_their_statement_begins() {
         "GO\nCREATE PROC p AS BEGIN\n  IF 1 = 1 BEGIN\n    PRINT 'a'\n  END\n  INSERT t (id) VALUES (1)\n\
          END\nGO\n  INSERT t (id) VALUES (%)",
         ";GRANT\n  INSERT ON t TO app;\nSELECT 6\n / 2,\n  load FROM t;\nINSERT INTO t (id) VALUES (%);",
+        ";\nprompt Don't stop\nINSERT INTO t (id) VALUES (%);\nREM a customer's orders",
+        "GO\nEXEC sp_addextendedproperty @value=N'Set on insert'\nGO\nINSERT t (id) VALUES (%)",
         ";PRINT 'Insert default values'\nPROMPT insert some values\nINSERT t (id) VALUES (%)",
     ] {
         let script = format!("INSERT INTO t (id) VALUES (@)\n{between}\n");
         assert_eq!(ids(&script, &Options::ids()), "@ / %", "{script}");
+    }
+}
+
+#[test]
+fn a_routine_that_resembles_a_prompt_hides_no_row() {
+    let script = "CREATE FUNCTION f() RETURNS integer\n    LANGUAGE sql\n    AS $$ select 1 $$;\n\
+        INSERT INTO t (id) VALUES (@);\nINSERT INTO t (id) VALUES (%);";
+    assert_eq!(ids(script, &Options::ids().column("id")), "@ / %");
+}
+
+#[test]
+fn rows_in_a_comment_that_mysql_executes_are_invalid() {
+    let script = "INSERT INTO t (id) VALUES (@);\n/*!40000 INSERT INTO t (id) VALUES (%) */;\n";
+    assert!(ids(script, &Options::ids()).contains("may hold rows"));
+}
+
+#[test]
+fn a_key_with_escaped_quotes_or_in_a_pair_is_not_skipped() {
+    for line in [r#"200 "{\x22no\x22:\x22%\x22}""#, r#"SQL VALUES ($1)  [["no", "%"]]"#] {
+        let found = ids(&format!("no=@\n{line}\n"), &Options::ids().key("no"));
+        assert!(found.starts_with("@ / 2: has the key with a value"), "{found}");
     }
 }
 
@@ -105,7 +128,7 @@ fn rows_that_are_not_read_are_invalid_unless_their_table_is_unwanted() {
         "PREPARE p AS INSERT INTO T (id) VALUES ($1);",
         "IF 1 = 1 MERGE INTO T USING s ON 1 = 0;",
         "CREATE TABLE T (id) AS VALUES (%);",
-        "PROMPT it's next\nINSERT INTO T (id) VALUES (%);\nPROMPT that's all",
+        "PRINT it's next\nINSERT INTO T (id) VALUES (%);\nPRINT that's all",
         "DELIMITER //\nBEGIN NOT ATOMIC INSERT INTO T (id) VALUES (%); END//",
     ] {
         let script =

@@ -23,6 +23,8 @@ pub enum Doubt {
     Rounded(Rounded),
     /// They are UUIDs with their bytes in this order.
     Swapped(Swap),
+    /// Some are UUIDs as they are written, and undoing the given byte order spoils them.
+    Unswapped,
 }
 
 /// The evidence from the ids so far. By default, it looks for nothing.
@@ -30,6 +32,18 @@ pub enum Doubt {
 pub struct Doubts {
     rounding: Option<RefCell<RoundingEvidence>>,
     byte_order: Option<RefCell<SwapEvidence>>,
+    given_order: Option<RefCell<OrderEvidence>>,
+}
+
+/// What undoing a byte order does to the ids.
+#[derive(Debug)]
+struct OrderEvidence {
+    order: Swap,
+    judge: SwapEvidence,
+    /// The number of ids that are not plausible afterwards.
+    implausible: u64,
+    /// The number of those that were plausible before.
+    spoiled: u64,
 }
 
 #[derive(Debug)]
@@ -55,6 +69,14 @@ impl Doubts {
         Self { byte_order: Some(SwapEvidence::at(now).into()), ..self }
     }
 
+    /// Also looks for UUIDs that are not in the byte order that the user has given.
+    #[must_use]
+    pub fn about_given_order(self, order: Swap, now: UnixTime) -> Self {
+        let evidence =
+            OrderEvidence { order, judge: SwapEvidence::at(now), implausible: 0, spoiled: 0 };
+        Self { given_order: Some(evidence.into()), ..self }
+    }
+
     /// Adds an id.
     #[inline(never)]
     pub fn see(&self, word: u128) {
@@ -72,6 +94,8 @@ impl Doubts {
             }
         } else if let Some(byte_order) = &self.byte_order {
             byte_order.borrow_mut().see(word);
+        } else if let Some(given_order) = &self.given_order {
+            given_order.borrow_mut().see(word);
         }
     }
 
@@ -79,9 +103,27 @@ impl Doubts {
     #[must_use]
     #[inline(never)]
     pub fn find(&self, has_ended: bool) -> Option<Doubt> {
+        if self.given_order.as_ref().is_some_and(|evidence| evidence.borrow().spoils_uuids()) {
+            return Some(Doubt::Unswapped);
+        }
+
         let rounded = || self.rounding.as_ref()?.borrow_mut().rounded(has_ended);
         let swap = || self.byte_order.as_ref()?.borrow().swap();
         rounded().map(Doubt::Rounded).or_else(|| swap().map(Doubt::Swapped))
+    }
+}
+
+impl OrderEvidence {
+    fn see(&mut self, word: u128) {
+        if !self.judge.is_plausible(self.order.undo(word)) {
+            self.implausible += 1;
+            self.spoiled += u64::from(self.judge.is_plausible(word));
+        }
+    }
+
+    /// Of ids with random bits, about one in sixteen is plausible before, which shows nothing.
+    fn spoils_uuids(&self) -> bool {
+        self.spoiled >= 3 && 2 * self.spoiled > self.implausible
     }
 }
 

@@ -143,9 +143,10 @@ impl SwapEvidence {
         (likeness >= needed).then_some(at)
     }
 
-    /// Whether the word is a UUID or a ULID as it is written.
+    /// Returns whether the word is a UUID or a ULID as it is written.
     #[inline]
-    fn is_plausible(&self, word: u128) -> bool {
+    #[must_use]
+    pub fn is_plausible(&self, word: u128) -> bool {
         match version(word) {
             Some(3 | 4 | 5 | 8) => true,
             _ if self.has_plausible_time(word) => true,

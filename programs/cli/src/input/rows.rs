@@ -137,6 +137,10 @@ impl Rows<'_> {
                 let tip = "only if the byte order is right, pass --exact";
                 Err(Failure::data(advice_for(swap)).tip(tip))
             }
+            Some(Doubt::Unswapped) => Err(Failure::data(
+                "some ids are already in the usual byte order, and --from-bytes would spoil them",
+            )
+            .tip("convert the ids of each source on their own; only if all are swapped, pass --exact")),
             None => Ok(()),
         }
     }

@@ -58,6 +58,12 @@ fn swapped_uuids_are_refused_after_many_correct_ones() {
     for target in ["uuid", "ulid"] {
         expect(&format!("convert hex {target}"), &ids, 1, "--from-bytes microsoft");
     }
+
+    // That advice would swap the correct ones.
+    for swap in Swap::ALL {
+        let convert = format!("convert hex uuid --from-bytes {}", swap.name());
+        expect(&convert, &ids, 1, "already in the usual byte order");
+    }
 }
 
 #[test]

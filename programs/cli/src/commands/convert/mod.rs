@@ -217,10 +217,11 @@ fn doubts(arguments: &Arguments, from: &Side) -> Doubts {
         "ulid" => arguments.from != "ulid",
         _ => false,
     };
-    if may_be_uuid && from.swap.is_none() {
-        doubts = doubts.about_byte_order(SystemClock.wall());
+    match from.swap {
+        _ if !may_be_uuid => doubts,
+        Some(order) => doubts.about_given_order(order, SystemClock.wall()),
+        None => doubts.about_byte_order(SystemClock.wall()),
     }
-    doubts
 }
 
 fn answer(

@@ -25,6 +25,7 @@ public class IdgenGenerator implements BeforeExecutionGenerator, AnnotationBased
     private boolean allowsAssigned;
 
     @Override
+    @SuppressWarnings("removal") // Its replacement needs Hibernate 7.3, and Spring Boot 4.0 has 7.2.
     public void initialize(GeneratedId annotation, Member member, GeneratorCreationContext context) {
         Property property = context.getProperty();
         // Unlike the member, the property knows the type in a generic superclass.

@@ -25,7 +25,7 @@ fn lender(windows: &[(u64, u64, u64)]) -> Lender {
     let windows = windows.iter().map(|&(node, from, until)| LentWindow { node, from, until });
     let answer = Answer {
         ticket: "ticket".into(),
-        nonce: "nonce".into(),
+        nonce: String::new(),
         shape: Shape::of(&layout, timebase),
         now: timebase.time_of(100_000),
         longest_window: Duration::from_millis(REACH),

@@ -19,8 +19,8 @@ from lenders import output_of
 from processes import report, running_in
 
 FIXTURES = Path(__file__).resolve().with_name("fixtures")
-# The folders of these releases cannot show that they were restored.
-WITHOUT_BIRTH_TIMES = {"c8a9c35", "ec6ade7", "7f4bbe79"}
+# These releases recorded neither the birth times of a folder's files, nor the places of a server.
+WITHOUT_PLACES = {"c8a9c35", "ec6ade7", "7f4bbe79"}
 
 # The namespaces of each store, and their node ids. A counter has no clock that could hide a lost record.
 GENERATORS = {"snowflake": "--node 40", "snowflake --namespace blocks": "--node 64 --block 3", "lamport": "--node 45"}
@@ -143,8 +143,9 @@ def continue_store(store: Store, release: str, name: str, facts: dict[str, Any])
     records = facts["records"] | ({"snowflake": []} if name == "voted" else {})
     assert store.records() == records, f"{store.address}: {store.records()}"
     # A store notices that it was loaded from a dump, and stops the sequences.
-    if not store.is_folder or release not in WITHOUT_BIRTH_TIMES:
-        store.run("store recover --nothing-was-lost --yes")
+    if not store.is_folder or release not in WITHOUT_PLACES:
+        has_new_place = not store.is_folder and release not in WITHOUT_PLACES
+        store.run(f"store recover --nothing-was-lost --yes {'--moved-here' if has_new_place else ''}")
     assert store.sequences() == facts["sequences"], f"{store.address}: {store.sequences()}"
     assert_numbers_continue(store, facts["numbers"])
 

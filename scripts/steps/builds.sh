@@ -31,7 +31,7 @@ on_workspace() {
 # on_libraries SUBCOMMAND ARGUMENT...: like `on_workspace`, without the large crates whose tests
 # the first tier runs with every feature that matters.
 on_libraries() {
-    on_workspace "$1" --exclude=idgen-{command,lease,migrate,server} "${@:2}"
+    on_workspace "$1" --exclude=idgen-{command,lease,migrate,server} --features sqlx/derive "${@:2}"
 }
 
 build_root() {

@@ -52,5 +52,5 @@ step_sessions() {
     build_with_tests
     PATH=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1):$target_dir/debug:$PATH
     mkdir -m 755 "$scratch/sessions"
-    IDGEN_TEST_DISK=$target_dir run python3 -B testing/fleet/guides.py "$scratch/sessions"
+    IDGEN_TEST_DISK=$target_dir run python3 testing/fleet/guides.py "$scratch/sessions"
 }

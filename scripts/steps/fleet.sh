@@ -30,13 +30,13 @@ step_fleet() {
     run ruff check --no-cache --line-length 120 testing/fleet
     run mypy --strict --cache-dir /dev/null testing/fleet
 
-    run timeout --foreground 600 python3 -B testing/fleet/ring.py "$target_dir/debug/idgen" \
+    run timeout --foreground 600 python3 testing/fleet/ring.py "$target_dir/debug/idgen" \
         "rust=$(printf %q "$target_dir/debug/idgen-fleet-member") --relay" \
         "python=python $members/relay.py" \
         "node=node $members/relay.mjs" \
         "java=java -XX:+UseSerialGC -XX:-UsePerfData -cp $jar:$scratch/classes Relay" \
         "c=$scratch/relay"
-    run python3 -B testing/fleet/fleet.py "$scratch" "$(form 2 10)" \
+    run python3 testing/fleet/fleet.py "$scratch" "$(form 2 10)" \
         "rust=$(printf %q "$target_dir/debug/idgen-fleet-member")" \
         "python=python $members/member.py" \
         "node=node $members/member.mjs" \

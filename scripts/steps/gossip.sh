@@ -15,5 +15,5 @@ step_gossip() {
 # process ids. So its namespaces, links and servers disappear when it ends, however it ends.
 gossip_fleet() {
     run unshare --map-root-user --net --mount --pid --fork --kill-child --mount-proc \
-        python3 -B testing/apps/gossip/fleet.py "$1" "$scratch" "${@:2}"
+        python3 testing/apps/gossip/fleet.py "$1" "$scratch" "${@:2}"
 }

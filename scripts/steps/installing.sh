@@ -62,7 +62,7 @@ need_cargo() {
 # Puts the environment with the packages of scripts/requirements.txt first in PATH.
 need_python() {
     once make_python
-    export PATH=$common/venv/bin:$PATH PYTHONPYCACHEPREFIX=$common/pycache
+    export PATH=$common/venv/bin:$PATH
 }
 
 make_python() {

@@ -107,7 +107,7 @@ lending_test() {
     local folder
     folder=$(mktemp -d "$scratch/$2.XXXX")
     chmod 755 "$folder" # PostgreSQL may run as another user
-    run python3 -B "testing/fleet/$1" "$folder" "${@:2}"
+    run python3 "testing/fleet/$1" "$folder" "${@:2}"
 }
 
 # start_lender NAME [FLAG...]: starts a lender on a new store, and exports the variables of a borrower.

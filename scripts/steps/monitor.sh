@@ -118,7 +118,7 @@ build_services() {
 
 run_services() {
     local java='java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData'
-    PATH=$target_dir/debug:$PATH run timeout --foreground 1500 python3 -B testing/fleet/monitored.py "$services" \
+    PATH=$target_dir/debug:$PATH run timeout --foreground 1500 python3 testing/fleet/monitored.py "$services" \
         "rust=idgen-fleet-member --monitored" \
         "python=python service.py" \
         "gunicorn=env PROMETHEUS_MULTIPROC_DIR=workers gunicorn --preload --workers 2 --no-control-socket --bind 127.0.0.1:{port} service:forking_app()" \
@@ -152,6 +152,6 @@ step_hosts() {
     # Current versions of gunicorn have no eventlet worker.
     export GUNICORN_WITH_EVENTLET=$scratch/gunicorn
     run pip install --quiet --disable-pip-version-check --no-deps --target "$GUNICORN_WITH_EVENTLET" gunicorn==23.0.0
-    PATH=$target_dir/debug:$PATH run timeout --foreground 2400 python -B testing/fleet/hosts.py "$shops" \
+    PATH=$target_dir/debug:$PATH run timeout --foreground 2400 python testing/fleet/hosts.py "$shops" \
         "${IDGEN_TEST_HOSTS:-}"
 }

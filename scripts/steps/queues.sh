@@ -28,6 +28,10 @@ prepare() {
     # Tests must not use the user's state folder, store or database.
     export IDGEN_STORE=this-machine IDGEN_STATE=$scratch/state
     unset IDGEN_NEXT_STORE IDGEN_NODE IDGEN_DATABASE IDGEN_METRICS
+    # Python keeps its bytecode outside the checkout. Many images forbid writing it, and each of the tests'
+    # interpreters would then compile every module again, including the standard library.
+    export PYTHONPYCACHEPREFIX=$common/pycache
+    unset PYTHONDONTWRITEBYTECODE
     at_exit finish
 }
 

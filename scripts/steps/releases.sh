@@ -10,7 +10,7 @@ step_shown() {
     if ((is_whole)); then
         # Only this build has the other projects' libraries, which the pages on databases and on peers use.
         once build_libraries
-        cargo=(on_workspace test --target-dir "$target_dir/libraries")
+        cargo=(on_workspace test --features sqlx/derive --target-dir "$target_dir/libraries")
     else
         build_with_tests
     fi
@@ -20,7 +20,7 @@ step_shown() {
     printf '#!/bin/sh\nprintf "%%s\\0" "$@" >"%s/$CARGO_PKG_NAME"\n' "$scratch/arguments" >"$scratch/rustdoc"
     chmod +x "$scratch/rustdoc"
     RUSTDOC=$scratch/rustdoc "${cargo[@]}" --color never --doc
-    run python3 -B scripts/steps/shown.py "$scratch/release" "$scratch/arguments"
+    run python3 scripts/steps/shown.py "$scratch/release" "$scratch/arguments"
 }
 
 # Runs the last release's command beside this one, on every kind of store and in migrations.

@@ -79,7 +79,7 @@ step_checks() {
         redis_commands mariadb mariadb_logins galera files; do
         lending_test checks.py "$scenario"
     done
-    run unshare --map-root-user --mount python3 -B testing/fleet/checks.py "$scratch" full_disk
+    run unshare --map-root-user --mount python3 testing/fleet/checks.py "$scratch" full_disk
     need_debian strace strace
     lending_test folders.py locks
     lending_test folders.py linked_lock
@@ -110,7 +110,7 @@ step_restores() {
         lending_test restores.py "$scenario"
     done
     mkdir -m 755 "$scratch/production"
-    run python3 -B testing/fleet/production.py "$scratch/production"
+    run python3 testing/fleet/production.py "$scratch/production"
     for scenario in subscriber both_sealed replica unfit folder; do
         lending_test moves.py "$scenario"
     done

@@ -60,7 +60,7 @@ def write(folder, files):
 
 
 def until(condition):
-    end = time.monotonic() + 30
+    end = time.monotonic() + 180
     while not (result := condition()):
         assert time.monotonic() < end, "the condition did not come true"
         time.sleep(0.01)

@@ -1,4 +1,4 @@
-# The step `tutorial`: the service of docs/start/tutorial.md, built outside the checkout with the newest
+# The step `tutorial`: the service of docs/guides/migration/tutorial.md, built outside the checkout with the newest
 # crates, and migrated with the page's commands. Sourced by scripts/test.
 
 step_tutorial() {
@@ -23,7 +23,7 @@ step_tutorial() {
 # The page shows only parts of the example. Each of its lines of code must be one of the example's.
 check_tutorial_page() {
     local anywhere='s/^ *//; s/\(git = "REPOSITORY"\|path = "[^"]*"\)/SOURCE/' missing
-    missing=$(sed -n '/^```\(rust\|toml\)/,/^```$/{/^```/!p}' docs/start/tutorial.md | sed "$anywhere" |
+    missing=$(sed -n '/^```\(rust\|toml\)/,/^```$/{/^```/!p}' docs/guides/migration/tutorial.md | sed "$anywhere" |
         grep -vxF -f <(sed "$anywhere" examples/service/{Cargo.toml,{benches,src,tests}/*.rs})) || true
     [[ -z $missing ]] || fail "examples/service lacks these lines of the tutorial:" "$missing"
 }
@@ -56,7 +56,7 @@ run_shop() {
         # shellcheck disable=SC2086 # the line has several arguments
         run "$idgen" ${line/snowflake/$scheme}
         use_shop
-    done 3< <(sed -n 's/ *#.*//; s/^idgen \(migrate .*\)/\1/p' docs/start/tutorial.md)
+    done 3< <(sed -n 's/ *#.*//; s/^idgen \(migrate .*\)/\1/p' docs/guides/migration/tutorial.md)
 
     [[ $(head -n 1 "$receipts") =~ ^\{\"id\":\"[0-9a-f-]{36}\",\"number\":\"1000\" ]] ||
         fail "the first order has no UUID: $(head -n 1 "$receipts")"

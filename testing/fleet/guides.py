@@ -1,6 +1,6 @@
 """Runs the terminal sessions of the manual, and compares their output.
 
-production.py runs those of its own page, and the step `tutorial` follows the tutorial.
+production.py runs those of its own page, and the step `tutorial` follows the migration tutorial.
 
 usage: guides.py SCRATCH_FOLDER [PAGE...]
 
@@ -201,7 +201,7 @@ def main(pages: list[str]) -> None:
 def all_pages() -> list[str]:
     pages = {page.relative_to(DOCS).as_posix() for page in DOCS.rglob("*.md") if sessions_of(page)}
     assert pages >= PREPARATIONS.keys(), f"no session is left in {PREPARATIONS.keys() - pages}"
-    return sorted(pages - {"start/production.md", "start/tutorial.md"})
+    return sorted(pages - {"start/production.md", "guides/migration/tutorial.md"})
 
 
 with running_in(sys.argv[1]):

@@ -37,7 +37,9 @@ use idgen_core::generator::Builder;
 /// # Ok::<(), idgen_core::layout::RangeError>(())
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Nano128 {} // its ids come from a generator, such as `Ids::<Nano128>::from_env()?`
+pub enum Nano128 {} // an id is an `Id<Nano128>`, from `Ids::<Nano128>::from_env()?`
+
+idgen_core::scheme_is_no_id!(Nano128);
 
 impl IdScheme for Nano128 {
     type Word = u128;

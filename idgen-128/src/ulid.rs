@@ -42,7 +42,9 @@ use idgen_core::generator::{BuildError, Builder, Monotonic, Ready, SharedMonoton
 /// # Source
 /// The ULID specification, <https://github.com/ulid/spec>.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Ulid {}
+pub enum Ulid {} // the type of its ids is `Id<Ulid>`
+
+idgen_core::scheme_is_no_id!(Ulid);
 
 impl IdScheme for Ulid {
     type Word = u128;

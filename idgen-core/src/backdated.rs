@@ -14,11 +14,19 @@ impl Scheme {
     /// Generates an id with the given timestamp, like [`Id::at`].
     ///
     /// # Errors
-    /// Returns the same errors as [`Id::at`].
+    /// Returns the same errors as [`Id::at`], and an error if the layout has a computed field.
     ///
     /// # Panics
     /// Panics if the operating system cannot provide random bytes.
     pub fn at(&self, time: UnixTime) -> Result<u128, TimeRangeError> {
+        if self.layout.computed_field().is_some() {
+            return Err(TimeRangeError::NeedsType { scheme: self.name });
+        }
+        self.random_word_at(time)
+    }
+
+    /// Returns an id with this timestamp, and with a computed field at 0.
+    fn random_word_at(&self, time: UnixTime) -> Result<u128, TimeRangeError> {
         let layout = &self.layout;
         let random_bits = layout.sequence_bits() + layout.payload_bits();
         let is_random = layout.node_bits() == 0 && random_bits >= LEAST_RANDOM_BITS;
@@ -59,8 +67,8 @@ impl<S: IdScheme> Id<S> {
     /// ```
     #[doc(alias("new_v7", "from_datetime"))]
     pub fn at(time: UnixTime) -> Result<Self, TimeRangeError> {
-        let word = Scheme::of::<S>().at(time)?;
+        let word = Scheme::of::<S>().random_word_at(time)?;
         // The scheme's own layout packed the id, so it fits.
-        Ok(Self::from_word_unchecked(S::Word::from_u128(word).unwrap_or_default()))
+        Ok(Self::completed(S::Word::from_u128(word).unwrap_or_default()))
     }
 }

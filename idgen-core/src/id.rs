@@ -66,11 +66,14 @@ impl<S: IdScheme> Id<S> {
     /// Splits ids of the scheme into their parts. It is computed at compile time.
     const UNPACKER: &'static Unpacker = &Unpacker::for_layout(&Self::SCHEME.layout);
 
+    /// Whether the scheme's own code fills the lowest bits. If not, that code costs nothing.
+    pub(crate) const IS_COMPUTED: bool = S::LAYOUT.computed_field().is_some();
+
     /// Creates an id from its integer value.
     ///
     /// # Errors
     /// Returns an error if the integer is not a valid id of the scheme, because an unused bit is
-    /// set or a constant field, such as a UUID's version, has the wrong value.
+    /// set, or because a constant field such as a UUID's version, or a computed field, is wrong.
     ///
     /// # Example
     /// ```
@@ -86,13 +89,19 @@ impl<S: IdScheme> Id<S> {
     #[inline]
     #[doc(alias("from_u128", "from_raw"))]
     pub fn from_word(word: S::Word) -> Result<Self, WordError> {
-        if Self::UNPACKER.fits(word.into()) { Ok(Self(word)) } else { Self::check_slowly(word) }
+        let is_valid = Self::UNPACKER.fits(word.into())
+            && (!Self::IS_COMPUTED || Self::completed(word).0 == word);
+        if is_valid { Ok(Self(word)) } else { Self::check_slowly(word) }
     }
 
     /// Repeats the check field by field, to find the error for an invalid integer.
     #[cold]
     fn check_slowly(word: S::Word) -> Result<Self, WordError> {
-        Self::SCHEME.layout.check(word.into()).map(|()| Self(word))
+        Self::SCHEME.layout.check(word.into())?;
+        match const { S::LAYOUT.computed_field().copied() } {
+            Some(field) => Err(WordError::Computed { field: field.name() }),
+            None => Ok(Self(word)),
+        }
     }
 
     /// Makes an id from random bits, and sets the scheme's constant fields.
@@ -100,7 +109,7 @@ impl<S: IdScheme> Id<S> {
     #[cfg(feature = "random")]
     pub(crate) fn of_random(bits: u128) -> Self {
         // The result of `stamp` is as wide as the layout, so the conversion always succeeds.
-        Self(S::Word::from_u128(Self::UNPACKER.stamp(bits)).unwrap_or_default())
+        Self::completed(S::Word::from_u128(Self::UNPACKER.stamp(bits)).unwrap_or_default())
     }
 
     /// Creates an id from its tick, node id, sequence number and payload.
@@ -128,11 +137,11 @@ impl<S: IdScheme> Id<S> {
         let word =
             Self::SCHEME.layout.pack(parts).map_err(|error| error.in_scheme(Self::SCHEME.name))?;
         // A scheme's integer type is as wide as its layout, so the conversion always succeeds.
-        Ok(Self(S::Word::from_u128(word).unwrap_or_default()))
+        Ok(Self::completed(S::Word::from_u128(word).unwrap_or_default()))
     }
 
-    /// Creates an id from arbitrary bits, by overwriting the constant fields with the values that
-    /// the scheme requires. It is meant for schemes whose ids are hashes or random numbers.
+    /// Creates an id from arbitrary bits, by overwriting the constant and computed fields with the
+    /// values that the scheme requires. It is meant for schemes whose ids are hashes or random numbers.
     ///
     /// # Example
     /// ```
@@ -146,11 +155,24 @@ impl<S: IdScheme> Id<S> {
     pub fn stamped(bits: S::Word) -> Self {
         let word = Self::SCHEME.layout.stamp(bits.into());
         // The result of `stamp` is as wide as the layout, so the conversion always succeeds.
-        Self(S::Word::from_u128(word).unwrap_or_default())
+        Self::completed(S::Word::from_u128(word).unwrap_or_default())
     }
 
-    /// Wraps an integer without checking it. The integer must be a valid id of the scheme. For
-    /// example, it may come from a `Dressing`, the type with which generators assemble their ids.
+    /// Wraps an integer whose constant fields are right, and fills in its computed field, if the
+    /// scheme has one. Generators create all their ids this way.
+    #[inline(always)]
+    pub(crate) fn completed(word: S::Word) -> Self {
+        if !Self::IS_COMPUTED {
+            return Self(word);
+        }
+
+        let mask = const { S::LAYOUT.computed_mask() };
+        let blank = word.into() & !mask;
+        let value = S::compute(S::Word::of_halves(blank.halves())).into() & mask;
+        Self(S::Word::of_halves((blank | value).halves()))
+    }
+
+    /// Wraps an integer as it is. It must be a valid id of the scheme, or be overwritten unread.
     #[inline]
     pub(crate) const fn from_word_unchecked(word: S::Word) -> Self {
         Self(word)
@@ -291,7 +313,7 @@ impl<S: IdScheme> Id<S> {
     /// # Ok::<(), Box<dyn core::error::Error>>(())
     /// ```
     #[must_use]
-    #[doc(alias("get_timestamp", "timestamp_ms", "datetime"))]
+    #[doc(alias("timestamp", "get_timestamp", "timestamp_ms", "datetime"))]
     pub fn time(self) -> Option<UnixTime> {
         S::TIMEBASE.map(|base| base.time_of(self.tick()))
     }

@@ -93,6 +93,8 @@ mod error;
 mod error_kind;
 mod field_error;
 pub mod generator;
+#[doc(hidden)]
+pub mod guesses;
 mod hint;
 mod id;
 mod lane_run;

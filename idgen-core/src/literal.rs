@@ -124,6 +124,10 @@ const fn typed<S: IdScheme>(prefix: Prefix<'_>, text: &str) -> u128 {
 }
 
 const fn checked<S: IdScheme>(form: Form, text: &str) -> u128 {
+    assert!(
+        !Id::<S>::IS_COMPUTED,
+        "`id!` cannot verify a computed field at compile time; call `parse` on the string"
+    );
     let Some(word) = form.decode_const::<S::Word>(text) else {
         panic!("the literal has a wrong character or length, or its number is too large")
     };

@@ -3,7 +3,8 @@
 //!
 //! **Invariant:** an id lies in the range if and only if its tick begins in the requested period.
 //! To achieve this, the fields below the tick are all zeros in the lower bound, and all ones in the
-//! upper bound. Constant fields hold their required values, so both bounds are valid ids.
+//! upper bound. Constant fields hold their required values, so both bounds are valid ids. In a
+//! computed field, the bounds of a `Scheme` allow for any value, and those of an `Id` have the right one.
 
 use core::fmt;
 use core::ops::RangeInclusive;
@@ -122,7 +123,7 @@ impl Scheme {
         // caller has checked both ticks, and every other part is 0 or its field's maximum.
         let [least, greatest] =
             [least, greatest].map(|parts| self.layout.pack(parts).unwrap_or_default());
-        least..=greatest
+        least..=greatest | self.layout.computed_mask()
     }
 }
 
@@ -205,7 +206,7 @@ impl<S: IdScheme> Id<S> {
 
     fn typed(words: RangeInclusive<u128>) -> RangeInclusive<Self> {
         // The scheme's own layout packed these ids, so they fit.
-        let id = |word| Self::from_word_unchecked(S::Word::from_u128(word).unwrap_or_default());
+        let id = |word| Self::completed(S::Word::from_u128(word).unwrap_or_default());
         id(*words.start())..=id(*words.end())
     }
 }
@@ -249,6 +250,11 @@ pub enum TimeRangeError {
         /// The name of the scheme.
         scheme: Name,
     },
+    /// The layout has a computed field, which a [`Scheme`] cannot fill.
+    NeedsType {
+        /// The name of the scheme.
+        scheme: Name,
+    },
 }
 
 impl fmt::Display for TimeRangeError {
@@ -274,6 +280,12 @@ impl fmt::Display for TimeRangeError {
                 "{scheme} ids cannot be generated for a given time; use uuid-v7 or ulid, or \
                  `idgen migrate`"
             ),
+            Self::NeedsType { scheme } => {
+                write!(
+                    f,
+                    "only the type of the {scheme} scheme can fill its computed field; call Id::at"
+                )
+            }
         }
     }
 }

@@ -10,7 +10,8 @@ use crate::{Name, Timebase, UnixTime, Word};
 
 /// An id format: its layout, epoch, tick length and text form.
 ///
-/// The trait has no methods, so defining your own scheme takes only a type and a few constants:
+/// Defining your own scheme takes only a type and a few constants. To add code of your own, such as a
+/// checksum, see [`compute`](Self::compute).
 ///
 /// ```
 /// use core::time::Duration;
@@ -64,6 +65,50 @@ pub trait IdScheme: Sized + 'static {
     /// The default text form of ids.
     const TEXT: Form;
 
+    /// Returns the value of the layout's [computed field](crate::layout::Kind::Computed), such as a
+    /// checksum. `word` is the finished id, with that field at 0.
+    ///
+    /// idgen keeps only as many low bits of the result as the field has, so this function cannot
+    /// make ids repeat or change their order. Parsing calls it to verify an id. It must therefore
+    /// return the same value for the same `word` in every process, for as long as ids are stored.
+    ///
+    /// A scheme with a computed field does not compile without this function. For other schemes it
+    /// is never called.
+    ///
+    /// # Example
+    /// ```
+    /// # use idgen_core::{Id, IdScheme, Timebase, layout::{Field, Kind, Layout, Parts}, text::Form};
+    /// enum Coupon {}
+    ///
+    /// impl IdScheme for Coupon {
+    ///     type Word = u64;
+    ///     const NAME: &'static str = "coupon";
+    ///     const LAYOUT: Layout =
+    ///         Layout::new(64, &[Field::new(Kind::Tick, 60), Field::new(Kind::Computed, 4)]);
+    ///     const TIMEBASE: Option<Timebase> = None;
+    ///     const TEXT: Form = Form::Decimal;
+    ///
+    ///     fn compute(word: u64) -> u64 {
+    ///         word % 13
+    ///     }
+    /// }
+    ///
+    /// let id = Id::<Coupon>::from_parts(Parts { tick: 100, ..Parts::default() })?;
+    /// assert_eq!(id.to_string(), "1601");
+    /// assert!("1602".parse::<Id<Coupon>>().is_err());
+    /// # Ok::<(), Box<dyn core::error::Error>>(())
+    /// ```
+    #[must_use]
+    fn compute(word: Self::Word) -> Self::Word {
+        const {
+            assert!(
+                Self::LAYOUT.computed_field().is_none(),
+                "the layout has a computed field; add `fn compute` to the scheme's `impl IdScheme`"
+            );
+        }
+        word
+    }
+
     /// Set only if the scheme's standard makes the node id optional, and replaces it with random
     /// bits.
     #[cfg(feature = "std")]
@@ -88,6 +133,9 @@ pub struct OptionalNode {
 ///
 /// Its methods take and return ids as `u128`. [`Layout::width`] returns the number of bits that are
 /// actually used.
+///
+/// A `Scheme` has no code, so it cannot generate or parse ids with a
+/// [computed field](crate::layout::Kind::Computed).
 ///
 /// # Example
 /// ```
@@ -181,6 +229,10 @@ impl Scheme {
     /// Returns an error if the string is not in this encoding, or its value is not a valid id of
     /// the scheme.
     pub fn parse_as(&self, text: &str, form: Form) -> Result<u128, ParseIdError> {
+        if self.layout.computed_field().is_some() {
+            return Err(ParseIdError::NeedsType);
+        }
+
         let word = if self.layout.width() == 64 {
             form.decode::<u64>(text)?.into()
         } else {
@@ -232,6 +284,8 @@ pub enum ParseIdError {
     Word(WordError),
     /// The scheme of an `AnyId` is unknown, because the process has installed no `AnyIds`.
     NoScheme,
+    /// The layout has a computed field, which a [`Scheme`] cannot verify.
+    NeedsType,
 }
 
 impl fmt::Display for ParseIdError {
@@ -242,6 +296,10 @@ impl fmt::Display for ParseIdError {
             Self::NoScheme => f.write_str(
                 "cannot parse an AnyId without knowing its scheme; call AnyIds::install at \
                  startup, or use AnyIds::parse",
+            ),
+            Self::NeedsType => f.write_str(
+                "only the scheme's type can verify its computed field; parse the string as an \
+                 Id of that type",
             ),
         }
     }

@@ -79,7 +79,10 @@ impl fmt::Display for MissingDataAdvice {
             Some(field) => write!(f, "each id needs a value for the field '{field}'")?,
             None => f.write_str("each id needs a value for each data field")?,
         }
-        f.write_str("; in Rust, call with_field(name, value) on Ids or AnyIds")
+        f.write_str(
+            "; in Rust, call with_field(name, value) on Ids or AnyIds, or use \
+             Kind::Computed for a checksum",
+        )
     }
 }
 

@@ -166,7 +166,7 @@ impl<E: Entity, S: IdScheme> TypedId<E, S> {
     /// # Ok::<(), Box<dyn core::error::Error>>(())
     /// ```
     #[must_use]
-    #[doc(alias("get_timestamp", "timestamp_ms", "datetime"))]
+    #[doc(alias("timestamp", "get_timestamp", "timestamp_ms", "datetime"))]
     pub fn time(self) -> Option<UnixTime> {
         self.id.time()
     }

@@ -38,7 +38,9 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 /// *Sharding & IDs at Instagram*, Instagram Engineering, 2012: the function `insta5.next_id` and
 /// its `our_epoch`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Instagram {} // its ids come from a generator, such as `Ids::<Instagram>::from_env()?`
+pub enum Instagram {} // an id is an `Id<Instagram>`, from `Ids::<Instagram>::from_env()?`
+
+idgen_core::scheme_is_no_id!(Instagram);
 
 impl IdScheme for Instagram {
     type Word = u64;

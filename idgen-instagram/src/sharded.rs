@@ -33,7 +33,9 @@ use idgen_core::{Id, IdScheme, Timebase, UnixTime};
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Sharded {} // its ids come from a handle, such as `Ids::<Sharded>::from_env()?`
+pub enum Sharded {} // an id is an `Id<Sharded>`, from `Ids::<Sharded>::from_env()?`
+
+idgen_core::scheme_is_no_id!(Sharded);
 
 impl IdScheme for Sharded {
     type Word = u64;

@@ -53,7 +53,9 @@ use idgen_core::random::{RandomSource, SystemRandom};
 /// the algorithm of figure 5, the bounds of section 3.3, and the compact 48 and 16 bits of section
 /// 4.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Hlc {}
+pub enum Hlc {} // the type of its ids is `Id<Hlc>`
+
+idgen_core::scheme_is_no_id!(Hlc);
 
 impl IdScheme for Hlc {
     type Word = u128;

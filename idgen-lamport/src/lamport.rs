@@ -45,7 +45,9 @@ use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Start};
 /// L. Lamport, *Time, Clocks, and the Ordering of Events in a Distributed System*, Communications
 /// of the ACM 21(7), 1978: rules IR1 and IR2, and the total order of section 3.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Lamport {} // its ids come from a generator, such as `Ids::<Lamport>::from_env()?`
+pub enum Lamport {} // an id is an `Id<Lamport>`, from `Ids::<Lamport>::from_env()?`
+
+idgen_core::scheme_is_no_id!(Lamport);
 
 impl IdScheme for Lamport {
     type Word = u64;

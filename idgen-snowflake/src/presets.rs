@@ -29,7 +29,9 @@ use crate::snowflake::{CLASSIC, millis_since};
 /// # Source
 /// `IdWorker.scala` in github.com/twitter-archive/snowflake, tag snowflake-2010.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Twitter {}
+pub enum Twitter {} // the type of its ids is `Id<Twitter>`
+
+idgen_core::scheme_is_no_id!(Twitter);
 
 impl IdScheme for Twitter {
     type Word = u64;
@@ -62,7 +64,9 @@ impl IdScheme for Twitter {
 /// # Source
 /// Discord's developer documentation, *API Reference*, section *Snowflakes*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Discord {}
+pub enum Discord {} // the type of its ids is `Id<Discord>`
+
+idgen_core::scheme_is_no_id!(Discord);
 
 impl IdScheme for Discord {
     type Word = u64;
@@ -103,7 +107,9 @@ impl IdScheme for Discord {
 /// # Source
 /// `lib/mastodon/snowflake.rb` in github.com/mastodon/mastodon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Mastodon {}
+pub enum Mastodon {} // the type of its ids is `Id<Mastodon>`
+
+idgen_core::scheme_is_no_id!(Mastodon);
 
 impl IdScheme for Mastodon {
     type Word = u64;
@@ -126,7 +132,9 @@ impl IdScheme for Mastodon {
 /// `SnowflakeIDGenImpl.java` in github.com/Meituan-Dianping/Leaf. Leaf uses Twitter's epoch by
 /// default.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Leaf {}
+pub enum Leaf {} // the type of its ids is `Id<Leaf>`
+
+idgen_core::scheme_is_no_id!(Leaf);
 
 impl IdScheme for Leaf {
     type Word = u64;
@@ -158,7 +166,9 @@ impl IdScheme for Leaf {
 /// # Source
 /// `DefaultUidGenerator.java` in github.com/baidu/uid-generator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Baidu {}
+pub enum Baidu {} // the type of its ids is `Id<Baidu>`
+
+idgen_core::scheme_is_no_id!(Baidu);
 
 impl IdScheme for Baidu {
     type Word = u64;
@@ -190,7 +200,9 @@ impl IdScheme for Baidu {
 /// # Source
 /// ECMA-262, *Number.MAX_SAFE_INTEGER*: 2^53 - 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Js53 {}
+pub enum Js53 {} // the type of its ids is `Id<Js53>`
+
+idgen_core::scheme_is_no_id!(Js53);
 
 impl IdScheme for Js53 {
     type Word = u64;

@@ -34,7 +34,9 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 /// # Source
 /// The layout of Twitter's Snowflake of 2010, with an epoch of 2020-01-01T00:00:00Z.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Snowflake {} // its ids come from a generator, such as `Ids::<Snowflake>::from_env()?`
+pub enum Snowflake {} // an id is an `Id<Snowflake>`, from `Ids::<Snowflake>::from_env()?`
+
+idgen_core::scheme_is_no_id!(Snowflake);
 
 impl IdScheme for Snowflake {
     type Word = u64;

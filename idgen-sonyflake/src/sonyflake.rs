@@ -34,7 +34,9 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 /// `sonyflake.go` and the README of github.com/sony/sonyflake, version 1. An unset `StartTime`
 /// means 2014-09-01.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Sonyflake {} // its ids come from a generator, such as `Ids::<Sonyflake>::from_env()?`
+pub enum Sonyflake {} // an id is an `Id<Sonyflake>`, from `Ids::<Sonyflake>::from_env()?`
+
+idgen_core::scheme_is_no_id!(Sonyflake);
 
 impl IdScheme for Sonyflake {
     type Word = u64;
@@ -63,7 +65,9 @@ impl IdScheme for Sonyflake {
 /// # Source
 /// `v2/sonyflake.go` in github.com/sony/sonyflake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum SonyflakeV2 {}
+pub enum SonyflakeV2 {} // the type of its ids is `Id<SonyflakeV2>`
+
+idgen_core::scheme_is_no_id!(SonyflakeV2);
 
 impl IdScheme for SonyflakeV2 {
     type Word = u64;

@@ -62,7 +62,9 @@ use idgen_core::{IdScheme, Timebase};
 /// RFC 9562, sections 4, 5.9 (nil) and 5.10 (max).
 #[doc(alias("Uuid", "get_version", "get_version_num"))]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum AnyUuid {}
+pub enum AnyUuid {} // the type of its ids is `Id<AnyUuid>`
+
+idgen_core::scheme_is_no_id!(AnyUuid);
 
 impl IdScheme for AnyUuid {
     type Word = u128;

@@ -46,7 +46,9 @@ use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
 /// # Source
 /// RFC 9562, sections 5.1, 6.1 (overruns), 6.3 and 6.10 (nodes).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum UuidV1 {}
+pub enum UuidV1 {} // the type of its ids is `Id<UuidV1>`
+
+idgen_core::scheme_is_no_id!(UuidV1);
 
 impl IdScheme for UuidV1 {
     type Word = u128;

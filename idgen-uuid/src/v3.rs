@@ -21,7 +21,9 @@ use idgen_core::Id;
 /// # Source
 /// RFC 9562, sections 5.3 and 6.5.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum UuidV3 {}
+pub enum UuidV3 {} // the type of its ids is `Id<UuidV3>`
+
+idgen_core::scheme_is_no_id!(UuidV3);
 
 impl IdScheme for UuidV3 {
     type Word = u128;

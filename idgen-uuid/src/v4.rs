@@ -31,7 +31,9 @@ use idgen_core::generator::{Drawn, Generator};
 /// # Source
 /// RFC 9562, section 5.4.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum UuidV4 {}
+pub enum UuidV4 {} // the type of its ids is `Id<UuidV4>`
+
+idgen_core::scheme_is_no_id!(UuidV4);
 
 impl IdScheme for UuidV4 {
     type Word = u128;

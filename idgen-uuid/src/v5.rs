@@ -22,7 +22,9 @@ use idgen_core::Id;
 /// # Source
 /// RFC 9562, sections 5.5 and 6.5; Leurent and Peyrin, *SHA-1 is a Shambles*, 2020.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum UuidV5 {}
+pub enum UuidV5 {} // the type of its ids is `Id<UuidV5>`
+
+idgen_core::scheme_is_no_id!(UuidV5);
 
 impl IdScheme for UuidV5 {
     type Word = u128;

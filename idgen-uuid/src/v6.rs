@@ -37,7 +37,9 @@ use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
 /// # Source
 /// RFC 9562, sections 5.6, 6.1 (overruns), 6.3 and 6.10 (nodes).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum UuidV6 {}
+pub enum UuidV6 {} // the type of its ids is `Id<UuidV6>`
+
+idgen_core::scheme_is_no_id!(UuidV6);
 
 impl IdScheme for UuidV6 {
     type Word = u128;

@@ -45,7 +45,9 @@ use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
 /// # Source
 /// RFC 9562, sections 5.7 and 6.2 (method 1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum UuidV7 {}
+pub enum UuidV7 {} // the type of its ids is `Id<UuidV7>`
+
+idgen_core::scheme_is_no_id!(UuidV7);
 
 impl IdScheme for UuidV7 {
     type Word = u128;

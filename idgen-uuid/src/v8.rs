@@ -18,7 +18,9 @@ use idgen_core::Id;
 /// # Source
 /// RFC 9562, section 5.8.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum UuidV8 {}
+pub enum UuidV8 {} // the type of its ids is `Id<UuidV8>`
+
+idgen_core::scheme_is_no_id!(UuidV8);
 
 impl IdScheme for UuidV8 {
     type Word = u128;

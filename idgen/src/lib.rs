@@ -273,6 +273,7 @@
 pub mod config;
 #[cfg(feature = "sequence")]
 mod counter;
+mod error;
 mod factory;
 #[cfg(feature = "gossip")]
 pub mod gossip;
@@ -315,6 +316,7 @@ pub use idgen_core::public;
 #[doc(no_inline)]
 pub use idgen_core::serde;
 
+pub use error::Error;
 #[doc(inline)]
 pub use idgen_core::{
     ErrorKind, FillError, GenerateError, Id, IdScheme, Inspection, ParseIdError, Scheme, Stall,
@@ -572,6 +574,7 @@ pub use idgen_uuid as uuid;
 #[doc = include_str!("../../docs/reference/schemes/lamport.md")]
 #[doc = include_str!("../../docs/reference/schemes/hlc.md")]
 #[doc = include_str!("../../docs/guides/own-scheme.md")]
+#[doc = include_str!("../../docs/guides/derived-ids.md")]
 pub struct SchemePages;
 
 /// Runs the example in the page on monitoring as a doctest.

@@ -140,7 +140,7 @@ step_docs() {
     run python3 scripts/steps/pages.py
     run python3 scripts/steps/advice.py
     check_book
-    lint_python scripts/steps/{advice,settings,shown,structure}.py scripts/platforms/trial.py \
+    lint_python scripts/steps/{advice,guesses,settings,shown,structure}.py scripts/platforms/trial.py \
         testing/apps/{monitor/{outages,panels,rates},clients/django_cache,orm/neighbours}.py scripts/picture.py \
         scripts/book/*.py
     run ruff format --no-cache --line-length 120 --diff testing/apps/orm
@@ -162,31 +162,6 @@ step_docs() {
     local page
     for page in generator/struct.Shared snowflake/enum.Snowflake uuid/enum.UuidV7 ulid/enum.Ulid; do
         [[ -f $CARGO_TARGET_DIR/doc/idgen/$page.html ]] || fail "the documentation of idgen has no page $page"
-    done
-    check_advice
-}
-
-# If a program asks for a snowflake without a generator, the compiler's error must name `Ids`.
-check_advice() {
-    local folder=$scratch/advice call errors
-    mkdir -p "$folder/src"
-    cp Cargo.lock "$folder"
-    cat >"$folder/Cargo.toml" <<TOML
-[package]
-name = "advice"
-edition = "2024"
-[dependencies]
-idgen-core = { path = "$PWD/idgen-core", default-features = false }
-idgen-snowflake = { path = "$PWD/idgen-snowflake", default-features = false }
-[workspace]
-TOML
-    for call in 'Snowflake::generate()' 'Id::<Snowflake>::generate()' 'Id::generate()'; do
-        cat >"$folder/src/lib.rs" <<RUST
-use {idgen_core::Id, idgen_core::generator::Generator, idgen_snowflake::Snowflake};
-pub fn guess() -> Id<Snowflake> { $call }
-RUST
-        errors=$(cargo check --manifest-path "$folder/Cargo.toml" 2>&1) || true
-        [[ $errors == *'Ids::<Snowflake>::from_env()'* ]] || fail "the error for $call does not name Ids:" "$errors"
     done
 }
 

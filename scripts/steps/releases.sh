@@ -21,6 +21,7 @@ step_shown() {
     chmod +x "$scratch/rustdoc"
     RUSTDOC=$scratch/rustdoc "${cargo[@]}" --color never --doc
     run python3 scripts/steps/shown.py "$scratch/release" "$scratch/arguments"
+    run python3 scripts/steps/guesses.py "$scratch/arguments/idgen"
 }
 
 # Runs the last release's command beside this one, on every kind of store and in migrations.

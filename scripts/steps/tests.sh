@@ -77,7 +77,7 @@ step_lease() {
     tests programs/cli --ignored copies:: --skip store_access::
     tests idgen --ignored ids::jumps::
     if ((thorough)); then
-        tests idgen --ignored ids::own::
+        tests idgen --ignored ids::own:: ids::computed::
         tests testing/testkit --ignored layouts::
         tests programs/cli --ignored every_tool::
     fi

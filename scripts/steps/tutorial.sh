@@ -1,6 +1,26 @@
-# The step `tutorial`: the service of docs/guides/migration/tutorial.md, built outside the checkout with the newest
-# crates, and migrated with the page's commands. Sourced by scripts/test.
+# The steps `uses` and `tutorial`, which follow the two tutorials outside the checkout. Sourced by scripts/test.
 
+# Turns docs/start/tutorial.md into a script. A block that begins with a file's name in a comment is appended to
+# that file, and the commands in the other blocks are run.
+step_uses() {
+    awk -v root="$PWD" '
+        /^```(rust|toml)/ { getline; print "cat >>" $2 " <<\\EOF"; is_file = 1; next }
+        /^```sh/ { is_script = 1; next }
+        /^```/ { if (is_file) print "EOF"; is_file = is_script = 0 }
+        is_file || is_script { sub(/git = "REPOSITORY"/, "git = \"file://" root "\""); print }
+    ' docs/start/tutorial.md >"$scratch/tutorial.sh"
+
+    unset IDGEN_STORE
+    (cd "$scratch" && CARGO_TARGET_DIR=$target_dir/uses run bash -ex tutorial.sh) | tee "$scratch/printed"
+
+    local line
+    for line in '^snowflake [0-9]+$' '^ulid \w{26}$' '^checked [0-9]+$' ' 3 passed' '^checked +[0-9.]+ ns' \
+        '^Ada .* -> [0-9]+$' ' 0 disagreed$'; do
+        grep -qE "$line" "$scratch/printed" || fail "the tutorial's commands printed no line like: $line"
+    done
+}
+
+# Builds the service of docs/guides/migration/tutorial.md with the newest crates, and migrates it with the page's commands.
 step_tutorial() {
     local shop=$scratch/shop scheme
     check_tutorial_page

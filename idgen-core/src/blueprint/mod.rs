@@ -49,8 +49,10 @@ impl Blueprint {
     /// # Errors
     /// Returns the same errors as [`of`](Self::of). Also fails if the layout has data but no node
     /// id, or is a UUID layout with a non-standard epoch or tick. `of` accepts both, because
-    /// existing programs define such types.
+    /// existing programs define such types. Only `of` accepts a computed field, which its run-time
+    /// generators leave at 0.
     pub fn new(scheme: Scheme) -> Result<Self, BuildError> {
+        scheme.refuse_computed()?;
         let method = Method::of(&scheme)?;
         if let Some(data) = scheme.layout.first_of(&[Kind::Data])
             && !method.needs_lease()

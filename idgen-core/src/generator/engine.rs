@@ -279,9 +279,9 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
     }
 }
 
-/// Wraps an integer that a generator of the scheme has made.
+/// Wraps an integer that a generator of the scheme has made, and fills in its computed field.
 #[inline]
 pub(crate) fn id_of<S: IdScheme>(word: u128) -> Id<S> {
     // The integer is as wide as the layout, so the conversion always succeeds.
-    Id::from_word_unchecked(S::Word::from_u128(word).unwrap_or_default())
+    Id::completed(S::Word::from_u128(word).unwrap_or_default())
 }

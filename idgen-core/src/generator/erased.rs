@@ -1,13 +1,13 @@
 //! Type-erased generators, for programs that choose a scheme at run time.
 
-use super::Shared;
-use super::engine::LineShifts;
+use super::engine::{LineShifts, id_of};
+use super::{Generator, Shared};
 use crate::clock::Ticks;
 use crate::observer::Observer;
-use crate::{FillError, GenerateError, IdScheme, Scheme, Stall, Windowed};
+use crate::{FillError, GenerateError, Id, IdScheme, Scheme, Stall, Windowed};
 
 #[cfg(feature = "std")]
-use super::{Generator, Laned};
+use super::Laned;
 #[cfg(feature = "alloc")]
 use alloc::boxed::Box;
 
@@ -110,16 +110,18 @@ impl<S: IdScheme, T: Ticks, O: Observer> ErasedGenerator for Shared<S, T, O> {
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
-        self.engine.try_fill(out, Into::into)
+        self.engine.try_fill(out, |word| Id::<S>::completed(word).into())
     }
 
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
-        self.engine.fill_words(out, |rest| self.engine.try_fill(rest, Into::into))
+        let words = |words: &mut [u128]| self.try_fill_words(words);
+        self.engine.fill(words, out, completed::<S>, words)
     }
 
+    /// The threads in the queue leave a computed field at 0, so tasks must not join them.
     #[cfg(feature = "std")]
     fn waiting_callers(&self) -> Option<&super::queue::Queue> {
-        Some(&self.engine.queue)
+        (!Id::<S>::IS_COMPUTED).then_some(&self.engine.queue)
     }
 
     fn windowed(&self) -> Option<&dyn Windowed> {
@@ -128,12 +130,23 @@ impl<S: IdScheme, T: Ticks, O: Observer> ErasedGenerator for Shared<S, T, O> {
 
     #[inline]
     fn try_generate_word(&self) -> Result<u128, Stall> {
+        if Id::<S>::IS_COMPUTED {
+            return self.try_generate().map(Into::into);
+        }
         self.engine.try_erased::<LineShifts<S>>()
     }
 
     fn generate_word(&self) -> Result<u128, GenerateError> {
+        if Id::<S>::IS_COMPUTED {
+            return self.generate().map(Into::into);
+        }
         self.engine.erased::<LineShifts<S>>()
     }
+}
+
+/// Fills in the computed field of an id that another thread has generated for this one.
+fn completed<S: IdScheme>(word: u128) -> u128 {
+    id_of::<S>(word).into()
 }
 
 #[cfg(feature = "std")]

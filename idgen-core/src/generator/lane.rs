@@ -134,7 +134,7 @@ where
         // The fast path: an id is left, and neither the tick nor the window has changed.
         if word != stop && self.cursor.run.is_current(engine.line.peek()) {
             self.cursor.word = word.plus(step);
-            return Ok(Id::from_word_unchecked(word));
+            return Ok(Id::completed(word));
         }
 
         // Pass a copy of the cursor to the slow path. Passing a reference into `self` would keep
@@ -143,7 +143,7 @@ where
         let mut cursor = Cursor { word, ..self.cursor };
         let refilled = refill(&mut cursor, engine);
         self.cursor = Cursor { run: cursor.run, word: cursor.word, stop: cursor.stop, step };
-        refilled.map(Id::from_word_unchecked)
+        refilled.map(Id::completed)
     }
 
     /// Returns the generator that the lane reserves from.

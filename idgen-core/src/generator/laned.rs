@@ -173,7 +173,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
         let taken = LANES.try_with(|lanes| lanes.find(self.number)?.take(seen));
         let (position, offset) = taken.ok().flatten()?;
         let shifted = self.shared.engine.shift_low::<LineShifts<S>>(position);
-        Some(Id::from_word_unchecked(shifted.plus(S::Word::of_halves(offset))))
+        Some(Id::completed(shifted.plus(S::Word::of_halves(offset))))
     }
 
     /// The slow path. Returns the next id of the thread's range if that range is still valid, and
@@ -200,7 +200,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
         }
 
         let _ = LANES.try_with(|lanes| lanes.put_back(self.number, run, offset));
-        refilled.map(|_| Id::from_word_unchecked(word))
+        refilled.map(|_| Id::completed(word))
     }
 
     #[cold]
@@ -223,7 +223,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Laned<S, T, O> {
         self.generate_or(|stall| {
             let from_other_thread = |word| {
                 self.forget_lane();
-                Id::from_word_unchecked(word)
+                Id::completed(word)
             };
             self.shared.engine.wait_for_packed(stall, || self.try_generate(), from_other_thread)
         })

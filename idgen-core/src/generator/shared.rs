@@ -79,7 +79,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Shared<S, T, O> {
     #[inline(always)]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
         self.generate_or(|stall| {
-            self.engine.wait_for_packed(stall, || self.try_generate(), Id::from_word_unchecked)
+            self.engine.wait_for_packed(stall, || self.try_generate(), Id::completed)
         })
     }
 
@@ -89,23 +89,20 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Shared<S, T, O> {
         otherwise: impl FnOnce(Stall) -> Result<Id<S>, E>,
     ) -> Result<Id<S>, E> {
         match self.engine.line.take() {
-            Ok(position) => {
-                Ok(Id::from_word_unchecked(self.engine.pack::<LineShifts<S>>(position)))
-            }
+            Ok(position) => Ok(Id::completed(self.engine.pack::<LineShifts<S>>(position))),
             Err(stall) => otherwise(stall),
         }
     }
 
     #[inline]
     fn try_fill(&self, out: &mut [Id<S>]) -> Result<usize, Stall> {
-        self.engine.try_fill(out, Id::from_word_unchecked)
+        self.engine.try_fill(out, Id::completed)
     }
 
     #[inline]
     fn fill(&self, out: &mut [Id<S>]) -> Result<(), FillError> {
         let words = |words: &mut [u128]| self.engine.try_fill(words, Into::into);
-        self.engine
-            .fill(words, out, id_of, |rest| self.engine.try_fill(rest, Id::from_word_unchecked))
+        self.engine.fill(words, out, id_of, |rest| self.engine.try_fill(rest, Id::completed))
     }
 }
 

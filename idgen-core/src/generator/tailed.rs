@@ -66,7 +66,7 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Tailed<S, T, O, R> {
     #[inline(always)]
     fn with_random_bits(&self, word: S::Word, bits: u128) -> Id<S> {
         // The mask has the id's width, so the conversion always succeeds.
-        Id::from_word_unchecked(word | S::Word::from_u128(bits & self.mask).unwrap_or_default())
+        Id::completed(word | S::Word::from_u128(bits & self.mask).unwrap_or_default())
     }
 
     /// The id of a position, with new random bits.

@@ -70,7 +70,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Ticked<S, T, O> {
 
     fn try_fill_as<I>(&self, out: &mut [I], wrap: impl Fn(Id<S>) -> I) -> Result<usize, Stall> {
         try_fill(&self.engine, &self.sequence, Self::IDS_PER_TICK, out, |word| {
-            wrap(Id::from_word_unchecked(word))
+            wrap(Id::completed(word))
         })
     }
 }
@@ -81,9 +81,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Ticked<S, T, O> {
     #[inline(always)]
     fn try_generate(&self) -> Result<Id<S>, Stall> {
         match take(self.line(), S::TIMEBASE) {
-            Ok(position) => {
-                Ok(Id::from_word_unchecked(self.engine.pack::<TickShifts<S>>(position)))
-            }
+            Ok(position) => Ok(Id::completed(self.engine.pack::<TickShifts<S>>(position))),
             Err(stall) => Err(stall),
         }
     }
@@ -91,9 +89,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Ticked<S, T, O> {
     #[inline(always)]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
         match take(self.line(), S::TIMEBASE) {
-            Ok(position) => {
-                Ok(Id::from_word_unchecked(self.engine.pack::<TickShifts<S>>(position)))
-            }
+            Ok(position) => Ok(Id::completed(self.engine.pack::<TickShifts<S>>(position))),
             Err(stall) => self.engine.wait_for_one(
                 stall,
                 |words| self.try_fill_words(words),

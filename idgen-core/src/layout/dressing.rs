@@ -5,7 +5,7 @@ use core::fmt;
 
 use super::axis::Axis;
 use super::shifts::Shifts;
-use super::{Kind, Layout, LayoutError, Parts, RangeError};
+use super::{Layout, LayoutError, Parts, RangeError};
 use crate::Word;
 #[cfg(feature = "std")]
 use crate::word::Plain;
@@ -256,10 +256,12 @@ wraps!(DressingError: Range(RangeError), Layout(LayoutError));
 
 /// Checks whether a [`Dressing`] alone can produce complete ids of a layout.
 impl Layout {
-    /// Returns `true` if the layout has a tick or a sequence, and no random bits or data fields.
+    /// Returns `true` if the layout has a tick or a sequence, and no random bits, data or computed
+    /// field.
     #[must_use]
     pub fn is_positional(&self) -> bool {
-        self.fields().iter().all(|field| !matches!(field.kind(), Kind::Random | Kind::Data))
+        self.payload_bits() == 0
+            && self.computed_field().is_none()
             && self.tick_bits() + self.sequence_bits() > 0
     }
 }

@@ -3,6 +3,7 @@
 
 use core::fmt;
 
+use super::field::NEEDS_CODE;
 use crate::Name;
 
 /// An error for an invalid layout, or for a layout or block of node ids that a generator or decoder
@@ -50,6 +51,13 @@ pub enum LayoutError {
         /// The width of the field, in bits.
         bits: u8,
     },
+    /// A computed field does not have the id's lowest bits, so it could change the order of ids.
+    ComputedNotLast {
+        /// The name of the field.
+        name: Name,
+    },
+    /// A layout string has a computed field, which only a Rust type can fill.
+    ComputedInText,
     /// A value is split across several fields, and those fields overlap or leave a gap in its bits.
     Tiling {
         /// The name of the affected part of the id: the tick, node id, sequence or payload.
@@ -122,6 +130,10 @@ impl fmt::Display for LayoutError {
             Self::Version { name, value, bits } => {
                 write!(f, "version {value} does not fit in the {bits}-bit field '{name}'")
             }
+            Self::ComputedNotLast { name } => {
+                write!(f, "the computed field '{name}' is not the last field; move it to the end")
+            }
+            Self::ComputedInText => f.write_str(NEEDS_CODE),
             Self::Tiling { what } => write!(
                 f,
                 "the fields of the {what} overlap or leave gaps; together they must hold each of \
@@ -180,6 +192,8 @@ impl LayoutError {
             Self::Sum { .. } => "the fields do not fill the id exactly",
             Self::DuplicateName { .. } => "two fields have the same name",
             Self::Version { .. } => "a version does not fit its field",
+            Self::ComputedNotLast { .. } => "a computed field must be the layout's last field",
+            Self::ComputedInText => NEEDS_CODE,
             Self::Tiling { .. } => "the fields of one kind overlap or leave gaps",
             Self::TooWide { .. } => "the fields of one kind have more than 64 bits",
             Self::SequenceBits { .. } => "sequence and block have more than 63 bits together",
@@ -287,6 +301,11 @@ pub enum WordError {
         /// The value that the layout requires.
         expected: u64,
     },
+    /// A computed field, such as a checksum, does not match the rest of the id.
+    Computed {
+        /// The name of the field.
+        field: Name,
+    },
 }
 
 impl fmt::Display for WordError {
@@ -296,6 +315,11 @@ impl fmt::Display for WordError {
             Self::Constant { field, found, expected } => write!(
                 f,
                 "field '{field}' holds {found}, but must hold {expected}; the id is damaged or \
+                 belongs to another scheme"
+            ),
+            Self::Computed { field } => write!(
+                f,
+                "field '{field}' does not match the rest of the id; the id is mistyped, damaged or \
                  belongs to another scheme"
             ),
         }

@@ -27,11 +27,17 @@ pub enum Kind {
     Data,
     /// A constant that marks the format, such as a UUID's version and variant.
     Version(u64),
+    /// A value that [`IdScheme::compute`](crate::IdScheme::compute) derives from the rest of the id,
+    /// such as a checksum. It must be the layout's last field.
+    ///
+    /// A layout does not know that code, so it packs this field as 0, and accepts any value in it.
+    /// [`Id`](crate::Id) fills the field in, and verifies it.
+    Computed,
 }
 
 impl Kind {
     /// Returns the name of the kind: `unused`, `tick`, `node`, `shard`, `sequence`, `random`,
-    /// `data` or `version`.
+    /// `data`, `version` or `computed`.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -43,6 +49,7 @@ impl Kind {
             Self::Random => "random",
             Self::Data => "data",
             Self::Version(_) => "version",
+            Self::Computed => "computed",
         }
     }
 
@@ -58,12 +65,14 @@ impl Kind {
             Self::Random => matches!(other, Self::Random),
             Self::Data => matches!(other, Self::Data),
             Self::Version(own) => matches!(other, Self::Version(value) if value == own),
+            Self::Computed => matches!(other, Self::Computed),
         }
     }
 
     pub(super) const fn role(self) -> Role {
         match self {
-            Self::Unused | Self::Version(_) => Role::Constant,
+            // A computed field is no part of an id's identity, so a generator must never count in it.
+            Self::Unused | Self::Version(_) | Self::Computed => Role::Constant,
             Self::Tick => Role::Tick,
             Self::Node | Self::Shard => Role::Node,
             Self::Sequence => Role::Sequence,
@@ -78,7 +87,8 @@ impl Kind {
 /// - `timestamp` for a tick;
 /// - `counter` for a sequence.
 ///
-/// [`Kind::Version`] cannot be parsed from a name, because it also needs a value.
+/// [`Kind::Version`] cannot be parsed from a name, because it also needs a value. Neither can
+/// [`Kind::Computed`], which needs code.
 impl FromStr for Kind {
     type Err = ValueError;
 
@@ -91,10 +101,14 @@ impl FromStr for Kind {
             "sequence" | "counter" => Self::Sequence,
             "random" => Self::Random,
             "data" => Self::Data,
+            "computed" => return Err(ValueError::new(NEEDS_CODE)),
             _ => return Err(UNKNOWN_KIND),
         })
     }
 }
+
+pub(super) const NEEDS_CODE: &str =
+    "a computed field needs code; define the scheme as a Rust type that implements IdScheme";
 
 const UNKNOWN_KIND: ValueError =
     ValueError::new("unknown field kind; use unused, tick, node, shard, sequence, random or data");

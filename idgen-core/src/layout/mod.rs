@@ -13,6 +13,7 @@
 mod axis;
 mod capacity;
 mod causal;
+mod computed;
 mod dressing;
 mod error;
 mod field;
@@ -113,7 +114,7 @@ impl Layout {
     /// - The id is neither 64 nor 128 bits wide, or the fields do not fill it exactly.
     /// - There are no fields, or more than 12.
     /// - A field does not have 1 to 64 bits, or two fields have the same name.
-    /// - A version does not fit its field.
+    /// - A version does not fit its field, or a computed field is not the last one.
     /// - A number such as the tick is split across fields, and the fields repeat or omit some of
     ///   the number's bits.
     /// - The tick, the node id or the sequence has more than 64 bits in total.
@@ -371,7 +372,8 @@ impl Layout {
         Ok(word)
     }
 
-    /// Checks that an integer can be an id of this layout.
+    /// Checks that an integer can be an id of this layout. Only [`Id`](crate::Id) can also verify a
+    /// computed field.
     ///
     /// # Errors
     /// Returns an error if the integer is too wide, an unused bit is set, or a constant field has a
@@ -469,6 +471,10 @@ const fn check_each(fields: &[Field]) -> Result<(), LayoutError> {
             && value > fields[i].max()
         {
             return Err(LayoutError::Version { name, value, bits });
+        }
+
+        if matches!(kind, Kind::Computed) && i + 1 < fields.len() {
+            return Err(LayoutError::ComputedNotLast { name });
         }
 
         let mut j = 0;

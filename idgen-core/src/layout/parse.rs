@@ -114,6 +114,10 @@ fn named_field(item: &str, at: usize) -> Result<Field, LayoutError> {
     let name =
         Name::try_new(name).map_err(|_| error("expected a field name of a-z, 0-9, - and _"))?;
 
+    if kind.unwrap_or(name.as_str()) == Kind::Computed.name() {
+        return Err(LayoutError::ComputedInText);
+    }
+
     let kind = match kind {
         None => name.as_str().parse().map_err(|_| {
             error(

@@ -12,11 +12,11 @@ impl Layout {
         if self.data_fields().next().is_some() { self.mask_of(Kind::Data) } else { 0 }
     }
 
-    /// The same layout with all random bits and data always 0.
+    /// The same layout with all random bits and data always 0, and so a computed field too.
     #[doc(hidden)]
     #[must_use]
     pub fn without_payload(&self) -> Self {
-        let mut layout = *self;
+        let mut layout = self.without_computed();
         let payload = layout.fields.iter_mut().filter(|field| field.kind.role() == Role::Payload);
         payload.for_each(|field| *field = as_unused(*field));
         layout

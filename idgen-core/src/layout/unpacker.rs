@@ -55,7 +55,7 @@ impl Unpacker {
         }
 
         Self {
-            constant,
+            constant: constant & !layout.computed_mask(),
             expected,
             tick: Pieces::for_layout(layout, Role::Tick),
             node: Pieces::for_layout(layout, Role::Node),

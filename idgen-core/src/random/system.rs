@@ -121,7 +121,7 @@ impl RandomSource for SystemRandom {
         let [keep, set] = [u128::MAX, 0].map(|bits| Id::<S>::of_random(bits).into());
         // `Stamp` clears every bit that the layout does not have. So the word always fits in
         // `S::Word`, and `unwrap_or_default` never uses the default.
-        let id = |word| Id::from_word_unchecked(S::Word::from_u128(word).unwrap_or_default());
+        let id = |word| Id::completed(S::Word::from_u128(word).unwrap_or_default());
         BUFFER.with(|buffer| buffer.fill(ids, Stamp { keep, set }, id));
     }
 

@@ -1,7 +1,8 @@
 //! Runs the conformance suite on all schemes and generators of this crate.
 
+use idgen_core::Scheme;
 use idgen_snowflake::{Baidu, Discord, Js53, Leaf, Mastodon, Snowflake, Twitter};
-use idgen_testkit::{Promise, generator, positional};
+use idgen_testkit::{Promise, any_layout, generator, positional, scheme};
 
 #[test]
 fn snowflake_conforms() {
@@ -30,6 +31,13 @@ fn leaf_conforms() {
 
 #[test]
 fn baidu_conforms() {
+    scheme::<Baidu>();
+    any_layout(Scheme::of::<Baidu>());
+}
+
+#[test]
+#[should_panic = "baidu ids have come to an end"]
+fn the_testkit_fails_a_scheme_that_has_ended() {
     positional::<Baidu>();
 }
 

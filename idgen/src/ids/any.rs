@@ -113,6 +113,7 @@ impl AnyIds {
     ///
     /// # Panics
     /// Like [`Vec::with_capacity`], panics or aborts if `count` ids do not fit in memory.
+    #[doc(alias = "iter")]
     pub fn generate_batch(&self, count: usize) -> Result<Vec<AnyId>, FillError> {
         let mut words = vec![0; count];
         self.fill_words(&mut words).map(|()| self.ids(&words))

@@ -267,9 +267,14 @@ const fn has_random_node<S: IdScheme>() -> bool {
     !Inlined::<S>::NEEDS_NODE && matches!(Inlined::<S>::SHAPE, Some(Shape::Shared))
 }
 
-/// Converts an integer that the generator of `S` has returned.
+/// Converts an integer that the generator of `S` has returned, with the caller's data in it.
 #[inline(always)]
 pub(super) fn typed<S: IdScheme>(word: u128) -> Id<S> {
+    // A computed field covers the data too, so it is filled last.
+    if const { S::LAYOUT.computed_field().is_some() } {
+        return Id::stamped(S::Word::of_halves(word.halves()));
+    }
+
     match S::Word::from_u128(word).map(Id::from_word) {
         Some(Ok(id)) => id,
         _ => unreachable!("a generator makes only ids of its scheme"),

@@ -273,6 +273,7 @@ impl<S: IdScheme> Ids<S> {
     /// # }
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
+    #[doc(alias = "iter")]
     pub fn generate_batch(&self, count: usize) -> Result<Vec<Id<S>>, FillError> {
         Generator::generate_batch(self, count)
     }
@@ -341,7 +342,8 @@ impl<S: IdScheme> Ids<S> {
     /// ```
     pub fn id_of(&self, word: impl Into<u128>) -> Result<Id<S>, WordError> {
         let word = word.into();
-        S::LAYOUT.check(word).map(|()| typed(word))
+        let too_wide = WordError::Width { width: S::LAYOUT.width() };
+        Id::from_word(S::Word::from_u128(word).ok_or(too_wide)?)
     }
 
     /// Returns an id's timestamp and fields, in a value that displays them as a diagram. This is the

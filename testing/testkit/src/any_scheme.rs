@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use idgen_core::blueprint::{Blueprint, Method};
+use idgen_core::blueprint::{Blueprint, Inlined, Method};
 use idgen_core::catalog::Settings;
-use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Lane};
+use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Lane, Start};
 use idgen_core::layout::Layout;
 use idgen_core::{IdScheme, Scheme};
 
@@ -23,8 +23,9 @@ use crate::{Promise, drawn, erased, generator, lane, scheme};
 /// | only random bits | [`drawn`] |
 ///
 /// # Panics
-/// Panics if no generator supports the layout, and in the same cases as [`generator`]. If the ids
-/// rely on too few random bits, the check may also find a duplicate.
+/// Panics if `Ids` cannot generate the scheme's ids today, for example because its epoch is in the
+/// future, and in the same cases as [`generator`]. If the ids rely on too few random bits, the check
+/// may also find a duplicate.
 ///
 /// # Example
 /// ```
@@ -32,7 +33,7 @@ use crate::{Promise, drawn, erased, generator, lane, scheme};
 /// ```
 pub fn any_scheme<S: IdScheme>() {
     scheme::<S>();
-    let blueprint = Blueprint::of::<S>().unwrap_or_else(|error| {
+    let blueprint = blueprint_of_handle::<S>().unwrap_or_else(|error| {
         panic!("{error}\n  `idgen_testkit::scheme` checks a scheme that has no generator")
     });
     blueprint.warnings().iter().for_each(|warning| eprintln!("{warning}"));
@@ -72,6 +73,20 @@ pub fn any_layout(scheme: Scheme) {
 /// Panics in the same cases as [`any_scheme`].
 pub fn positional<S: IdScheme>() {
     any_scheme::<S>();
+}
+
+/// Returns the scheme's blueprint, if the generator that `Ids` uses can be built at the present time.
+fn blueprint_of_handle<S: IdScheme>() -> Result<Blueprint, BuildError> {
+    let blueprint = Blueprint::of::<S>()?;
+
+    let mut settings = Settings::default();
+    if Inlined::<S>::NEEDS_NODE {
+        // A lease builds its generators like this, and grants their windows later.
+        settings.node = Some(0);
+        settings.start = Start::Nothing;
+    }
+    Inlined::<S>::new(&settings)?;
+    Ok(blueprint)
 }
 
 /// Checks `Shared`, `Laned` and `Lane`, or else `Ticked`.

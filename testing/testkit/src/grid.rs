@@ -25,8 +25,9 @@ pub(crate) struct Grid {
 impl Grid {
     pub(crate) fn for_scheme(scheme: &Scheme, block_bits: u32) -> Self {
         let layout = scheme.layout;
+        let is_positional = layout.without_computed().is_positional();
         let below = layout.sequence_bits() + block_bits;
-        let exact = (layout.is_positional() || layout.sequence_bits() > 0) && below <= 64;
+        let exact = (is_positional || layout.sequence_bits() > 0) && below <= 64;
 
         let lowest = |wanted: fn(Kind) -> bool| {
             let fields = layout.fields().iter().filter(|field| wanted(field.kind()));

@@ -1,5 +1,7 @@
 //! Checks a scheme's constants: layout, bounds, text forms and times.
 
+use std::thread;
+
 use idgen_core::layout::{Kind, Parts};
 use idgen_core::text::Form;
 use idgen_core::{Id, IdScheme, Scheme, Word};
@@ -15,6 +17,7 @@ const SAMPLES: usize = 1_000;
 /// - A value that does not fit is an error, and is never masked.
 /// - Every text form can be parsed back, and sorts like the ids if the form promises that.
 /// - Ticks and times agree.
+/// - A computed field has the same value each time, also on another thread.
 ///
 /// # Panics
 /// Panics if one of these checks fails. The message names the values.
@@ -24,6 +27,7 @@ const SAMPLES: usize = 1_000;
 pub fn scheme<S: IdScheme>() {
     let scheme = Scheme::of::<S>();
     let samples = samples(&scheme);
+    check_computed::<S>(&scheme, &samples);
     for &parts in &samples {
         check_round_trip::<S>(&scheme, parts);
     }
@@ -95,8 +99,35 @@ fn check_round_trip<S: IdScheme>(scheme: &Scheme, parts: Parts) {
     let values: Vec<u64> = scheme.fields(word).map(|(_, value)| value).collect();
     assert_eq!(scheme.layout.assemble(&values), Ok(word), "{name}: its fields put together");
     let id = Id::<S>::from_parts(parts);
-    assert_eq!(id.map(|id| id.word().into()), Ok(word), "{name}: the id of {parts:?}");
+    let packed = id.map(|id| id.word().into() & !scheme.layout.computed_mask());
+    assert_eq!(packed, Ok(word), "{name}: the id of {parts:?}");
     assert_eq!(id.map(Id::parts), Ok(parts), "{name}: the parts of {word:#x}");
+}
+
+/// Checks that `compute` depends only on its argument. Otherwise a stored id would fail to parse.
+fn check_computed<S: IdScheme>(scheme: &Scheme, samples: &[Parts]) {
+    let Some(field) = scheme.layout.computed_field() else { return };
+    let value_of = |parts: &Parts| Id::<S>::from_parts(*parts).map(|id| field.of(id.into())).ok();
+
+    let first: Vec<_> = samples.iter().map(value_of).collect();
+    let compare = || {
+        // The reverse order reveals a result that depends on earlier calls.
+        for (parts, first) in samples.iter().zip(&first).rev() {
+            if let (Some(first), Some(second)) = (*first, value_of(parts)) {
+                assert!(
+                    first == second,
+                    "{}: `compute` gave {first} and then {second} for the id of {parts:?}; it must \
+                     depend only on its argument",
+                    scheme.name
+                );
+            }
+        }
+    };
+
+    compare();
+    if let Err(panic) = thread::scope(|scope| scope.spawn(compare).join()) {
+        std::panic::resume_unwind(panic);
+    }
 }
 
 /// For each field, checks that packing its greatest value plus 1 fails, with an error that names

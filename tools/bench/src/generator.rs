@@ -111,7 +111,8 @@ fn counts_in_random_bits(scheme: &Scheme, words: impl Iterator<Item = u128>) -> 
     if scheme.capacity().random_bits == 0 {
         return false;
     }
-    let counted: Vec<_> = words.map(|word| word & !scheme.layout.payload_mask()).collect();
+    let uncounted = scheme.layout.payload_mask() | scheme.layout.computed_mask();
+    let counted: Vec<_> = words.map(|word| word & !uncounted).collect();
     counted.windows(2).any(|pair| pair[0] == pair[1])
 }
 

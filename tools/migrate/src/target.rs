@@ -92,7 +92,7 @@ impl Target {
         let layout = scheme.layout;
         let has_fields =
             layout.width() == 64 && layout.node_bits() >= 2 && layout.sequence_bits() > 0;
-        if !has_fields || layout.payload_bits() > 0 || !layout.is_time_ordered() {
+        if !has_fields || !layout.is_positional() || !layout.is_time_ordered() {
             return Err(TargetError::Layout { scheme: scheme.name });
         }
 

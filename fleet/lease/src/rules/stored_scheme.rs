@@ -20,7 +20,8 @@ impl StoredScheme {
         Self {
             namespace: namespace.to_string(),
             scheme: scheme.name.to_string(),
-            layout: scheme.layout.to_string(),
+            // A computed field does not affect uniqueness, and the text of a layout cannot have one.
+            layout: scheme.layout.without_computed().to_string(),
             epoch: scheme.timebase.map(|base| base.epoch().to_string()),
             tick: scheme.timebase.map(|base| format!("{:?}", base.tick())),
         }

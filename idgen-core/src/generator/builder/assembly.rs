@@ -16,9 +16,11 @@ use crate::{Line, Scheme, Window, Word};
 const MAX_DRIFT: Duration = Duration::from_millis(10);
 
 impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
-    /// Builds an engine that generates complete ids. Fails if the layout has random bits or data.
+    /// Builds an engine that generates complete ids. Fails if the layout has random bits, data or a
+    /// computed field.
     pub(super) fn engine<W: Word>(self) -> Result<Engine<W, T, O>, BuildError> {
         let layout = self.layout()?;
+        Scheme { layout, ..self.scheme }.refuse_computed()?;
         if !layout.is_positional() {
             return Err(BuildError::NotPositional { scheme: self.scheme.name });
         }
@@ -129,6 +131,16 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
             DressingError::Range(error) => BuildError::Range(error.in_scheme(self.scheme.name)),
             DressingError::Layout(error) => BuildError::Layout(error),
         }
+    }
+}
+
+impl Scheme {
+    /// Rejects a layout with a computed field, for generators that do not know the scheme's type.
+    pub(crate) fn refuse_computed(&self) -> Result<(), BuildError> {
+        let Some(field) = self.layout.computed_field() else { return Ok(()) };
+        let why = "is computed by the scheme's type, which this generator does not know; open an \
+                   Ids of that type";
+        Err(BuildError::NoGenerator { scheme: self.name, field: field.name(), why })
     }
 }
 

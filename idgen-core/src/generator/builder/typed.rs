@@ -26,7 +26,8 @@ impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
     /// Returns an error if a setting is missing or out of range, or if the clock is outside the
     /// scheme's time range.
     pub fn shared(self) -> Result<Shared<S, T, O>, BuildError> {
-        Ok(Shared { engine: self.engine()?.with_const_shifts::<LineShifts<S>>() })
+        let engine = self.without_computed()?.engine()?;
+        Ok(Shared { engine: engine.with_const_shifts::<LineShifts<S>>() })
     }
 
     /// Builds a generator that uses one tick per call, for schemes whose tick and sequence exceed
@@ -38,7 +39,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
     /// Returns the same errors as [`shared`](Self::shared).
     #[doc(alias = "tick_per_call")]
     pub fn ticked(self) -> Result<Ticked<S, T, O>, BuildError> {
-        let (engine, sequence) = self.engine_of_ticks()?;
+        let (engine, sequence) = self.without_computed()?.engine_of_ticks()?;
         Ok(Ticked { engine: engine.with_const_shifts::<TickShifts<S>>(), sequence })
     }
 
@@ -81,6 +82,12 @@ impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
     #[cfg(feature = "std")]
     pub fn laned(self) -> Result<Laned<S, T, O>, BuildError> {
         Ok(Laned::over(self.shared()?))
+    }
+
+    /// Lets the engine leave a computed field at 0. The typed generator around it fills that field.
+    fn without_computed(self) -> Result<Self, BuildError> {
+        let layout = self.layout()?.without_computed();
+        Ok(self.refined(layout))
     }
 
     /// Gives the generator an unlimited window, and unlimited drift unless a drift was set. Ids

@@ -1,6 +1,7 @@
 //! `Ids` and `AnyIds`: the same calls work for every scheme.
 
 mod clocks;
+mod computed;
 mod crowds;
 mod dual;
 #[cfg(feature = "store-sqlite")]

@@ -2,11 +2,13 @@
 
 use idgen::dual::{New, Old};
 use idgen::each_scheme;
+use idgen::layout::{Field, Kind, Layout};
 use idgen::public::Public;
 use idgen::snowflake::Snowflake;
+use idgen::text::Form;
 use idgen::typed::TypedId;
 use idgen::uuid::UuidV7;
-use idgen::{Id, IdScheme};
+use idgen::{Id, IdScheme, Ids, Timebase};
 use idgen_databases::columns::{Engine, Reads, cases};
 use idgen_databases::{Order, edges, fits_signed, shuffled};
 use rusqlite::Connection;
@@ -94,4 +96,31 @@ fn column_values<S: IdScheme>(db: &Connection) {
 fn the_table_of_column_values() {
     let db = &Connection::open_in_memory().unwrap();
     each_scheme!(S => column_values::<S>(db));
+}
+
+/// Every library reads a column through the same function of `db/column.rs`.
+#[test]
+fn a_column_with_a_wrong_checksum_is_refused() {
+    enum Checked {}
+
+    impl IdScheme for Checked {
+        type Word = u64;
+        const NAME: &'static str = "checked";
+        const LAYOUT: Layout =
+            Layout::new(64, &[Field::new(Kind::Tick, 60), Field::new(Kind::Computed, 4)]);
+        const TIMEBASE: Option<Timebase> = Snowflake::TIMEBASE;
+        const TEXT: Form = Form::Decimal;
+
+        fn compute(word: u64) -> u64 {
+            word % 13
+        }
+    }
+
+    let db = Connection::open_in_memory().unwrap();
+    let id = Ids::<Checked>::for_test(7).generate().unwrap();
+    let read = |sql| db.query_row(sql, [id], |row| row.get::<_, Id<Checked>>(0));
+
+    assert_eq!(read("SELECT ?"), Ok(id));
+    let error = read("SELECT ? + 1").unwrap_err();
+    assert!(error.to_string().contains("does not match the rest of the id"), "{error}");
 }

@@ -309,8 +309,5 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
 
 /// Converts an id that the generator has made for a caller in the queue.
 pub(super) fn id_from_word<S: IdScheme>(word: u128) -> Id<S> {
-    match S::Word::from_u128(word).map(Id::from_word) {
-        Some(Ok(id)) => id,
-        _ => unreachable!("a generator makes only ids of its scheme"),
-    }
+    Id::stamped(S::Word::of_halves(word.halves()))
 }

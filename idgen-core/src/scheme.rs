@@ -238,7 +238,7 @@ impl Scheme {
         } else {
             form.decode::<u128>(text)?
         };
-        self.layout.check(word)?;
+        self.layout.check_constants(word)?;
         Ok(word)
     }
 

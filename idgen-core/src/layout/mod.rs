@@ -383,7 +383,12 @@ impl Layout {
         if word & !mask(self.width as u32) != 0 {
             return Err(WordError::Width { width: self.width });
         }
+        self.check_constants(word)
+    }
 
+    /// Like `check`, for an integer that is known to have the layout's width.
+    #[inline]
+    pub(crate) const fn check_constants(&self, word: u128) -> Result<(), WordError> {
         let mut i = 0;
         while i < self.len as usize {
             let field = &self.fields[i];

@@ -30,6 +30,8 @@
 //! - [`Sentinels`]: a process follows Sentinels whose epoch has begun at 0 again, and that harms no fleet.
 //! - [`Copies`]: a copied or emptied store does not start over, and a crash locks out no proxy. The
 //!   model can switch off each [`Check`].
+//! - [`Recoveries`]: no window is granted twice if the original of a replacement still runs, or if a copy
+//!   is refreshed under running processes. The model can switch off each [`Duty`].
 //! - [`DualWrite`]: a reference keeps its target, whatever steps the operator tries and whichever
 //!   processes pause or crash. The model can switch off each [`Protection`].
 //!
@@ -42,6 +44,7 @@ mod failover;
 mod fleet;
 mod lease;
 mod lending;
+mod recoveries;
 mod remote;
 mod reserve;
 mod sentinels;
@@ -55,6 +58,7 @@ pub use failover::{Confirmation, Failover};
 pub use fleet::{Change, Fleet, Guard, Loss};
 pub use lease::Lease;
 pub use lending::{Lending, Precaution};
+pub use recoveries::{Duty, Recoveries};
 pub use remote::{Part, Remote};
 pub use reserve::{Reserve, Rule};
 pub use sentinels::{Listing, Operation, Sentinels};

@@ -32,7 +32,6 @@ HARMLESS: dict[str, str] = {
     "store reserve off {": "the command waits until no process uses the reserve",
     "change the range with": "`store range` itself warns if the range gains node ids",
     "set {STATE_VARIABLE} to a writable folder": "the condition precedes it, unless the folder is unused",
-    "pass --state DIR with a writable folder": "it is advised only for an unused folder",
     "use a separate store such as redis://cache": "the database has never held a store",
     "pass a higher --limit": "the old counter has issued that number already",
     "add a higher --limit after": "the sequence has issued that number already",

@@ -109,6 +109,9 @@ step_restores() {
     for scenario in postgres postgres_connected mariadb sqlite wrecked staging; do
         lending_test restores.py "$scenario"
     done
+    need_debian pgbouncer /usr/sbin/pgbouncer
+    need_debian redis-tools redis-check-rdb
+    tests programs/cli --ignored --test-threads 3 recoveries::
     mkdir -m 755 "$scratch/production"
     run python3 testing/fleet/production.py "$scratch/production"
     for scenario in subscriber both_sealed replica unfit folder; do

@@ -162,6 +162,13 @@ def with_crashed_store(terminal: Terminal) -> None:
     terminal.server.control("stop", "-m", "immediate")
     terminal.server.start()
 
+    # Each further host of the page is an empty database.
+    for host in "green", "staging":
+        terminal.server.ask(f"CREATE DATABASE {host}_{terminal.name} OWNER app")
+        terminal.places[f"{host}/shop"] = f"127.0.0.1:{terminal.server.port}/{host}_{terminal.name}"
+        address = terminal.variables["IDGEN_STORE"].replace(terminal.name, f"{host}_{terminal.name}")
+        terminal.variables[host.upper()] = address
+
 
 # What a page assumes that its reader already has.
 PREPARATIONS: dict[str, Callable[[Terminal], None]] = {

@@ -134,7 +134,7 @@ def lead_out(source: User, new: PostgresDatabase, is_complete: bool) -> User:
     if not is_complete:
         return User(printed_address(follow(advice, "store move")))
     answers = "--issued 'busy=1 --plain' --issued 'idle=0 --plain' --none-missing --yes"
-    return User(printed_address(follow(advice, "store recover --moved-here", answers)))
+    return User(printed_address(follow(advice, "store recover", answers)))
 
 
 def replica() -> None:

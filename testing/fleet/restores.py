@@ -89,10 +89,11 @@ def kept_away(database: Database, fleet: Fleet) -> Iterator[User]:
     database.ask(database.renamed(from_guide(allow)))
 
 
-def restore_and_recover(database: Database, restore: str, fleet: Fleet, operator: User) -> None:
+def restore_and_recover(database: Database, restore: str, fleet: Fleet, operator: User, *declared: str) -> None:
     errors = succeeded(database.run(restore)).stderr
     assert not errors, errors
-    assert "a restore with errors can lose any" in operator.ok("store", "recover", *fleet.answers())
+    assert "a restore with errors can lose any" in operator.run("store", "recover").stderr
+    operator.ok("store", "recover", *declared, *fleet.answers())
 
 
 def by_the_guide(database: Database, form: Form) -> None:
@@ -111,12 +112,13 @@ def left_connected(database: Database, form: Form) -> None:
     errors = database.run(form[1]).stderr
     assert "could not create unique index" not in errors, errors
 
+    # The servers can overwrite the evidence that the dump went into the same server.
     if errors:
         report(f"{database.name}: starting over after {errors.splitlines()[0]}")
         with kept_away(database, fleet) as operator:
-            restore_and_recover(database, form[1], fleet, operator)
+            restore_and_recover(database, form[1], fleet, operator, "--same-server")
     else:
-        fleet.user.ok("store", "recover", *fleet.answers())
+        fleet.user.ok("store", "recover", "--same-server", *fleet.answers())
 
     assert database.contents() == contents
     fleet.see_resumed()
@@ -155,7 +157,7 @@ def slow_restore(database: PostgresDatabase) -> None:
         assert fleet.user.run("generate").returncode == 1
         succeeded(database.run(f"pg_restore -d shop shop.dump --section {section}"))
 
-    fleet.user.ok("store", "recover", *fleet.answers())
+    fleet.user.ok("store", "recover", "--same-server", *fleet.answers())
     assert database.contents() == contents
     fleet.see_resumed()
     report("servers wait for a slow restore")
@@ -240,30 +242,30 @@ def staging() -> None:
     refresh = f"{RECREATE} && pg_dump -Fc production | pg_restore --no-owner --role app -d shop"
 
     copy = production.changed("production", "staging")
-    for refreshes in range(3):
+    printed = set()
+    for _ in range(3):
         succeeded(database.run(refresh))
-        if refreshes > 0:
-            assert "a refresh of staging, run" in copy.run("store", "recover", "--new-fleet").stderr
-        for command in (["store", "setup"], ["store", "recover"], ["generate"]):
+        for command in (["store", "setup"], ["generate"]):
             refused = copy.run(*command)
-            assert refused.returncode == 1 and "store recover --new-fleet" in refused.stderr, refused
-        copy.finding("fault", "--new-fleet")
+            assert refused.returncode == 1 and "`idgen store recover --store" in refused.stderr, refused
+        copy.finding("fault", "check the address")
+        assert "--new-fleet: only if" in copy.run("store", "recover").stderr
 
-        done = follow(refused.stderr, "store recover --new-fleet", "--yes")
-        assert "may be the original" not in done.stderr
-        copy = User(printed_address(done))
+        copy = User(printed_address(follow(refused.stderr, "store recover", "--new-fleet --yes")))
+        printed.add(copy.place)
         copy.ok("sequence", "next", "idle")
-    copy.works("staging is refreshed three times")
+    assert len(printed) == 1, printed
+    copy.works("staging is refreshed three times, and keeps its address")
 
     alias = production.changed("127.0.0.1", "localhost")
-    plan = alias.run("store", "recover", "--new-fleet")
-    assert plan.returncode == 2 and "may be the original" in plan.stderr and str(holder.popen.pid) in plan.stderr, plan
-    production.works("the plan warns of production under a second name")
+    refused = alias.run("store", "recover", "--new-fleet", "--not-original", "--yes")
+    assert refused.returncode == 1 and str(holder.popen.pid) in refused.stderr, refused
+    production.works("production under a second name keeps its identity")
 
     holder.kill()
     server.control("stop", "-m", "immediate")
     server.start()
-    alias.finding("fault", "may be a copy.*first start one process with an address that the fleet has used")
+    alias.finding("fault", "may be a copy.*check the address")
     production.ok("generate")
     alias.ok("generate")
     assert not any("may be a copy" in finding.fact for finding in alias.check())

@@ -144,8 +144,8 @@ def continue_store(store: Store, release: str, name: str, facts: dict[str, Any])
     assert store.records() == records, f"{store.address}: {store.records()}"
     # A store notices that it was loaded from a dump, and stops the sequences.
     if not store.is_folder or release not in WITHOUT_PLACES:
-        has_new_place = not store.is_folder and release not in WITHOUT_PLACES
-        store.run(f"store recover --nothing-was-lost --yes {'--moved-here' if has_new_place else ''}")
+        old_server = "" if store.is_folder else "--from unknown --moved-here"
+        store.run(f"store recover --nothing-was-lost --none-missing --yes {old_server}")
     assert store.sequences() == facts["sequences"], f"{store.address}: {store.sequences()}"
     assert_numbers_continue(store, facts["numbers"])
 

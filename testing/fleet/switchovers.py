@@ -99,7 +99,8 @@ def switchover_of(store: str) -> Iterator[None]:
         yield
     wait_until("the sequence has stopped", lambda: not take(without_lease))
     recover = from_guide("idgen store recover --issued orders=N --none-missing --yes", N=max(runs)[1])
-    operator.ok(*recover.split()[1:])
+    names_one_host = "," not in store
+    operator.ok(*recover.split()[1:], *([from_guide("--moved-here")] if names_one_host else []))
     recovered = int(operator.ok("sequence", "next", "orders"))
     wait_until("numbers come again", lambda: take(lender) > recovered)
     wait_until("numbers come from the process without a lease", lambda: take(without_lease) > recovered)

@@ -22,7 +22,7 @@ impl Error {
         }
     }
 
-    /// Returns the fixes that the message suggests. The one that is always safe comes first.
+    /// Returns the fixes for the error. The one that is always safe comes first.
     #[must_use]
     pub fn ways_out(&self) -> Vec<Remedy> {
         match self.clone() {

@@ -167,6 +167,7 @@ impl Error {
             Remedy::Create(name.into()).text(&format!("{options}{flag}"))
         };
         let recover = Remedy::Recover.text(flag);
+        let check_and_recover = format!("check that this is the right store, and run {recover}");
         let is_place_known = place != StoreArgument::UNKNOWN.place;
         let searched = if is_place_known { format!(" in {place}") } else { String::new() };
 
@@ -188,14 +189,15 @@ impl Error {
                 "the sequence '{name}' is stopped, because {loss}; run {} on the server's own store",
                 Remedy::Recover.text("")
             ),
-            Self::Stopped { name, loss: loss @ Loss::Unconfirmed } => format!(
-                "there is no sequence '{name}'{searched}, and {loss}; check that this is the right \
-                 store; if it replaces another, bring that one's records with `idgen store move`; if \
-                 it has lost its data, run {recover}; only if it is new, run {}, or numbers repeat",
-                Remedy::Confirm.text(flag)
+            Self::Stopped { name, loss: loss @ Loss::Unconfirmed } => {
+                format!("there is no sequence '{name}'{searched}, and {loss}; {check_and_recover}")
+            }
+            Self::Stopped { name, loss: Loss::PossiblyForgotten } => format!(
+                "there is no sequence '{name}'{searched}, and it cannot be created, because the \
+                 store may have lost records; {check_and_recover}"
             ),
             Self::Stopped { name, loss } => {
-                format!("the sequence '{name}' is stopped, because {loss}; run {recover}")
+                format!("the sequence '{name}' is stopped, because {loss}; {check_and_recover}")
             }
             Self::TooLow { name, .. } => format!(
                 "the sequence '{name}' is stopped, and this number is too low; find the greatest \
@@ -259,6 +261,8 @@ pub enum Loss {
     /// The store has evidence that it was restored from a backup, or copied, since the record was
     /// written.
     Restored,
+    /// The store's server was recovered to a point in time since the record was written.
+    Rewound,
     /// The store was declared durable, but its server has restarted, and its settings before or after
     /// that can lose writes.
     UnsafeSettings,
@@ -284,6 +288,12 @@ impl Loss {
         self.is_suspected() || matches!(self, Self::Restored | Self::UnsafeSettings)
     }
 
+    /// Whether only the server's state shows the loss, and no process has missed a write. The record
+    /// is then as its last write has left it.
+    pub(crate) const fn is_inferred(self) -> bool {
+        self.is_unproven() || matches!(self, Self::Rewound)
+    }
+
     /// Whether the only evidence of the loss is a restart or a failover of the server.
     pub(crate) const fn is_suspected(self) -> bool {
         matches!(self, Self::NewIncarnation)
@@ -299,6 +309,7 @@ impl fmt::Display for Loss {
             Self::PossiblyForgotten => "the store has no record of it and may have lost records",
             Self::Unconfirmed => "nothing shows whether the store is new or was emptied",
             Self::Restored => "the store was restored or copied and may lack the latest numbers",
+            Self::Rewound => "the store was recovered to a point in time and lacks later numbers",
             Self::UnsafeSettings => {
                 "the store was restarted and has run with settings that can lose writes"
             }

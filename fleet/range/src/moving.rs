@@ -430,13 +430,13 @@ fn is_restored_backup_of(
     entry: &Entry,
 ) -> bool {
     (target.term, target.origin) == (source.term, source.origin)
-        && target.loss(to, entry).is_some_and(Loss::is_unproven)
+        && target.loss(to, entry).is_some_and(Loss::is_inferred)
 }
 
 /// Whether the target's record was restored from a backup, and an operator has set the source above
 /// all its numbers.
 fn is_superseded(target: &Record, source: &Record, to: &dyn SequenceStore, entry: &Entry) -> bool {
-    target.history.loss(to, entry) == Some(Loss::Restored)
+    matches!(target.history.loss(to, entry), Some(Loss::Restored | Loss::Rewound))
         && source.history.by_operator
         && target.next <= source.first
 }

@@ -35,7 +35,7 @@ use crate::moving::survey;
 use crate::name::{check_name, key};
 use crate::options::Options;
 use crate::pace::GROWTH;
-use crate::record::STORE_KEY;
+use crate::record::{History, STORE_KEY};
 use crate::rehearsal::Rehearsal;
 use crate::sequences::Sequences;
 use crate::status::Status;
@@ -64,8 +64,14 @@ pub struct Recovery {
     /// If leases notice this loss too, a time by the store's clock. A namespace of ids has waited for
     /// the loss if it has recorded one since then.
     pub noticed: Option<UnixTime>,
+    /// The store's incarnation when its own record was last written.
+    #[doc(hidden)]
+    pub recorded_incarnation: Option<String>,
     store: Arc<dyn SequenceStore>,
     is_emptied: bool,
+    /// Why the store's own record refuses new sequences, if it does.
+    store_loss: Option<Loss>,
+    is_for_other_ids: bool,
 }
 
 /// What the operator knows.
@@ -138,21 +144,51 @@ impl Recovery {
         }
         // A proven loss sorts first, and a mere suspicion last.
         let loss = losses.into_iter().min_by_key(|loss| (loss.is_unproven(), loss.is_suspected()));
-        let was_replica = loss.is_some() && view.read(STORE_KEY)?.was_replica;
+        let store_entry = view.read(STORE_KEY)?;
+        let was_replica = loss.is_some() && store_entry.was_replica;
+        let recorded_incarnation =
+            History::from_entry(&store_entry)?.map(|history| history.incarnation.into());
 
         // The recorded time belongs to the loss that stopped all sequences. If one is in use again,
         // this recovery may be about a later loss, so the time is ignored.
         let recorded_time = loss_time(&*view)?;
         let noticed = if sequences.iter().all(Status::is_stale) { recorded_time } else { None };
 
-        Ok(Self { sequences, loss, was_replica, noticed, store, is_emptied })
+        Ok(Self {
+            sequences,
+            loss,
+            was_replica,
+            noticed,
+            recorded_incarnation,
+            store,
+            is_emptied,
+            store_loss: store_state.loss,
+            is_for_other_ids: false,
+        })
+    }
+
+    /// The same recovery for a copy whose numbers never mix with the original's. It does not matter
+    /// then that the copy lacks the original's last writes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_other_ids(self) -> Self {
+        Self { was_replica: false, noticed: None, is_for_other_ids: true, ..self }
     }
 
     /// Whether an operator may declare that [nothing was lost](Answers::nothing_was_lost).
     #[must_use]
     pub fn may_be_intact(&self) -> bool {
+        let accepts_loss = self.harmless_losses();
         !self.was_replica
-            && self.loss.is_none_or(|loss| loss.is_unproven() || loss == Loss::Unconfirmed)
+            && self.loss.is_none_or(|loss| accepts_loss(loss) || loss == Loss::Unconfirmed)
+    }
+
+    /// Whether programs can create sequences after a recovery with these answers.
+    #[must_use]
+    pub fn allows_new_sequences(&self, answers: &Answers) -> bool {
+        let is_resumed =
+            answers.nothing_was_lost && self.store_loss.is_none_or(self.harmless_losses());
+        answers.none_missing || is_resumed
     }
 
     /// The sequences that need an answer, and have none. A damaged record shows its key as its name.
@@ -200,6 +236,11 @@ impl Recovery {
         self.apply(&self.store, answers)
     }
 
+    /// The losses that [`Answers::nothing_was_lost`] overrules.
+    fn harmless_losses(&self) -> fn(Loss) -> bool {
+        if self.is_for_other_ids { Loss::is_inferred } else { Loss::is_unproven }
+    }
+
     /// The sequences that may have lost writes, and that `answers` says nothing about.
     fn in_doubt(&self, answers: &Answers) -> impl Iterator<Item = &Status> {
         // A damaged record shows its key as its name, so an answer counts for both.
@@ -241,10 +282,13 @@ impl Recovery {
             }
 
             if answers.nothing_was_lost {
-                Sequences::new(Arc::clone(store), Options::new()).declare_nothing_lost()?;
-            } else if answers.none_missing {
+                let sequences = Sequences::new(Arc::clone(store), Options::new());
+                sequences.continue_at_stored_numbers(self.harmless_losses())?;
+            }
+
+            if answers.none_missing {
                 ledger.confirm()?;
-            } else {
+            } else if !answers.nothing_was_lost {
                 ledger.record_incomplete()?;
                 // The store's record stays stopped. Forget the time of this loss, so that a later
                 // recovery does not take the waits for this loss as covering a new one.

@@ -90,6 +90,9 @@ pub struct Entry {
     pub restore: Option<u64>,
     /// Whether the server may have been promoted from a replica that lacked the latest writes.
     pub was_replica: bool,
+    /// Whether the last [restore](Self::restore) was a recovery to a point in time, which discards
+    /// all later writes. It matters only if the record [is outdated](crate::moving::is_outdated).
+    pub was_rewound: bool,
     /// Whether the server's settings can lose writes, or could before its last restart.
     /// It matters only if the store [is durable](SequenceStore::is_durable), and the record
     /// [is outdated](crate::moving::is_outdated).

@@ -5,7 +5,7 @@
 
 use idgen_connect::{Address, Kind};
 
-use self::Advice::{MissingRights, Refused, RowSecurity, Text, Unreached};
+use self::Advice::{Missing, MissingRights, Refused, RowSecurity, Text, Unreached};
 use crate::answer::Fault;
 
 /// What to tell the operator about a failure.
@@ -13,6 +13,8 @@ use crate::answer::Fault;
 enum Advice {
     /// The server was not reached, or the cause is unknown.
     Unreached,
+    /// The server has no database of this name.
+    Missing,
     /// The user lacks a privilege.
     MissingRights,
     /// PostgreSQL's row security denies access.
@@ -89,13 +91,7 @@ const ADVICE: &[(&[&str], Advice)] = &[
     (&["'select' command"], Text("allow the user +select, which every database but 0 needs")),
     (&["db index is out of range"], Text("correct the database number in the address")),
     (&["row-level security"], RowSecurity),
-    (
-        &["no available hosts"],
-        Text(
-            "check the server and the network; if ZooKeeper runs, raise its maxClientCnxns, which \
-             allows 60 connections from each machine by default",
-        ),
-    ),
+    (&["no available hosts"], Text(NO_HOSTS)),
     (
         &["max number of clients"],
         Text(
@@ -183,7 +179,7 @@ const ADVICE: &[(&[&str], Advice)] = &[
              and ssl-key are the client's own",
         ),
     ),
-    (&["does not exist", "unknown database"], Text("correct the name in the address")),
+    (&["does not exist", "unknown database"], Missing),
     (
         &[
             "returned from database",
@@ -200,6 +196,9 @@ const ADVICE: &[(&[&str], Advice)] = &[
 const CLOSED_BY_REDIS: &str = "check the server and the network; if Redis closes each new \
     connection at once, raise maxclients; if the address leads to a proxy such as twemproxy, which \
     closes it at a command that it lacks, connect to the server itself";
+
+const NO_HOSTS: &str = "check the server and the network; if ZooKeeper runs, raise its \
+    maxClientCnxns, which allows 60 connections from each machine by default";
 
 const NO_GATEWAY: &str = "this port has no JSON gateway, which idgen needs; etcd's gRPC proxy lacks \
     it, so use the client ports of etcd's members, with --enable-grpc-gateway";
@@ -244,6 +243,7 @@ impl Advice {
     const fn in_error(self) -> &'static str {
         match self {
             Unreached => "check the server and the network",
+            Missing => "correct the name in the address",
             MissingRights => "grant the user the privileges that `idgen store check` lists",
             RowSecurity => {
                 "row security blocks this role's access to idgen's tables; `idgen store check` \
@@ -260,7 +260,7 @@ impl Advice {
             MissingRights => rights(address),
             RowSecurity => "permit every row of idgen's tables, or disable row security".into(),
             Refused => "fix the cause that the server reports; its log may say more".into(),
-            Unreached | Text(_) => self.in_error().into(),
+            Unreached | Missing | Text(_) => self.in_error().into(),
         }
     }
 }
@@ -309,19 +309,23 @@ pub(crate) struct Advised {
     advice: &'static str,
     /// The advice for the report of `idgen store check`, which cannot refer the reader to itself.
     pub(crate) remedy: String,
+    /// Whether nothing has answered, or the database does not exist. A rejected login, for example,
+    /// shows that a server is there.
+    pub(crate) is_absent: bool,
 }
 
 impl Advised {
     /// `text` is the error as the library has reported it, and `fault` the same without a password.
     pub(crate) fn new(text: &str, mut fault: Fault, address: &Address) -> Self {
         let mut advice = Advice::for_failure(text, address);
+        let is_absent = matches!(advice, Unreached | Missing | Text(NO_HOSTS | CLOSED_BY_REDIS));
         if matches!(advice, Unreached)
             && let Some(host) = idgen_connect::lookup::slow_host(address)
         {
             fault = format!("{fault}, and the DNS lookup of {host} has not finished").into();
             advice = Text(SLOW_LOOKUP);
         }
-        Self { fault, advice: advice.in_error(), remedy: advice.in_check(address) }
+        Self { fault, advice: advice.in_error(), remedy: advice.in_check(address), is_absent }
     }
 }
 

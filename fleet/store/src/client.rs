@@ -127,6 +127,11 @@ pub(crate) trait StoreClient: Any + Send + Sync {
         Box::pin(async { Ok(None) })
     }
 
+    /// Returns what the server shows about the start of its current run. The default shows nothing.
+    fn run_history(self: Arc<Self>) -> Answer<RunHistory> {
+        Box::pin(async { Ok(RunHistory::default()) })
+    }
+
     /// See [`Server::has_runs`](idgen_lease::remote::Server::has_runs).
     fn has_runs(&self) -> bool {
         false
@@ -185,6 +190,17 @@ pub(crate) trait StoreClient: Any + Send + Sync {
 
     /// Returns the interface to the sequences and the notes. It uses the same connection.
     fn key_spaces(&self) -> &dyn KeySpaces;
+}
+
+/// What a server shows about the start of its current run.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct RunHistory {
+    /// Whether its settings name a point in time at which a recovery ends.
+    pub(crate) has_recovery_target: bool,
+    /// Whether it has taken over from another server.
+    pub(crate) was_promoted: bool,
+    /// Whether it provably is the server that the fleet used before the loss.
+    pub(crate) is_same_server: bool,
 }
 
 /// A server's replication status.

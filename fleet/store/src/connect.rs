@@ -25,6 +25,12 @@ impl RemoteStore {
             return Err(StoreError::needs_real_store(&format!("{}:…", scheme.trim())));
         }
 
+        if is_misspelt_this_machine(address) {
+            let why = "the store that keeps its records in this machine's state folder is called \
+                this-machine; use it only if no other machine generates these ids, or they can repeat";
+            return Err(StoreError::Unsupported { why: why.into() });
+        }
+
         let store = Address::read(address).map_err(Fault::from);
         store.and_then(Self::of_address).map_err(|source| {
             // Keep passwords out of the error. For a URL, show only the scheme. If the text is not
@@ -279,4 +285,10 @@ mod databases {
             }))
         }
     }
+}
+
+/// Whether the text differs from `this-machine` only in its separator or its letter case.
+fn is_misspelt_this_machine(address: &str) -> bool {
+    let letters = address.replace(['-', '_', ' '], "");
+    address != "this-machine" && letters.eq_ignore_ascii_case("thismachine")
 }

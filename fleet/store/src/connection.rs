@@ -23,7 +23,7 @@ use idgen_range::{Entry, Error, SequenceStore, moving};
 
 use crate::advice::Advised;
 use crate::check::hosts::Hosts;
-use crate::client::{Answer, Fault, KeySpace, Refusal, Search, SecondSet, StoreClient};
+use crate::client::{Answer, Fault, KeySpace, Refusal, RunHistory, Search, SecondSet, StoreClient};
 use crate::request::{self, BUSY_TIMEOUT, MissingTables};
 use crate::runtime;
 use crate::sharing::{Connect, SharedClient};
@@ -177,6 +177,11 @@ impl Connection {
         // If the request fails, the role is unknown. The caller keeps what it has read.
         self.request_once("ask for the role", ANSWER_TIMEOUT, StoreClient::disconnect_if_replica)
             .unwrap_or(false)
+    }
+
+    /// Asks the server how its current run began.
+    pub(crate) fn run_history(&self) -> Result<RunHistory, StoreError> {
+        self.query("inspect the server", StoreClient::run_history)
     }
 
     /// The client of this process.
@@ -439,6 +444,20 @@ impl<C: Deref<Target = Connection>> StoredSequences<C> {
         }
         settings::mark_unsafe(&self.connection, entries).map_err(Error::unavailable)
     }
+
+    /// Sets [`Entry::was_rewound`]. Asks the server only if that can change a verdict.
+    fn mark_rewound(&self, entries: &mut [Entry]) -> Result<(), Error> {
+        let may_be_rewound = |entry: &Entry| {
+            entry.restore.is_some_and(copies::is_from_log) && moving::is_outdated(entry)
+        };
+        if entries.iter().any(may_be_rewound) {
+            let history = self.connection.run_history().map_err(Error::unavailable)?;
+            for entry in entries {
+                entry.was_rewound = history.has_recovery_target;
+            }
+        }
+        Ok(())
+    }
 }
 
 impl<C: Deref<Target = Connection> + fmt::Debug + Send + Sync> SequenceStore
@@ -448,6 +467,7 @@ impl<C: Deref<Target = Connection> + fmt::Debug + Send + Sync> SequenceStore
         let entry = self.connection.entry("read sequences", KeySpace::Sequences, key);
         let mut entry = entry.map_err(Error::unavailable)?;
         self.mark_unsafe(core::slice::from_mut(&mut entry))?;
+        self.mark_rewound(core::slice::from_mut(&mut entry))?;
         Ok(entry)
     }
 
@@ -462,6 +482,7 @@ impl<C: Deref<Target = Connection> + fmt::Debug + Send + Sync> SequenceStore
         });
         let mut entries = entries.map_err(Error::unavailable)?;
         self.mark_unsafe(&mut entries)?;
+        self.mark_rewound(&mut entries)?;
         Ok(entries)
     }
 

@@ -41,6 +41,15 @@ impl RemoteStore {
     /// # Errors
     /// If the server cannot be reached.
     pub fn address_to_deploy(&self) -> Result<String, StoreError> {
+        Ok(self.as_deployed()?.address_with_options())
+    }
+
+    /// The same store, as a new process with the [address to deploy](Self::address_to_deploy) sees it.
+    ///
+    /// # Errors
+    /// If the server cannot be reached.
+    #[doc(hidden)]
+    pub fn as_deployed(&self) -> Result<Self, StoreError> {
         let mut terms = fleet::terms(&self.client)?;
         let in_address = self.client.named_terms();
 
@@ -58,7 +67,9 @@ impl RemoteStore {
             terms.place = None;
         }
 
-        Ok(self.clone().naming(terms).address_with_options())
+        let mut deployed = self.clone().naming(terms);
+        deployed.client = deployed.client.without_memory();
+        Ok(deployed)
     }
 
     /// Keeps the tables in this schema of PostgreSQL, where an app's schema tools leave them alone.

@@ -9,12 +9,15 @@ use std::sync::Arc;
 use idgen_core::Name;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_lease::StoreError;
+use idgen_lease::fleet::identity_advice;
 use idgen_lease::remote::Server;
 use idgen_lease::shell::flag_for;
+use idgen_range::moving::survey;
 
 use crate::check::fleet::ServerAddress;
 use crate::check::{Finding, Level, fleet, report};
 use crate::client::StoreClient;
+use crate::connection::settings;
 use crate::{RemoteStore, advice};
 
 /// The part of a check that is about the server and the address.
@@ -123,6 +126,33 @@ impl RemoteStore {
         self.connection.query("inspect the tables", StoreClient::key_damage)
     }
 
+    /// Fails if the address leads to two separate servers, or a table lacks its key.
+    pub(crate) fn refuse_unusable(&self) -> Result<(), StoreError> {
+        self.connection.refuse_separate_hosts()?;
+        if self.simulated.is_none() {
+            self.require_primary_keys()?;
+        }
+        Ok(())
+    }
+
+    /// Makes the checks with which a starting process accepts the store. Writes nothing.
+    ///
+    /// # Errors
+    /// The error that such a process would get.
+    #[doc(hidden)]
+    pub fn check_start(&self) -> Result<(), StoreError> {
+        self.client.check_start()?;
+
+        // Such settings stop only sequences.
+        if self.client.terms.is_durable && self.simulated.is_none() {
+            let survey = survey(&*self.stored_sequences());
+            if !survey.map_err(|error| self.failed("read sequences", error.into()))?.is_blank {
+                settings::require_safe(&self.connection)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Fails if a table lacks its key.
     pub(crate) fn require_primary_keys(&self) -> Result<(), StoreError> {
         // `report` completes the command in the remedy.
@@ -151,10 +181,7 @@ impl RemoteStore {
     fn check_copy(&self) -> Result<Option<Finding>, StoreError> {
         if self.records().is_at_printed_place() == Some(false) && self.connection.is_copy()? {
             let fact = "a copy of the store that the address was printed for";
-            let remedy = "correct the address, or add --new-fleet or --moved-here to";
-            return Ok(Some(
-                Finding::fault("identity", fact, remedy).with_command("store recover"),
-            ));
+            return Ok(Some(Finding::fault("identity", fact, identity_advice(self.records()))));
         }
         Ok(self.client.doubt_about_place()?.map(|error| fleet::failure("identity", &error)))
     }

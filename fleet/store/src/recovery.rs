@@ -4,6 +4,9 @@
 //! address repeats them, so that a store can get them back. The address also records the server's
 //! location, its *place*, which distinguishes the store from a copy.
 //!
+//! The command first diagnoses what has happened to the store, and decides the server's [`Role`]. A
+//! [`Recovery`] then repairs the store in that role.
+//!
 //! ```no_run
 //! use idgen_store::recovery::{Answers, Issued, Recovery, Role};
 //! use idgen_store::{RemoteStore, Source};
@@ -15,30 +18,28 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+mod diagnosis;
 mod holders;
+mod original;
+mod role;
 
 use core::time::Duration;
 use std::sync::Arc;
 
-use idgen_lease::fleet::{Difference, Fleet, Nodes, Records, Term};
-use idgen_lease::{Remedy, StoreError};
+use idgen_lease::StoreError;
+use idgen_lease::fleet::{Difference, Fleet, FleetTerms, Nodes, Records, Term};
 pub use idgen_range::recovery::{Answers, Issued};
 use idgen_range::{Error, FileSequences, SequenceStore, Status, recovery};
 
-use crate::connection::copies;
+#[doc(hidden)]
+pub use self::diagnosis::{Diagnosis, Event, Standing};
+#[doc(hidden)]
+pub use self::original::Original;
+pub use self::role::Role;
+#[doc(hidden)]
+pub use self::role::{Claims, Question, Step};
 use crate::request::MissingTables;
 use crate::{RemoteStore, Source};
-
-/// What a server is to the fleet that its address names.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
-    /// The store for which the address was printed.
-    Same,
-    /// It replaces that store. If that one still grants node ids, ids repeat.
-    MovedHere,
-    /// A copy whose ids never meet the fleet's. It gets an identity of its own.
-    NewFleet,
-}
 
 /// What a store has lost, as far as it shows.
 #[derive(Debug)]
@@ -50,6 +51,8 @@ pub struct Recovery {
     pub found: recovery::Recovery,
     server: Option<RemoteStore>,
     store: Source,
+    /// The server that this one replaces, if it answers.
+    original: Option<Source>,
     role: Role,
 }
 
@@ -66,7 +69,7 @@ impl Recovery {
         let sequences: Arc<dyn SequenceStore> = match store {
             Source::Folder(files) => Arc::new(FileSequences::beside(files).new_if_blank(false)),
             Source::Server(original) => {
-                refuse_unusable(original).map_err(Error::unavailable)?;
+                original.refuse_unusable().map_err(Error::unavailable)?;
 
                 let mut adapted = original.clone().with_rule(MissingTables::Create).for_repairs();
                 let fleet = assume_role(&mut adapted, role).map_err(Error::unavailable)?;
@@ -82,11 +85,10 @@ impl Recovery {
         let is_emptied = lost_terms.iter().any(|lost| lost.term == Term::Id);
         let mut found = recovery::Recovery::examine(sequences, is_emptied)?;
         if role == Role::NewFleet {
-            // A replica may lack the old fleet's last writes, but those do not concern a new fleet.
-            found.was_replica = false;
+            found = found.for_other_ids();
         }
 
-        Ok(Self { lost_terms, found, server, store: store.clone(), role })
+        Ok(Self { lost_terms, found, server, store: store.clone(), original: None, role })
     }
 
     /// The window that the address names, or that [`assume_window`](Self::assume_window) has set.
@@ -109,38 +111,55 @@ impl Recovery {
         self
     }
 
+    /// Makes [`all_stopped`](Answers::all_stopped) also watch the leases on the server that this one
+    /// replaces.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn replacing(self, original: &Original) -> Self {
+        let original = original.with_records().cloned().map(Source::Server);
+        // A standby of PostgreSQL refuses to show leases.
+        let is_readable = original.as_ref().is_some_and(|store| holders::names(store).is_ok());
+        Self { original: if is_readable { original } else { None }, ..self }
+    }
+
+    /// Whether the recovery can see the leases on the server that this one replaces.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn watches_original(&self) -> bool {
+        self.original.is_some()
+    }
+
     /// The processes that hold a node id, and so may hold numbers. On a server, a killed process is
     /// among them for a minute.
     ///
     /// # Errors
     /// If the store cannot be reached.
     pub fn holders(&self) -> Result<Vec<String>, Error> {
-        holders::names(&self.store).map_err(Error::unavailable)
+        holders_in(&self.store)
     }
 
-    /// Whether the store shows that it was restored or copied. If it does not, the address may be a
-    /// second name of the original, from which [`Role::NewFleet`] would lock its fleet out.
-    ///
-    /// # Errors
-    /// If the store cannot be reached.
-    pub fn is_known_copy(&self) -> Result<bool, Error> {
-        let Some(server) = &self.server else { return Ok(false) };
-        copies::is_copy(&server.connection).map_err(Error::unavailable)
+    /// Whether [`run`](Self::run) makes new windows wait for those that the store may have lost.
+    #[must_use]
+    pub fn delays_ids(&self, answers: &Answers) -> bool {
+        // A refreshed copy has forgotten the windows that it granted before the refresh.
+        !answers.nothing_was_lost || self.role == Role::NewFleet
     }
 
     /// Restores the terms, makes ids wait for lost windows, and lets the sequences go on. Returns the
     /// sequences. After a failure or a kill, examine the store and run again.
     ///
-    /// With [`all_stopped`](Answers::all_stopped), the call first watches the
-    /// [holders](Self::holders) for up to 25 s, and fails if one of them runs.
+    /// With [`all_stopped`](Answers::all_stopped), and for [`Role::NewFleet`], the call first watches
+    /// the [holders](Self::holders) for up to 25 s, and fails if one of them runs.
     ///
     /// # Errors
     /// If an answer is missing or cannot be true; nothing has changed then. Also if the store fails.
     pub fn run(&self, answers: &Answers) -> Result<Vec<Status>, Error> {
         // Try the answers in memory first, so that a wrong one changes nothing.
         self.found.rehearse(answers)?;
-        if answers.all_stopped && !answers.issued.is_empty() {
-            holders::check_stopped(&self.store)?;
+        if self.role == Role::NewFleet {
+            holders::check_unused(&self.store)?;
+        } else if answers.all_stopped && !answers.issued.is_empty() {
+            self.original.iter().chain([&self.store]).try_for_each(holders::check_stopped)?;
         }
 
         let Some(server) = &self.server else { return self.found.run(answers) };
@@ -155,7 +174,7 @@ impl Recovery {
         // Restoring a lost identity also records the loss.
         let is_loss_recorded = server.client.restore_identity()?;
 
-        if !answers.nothing_was_lost {
+        if self.delays_ids(answers) {
             if !is_loss_recorded {
                 match self.found.noticed {
                     // Namespaces that have noticed the loss by themselves need not wait again.
@@ -176,52 +195,54 @@ impl Recovery {
         if self.role == Role::NewFleet {
             server.client.found_new_fleet()?;
         }
-
-        // Either the operator or the address vouches that this server is not a stray copy.
-        let is_genuine_store =
-            self.role != Role::Same || server.client.is_at_printed_place() == Some(true);
-        if is_genuine_store {
-            server.client.adopt_server()?;
-        }
-        Ok(())
+        server.client.adopt_server()
     }
 }
 
-/// Fails if the address leads to two separate servers, or a table lacks its key.
-fn refuse_unusable(server: &RemoteStore) -> Result<(), StoreError> {
-    server.connection.refuse_separate_hosts()?;
-    if server.simulated.is_none() {
-        server.require_primary_keys()?;
-    }
-    Ok(())
+/// Returns the processes that hold a node id in a store, as [`Recovery::holders`] does.
+///
+/// # Errors
+/// If the store cannot be reached.
+#[doc(hidden)]
+pub fn holders_in(store: &Source) -> Result<Vec<String>, Error> {
+    holders::names(store).map_err(Error::unavailable)
 }
 
 /// Checks that the server can have this role, and adapts `server` to it. Returns the fleet's record.
 fn assume_role(server: &mut RemoteStore, role: Role) -> Result<Fleet, StoreError> {
-    let is_at_printed_place = server.client.is_at_printed_place() == Some(true);
-    if role == Role::NewFleet && is_at_printed_place {
-        // This role is refused below in any case, but `inspect` may have a better error. If a
-        // staging store was refreshed from production, it reports the changed fleet id. Its advice
-        // needs the address's place, so call it before that is removed.
-        server.client.inspect()?;
+    match role {
+        Role::Same => {
+            let fleet = server.client.inspect()?;
+            server.client.check_is_original()?;
+            Ok(fleet)
+        }
+        Role::MovedHere => {
+            // The operator knows that this is another place, so do not refuse it as a copy.
+            server.client.terms.place = None;
+            server.client.inspect()
+        }
+        Role::NewFleet => assume_role_of_copy(server),
     }
+}
 
-    if role != Role::Same {
-        // The operator knows that this is another server, so do not refuse it as a copy.
-        server.client.terms.place = None;
-    }
-    let fleet = server.client.inspect()?;
+fn assume_role_of_copy(server: &mut RemoteStore) -> Result<Fleet, StoreError> {
+    let fleet = server.client.fleet()?;
+    role::check_can_be_copy(server, &fleet)?;
 
-    let can_be_copy = !is_at_printed_place
-        && (fleet.id.is_some() || server.client.doubt_about_place()?.is_some());
-    if role == Role::NewFleet && !can_be_copy {
-        let why = "is not a copy of another fleet's store; correct the address, or for a new \
-                   fleet, run `idgen store setup` without fleet= and place=; if you have edited \
-                   fleet= after a refresh of staging, remove place= from the address, and run \
-                   this again";
-        return Err(Remedy::Redeploy.error(&server.client.place(), why));
+    // After a refresh, the store has the original's id, and the address has the copy's. The address
+    // keeps its other terms, unless the original has changed its own in a way that rules them out.
+    let in_address = server.client.named_terms();
+    let mut terms = in_address;
+    terms.id = fleet.id;
+    terms.place = None;
+    *server = server.clone().naming(terms).with_rule(MissingTables::Create);
+
+    if in_address.id != fleet.id && find_lost_terms(server, &fleet).is_err() {
+        let mut recorded = FleetTerms::from(&fleet);
+        recorded.window = in_address.window;
+        *server = server.clone().naming(recorded).with_rule(MissingTables::Create);
     }
-    Ok(fleet)
+    server.client.inspect()
 }
 
 /// The terms that the address has and `fleet` lacks. Fails if one is not safe to write back.

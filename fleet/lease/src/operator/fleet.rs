@@ -37,7 +37,7 @@ pub use crate::rules::fleet_record::{Door, Fleet, FleetId};
 pub use crate::rules::nodes::Nodes;
 pub use crate::rules::records::{Contents, FLEET, Records};
 #[doc(hidden)]
-pub use crate::rules::records::{advice_for_other_fleet, put_note};
+pub use crate::rules::records::{identity_advice, put_note};
 pub use crate::rules::reserve::Reserve;
 pub use crate::rules::terms::{Difference, FleetTerms, Term};
 use crate::stores::notes::stored_change;

@@ -11,8 +11,11 @@ use idgen_core::UnixTime;
 
 use crate::rules::fleet_record::{Fleet, FleetId};
 use crate::rules::margins::before;
-use crate::rules::records::{Records, check_open, update_fleet};
+use crate::rules::records::{Records, check_open, check_terms, update_fleet};
+use crate::rules::reserve::Reserve;
 use crate::rules::stored_scheme::is_short_counter;
+use crate::rules::terms::Term;
+use crate::stores::notes::check_format_has_reason;
 use crate::stores::remote::{Client, Incarnation, Initialised, Namespace, Reading, Rewrite, TRIES};
 use crate::{Block, Realm, StoreError};
 
@@ -152,12 +155,46 @@ impl Client {
         Ok(is_lost)
     }
 
+    /// Makes the checks with which a starting process accepts the store, and writes nothing.
+    ///
+    /// # Errors
+    /// The error that such a process would get.
+    #[doc(hidden)]
+    pub fn check_start(&self) -> Result<(), StoreError> {
+        let fleet = self.inspect()?;
+        self.check_is_original()?;
+        check_terms(self, (&fleet).into(), &[Term::Id, Term::Nodes, Term::Reserve])?;
+
+        for name in self.likely_namespaces()? {
+            let read = self.namespaces.read(name, Some(Block::FIRST))?;
+            // The format of a reserve's namespace follows from that of the usual one.
+            if let Some(record) = read.reading.namespace
+                && !Reserve::is_namespace(name)
+            {
+                check_format_has_reason(self, &fleet, name, record.format)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the fleet id that a copy gets at this place. It is the same after each refresh, so
+    /// the copy keeps its address.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn id_of_copy(&self) -> FleetId {
+        // Each spelling of a place has the same labels, in its own order.
+        FleetId::of_copy_at(&self.labels().into_iter().min().unwrap_or_default())
+    }
+
     /// Gives a copy of a fleet's store an identity of its own. Addresses of that fleet then fail here.
+    ///
+    /// The copy had the same identity before its last refresh, and has forgotten the windows that it
+    /// granted then. So first [record a loss](Self::assume_loss).
     ///
     /// # Errors
     /// If the server cannot be reached.
     pub fn found_new_fleet(&self) -> Result<(), StoreError> {
-        let id = Some(FleetId(self.server().random()?));
+        let id = Some(self.id_of_copy());
         let fleet = update_fleet(self, |fleet| Ok(Fleet { id, ..fleet.clone() }))?;
         self.fence_all(&fleet)
     }

@@ -35,7 +35,8 @@ const LONGEST_ADDRESS: usize = 56;
 /// The most bytes that a [note](crate::fleet::Records) can have.
 pub(crate) const LONGEST_NOTE: usize = 255;
 
-/// The identity of a fleet: a random number, written as 16 hexadecimal digits.
+/// The identity of a fleet, written as 16 hexadecimal digits. A setup draws it at random, and a copy
+/// for staging derives it from its place.
 ///
 /// # Example
 /// ```
@@ -46,6 +47,19 @@ pub(crate) const LONGEST_NOTE: usize = 255;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct FleetId(pub(crate) u64);
+
+impl FleetId {
+    /// Derives the id of a copy from the label of its place, by the FNV-1a hash. The highest bit is
+    /// set, which no id of a setup has.
+    pub(crate) fn of_copy_at(label: &str) -> Self {
+        // Stored text: deployed addresses have these ids, so the hash must never change.
+        let mut hash: u64 = 0xcbf2_9ce4_8422_2325;
+        for byte in label.bytes() {
+            hash = (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+        }
+        Self(hash | (1 << 63))
+    }
+}
 
 impl fmt::Display for FleetId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -302,5 +316,11 @@ mod tests {
         assert!(text.len() <= 255, "{}: {text}", text.len());
         assert!(text.starts_with(r#"{"id":"0000000000000007","nodes":{"range":[1844"#), "{text}");
         assert_eq!(serde_json::from_str::<Fleet>(&text).unwrap(), fleet);
+    }
+
+    #[test]
+    fn reference_the_id_of_a_copy_is_fnv_1a_with_the_highest_bit() {
+        assert_eq!(FleetId::of_copy_at("foobar").to_string(), "85944171f73967e8");
+        assert_eq!(FleetId::of_copy_at("fo").to_string(), "88985907b541d342");
     }
 }

@@ -306,39 +306,30 @@ pub(crate) fn is_address_for_other_place(store: &dyn Records) -> bool {
 pub(crate) fn check_id(store: &dyn Records, fleet: &Fleet) -> Result<(), StoreError> {
     match (fleet.id, store.pinned()) {
         (None, Some(id)) if is_address_for_other_place(store) => {
-            let moved = Remedy::MovedHere.text(&flag(store));
-            let why = format!(
-                "has no record of the fleet {id}, whose address was printed for another place; \
-                 correct the host and the database; only if the old store is gone, run {moved}"
+            let fact = format!(
+                "has no record of the fleet {id}, whose address was printed for another place"
             );
-            Err(Remedy::Redeploy.error(&store.place(), why))
+            Err(identity_error(store, &fact))
         }
         (Some(id), Some(pinned)) if id != pinned => {
-            let advice = advice_for_other_fleet(store, fleet);
-            let why = format!("belongs to the fleet {id}, not to {pinned}; {advice}");
-            Err(Remedy::Redeploy.error(&store.place(), why))
+            Err(identity_error(store, &format!("belongs to the fleet {id}, not to {pinned}")))
         }
         _ => Ok(()),
     }
 }
 
-/// What to do about a store whose record, `fleet`, has another identity than its address.
-#[doc(hidden)]
-pub fn advice_for_other_fleet(store: &dyn Records, fleet: &Fleet) -> String {
-    let correct_address = Remedy::Redeploy.text("");
-    if store.is_at_printed_place() != Some(true) {
-        return correct_address;
-    }
+/// The error for a store that may not be the one that its address means. The usual cause is a wrong
+/// address, so that is the remedy that a program sees.
+pub(crate) fn identity_error(store: &dyn Records, fact: &str) -> StoreError {
+    Remedy::Redeploy.error(&store.place(), format!("{fact}; {}", identity_advice(store)))
+}
 
-    // The address was printed for this very place, so a dump of another fleet's store may have
-    // overwritten it. To be accepted, the advised command needs that other fleet's terms. It gets
-    // no place checksum, which would declare this copy to be that fleet's real store.
-    let terms = FleetTerms { window: store.named_terms().window, ..fleet.into() };
-    format!(
-        "{correct_address}; or, if the store was just overwritten with a copy, as in a refresh of \
-         staging, run {}, and deploy the address that it prints",
-        Remedy::NewFleet.text(&flag_for(&store.address_with(terms)))
-    )
+/// What to do about a store that may not be the one that its address means.
+///
+/// The advice names no declaration. Which one is true depends on facts that the recovery looks up.
+#[doc(hidden)]
+pub fn identity_advice(store: &dyn Records) -> String {
+    format!("check the address; if it is right, run {}", Remedy::Recover.text(&flag(store)))
 }
 
 /// Reads the fleet's record. Fails if the store is another fleet's, or takes part in a move.

@@ -14,12 +14,8 @@ pub enum Remedy {
     FinishMove,
     /// Start again, with the fleet's present address and settings.
     Redeploy,
-    /// Restore the fleet's terms from the address, and let its sequences go on.
+    /// Run the recovery, which finds out what has happened to the store, and repairs it.
     Recover,
-    /// Give a copy an identity of its own.
-    NewFleet,
-    /// Declare that the fleet's store is at this address now.
-    MovedHere,
     /// Set the store's range. With `None`, the operator has to know it.
     Range(Option<Nodes>),
     /// Open this reserve, or with `None`, end the reserve.
@@ -53,8 +49,6 @@ impl Remedy {
             }
             Self::Redeploy => return "correct the address".into(),
             Self::Recover => format!("store recover {flags}"),
-            Self::NewFleet => format!("store recover --new-fleet {flags}"),
-            Self::MovedHere => format!("store recover --moved-here {flags}"),
             Self::Range(Some(nodes)) => format!("store range {nodes} {flags}"),
             Self::Range(None) => format!("store range RANGE {flags}"),
             Self::Reserve(Some(reserve)) => {

@@ -151,11 +151,17 @@ impl Ledger {
         }
     }
 
+    /// Returns whether the store [took over as a replica](crate::Entry::was_replica). An idgen server
+    /// does not show that.
+    pub(crate) fn is_former_replica(&self) -> Result<bool, Error> {
+        Ok(self.served().is_none() && self.store.read(STORE_KEY)?.was_replica)
+    }
+
     /// Records that whole sequences may be missing.
     pub(crate) fn record_incomplete(&self) -> Result<(), Error> {
         self.sync_store_record()?;
         // If the loss is already proven, the record says so and needs no write.
-        self.rewrite_store_record(Loss::is_unproven, Completeness::MayBeMissing)
+        self.rewrite_store_record(Loss::is_inferred, Completeness::MayBeMissing)
     }
 
     /// Lets programs create sequences on first use again, unless the store's own record shows a

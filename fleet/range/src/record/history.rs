@@ -239,7 +239,10 @@ impl History {
         if self.is_unconfirmed() {
             return Some(Loss::Unconfirmed);
         }
-        Loss::from_verdict(self.verdict(entry, store.is_durable()))
+        match self.verdict(entry, store.is_durable()) {
+            Verdict::Restored if entry.was_rewound => Some(Loss::Rewound),
+            verdict => Loss::from_verdict(verdict),
+        }
     }
 
     /// The fields for the next write in the same term.

@@ -203,9 +203,24 @@ impl Sequences {
     /// cycle continues without a wait.
     ///
     /// # Errors
-    /// If a record is damaged, or a process has seen that the store did lose writes.
+    /// If a record is damaged, or a process has seen that the store did lose writes. Also after a
+    /// recovery to a point in time, and after a failover of Redis.
     pub fn declare_nothing_lost(&self) -> Result<Vec<Status>, Error> {
-        let mut resumed = self.resume_after(Loss::is_unproven)?;
+        let stopped = self.list()?.into_iter().find(Status::is_stale);
+        if let Some(error) = stopped.and_then(|status| status.error)
+            && self.ledger.is_former_replica()?
+        {
+            return Err(error);
+        }
+        self.continue_at_stored_numbers(Loss::is_unproven)
+    }
+
+    /// Lets all sequences continue without a wait, if `accepts_loss` accepts why they are stopped.
+    pub(crate) fn continue_at_stored_numbers(
+        &self,
+        accepts_loss: fn(Loss) -> bool,
+    ) -> Result<Vec<Status>, Error> {
+        let mut resumed = self.resume_after(accepts_loss)?;
 
         // An earlier `resume` or `set_next` may have made cycles wait. That is now needless.
         for status in self.list()? {

@@ -86,7 +86,7 @@ fn terms_of_server(
     let is_other_fleet = fleet.id.is_some() && id_in_address.is_some() && fleet.id != id_in_address;
     for finding in &mut findings {
         if finding.topic == "identity" && is_other_fleet {
-            finding.remedy = Some(fleet::advice_for_other_fleet(store, fleet));
+            finding.remedy = Some(fleet::identity_advice(store));
         }
 
         let is_sound_reserve = finding.topic == "reserve" && finding.level == Level::Ok;
@@ -438,15 +438,11 @@ fn all_ready(count: usize, survey: Survey, is_set_up: bool) -> Finding {
     if survey.loss == Some(Loss::Unconfirmed) && !survey.is_sealed && !is_set_up {
         let ready = if count == 0 { "none yet".into() } else { format!("{count} ready") };
         let fact = format!("{ready}; programs cannot create any");
-        let remedy = "only if the store has never lost one, allow that with";
-        Finding::ok(SEQUENCES, fact)
-            .with_remedy(remedy)
-            .with_command("sequence confirm --none-missing")
+        Finding::ok(SEQUENCES, fact).with_remedy("to allow that, run").with_command("store recover")
     } else if survey.loss.is_some() && !survey.is_sealed {
         let fact =
             format!("{count} ready; new names are refused, because sequences may be missing");
-        let remedy = "name each lost one with --issued, add --none-missing, and run";
-        Finding::warning(SEQUENCES, fact, remedy).with_command("store recover")
+        Finding::warning(SEQUENCES, fact, "run").with_command("store recover")
     } else if count == 0 {
         Finding::ok(SEQUENCES, "none yet")
     } else {

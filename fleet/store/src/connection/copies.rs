@@ -22,6 +22,11 @@ fn is_visit_recorded(server: &Connection) -> bool {
     server.client().is_ok_and(|client| client.is_visit_recorded())
 }
 
+/// Whether this [restore](Entry::restore) was a recovery from the server's log, and not a dump.
+pub(crate) const fn is_from_log(restore: u64) -> bool {
+    restore.cast_signed() <= 0
+}
+
 /// See [`Server::is_copy`].
 pub(crate) fn is_copy(server: &Connection) -> Result<bool, StoreError> {
     let Entry { restore: Some(restore), is_provisional, .. } = server_state(server)? else {
@@ -32,9 +37,8 @@ pub(crate) fn is_copy(server: &Connection) -> Result<bool, StoreError> {
         server.query("read sequences", StoreClient::refuse_split_reads)?;
     }
 
-    // A negative number means that the server was recovered from an archive of its log. The fleet's
-    // own standby can be promoted that way, so it does not prove a copy.
-    if restore.cast_signed() <= 0 {
+    // The fleet's own standby can be promoted from an archive, so that does not prove a copy.
+    if is_from_log(restore) {
         return Ok(false);
     }
 

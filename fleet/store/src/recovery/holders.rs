@@ -1,4 +1,4 @@
-//! Verifies an operator's claim (`--all-stopped`) that all processes are stopped.
+//! Verifies that no process uses a store, as `--all-stopped` and `--new-fleet` claim.
 //!
 //! A record of a node id does not prove that its process is running. The process may have been
 //! killed, or the record may come from a backup. So this module watches the records for a renewal.
@@ -6,10 +6,9 @@
 use core::time::Duration;
 
 use idgen_core::Name;
-use idgen_core::clock::{Clock, SystemClock};
-use idgen_lease::StoreError;
 use idgen_lease::fleet::{Records, Reserve};
 use idgen_lease::remote::Node;
+use idgen_lease::{Remedy, StoreError};
 use idgen_range::Error;
 
 use crate::Source;
@@ -51,6 +50,20 @@ pub(super) fn check_stopped(store: &Source) -> Result<(), Error> {
     Err(Error::BadValue { why })
 }
 
+/// Fails if a process renews a lease in a store that is about to get another identity.
+pub(super) fn check_unused(store: &Source) -> Result<(), Error> {
+    let Some(running) = find_running_holder(store).map_err(Error::unavailable)? else {
+        return Ok(());
+    };
+
+    let why = format!(
+        "is in use: {} is renewing a lease, and a new identity would lock it out; check the \
+         address; if this is the copy, stop its processes, and run this again",
+        running.node.holder.escape_debug()
+    );
+    Err(Error::unavailable(Remedy::Redeploy.error(&store.place(), why)))
+}
+
 /// Watches the held blocks, and returns one whose holder proves to be running.
 fn find_running_holder(store: &Source) -> Result<Option<HeldBlock>, StoreError> {
     let records = store.records();
@@ -62,7 +75,8 @@ fn find_running_holder(store: &Source) -> Result<Option<HeldBlock>, StoreError> 
     namespaces.dedup();
 
     // Even an idle holder sends a heartbeat after a third of its time to live.
-    let end = SystemClock.monotonic() + server.client.terms.time_to_live / 3 + GRACE;
+    let clock = server.client.process_clock();
+    let mut left = server.client.terms.time_to_live / 3 + GRACE;
     let is_unchanged = |block: &HeldBlock| {
         at_start
             .iter()
@@ -70,8 +84,10 @@ fn find_running_holder(store: &Source) -> Result<Option<HeldBlock>, StoreError> 
     };
 
     let mut is_held = !at_start.is_empty();
-    while is_held && SystemClock.monotonic() < end {
-        SystemClock.wait(LOOK_EVERY);
+    while is_held && !left.is_zero() {
+        clock.wait(LOOK_EVERY);
+        left = left.saturating_sub(LOOK_EVERY);
+
         let present = held_blocks(&*records, &namespaces)?;
         is_held = !present.is_empty();
         if let Some(renewed) = present.into_iter().find(|block| !is_unchanged(block)) {

@@ -28,7 +28,7 @@ use super::statements::{Statements, numbered};
 use super::{Engine, TRIES, Value, is_conflict, keys};
 use crate::Fault;
 use crate::check::Concern;
-use crate::client::Refusal;
+use crate::client::{Refusal, RunHistory};
 
 /// What an examination has found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -283,6 +283,15 @@ impl Examined {
 
     pub(super) fn has_safe_settings(&self) -> Option<bool> {
         self.live.has_safe_settings()
+    }
+
+    pub(super) fn run_history(&self) -> RunHistory {
+        // With a valid token, the stored evidence is already about the current run.
+        let before = match &self.stored {
+            Some(stored) if !self.verdict.is_valid() => Evidence::parse(stored),
+            _ => Evidence::default(),
+        };
+        self.live.run_history(&before)
     }
 
     pub(super) fn is_visit_recorded(&self) -> bool {

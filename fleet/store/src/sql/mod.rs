@@ -51,7 +51,7 @@ use idgen_lease::remote::{Acquisition, Margins, Namespace, Reading, Rewrite, Upd
 use crate::check::Finding;
 use crate::check::hosts::Hosts;
 use crate::client::{
-    Answer, Fault, KeySpaces, Refusal, Replication, Search, SecondSet, StoreClient,
+    Answer, Fault, KeySpaces, Refusal, Replication, RunHistory, Search, SecondSet, StoreClient,
 };
 use crate::request::{self, MissingTables};
 pub(crate) use connection::Connections;
@@ -484,6 +484,13 @@ impl<DB: Engine> StoreClient for SqlClient<DB> {
                 }
             }
             Err(split_reads_error())
+        })
+    }
+
+    fn run_history(self: Arc<Self>) -> Answer<RunHistory> {
+        Box::pin(async move {
+            self.locate().await?;
+            Ok(self.examine().await?.map(|examined| examined.run_history()).unwrap_or_default())
         })
     }
 

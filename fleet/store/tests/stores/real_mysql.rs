@@ -170,7 +170,7 @@ fn oracles_mysql_in_a_group_and_without_the_memory_engine() {
 
     // Under an address that the fleet has never used, the new primary looks like a copy.
     let unused = second.address("shop");
-    assert!(failure(&unused).contains("--moved-here"), "{}", failure(&unused));
+    assert!(failure(&unused).contains("may be a copy"), "{}", failure(&unused));
     router.redirect_to(&unused);
 
     // A group confirms each write, so an operator may declare it durable.

@@ -34,13 +34,23 @@ const MACHINE_FILE: &str = "machine.id";
 /// Fails if there is evidence that other copies of this machine have their own `folder`.
 pub(crate) fn refuse_copy(folder: &Path) -> Result<(), Failure> {
     let Some(evidence) = evidence(folder) else { return Ok(()) };
+    let if_moved = if is_from_other_machine(folder) {
+        format!(
+            "; only if you have moved the folder here and retired that machine, delete {}, or ids \
+             can repeat",
+            folder.join(MACHINE_FILE).display()
+        )
+    } else {
+        String::new()
+    };
+
     Err(Failure::usage(format!(
         "no store is set, and {evidence}, so other copies may generate the same ids"
     ))
     .tip(format!(
         "set {STORE_VARIABLE} to a store that all copies share, such as postgres://app@db/shop; \
          only if every process that generates these ids uses this very folder, set \
-         {STORE_VARIABLE}={THIS_MACHINE}, or ids can repeat"
+         {STORE_VARIABLE}={THIS_MACHINE}, or ids can repeat{if_moved}"
     )))
 }
 
@@ -55,10 +65,14 @@ fn evidence(folder: &Path) -> Option<String> {
         return Some(format!("the state folder {shown} is on {kind}, as in a container"));
     }
 
+    is_from_other_machine(folder)
+        .then(|| format!("another machine has used the state folder {shown}"))
+}
+
+fn is_from_other_machine(folder: &Path) -> bool {
+    let Ok(first) = fs::read_to_string(folder.join(MACHINE_FILE)) else { return false };
     // An empty file is still being written.
-    let first = fs::read_to_string(folder.join(MACHINE_FILE)).ok()?;
-    let is_other_machine = !first.is_empty() && first != machine_record()?;
-    is_other_machine.then(|| format!("another machine has used the state folder {shown}"))
+    !first.is_empty() && machine_record().is_some_and(|own| own != first)
 }
 
 /// Records this machine in a folder that exists and names no machine yet.

@@ -325,6 +325,9 @@ fn every_example_of_the_help_texts_runs() {
         "validate",
         "verify",
         "completions",
+        "public",
+        #[cfg(feature = "stores")]
+        "sequence",
     ] {
         let help = stdout(&format!("{command} --help"));
         let shown = help.lines().filter_map(|line| line.strip_prefix("  idgen "));

@@ -93,10 +93,13 @@ fn copies_of_an_image_with_a_used_folder_are_refused() {
 
     // A declaration holds for one command, and leaves the evidence.
     on_machine(&disk, SECOND_MACHINE, "idgen generate --store this-machine").ok();
-    assert_refused(
-        &on_machine(&disk, SECOND_MACHINE, "idgen generate"),
-        "another machine has used",
-    );
+    let refused = on_machine(&disk, SECOND_MACHINE, "idgen generate");
+    assert_refused(&refused, "another machine has used");
+
+    // The folder has moved, and its first machine is retired.
+    let (_, advised) = refused.stderr.split_once("retired that machine, delete ").unwrap();
+    let file = advised.split(',').next().unwrap();
+    on_machine(&disk, SECOND_MACHINE, &format!("rm {file}; idgen generate")).ok();
 }
 
 #[test]

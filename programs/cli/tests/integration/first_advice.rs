@@ -180,8 +180,10 @@ fn a_client_of_a_replaced_primary_is_sent_to_the_new_one() {
     assert_advises(&generate_on(&old), &parts);
 
     // At an address that the fleet has never used, the new primary could be a copy.
-    assert_advises(&generate_on(&new), &["--moved-here"]);
-    let recover = format!("store recover --moved-here --yes --store {}?window=2s", new.address());
-    run_in(folder.path(), &recover).ok();
+    assert_advises(&generate_on(&new), &["check the address", "`idgen store recover --store"]);
+    let recover =
+        format!("store recover --store {}?window=2s --from {}", new.address(), old.address());
+    assert_advises(&run_in(folder.path(), &recover), &["--moved-here", "only if"]);
+    run_in(folder.path(), &format!("{recover} --moved-here --none-missing --yes")).ok();
     assert!(number(generate_on(&new)) > first);
 }

@@ -45,6 +45,8 @@ mod plan;
 mod program;
 mod public;
 mod range;
+#[cfg(all(unix, feature = "stores", feature = "serve"))]
+mod recoveries;
 mod refusals;
 mod released;
 mod rows;

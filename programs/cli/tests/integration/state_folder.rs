@@ -160,5 +160,7 @@ fn another_folder_is_advised_without_conditions_only_if_this_one_is_unused() {
     let file = folder.path().join("snowflake");
     fs::write(&file, "").unwrap();
     assert!(advice(folder.path()).contains("no process in the old folder uses"));
-    assert!(advice(&file).contains("with a writable folder"));
+    let for_unused_folder = advice(&file);
+    assert!(for_unused_folder.contains("with a writable folder"), "{for_unused_folder}");
+    assert!(for_unused_folder.contains("ids can repeat"), "{for_unused_folder}");
 }

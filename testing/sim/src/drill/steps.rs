@@ -5,10 +5,10 @@ use core::time::Duration;
 use idgen_core::generator::ErasedGenerator;
 use idgen_lease::change;
 use idgen_lease::fleet::{Door, Nodes, Reserve, set_range};
-use idgen_lease::{Remedy, Store, Wanted};
+use idgen_lease::{Store, Wanted};
 use idgen_store::Source;
 use idgen_store::check::Level;
-use idgen_store::recovery::{Recovery, Role};
+use idgen_store::recovery::{self, Claims, Diagnosis, Original, Recovery, Role};
 
 use super::lenders::BORROWERS;
 use super::numbers::Mishap;
@@ -201,13 +201,45 @@ impl Drill {
         let take = |address: &str| -> Outcome<_> {
             Ok(self.connect(address)?.acquire(&realm, Wanted::Any { bits: 0 }, &drop))
         };
-        let remedy = take(&copy)?.err().and_then(|error| error.way_out());
-        ensure(remedy == Some(Remedy::NewFleet), || "a copy grants the fleet's node ids".into())?;
-        Recovery::examine(&Source::Server(self.connect(&copy)?), Role::NewFleet)?
-            .run(&self.answers()?)?;
-        take(&self.connect(&copy)?.address_to_deploy()?)??;
+        ensure(take(&copy)?.is_err(), || "a copy grants the fleet's node ids".into())?;
+        self.check_replacement(&copy)?;
+        take(&self.recover_as_copy(&copy, &self.address)?)??;
         ensure(take(&copy)?.is_err(), || "staging has the fleet's identity".into())?;
         Ok(Mishap::None)
+    }
+
+    /// Runs the diagnosis of the store at `address`, with `--from` and with other claims.
+    pub(super) fn decide(
+        &self,
+        address: &str,
+        from: &str,
+        claims: Claims,
+    ) -> Outcome<recovery::Step> {
+        let store = self.connect(address)?;
+        let original = Some(Original::examine(&store, &self.connect(from)?)?);
+        Ok(Diagnosis::of(&Source::Server(store))?.decide(&Claims { original, ..claims })?)
+    }
+
+    /// Gives a copy of `original` its own identity, and returns its address.
+    pub(super) fn recover_as_copy(&self, copy: &str, original: &str) -> Outcome<String> {
+        let step = self.decide(copy, original, Claims { new_fleet: true, ..Claims::default() })?;
+        ensure(matches!(step, recovery::Step::Recover(Role::NewFleet)), || {
+            format!("a copy gets {step:?}")
+        })?;
+
+        let store = self.connect(copy)?;
+        Recovery::examine(&Source::Server(store.clone()), Role::NewFleet)?.run(&self.answers()?)?;
+        Ok(store.address_to_deploy()?)
+    }
+
+    /// Checks that a copy cannot replace the store, which still runs, except by a move.
+    fn check_replacement(&self, copy: &str) -> Outcome {
+        let declared = Claims { moved_here: true, ..Claims::default() };
+        let step = self.decide(copy, &self.address, declared);
+        ensure(step.is_err(), || "the fleet has two stores".into())?;
+
+        let step = self.decide(copy, &self.address, Claims::default())?;
+        ensure(matches!(step, recovery::Step::Move(_)), || format!("a replacement gets {step:?}"))
     }
 
     pub(super) fn change_terms(&mut self) -> Outcome<Mishap> {

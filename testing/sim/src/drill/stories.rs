@@ -3,7 +3,7 @@
 use idgen_core::UnixTime;
 use idgen_lease::change::{self, Proposal, Stage, Vote};
 use idgen_lease::fleet::Reserve;
-use idgen_store::recovery::{Recovery, Role};
+use idgen_store::recovery::{Claims, Recovery, Role, Step};
 
 use idgen_lease::{Store, Wanted};
 use idgen_range::{Options, Sequences};
@@ -414,4 +414,63 @@ fn a_blank_store_creates_no_sequence_until_it_is_set_up() {
         ensure(done == Setup::Founded, || "the refusal has left a trace".into())?;
         Ok(sequences.open_or_create("orders").map(drop)?)
     });
+}
+
+#[test]
+fn a_replacement_whose_original_still_runs_takes_over_by_a_move() {
+    play("", |drill| {
+        let second = drill.new_store();
+        lock(drill.cluster(&second)).load_files(&drill.home());
+        let address = drill.address.replace(host(&drill.address), &second);
+        drill.pass(20 * STEP)?;
+        drill.take_numbers(Mishap::None)?;
+
+        let Step::Move(original) = drill.decide(&address, &drill.address, Claims::default())?
+        else {
+            return Err("the original would keep granting".into());
+        };
+        let moved = drill.connect(&address)?.move_from(&Source::Server(*original), |_| {})?;
+        drill.connect(&moved.address)?.check_start()?;
+
+        // The old processes use up their windows beside the new ones.
+        drill.cut_off();
+        drill.change_address(moved.address);
+        drill.expect_a_loss();
+        ensure(!drill.admits(&drill.older)?, || "the original still grants".into())?;
+        drill.take_all_node_ids()?;
+        drill.take_numbers(Mishap::None)
+    });
+}
+
+#[test]
+fn a_copy_that_is_refreshed_under_running_processes_keeps_its_address_and_repeats_no_id() {
+    for are_cut_off in [false, true] {
+        play("", |drill| {
+            // From here on, the drill's processes are those of staging.
+            let production = drill.address.clone();
+            let staging = drill.new_store();
+            let refresh = |drill: &Drill| {
+                lock(drill.cluster(&staging)).load(&lock(drill.cluster(&production)));
+            };
+            refresh(drill);
+            let copied = production.replace(host(&production), &staging);
+            drill.change_address(drill.recover_as_copy(&copied, &production)?);
+            drill.expect_a_loss();
+            drill.scale_up()?;
+            drill.settle()?;
+
+            if are_cut_off {
+                drill.cut_off();
+            }
+            refresh(drill);
+            let address = drill.recover_as_copy(&drill.address, &production)?;
+            ensure(address == drill.address, || format!("staging has moved to {address}"))?;
+            drill.expect_a_loss();
+            if !are_cut_off {
+                drill.settle()?;
+            }
+            drill.take_all_node_ids()?;
+            ensure(drill.admits(&production)?, || "production is locked out".into())
+        });
+    }
 }

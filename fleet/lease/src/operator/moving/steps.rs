@@ -164,8 +164,7 @@ fn recovery_command(
     replica: &dyn Records,
 ) -> Result<String, StoreError> {
     let terms = FleetTerms { window: window_for_address(original)?, ..sealed.into() };
-    let remedy = if sealed.id.is_some() { Remedy::MovedHere } else { Remedy::Recover };
-    Ok(remedy.text(&flag_for(&replica.address_with(terms))))
+    Ok(Remedy::Recover.text(&flag_for(&replica.address_with(terms))))
 }
 
 /// The `window=` option for the address of a store that replaces this one, if it needs the option.

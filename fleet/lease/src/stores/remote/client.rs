@@ -13,6 +13,7 @@ use core::time::Duration;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use idgen_core::clock::Clock;
 use idgen_core::{Name, UnixTime};
 
 use super::namespaces::{NamespaceSettings, Namespaces, TRIES, TimedReading};
@@ -25,8 +26,8 @@ use crate::rules::fleet_record::{Door, Fleet, FleetId, PLAIN};
 use crate::rules::granted::GrantedNodes;
 use crate::rules::nodes::Nodes;
 use crate::rules::records::{
-    Records, check_id, check_terms, confirmed_fleet, error_with_remedy, flag,
-    is_address_for_other_place, update_fleet,
+    Records, check_id, check_terms, confirmed_fleet, identity_error, is_address_for_other_place,
+    update_fleet,
 };
 use crate::rules::reserve::Reserve;
 use crate::rules::stored_scheme::is_same_space;
@@ -191,6 +192,20 @@ impl Client {
         Self { namespaces: Namespaces(server), ..self.clone() }
     }
 
+    /// The same client as a new process would have it, which has seen nothing of the server yet.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_memory(&self) -> Self {
+        Self::new(Arc::clone(&self.namespaces.0), self.terms)
+    }
+
+    /// The clock of this process.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn process_clock(&self) -> &dyn Clock {
+        self.server().clock()
+    }
+
     pub(crate) fn server(&self) -> &dyn Server {
         &*self.namespaces.0
     }
@@ -254,12 +269,7 @@ impl Client {
         if !is_address_for_other_place(self) || !self.server().is_copy()? {
             return Ok(());
         }
-        let why = format!(
-            "is a copy of the store that this address was printed for; correct the address; if the \
-             copy replaces that store, run {}; if it is for other ids, as in staging, run",
-            Remedy::MovedHere.text(&flag(self))
-        );
-        Err(error_with_remedy(self, &why, Remedy::NewFleet))
+        Err(identity_error(self, "is a copy of the store that this address was printed for"))
     }
 
     /// Records a loss everywhere, and then writes back the parts of `remembered` that the server

@@ -15,8 +15,8 @@
 use std::sync::atomic::Ordering;
 
 use super::client::Client;
-use crate::rules::records::{Records, TRIES, contention_error, flag};
-use crate::{Remedy, StoreError};
+use crate::StoreError;
+use crate::rules::records::{Records, TRIES, contention_error, identity_error};
 
 /// The key of the note. Its text is the format 1, and then `.CHECKSUM` for each place.
 const PLACES: &str = "places";
@@ -73,6 +73,41 @@ impl Client {
     pub fn check_is_original(&self) -> Result<(), StoreError> {
         self.check_not_a_copy()?;
         self.doubt_about_place()?.map_or(Ok(()), Err)
+    }
+
+    /// Returns whether the address of `other` is one at which the fleet has used this store: the
+    /// printed place, or a recorded one. Returns `None` if there is neither to compare it with.
+    ///
+    /// # Errors
+    /// If the server cannot be reached.
+    #[doc(hidden)]
+    pub fn knows_place_of(&self, other: &Self) -> Result<Option<bool>, StoreError> {
+        let places = if self.server().has_runs() { self.note(PLACES)? } else { None };
+        let is_recorded = places.map(|places| other.is_among(Some(&places)));
+
+        let mut with_our_place = other.clone();
+        with_our_place.terms.place = self.terms.place;
+        // `None` is less than any `Some`, and `false` is less than `true`.
+        Ok(is_recorded.max(with_our_place.is_at_printed_place()))
+    }
+
+    /// Returns whether the server shows that it has loaded a dump since the fleet's last visit.
+    ///
+    /// # Errors
+    /// If the server cannot be reached.
+    #[doc(hidden)]
+    pub fn has_loaded_dump(&self) -> Result<bool, StoreError> {
+        self.server().is_copy()
+    }
+
+    /// Returns whether the server was restarted or replaced since the fleet's last visit.
+    ///
+    /// # Errors
+    /// If the server cannot be reached.
+    #[doc(hidden)]
+    pub fn has_new_run(&self) -> Result<bool, StoreError> {
+        let was_visited = self.server().has_runs() && self.note(PLACES)?.is_some();
+        Ok(was_visited && !self.server().is_run_visited()?)
     }
 
     /// Records the operator's declaration that this server is now the fleet's store.
@@ -157,16 +192,9 @@ impl Client {
     }
 
     fn possible_copy_error(&self) -> StoreError {
-        let flag = flag(self);
-        let why = format!(
-            "may be a copy of the store, because the fleet has never used this address, and the \
-             server has crashed or was replaced since the fleet's last request; if it is the store \
-             under a new name, first start one process with an address that the fleet has used; only \
-             if the old server is gone, run {}; if it is for other ids, as in staging, run {}",
-            Remedy::MovedHere.text(&flag),
-            Remedy::NewFleet.text(&flag)
-        );
-        Remedy::Redeploy.error(&self.place(), why)
+        let fact = "may be a copy of the store, because the fleet has never used this address, and \
+            the server was restarted or replaced since the fleet's last request";
+        identity_error(self, fact)
     }
 }
 

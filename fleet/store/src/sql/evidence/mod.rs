@@ -19,7 +19,7 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use crate::check::Concern;
-use crate::client::KeySpace;
+use crate::client::{KeySpace, RunHistory};
 use crate::visit::{VISIT, Visit};
 
 /// The name of the row of the table of namespaces that holds the evidence.
@@ -232,6 +232,22 @@ impl Evidence {
     pub(super) fn has_safe_settings(&self) -> Option<bool> {
         // PostgreSQL writes true as `t`, and MySQL as `1`.
         self.get(SAFE).map(|is_safe| ["t", "1"].contains(&is_safe))
+    }
+
+    /// Compares these live facts with those from `before` a loss. That is empty once a client has
+    /// recorded the loss.
+    pub(super) fn run_history(&self, before: &Self) -> RunHistory {
+        let is_same = |fact| self.get(fact).is_some() && self.get(fact) == before.get(fact);
+        let differs = |fact| self.differs(before, fact);
+
+        let is_same_postgres = is_same("system") && is_same("timeline");
+        let is_same_mysql = is_same("id") && is_same("started");
+        RunHistory {
+            has_recovery_target: self.get("target") == Some("t"),
+            was_promoted: self.get("stream") == Some("t")
+                || ["timeline", "id", "uuid"].into_iter().any(differs),
+            is_same_server: is_same_postgres || is_same_mysql,
+        }
     }
 
     fn has_any(&self, facts: &[&str]) -> bool {

@@ -37,16 +37,17 @@ fn recover(address: &str, role: Role) -> String {
 /// Whether a process is refused as on a copy. The check must agree, and writes nothing.
 #[track_caller]
 fn is_in_doubt(address: &str) -> bool {
-    let names_flags = |text: &str| text.contains("--moved-here") && text.contains("--new-fleet");
+    let advises_recovery =
+        |text: &str| text.contains("if it is right, run `idgen store recover --store");
     let is_found = || {
         let findings = store(address).check().into_iter();
         let mut faults = findings.filter(|finding| finding.level == Level::Fault);
-        faults.any(|finding| finding.remedy.is_some_and(|remedy| names_flags(&remedy)))
+        faults.any(|finding| finding.remedy.is_some_and(|remedy| advises_recovery(&remedy)))
     };
 
     let found = is_found();
     if found {
-        assert!(names_flags(&failure(address)));
+        assert!(advises_recovery(&failure(address)));
     } else {
         take(&store(address), Wanted::Any { bits: 0 });
     }

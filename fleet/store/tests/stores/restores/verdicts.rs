@@ -31,13 +31,14 @@ type Verdicts = [Option<Loss>; 2];
 const GOES_ON: Verdicts = [None, None];
 const IF_DURABLE: Verdicts = [Some(Loss::NewIncarnation), None];
 const RESTORED: Verdicts = [Some(Loss::Restored); 2];
+const REWOUND: Verdicts = [Some(Loss::Rewound); 2];
 const UNSAFE: Verdicts = [Some(Loss::NewIncarnation), Some(Loss::UnsafeSettings)];
 
 /// The events happen to one store in this order, so no event may leave an alarm for the next.
 #[rustfmt::skip]
 const TABLE: [(Event, [Verdicts; 3]); 8] = [
     //                        PostgreSQL  MariaDB     Redis
-    (Event::PointInTime,     [RESTORED,   RESTORED,   IF_DURABLE]),
+    (Event::PointInTime,     [REWOUND,    RESTORED,   IF_DURABLE]),
     (Event::Crash,           [IF_DURABLE, IF_DURABLE, IF_DURABLE]),
     (Event::Restart,         [GOES_ON,    IF_DURABLE, IF_DURABLE]),
     (Event::Switchover,      [IF_DURABLE, IF_DURABLE, IF_DURABLE]),
@@ -70,7 +71,18 @@ fn follows_the_table(
         assert_eq!(has_changed, verdicts[column] != GOES_ON, "{event:?}");
         assert_eq!([usual.loss(), durable.loss()], verdicts[column], "{event:?}, later");
 
-        usual.sequences().declare_nothing_lost().unwrap();
+        // The server itself contradicts the declaration after these events.
+        let is_redis_failover =
+            column == 2 && matches!(event, Event::Switchover | Event::LaggingFailover);
+        let is_refused = verdicts[column] == REWOUND || is_redis_failover;
+        let sequences = usual.sequences();
+        assert_eq!(sequences.declare_nothing_lost().is_err(), is_refused, "{event:?}");
+        if is_refused {
+            sequences.set_next("orders", last.get() + 2).unwrap();
+            sequences.confirm().unwrap();
+            continue;
+        }
+
         let is_harmless =
             matches!(event, Event::Crash | Event::Restart | Event::Switchover | Event::UnsafeCrash);
         assert_eq!(usual.next().unwrap() > last.get(), is_harmless, "{event:?}: what it loses");

@@ -68,8 +68,6 @@ fn each_command_in_a_message_parses() {
 
     let remedies = [
         Remedy::Recover,
-        Remedy::NewFleet,
-        Remedy::MovedHere,
         Remedy::Range(Some(Nodes::Range(0, 9))),
         Remedy::Reserve(None),
         Remedy::Abort,

@@ -24,10 +24,10 @@ use crate::output::stdout;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
-  idgen fleet propose --new-layout 43:10:10 --store redis://cache
   idgen fleet propose --window 60s --in 10m --store redis://cache
-  idgen fleet status --write next.toml --store redis://cache
   idgen fleet abort --store redis://cache
+  idgen fleet propose --new-layout 43:10:10 --store redis://cache
+  idgen fleet status --write next.toml --store redis://cache
 
 Each process that holds a node id votes on the change. If all of them support it, it is committed, \
 and they switch at the scheduled time without a restart.

@@ -23,11 +23,11 @@ use site::{Purpose, Site};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
+  idgen sequence create codes --cycle 1..9999 --reuse-after 12h
+  idgen sequence create tickets --format 'T-{date}-{n:05}' --zone UTC
   idgen sequence create orders --first 1000
   idgen sequence next orders -n 3
   idgen sequence set orders 5000
-  idgen sequence create codes --cycle 1..9999 --reuse-after 12h
-  idgen sequence create tickets --format 'T-{date}-{n:05}' --zone UTC
   idgen sequence list
   idgen sequence from-redis redis://cache order:id --store postgres://app@db/shop
 
@@ -120,8 +120,8 @@ enum Action {
     },
     /// After the store has restarted, declare that it lost no data. All sequences then continue
     ///
-    /// The command refuses if a process has seen that the store did lose writes. `idgen store recover`
-    /// handles both cases.
+    /// The command refuses if the store shows that it did lose writes. `idgen store recover` handles
+    /// both cases.
     Resume {
         /// Declare that the store has every write, as after a clean restart, or after restoring a
         /// backup that was made with all writers stopped. If it does not, numbers will repeat.
@@ -253,11 +253,9 @@ fn may_lack_sequences(site: &Site) -> Result<bool, Failure> {
 /// Returns the warning that the store may have lost whole sequences.
 fn may_lack(site: &Site) -> String {
     format!(
-        "{} may have lost whole sequences, and a restore with errors can lose any of them; run \
-         {}, or, if no sequence is missing, run {}",
+        "{} may have lost whole sequences, and a restore with errors can lose any of them; run {}",
         site.place,
-        site.command(&Remedy::Recover),
-        site.command(&Remedy::Confirm)
+        site.command(&Remedy::Recover)
     )
 }
 

@@ -5,6 +5,7 @@ mod check;
 mod moving;
 mod node_range;
 mod plan;
+mod questions;
 mod recover;
 mod reserve;
 mod setup;
@@ -28,11 +29,11 @@ use crate::output::stdout;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
-  idgen store setup postgres://app@db/shop --schema idgen
-  idgen store recover
+  idgen store setup redis://cache --no-reserve
   idgen store check --store redis://cache
   idgen store range 32-511 --store redis://cache
   idgen store reserve 1h --store redis://cache
+  idgen store recover --store redis://cache
   idgen store move redis://cache postgres://app@db/shop
   idgen store sql --store mysql://app@db/shop
 
@@ -58,10 +59,13 @@ enum Action {
     /// has lost its data. With fleet=, a deployment may run it every time.
     #[command(after_help = setup::EXAMPLES)]
     Setup(setup::Arguments),
-    /// Resume ids and sequences safely after a crash, a failover or a restore
+    /// Find out what has happened to a store, and make it usable again
     ///
-    /// On a terminal, the command prompts for missing answers. It changes nothing until you confirm.
-    /// If it is interrupted, run it again.
+    /// Run this after a crash, a failover, a restore or a copy. On a terminal, the command asks for
+    /// what it cannot find out. Without one, it lists the open questions with their flags. It changes
+    /// nothing until you confirm. If it is interrupted, run it again.
+    ///
+    /// It exits with 0 only if processes can start, and can use and create sequences.
     ///
     /// When you restore a SQL dump, keep all processes disconnected until this command has finished.
     #[command(after_help = recover::EXAMPLES)]
@@ -69,7 +73,9 @@ enum Action {
     /// Prepare one namespace; `idgen store setup` prepares a whole server
     ///
     /// Without fleet= in the address, this declares that the server has never granted node ids of
-    /// the scheme, so that ids begin at once. Run it in that form only once.
+    /// the scheme, so that ids begin at once. Repeat it in that form only in a throwaway setup, such
+    /// as Docker Compose or CI, whose ids are wiped together with the store. Anywhere else, ids and
+    /// numbers repeat once the store has lost its data.
     ///
     /// With fleet=, it declares nothing. It restores a lost identity unless tables are missing, and
     /// keeps the wait. A deployment may run it in that form every time. After a loss, use
@@ -180,7 +186,7 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
         note_no_reserve(&address);
     }
     if done.is_identity_new {
-        note_folder(&store);
+        note_folder(&address);
     }
 
     let namespace = realm.namespace();
@@ -209,17 +215,14 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
 
 /// Tells the operator to run a recovery, if the server may have lost sequences.
 fn note_loss(store: &RemoteStore, address: &str) -> Result<(), Failure> {
-    let flag = flag_for(address);
+    let recover = Remedy::Recover.text(&flag_for(address));
     match survey(store)?.loss {
         None => {}
         Some(Loss::Unconfirmed) => note(&format!(
-            "programs cannot create sequences here yet; only if none is lost or in another store, \
-             allow that with {}",
-            Remedy::Confirm.text(&flag)
+            "programs cannot create sequences here yet; unless you move them here from another \
+             store, run {recover}"
         )),
-        Some(_) => {
-            note(&format!("the server may have lost sequences; run `idgen store recover {flag}`"))
-        }
+        Some(_) => note(&format!("the server may have lost sequences; run {recover}")),
     }
     Ok(())
 }
@@ -251,13 +254,14 @@ fn after_folder(store: RemoteStore) -> RemoteStore {
     if folder_with_sequences().is_some() { store.expecting_sequences() } else { store }
 }
 
-fn note_folder(store: &RemoteStore) {
+/// `address` is the one to deploy.
+fn note_folder(address: &str) {
     if let Some(folder) = folder_with_sequences() {
         note(&format!(
             "the state folder {0} may have this fleet's sequences; if so, move them with \
              `idgen store move {0} {1}`",
             quoted(&folder.to_string_lossy()),
-            quoted(&store.address_with_options())
+            quoted(address)
         ));
     }
 }

@@ -38,9 +38,13 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
     let to = connect(&arguments.to)?;
     let to = if arguments.detached { to.detached() } else { to };
+    move_fleet(&from, &to)
+}
 
+/// Moves the fleet, and reports the result and the address to deploy.
+pub(super) fn move_fleet(from: &Source, to: &RemoteStore) -> Result<(), Failure> {
     let mut given = Vec::new();
-    let moved = to.move_from(&from, |warning| {
+    let moved = to.move_from(from, |warning| {
         note(warning);
         given.push(warning.to_owned());
     });
@@ -51,7 +55,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
     }
 
-    print(&report(&from, &to, &moved))?;
+    print(&report(from, to, &moved))?;
 
     let nodes = |fleet: &Fleet| fleet.nodes.unwrap_or(Nodes::All);
     let old = nodes(&moved.node_ids.source);
@@ -66,7 +70,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         explain(copied, &moved.address);
     }
 
-    let was_durable = matches!(&from, Source::Server(source) if source.is_durable());
+    let was_durable = matches!(from, Source::Server(source) if source.is_durable());
     if was_durable && !to.is_durable() {
         note(&format!(
             "the old address has durable=true and the new one does not, so a crash can stop \
@@ -76,7 +80,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         ));
     }
 
-    print(&deployment(&to, &moved.address))?;
+    print(&deployment(to, &moved.address))?;
     if moved.node_ids.fleet.id.is_none() {
         let init = format!("`idgen store setup {}`", flag_for(&moved.address));
         print(&format!(
@@ -125,7 +129,7 @@ fn is_address(text: &str) -> bool {
         || ["sqlite:", "kubernetes:", "host=", "dbname="].iter().any(|kind| text.starts_with(kind))
 }
 
-fn connect(address: &str) -> Result<RemoteStore, Failure> {
+pub(super) fn connect(address: &str) -> Result<RemoteStore, Failure> {
     RemoteStore::connect(address).map_err(|error| Failure::Usage(error.to_string()))
 }
 

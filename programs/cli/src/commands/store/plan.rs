@@ -1,11 +1,9 @@
 //! The output of `idgen store recover`: its findings, its plan, and the plan's side effects.
 
-use std::collections::BTreeSet;
-
 use idgen::input::escaped;
 use idgen::lease::shell::quoted;
 use idgen::sequence::{Kind, Loss, MAX_NUMBER, Status, Stride};
-use idgen::store::recovery::{Answers, Issued, Recovery};
+use idgen::store::recovery::{Answers, Diagnosis, Event, Issued, Recovery, Standing};
 
 use super::answers::flags_of;
 use crate::commands::sequence::show::has_record;
@@ -13,27 +11,46 @@ use crate::exit::note;
 
 const MAX_INT_32: u64 = (1 << 31) - 1;
 
-pub(super) fn findings(Recovery { lost_terms, found, .. }: &Recovery) -> String {
-    let terms = lost_terms
-        .iter()
-        .map(|term| format!("  the store {}; the address restores that\n", term.fact));
+/// Says what the store shows: the event, the server's settings, the address and the sequences.
+pub(super) fn findings(diagnosis: &Diagnosis) -> String {
+    let found = &diagnosis.found;
 
-    let loss = match found.loss {
-        _ if found.was_replica => {
-            "a replica may have taken over, and even a planned failover loses writes"
+    let event = match diagnosis.event {
+        Event::Unseen if found.loss.is_some() => None,
+        Event::Unseen => Some("there is no sign of data loss, but some restores leave no trace"),
+        Event::Restart => Some("the server was restarted or replaced, and may have lost writes"),
+        Event::Promotion if found.was_replica => {
+            Some("a replica may have taken over, and even a planned failover loses writes")
         }
-        None => "there is no sign of data loss, but some restores leave no trace",
-        Some(Loss::NewIncarnation) => {
-            "the server was restarted or replaced, and may have lost writes"
+        Event::Promotion => Some(
+            "a standby was promoted, or a backup was recovered from its log; it may lack the latest \
+             writes",
+        ),
+        Event::PointInTime => {
+            Some("the server was recovered to a point in time, and lacks all later writes")
         }
-        Some(Loss::Restored) => "the store was restored or copied, and may lack its latest writes",
-        Some(Loss::UnsafeSettings) => {
-            "the server restarted, and has run with settings that can lose writes; see `idgen store check`"
-        }
-        Some(Loss::Unconfirmed) => "the store has no sequences, so it is new or was emptied",
-        Some(Loss::Damaged) => "a record is damaged",
-        Some(_) => "the store has lost writes, and whole sequences may be missing",
+        Event::Restore => Some("the store was restored or copied, and may lack its latest writes"),
+        Event::Emptied => Some("the store has no record of the fleet, so it has lost its data"),
     };
+    let loss = match found.loss {
+        None | Some(Loss::NewIncarnation | Loss::Restored | Loss::Rewound) => None,
+        Some(Loss::UnsafeSettings) => Some("the server has run with settings that can lose writes"),
+        Some(Loss::Unconfirmed) => Some("the store has no sequences, so it is new or was emptied"),
+        Some(Loss::Damaged) => Some("a record is damaged"),
+        Some(_) => Some("the store has lost writes, and whole sequences may be missing"),
+    };
+    let settings = diagnosis.keeps_writes.map(|keeps_writes| match keeps_writes {
+        true => "the server's settings keep acknowledged writes through a crash",
+        false => "the server's settings can lose acknowledged writes; see `idgen store check`",
+    });
+    let standing = match diagnosis.standing {
+        Standing::KnownPlace => None,
+        Standing::NewPlace => Some("the fleet has never used this address"),
+        Standing::Overwritten | Standing::OutdatedAddress => {
+            Some("the store belongs to another fleet than the address")
+        }
+    };
+    let facts = [event, loss, settings, standing].into_iter().flatten();
 
     let sequences = found.sequences.iter().map(|status| match has_record(status) {
         true => format!("  {} is {} ({})\n", escaped(&status.name), status.state, shape(status)),
@@ -41,7 +58,7 @@ pub(super) fn findings(Recovery { lost_terms, found, .. }: &Recovery) -> String 
             format!("  the record {} cannot be read, so its sequence is missing\n", status.name)
         }
     });
-    terms.chain([format!("  {loss}\n")]).chain(sequences).collect()
+    facts.map(|fact| format!("  {fact}\n")).chain(sequences).collect()
 }
 
 /// Warns about an answer that may be a typo, and about skipped numbers that an application may not
@@ -136,31 +153,36 @@ fn find<'a>(sorted: &'a [Status], name: &str) -> Option<&'a Status> {
     sorted.get(index)
 }
 
-/// Explains why a recovery with `--all-stopped` takes time.
-pub(super) fn note_holders(holders: &[String]) {
+/// Says what the recovery can find out about the processes that hold node ids in the store.
+///
+/// `refused_flag` is the flag that a running process contradicts. `is_watched` is false if they
+/// would renew their leases on another server, which the recovery cannot see.
+pub(super) fn note_holders(holders: &[String], refused_flag: &str, is_watched: bool) {
     let Some(first) = holders.first() else { return };
     let more = if holders.len() > 1 { " and others" } else { "" };
-    note(&format!(
-        "the store shows node ids held by {}{more}; the recovery watches for up to 25 s to see \
-         whether such a process is running, and rejects --all-stopped if one is",
-        escaped(first)
-    ));
+    let consequence = if is_watched {
+        format!(
+            "the recovery watches for up to 25 s to see whether such a process is running, and \
+             rejects {refused_flag} if one is"
+        )
+    } else {
+        "the recovery cannot see whether such a process still runs on the old server, and numbers \
+         repeat if one does"
+            .into()
+    };
+    note(&format!("the store shows node ids held by {}{more}; {consequence}", escaped(first)));
 }
 
-/// Warns before `--new-fleet` changes the identity of a store that may be the fleet's own.
-pub(super) fn warn_of_original(holders: &[String]) {
-    note(
-        "nothing proves that this store is a copy; it may be the original under a second name, and \
-         --new-fleet would then lock its fleet out",
-    );
+/// Lists the processes that use the original, before the fleet moves away from it.
+pub(super) fn original_in_use(place: &str, holders: &[String]) -> String {
+    let mut holders: Vec<_> = holders.iter().map(|holder| escaped(holder).to_string()).collect();
+    holders.sort_unstable();
+    holders.dedup();
 
-    let holders: BTreeSet<_> = holders.iter().map(|holder| escaped(holder).to_string()).collect();
-    if !holders.is_empty() {
-        note(&format!(
-            "these processes have current leases here: {}",
-            Vec::from_iter(holders).join("; ")
-        ));
-    }
+    let mut text = format!("{place} is another server, and still accepts this fleet's writes:\n");
+    text.extend(holders.iter().map(|holder| format!("  {holder} holds a node id there\n")));
+    text + "  a move seals it; processes without IDGEN_NEXT_STORE then stop until they have the new \
+            address\n"
 }
 
 /// Lists the sequences that would continue at a different number with `--all-stopped`.
@@ -200,8 +222,12 @@ pub(super) fn outcome(
             .unwrap_or_default();
         format!("  {name} continues at {}{wait} ({})\n", status.next, shape(status))
     });
-    let mut text: String = lines.collect();
-    if answers.nothing_was_lost {
+    let terms = recovery
+        .lost_terms
+        .iter()
+        .map(|term| format!("  the address restores what the store lacked: it {}\n", term.fact));
+    let mut text: String = terms.chain(lines).collect();
+    if !recovery.delays_ids(answers) {
         return text;
     }
 
@@ -218,10 +244,6 @@ pub(super) fn outcome(
         let seconds = window.as_secs_f64();
         text +=
             &format!("  each namespace waits for a window of at least {seconds} s; see --window\n");
-    }
-    if !answers.none_missing {
-        text += "  new sequences cannot be created until you recover with --none-missing; first bring \
-                 back each lost one, as in --issued 'NAME=N --plain'\n";
     }
     text
 }

@@ -23,7 +23,7 @@ pub(super) const EXAMPLES: &str = "\
 Examples:
   idgen store setup postgres://app@db/shop --schema idgen --durable
   idgen store setup 'redis://cache?nodes=32-1023' --namespace orders
-  idgen store setup redis://cache --for '--config orders.toml'";
+  idgen store setup redis://cache/1 --for '--config orders.toml'";
 
 /// The longest outage that the default reserve lets a fleet survive.
 const OUTAGE: Duration = Duration::from_secs(3_600);
@@ -113,7 +113,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         _ => {}
     }
     match done {
-        Setup::Founded => note_folder(&store),
+        Setup::Founded => note_folder(&address),
         Setup::Identified => {
             note("the server was already in use, so the setup only added a fleet identity")
         }

@@ -88,7 +88,8 @@ fn init_with_a_mistyped_place_begins_no_second_fleet() {
     let wrong = machine.init(&machine.sqlite("shop")).replace("/shop", "/shpo");
     machine.refuses(&format!("store init --store {wrong}"), "printed for another place");
     machine.refuses(&format!("store range 0-9 --store {wrong}"), "printed for another place");
-    let moved = deployed(&machine.ok(&format!("store recover --moved-here --yes --store {wrong}")));
+    let recover = "store recover --moved-here --from unknown --none-missing --yes";
+    let moved = deployed(&machine.ok(&format!("{recover} --store {wrong}")));
     assert_eq!(machine.init(&moved), moved);
 }
 
@@ -227,7 +228,7 @@ fn dumped(machine: &Machine, name: &str) -> (String, String) {
 fn staging_from_a_dump_gets_an_identity_of_its_own() {
     let machine = Machine::new();
     let (copy, production) = dumped(&machine, "staging");
-    machine.refuses(&format!("generate --store {copy}"), "store recover --new-fleet");
+    machine.refuses(&format!("generate --store {copy}"), "run `idgen store recover --store");
     machine
         .refuses(&format!("store recover --new-fleet --yes --store {production}"), "is not a copy");
     let staging = deployed(&machine.ok(&format!("store recover --new-fleet --yes --store {copy}")));
@@ -266,7 +267,8 @@ fn after_a_failover_no_advice_says_that_nothing_was_lost() {
     let recover = sequence.replace("sequence", "store recover --yes");
     let error = machine.run(&recover).unwrap_err();
     assert!(error.contains("--issued") && !error.contains("nothing-was-lost"), "{error}");
-    machine.refuses(&format!("{recover} --nothing-was-lost"), "has lost writes");
+    machine.refuses(&format!("{recover} --moved-here --nothing-was-lost"), "has lost writes");
+    machine.refuses(&format!("{sequence} resume --nothing-was-lost"), "is stopped");
 }
 
 #[test]

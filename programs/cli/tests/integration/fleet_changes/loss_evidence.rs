@@ -33,14 +33,14 @@ fn a_point_in_time_recovery_overrules_durable() {
          start; until psql -c 'SELECT pg_current_wal_lsn()'; do sleep 0.1; done",
     );
     let next = format!("sequence next orders {store}");
-    machine.refuses(&next, "was restored");
+    machine.refuses(&next, "point in time");
     postgres.run("crash; start");
-    machine.refuses(&next, "was restored");
+    machine.refuses(&next, "point in time");
 
-    // A standby that is promoted from an archive looks the same, so another name gets only a warning.
+    // A standby that is promoted from an archive looks the same, so the server is no proven copy.
     let renamed = store.replace("127.0.0.1", "localhost");
     let recover = "store recover --issued orders=100 --all-stopped --none-missing --yes";
-    machine.ok(&format!("{recover} {renamed}"));
+    machine.ok(&format!("{recover} {renamed} --from {} --same-server", postgres.address()));
     assert_eq!(machine.ok(&next), "101\n");
     postgres.run("crash; start");
     assert_eq!(machine.ok(&next), "102\n");
@@ -163,7 +163,8 @@ fn the_record_of_a_killed_process_refuses_nothing() {
     let machine = Machine::new();
     let store = set_up(&machine, &machine.sqlite("store"));
     drop(machine.stream(&store));
-    let recover = format!("store recover --issued orders=7 --all-stopped --yes {store}");
+    let recover =
+        format!("store recover --issued orders=7 --all-stopped --none-missing --yes {store}");
     machine.warns(&recover, "watches for up to 25 s");
     assert_eq!(machine.ok(&format!("sequence next orders {store}")), "8\n");
 }
@@ -172,7 +173,9 @@ fn the_record_of_a_killed_process_refuses_nothing() {
 fn an_answer_below_the_stored_number_gets_a_warning() {
     let machine = Machine::new();
     machine.ok("sequence create orders --first 40001");
-    let recover = |issued| format!("store recover --issued orders={issued} --all-stopped --yes");
+    let recover = |issued| {
+        format!("store recover --issued orders={issued} --all-stopped --none-missing --yes")
+    };
     machine.warns(&recover(4_821), "up to 40000, but you answered 4821");
     let output = machine.command(&recover(48_213)).run();
     assert!(output.succeeded() && output.stderr.is_empty(), "{output:?}");
@@ -243,7 +246,7 @@ fn waits_once(is_running: bool, lose: impl FnOnce(&mut Redis)) {
     wait_until("numbers stop", || replica.numbers().is_none());
 
     let waited = losses(&redis);
-    let recover = format!("store recover --issued orders=900·--plain --yes {store}");
+    let recover = format!("store recover --issued orders=900·--plain --none-missing --yes {store}");
     machine.ok(&recover);
     assert_eq!(losses(&redis), waited);
 
@@ -273,7 +276,7 @@ fn a_restore_that_only_a_sequence_notices_gets_its_wait_from_the_recovery() {
     redis.send("COPY backup idgen:sequences.d REPLACE");
     wait_until("numbers stop", || replica.numbers().is_none());
     let before = losses(&redis);
-    machine.ok(&format!("store recover --issued orders=900 --yes {store}"));
+    machine.ok(&format!("store recover --issued orders=900 --none-missing --yes {store}"));
     assert!(losses(&redis).iter().all(|(name, seen)| *seen != before[name]));
 }
 

@@ -6,10 +6,12 @@ use idgen_rig::{Postgres, Redis, wait_until};
 use rustix::process::Signal;
 
 use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed};
+use super::servers::every_shared;
 use crate::program::Run;
 
-/// `back_up` returns the function that takes the store back to that moment.
-fn recovers<F: FnOnce()>(arguments: &str, back_up: impl FnOnce() -> F) {
+/// `back_up` returns the function that takes the store back to that moment. `declared` says, after a
+/// space, what has become of the old server.
+fn recovers<F: FnOnce()>(arguments: &str, declared: &str, back_up: impl FnOnce() -> F) {
     let machine = Machine::new();
     let store = format!("--store {}", machine.setup(arguments));
     machine.ok(&format!("sequence create orders --stride odd {store}"));
@@ -26,7 +28,7 @@ fn recovers<F: FnOnce()>(arguments: &str, back_up: impl FnOnce() -> F) {
     lose();
     let (lost_at, greatest) = (now(), numbers[4]);
     let recover = format!(
-        "store recover {store} --none-missing --issued orders={greatest}·--plain·--stride·odd"
+        "store recover {store}{declared} --none-missing --issued orders={greatest}·--plain·--stride·odd"
     );
     machine.refuses(&format!("{recover} --issued bills=3 --yes"), "flags of its kind");
     let recover = format!("{recover} --issued bills=3·{dated}");
@@ -53,14 +55,14 @@ fn recovers<F: FnOnce()>(arguments: &str, back_up: impl FnOnce() -> F) {
 #[ignore = "needs a Redis: scripts/test stores"]
 fn an_emptied_store() {
     let redis = &mut Redis::start();
-    recovers(&format!("{}?nodes=32-63", redis.address()), || || redis.restart());
+    recovers(&format!("{}?nodes=32-63", redis.address()), "", || || redis.restart());
 }
 
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn a_failover_that_lost_writes() {
     let redis = &mut Redis::start();
-    recovers(&redis.address(), || {
+    recovers(&redis.address(), " --moved-here", || {
         let replica = redis.lagging_replica();
         || redis.fail_over(replica)
     });
@@ -70,7 +72,7 @@ fn a_failover_that_lost_writes() {
 #[ignore = "needs PostgreSQL: scripts/test stores"]
 fn a_restored_dump() {
     let postgres = Postgres::start();
-    recovers(&postgres.address(), || {
+    recovers(&postgres.address(), "", || {
         postgres.run("pg_dump --clean >dump");
         || postgres.run("crash; start; psql -f dump")
     });
@@ -80,10 +82,27 @@ fn a_restored_dump() {
 #[ignore = "needs PostgreSQL: scripts/test stores"]
 fn restored_files_that_leave_no_trace() {
     let postgres = Postgres::start();
-    recovers(&format!("{} --durable", postgres.address()), || {
+    recovers(&format!("{} --durable", postgres.address()), "", || {
         postgres.run("stop; cp -a data copy; start");
         || postgres.run("crash; rm -r data; mv copy data; start")
     });
+}
+
+#[test]
+#[ignore = "needs servers: scripts/test stores"]
+fn a_second_name_is_recognised_on_every_kind_of_server() {
+    for url in every_shared() {
+        let machine = Machine::new();
+        let store = machine.setup(&url);
+        let renamed = store.replace("127.0.0.1", "localhost");
+        let recover = format!("store recover --yes --store {renamed}");
+
+        machine.refuses(&format!("{recover} --nothing-was-lost"), "--from ADDRESS");
+        machine.refuses(&format!("{recover} --new-fleet --from {store}"), "the original itself");
+        let done = machine.ok(&format!("{recover} --nothing-was-lost --from {store}"));
+        assert!(done.contains("leads to this very store"), "{done}");
+        machine.ok(&format!("sequence create orders --store {store}"));
+    }
 }
 
 #[test]
@@ -91,10 +110,12 @@ fn a_recovery_guesses_no_number_and_keeps_what_the_store_knows() {
     let machine = Machine::new();
     machine.ok("sequence create orders --stride even --limit 5000");
     machine.ok("sequence create codes --cycle 1..99 --reuse-after 1h");
-    machine.refuses("store recover --yes", "is missing for: orders\ntip: pass --issued NAME=N for each, with the greatest number in your data. Only if");
+    machine
+        .refuses("store recover --yes", "greatest issued number of: orders?\n    --issued NAME=N");
     machine.refuses("store recover --yes --issued orders=100", "--all-stopped");
     assert_eq!(machine.ok("sequence next codes"), "1\n", "a refused recovery has written");
-    let done = machine.ok("store recover --yes --issued orders=100 --all-stopped");
+    let recover = "store recover --yes --issued orders=100 --all-stopped";
+    let done = machine.command(recover).run().exits(1).stdout;
     assert!(done.contains("orders continues at 102 (plain, stride 2/2, limit 5000)"), "{done}");
     machine.refuses("sequence next codes", "too few free numbers");
     machine.refuses("sequence create unnamed", "store recover");
@@ -157,7 +178,7 @@ fn a_sequence_that_was_exhausted_after_the_backup_issues_nothing_more() {
     let machine = Machine::new();
     machine.ok("sequence create seats --limit 6");
     machine.refuses("store recover --yes --issued seats=5", "--all-stopped");
-    machine.ok("store recover --yes --issued seats=6");
+    machine.ok("store recover --yes --none-missing --issued seats=6");
     machine.refuses("sequence next seats", "limit");
 
     machine.ok("sequence set seats 7 --limit 9");
@@ -169,7 +190,10 @@ fn answers_can_come_from_a_file() {
     let machine = Machine::new();
     machine.ok("sequence create orders");
     let file = machine.path("issued");
-    let recover = format!("store recover --yes --all-stopped --issued-file {}", file.display());
+    let recover = format!(
+        "store recover --yes --none-missing --all-stopped --issued-file {}",
+        file.display()
+    );
     machine.refuses(&recover, "cannot read");
     fs::write(&file, "orders=41\n\nbills\n").unwrap();
     machine.refuses(&recover, "line 3: 'bills' is not of the form");
@@ -190,7 +214,8 @@ fn a_recovery_after_a_failover_warns_of_the_end_of_the_backlog() {
     machine.ok(&format!("sequence create orders {store}"));
     let replica = redis.lagging_replica();
     redis.fail_over(replica);
-    machine.warns(&format!("store recover --yes --issued orders=1 {store}"), "repl-backlog-ttl");
+    let recover = "store recover --yes --moved-here --issued orders=1 --none-missing";
+    machine.warns(&format!("{recover} {store}"), "repl-backlog-ttl");
 
     let next = format!("sequence next orders {store}");
     machine.ok(&next);
@@ -232,7 +257,8 @@ fn a_skip_warns_of_each_default_that_it_lowers() {
     }
 
     let answers = "--issued small=10 --issued busy=1000000 --issued own=10·--skip·5000000";
-    let recover = format!("store recover --yes --skip 3000000 {answers} --issued strict=10");
+    let recover =
+        format!("store recover --yes --none-missing --skip 3000000 {answers} --issued strict=10");
     machine.refuses(&recover, "'strict'");
 
     let done = machine.command(&format!("{recover}·--skip·0")).run().exits(0);

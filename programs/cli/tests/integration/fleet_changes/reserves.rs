@@ -38,7 +38,7 @@ fn an_emptied_store_does_not_report_the_end_of_its_reserve() {
     let machine = Machine::new();
     let store = format!("--store {}&outage=1h&window=1s", machine.sqlite("emptied"));
     machine.refuses(&format!("store reserve off {store}"), "idgen store recover");
-    machine.ok(&format!("store recover --yes {store}"));
+    machine.ok(&format!("store recover --none-missing --yes {store}"));
     assert!(machine.ok(&format!("store reserve off {store}")).contains("only after that time"));
     assert!(machine.ok(&format!("store check {store}")).contains("its windows last until"));
     machine.refuses(&format!("store range 0-99 --yes {store}"), "after that time");

@@ -74,7 +74,7 @@ fn a_setup_creates_the_schema_and_a_pooler_needs_no_setting() {
     // The fleet gets its schema back after a loss.
     database.run("DROP SCHEMA ids CASCADE");
     machine.refuses(&format!("store setup {store}"), "store recover");
-    machine.ok(&format!("store recover --yes --store {store}"));
+    machine.ok(&format!("store recover --none-missing --yes --store {store}"));
     assert_schemas(&database, "ids");
 }
 

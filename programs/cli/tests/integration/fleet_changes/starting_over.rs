@@ -20,7 +20,7 @@ fn needs_a_confirmation(machine: &Machine, store: &str) {
 
     // Neither a first number nor a bare command says that the store is new.
     machine.ok(&format!("sequence create other --first 5 {flag}"));
-    machine.refuses(&format!("sequence create orders {flag}"), "confirm --none-missing");
+    machine.refuses(&format!("sequence create orders {flag}"), "run `idgen store recover");
     machine.refuses(&format!("sequence confirm {flag}"), "--none-missing");
     assert_ne!(first_use(machine, &flag).0, 200, "{store}");
 
@@ -137,7 +137,7 @@ fn a_running_copy_is_refused_with_any_address_but_a_used_proxy_outlasts_a_crash(
     machine.refuses(&format!("store move {copied} {}", machine.sqlite("next")), "may be a copy");
     machine.ok(&format!("sequence list --store {copied}"));
 
-    machine.ok(&format!("store recover --new-fleet --yes --store {plain}"));
+    machine.ok(&format!("store recover --new-fleet --from {store} --yes --store {plain}"));
     machine.ok(&format!("generate lamport --store {plain}"));
 
     original.restart();

@@ -45,8 +45,8 @@ fn a_copy_stops(source: &str, target: &str, copy: impl FnOnce(&str)) {
 
     // The store knows its places, so an address without `place=` is refused too.
     let bare = format!("{target}?durable=true");
-    machine.refuses(&format!("sequence next orders --store {bare}"), "--moved-here");
-    let recover = "store recover --moved-here --issued orders=6 --all-stopped --yes";
+    machine.refuses(&format!("sequence next orders --store {bare}"), "may be a copy");
+    let recover = "store recover --from unknown --moved-here --issued orders=6 --all-stopped --none-missing --yes";
     machine.ok(&format!("{recover} --store {bare}"));
     assert_eq!(machine.ok(&format!("sequence next orders --store {bare}")), "7\n");
 }
@@ -115,7 +115,7 @@ fn each_loss_is_recorded(address: &str, mut run: impl FnMut(&str, bool)) {
         });
         machine.refuses(&format!("sequence next orders --store {store}"), "orders");
         machine.refuses(
-            &format!("store recover --nothing-was-lost --yes --store {store}"),
+            &format!("store recover --same-server --nothing-was-lost --yes --store {store}"),
             "has lost writes",
         );
 
@@ -154,10 +154,10 @@ fn an_ordered_sequence_skips_what_its_own_answer_says() {
     let machine = Machine::new();
     machine.ok("sequence create turns --ordered");
     machine.refuses("store recover --issued turns=5 --skip 1000 --yes", "'turns'");
-    machine.ok("store recover --issued turns=5 --yes");
+    machine.ok("store recover --issued turns=5 --none-missing --yes");
     assert_eq!(machine.ok("sequence next turns"), "6\n");
 
-    machine.ok("store recover --issued turns=6·--skip·100000 --yes");
+    machine.ok("store recover --issued turns=6·--skip·100000 --none-missing --yes");
     assert_eq!(machine.ok("sequence next turns"), "100007\n");
 }
 
@@ -169,5 +169,5 @@ fn the_example_with_a_skip_of_0_keeps_the_flags_of_the_answer() {
         &format!("store recover --issued {answer} --yes"),
         "'lost=5 --plain --limit 99 --skip 0'",
     );
-    machine.ok(&format!("store recover --issued {answer}·--skip·0 --yes"));
+    machine.ok(&format!("store recover --issued {answer}·--skip·0 --none-missing --yes"));
 }

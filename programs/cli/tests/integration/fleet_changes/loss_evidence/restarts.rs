@@ -61,7 +61,8 @@ impl<'a> Fleet<'a> {
 
     fn recover(&mut self) {
         let greatest = self.numbers.iter().max().unwrap();
-        let line = format!("store recover --issued orders={greatest} --yes {}", self.store);
+        let line =
+            format!("store recover --issued orders={greatest} --none-missing --yes {}", self.store);
         self.machines.last().unwrap().ok(&line);
         self.goes_on();
     }

@@ -43,8 +43,11 @@ macro_rules! scheme_is_no_id {
     };
 }
 
-/// Rejects `Id::parse_str`.
-#[diagnostic::on_unimplemented(message = "an id has no `parse_str`", note = "call `text.parse()`")]
+/// Rejects the names that other crates give to parsing.
+#[diagnostic::on_unimplemented(
+    message = "ids are parsed through `FromStr`",
+    note = "call `text.parse()`"
+)]
 pub trait NoParseStr {}
 
 #[doc(hidden)]
@@ -53,6 +56,14 @@ where
     Self: NoParseStr,
 {
     pub fn parse_str(text: &str) -> Result<Self, crate::ParseIdError> {
+        text.parse()
+    }
+
+    pub fn try_parse(text: &str) -> Result<Self, crate::ParseIdError> {
+        text.parse()
+    }
+
+    pub fn from_string(text: &str) -> Result<Self, crate::ParseIdError> {
         text.parse()
     }
 }

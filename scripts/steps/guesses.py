@@ -49,6 +49,7 @@ GUESSES = {
     "id.timestamp()": "there is a method `time`",
     "Id::<UuidV7>::parse_str(text)": "call `text.parse()`",
     "let _: Id<UuidV7> = Id::parse_str(text).unwrap()": "call `text.parse()`",
+    "Id::<Ulid>::from_string(text)": "call `text.parse()`",
     "ids.iter()": "there is a method `generate_batch`",
     f"scheme!(Computed, Tick, {COMPUTE}); text.parse::<Id<Own>>()": "must be the layout's last field",
     "scheme!(Tick, Computed); text.parse::<Id<Own>>()": "add `fn compute`",

@@ -5,6 +5,7 @@ use std::sync::{Mutex, PoisonError};
 
 use idgen_core::blueprint::{Inlined, Method};
 use idgen_core::catalog::Settings;
+use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::generator::{AnyGenerator, BuildError, ErasedGenerator, Start};
 use idgen_core::{IdScheme, Scheme};
 use idgen_lease::{Lease, LeaseError, PerProcess, Realm};
@@ -73,6 +74,15 @@ impl Opening {
         let lease =
             lease.waiting_for_window(self.recipe.scheme.layout == idgen_lamport::Hlc::LAYOUT);
         Self { lease: Some(lease), ..self }
+    }
+
+    /// Refuses an epoch in the future. The generator would too, but by then the store would have
+    /// recorded that epoch, and would refuse the corrected one.
+    pub(super) fn check_epoch(&self) -> Result<(), BuildError> {
+        if let Some(base) = self.recipe.scheme.timebase {
+            base.tick_at(SystemClock.wall())?;
+        }
+        Ok(())
     }
 
     /// Returns the function that builds an `AnyIds` lease's generators, even after a layout change.

@@ -34,7 +34,9 @@ use crate::{Promise, drawn, erased, generator, lane, scheme};
 pub fn any_scheme<S: IdScheme>() {
     scheme::<S>();
     let blueprint = blueprint_of_handle::<S>().unwrap_or_else(|error| {
-        panic!("{error}\n  `idgen_testkit::scheme` checks a scheme that has no generator")
+        panic!(
+            "{error}\n  if you only read this scheme's ids, test it with `idgen_testkit::scheme`"
+        )
     });
     blueprint.warnings().iter().for_each(|warning| eprintln!("{warning}"));
 

@@ -185,6 +185,7 @@ impl<S: IdScheme> Ids<S> {
     }
 
     fn opened(mut opening: Opening) -> Result<Self, OpenError> {
+        opening.check_epoch()?;
         Ok(Self::with_backend(match opening.lease.take() {
             Some(lease) => Backend::Leased(lease.start(opening.typed_maker())?),
             None => opening.unleased(Opening::build_typed)?,
@@ -192,6 +193,7 @@ impl<S: IdScheme> Ids<S> {
     }
 
     async fn opened_async(mut opening: Opening) -> Result<Self, OpenError> {
+        opening.check_epoch()?;
         Ok(Self::with_backend(match opening.lease.take() {
             Some(lease) => Backend::Leased(lease.start_async(opening.typed_maker()).await?),
             None => opening.unleased(Opening::build_typed)?,

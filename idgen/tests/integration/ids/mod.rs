@@ -220,3 +220,24 @@ fn test_ids_are_the_same_in_every_run() {
         assert_eq!(one.iter().chain(&other).collect::<HashSet<_>>().len(), seeds * 5_000);
     }
 }
+
+#[test]
+fn an_epoch_in_the_future_leaves_no_trace_in_the_store() {
+    enum Early {}
+
+    impl IdScheme for Early {
+        type Word = u64;
+        const NAME: &'static str = "early";
+        const LAYOUT: Layout = Snowflake::LAYOUT;
+        const TIMEBASE: Option<Timebase> = Some(Timebase::new(
+            UnixTime::from_seconds(7_258_118_400), // 2200-01-01
+            Duration::from_millis(1),
+        ));
+        const TEXT: Form = Form::Decimal;
+    }
+
+    let folder = tempdir().unwrap();
+    let error = Ids::<Early>::open(folder.path().to_str().unwrap()).unwrap_err();
+    assert!(error.to_string().contains("before the epoch"), "{error}");
+    assert_eq!(fs::read_dir(&folder).unwrap().count(), 0);
+}

@@ -17,6 +17,7 @@ use idgen_core::clock::{Clock, SystemClock};
 use idgen_lease::folder_name::shown;
 use idgen_lease::{Disk, FileStore, Folder, StoreError, SystemDisk};
 
+use self::birth::Births;
 use crate::error::Error;
 use crate::store::{Entry, SequenceStore};
 
@@ -143,7 +144,8 @@ impl FileSequences {
         }
 
         let draft = format!("{key}{DRAFT}");
-        let text = birth::dated(text, folder.create_empty(&draft)?);
+        let births = Births { folder: folder.birth(), file: folder.create_empty(&draft)? };
+        let text = birth::dated(text, births);
         folder.write(&draft, format!("{text}\n").as_bytes())?;
         // If the lock file was deleted, our lock protects nothing: another process can create a new
         // lock file and lock that one.
@@ -269,8 +271,11 @@ fn has_note(folder: &dyn Folder, path: &Path, key: &str) -> io::Result<bool> {
 
 /// The text of a record. Bytes that are not UTF-8 are replaced, and then fail the checksum.
 fn read_record(folder: &dyn Folder, key: &str) -> io::Result<Option<birth::Checked>> {
-    let file = folder.read_with_birth(&format!("{key}{RECORD}"))?;
-    Ok(file.map(|(bytes, born)| birth::checked(String::from_utf8_lossy(&bytes).trim_end(), born)))
+    let Some((bytes, born)) = folder.read_with_birth(&format!("{key}{RECORD}"))? else {
+        return Ok(None);
+    };
+    let births = Births { folder: folder.birth(), file: born };
+    Ok(Some(birth::checked(String::from_utf8_lossy(&bytes).trim_end(), births)))
 }
 
 #[cfg(test)]

@@ -72,6 +72,11 @@ pub trait Folder: Send + fmt::Debug {
         Ok(self.read(name)?.map(|contents| (contents, None)))
     }
 
+    /// Returns the birth time of the folder itself, if the file system keeps a reliable one.
+    fn birth(&self) -> Option<UnixTime> {
+        None
+    }
+
     /// Creates or empties a file for [`write`](Self::write), and returns its birth time if the file
     /// system keeps a reliable one.
     ///

@@ -38,6 +38,10 @@ mod unix {
             Ok(Self(open(folder, flags, Mode::empty())?.into()))
         }
 
+        pub(crate) const fn as_file(&self) -> &File {
+            &self.0
+        }
+
         pub(crate) fn file(&self, name: &str, purpose: OpenFor) -> io::Result<File> {
             let flags = OFlags::CLOEXEC
                 | match purpose {

@@ -139,6 +139,11 @@ impl Folder for SystemFolder {
         Ok(Some((contents, birth_time(&file))))
     }
 
+    #[cfg(unix)]
+    fn birth(&self) -> Option<UnixTime> {
+        birth_time(self.handle.as_file())
+    }
+
     fn create_empty(&self, name: &str) -> io::Result<Option<UnixTime>> {
         Ok(birth_time(&self.handle.file(name, OpenFor::Writing)?))
     }

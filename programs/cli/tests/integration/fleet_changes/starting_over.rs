@@ -211,6 +211,23 @@ fn a_restored_folder_stops_its_sequences_but_a_renamed_one_does_not() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_backup_of_hard_links_stops_its_sequences() {
+    let disk = tempfile::tempdir_in("/dev/shm").unwrap();
+    let home = disk.path().display();
+    let machine = Machine::new();
+    let flag = format!("--state {home}/ids");
+    machine.ok(&format!("sequence create orders {flag}"));
+    machine.ok(&format!("sequence next orders {flag}"));
+
+    shell(&format!("cp -al {home}/ids {home}/backup"));
+    assert_eq!(machine.ok(&format!("sequence next orders -n 3 {flag}")), "2\n3\n4\n");
+
+    shell(&format!("rm -r {home}/ids; mv {home}/backup {home}/ids"));
+    machine.refuses(&format!("sequence next orders {flag}"), "restored or copied");
+}
+
+#[test]
 #[ignore = "needs PostgreSQL and MariaDB: scripts/test stores"]
 fn a_takeover_continues_above_the_ids_in_the_tables() {
     let tables = |next: &str| {

@@ -30,6 +30,13 @@ impl Memory {
         Ok(Buffer { bytes: Vec::with_capacity(bytes), _reservation: reservation })
     }
 
+    /// Copies a finished answer into a buffer. One that exceeds `limit` takes all of it, because
+    /// its client cannot ask for less.
+    pub(crate) fn copy(&self, answer: &[u8], limit: usize) -> Result<Buffer, Refusal> {
+        let reservation = self.reserve(answer.len().min(limit), limit)?;
+        Ok(Buffer { bytes: answer.into(), _reservation: Some(reservation) })
+    }
+
     /// Reserves bytes, unless all reservations together would exceed `limit`.
     pub(crate) fn reserve(&self, bytes: usize, limit: usize) -> Result<Reservation, Refusal> {
         let add = |reserved: usize| reserved.checked_add(bytes).filter(|sum| *sum <= limit);

@@ -317,6 +317,11 @@ impl Service {
         self.memory.buffer(bytes, limits.answer_memory())
     }
 
+    /// Copies a finished answer into the memory for large answers.
+    pub(crate) fn buffer_with(&self, answer: &[u8]) -> Result<Buffer, Refusal> {
+        self.memory.copy(answer, self.config().limits.answer_memory())
+    }
+
     /// Reserves a part of the memory for large answers.
     pub(crate) fn reserve(&self, bytes: usize) -> Result<Reservation, Refusal> {
         self.memory.reserve(bytes, self.config().limits.answer_memory())

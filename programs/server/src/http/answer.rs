@@ -2,7 +2,7 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
-use axum::body::{Body, Bytes};
+use axum::body::{Body, Bytes, HttpBody as _, to_bytes};
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
@@ -10,8 +10,9 @@ use idgen::clock::{Clock, SystemClock};
 use idgen::lease::{ErrorKind, Remedy};
 use serde_json::{Value, json};
 
-use crate::memory::Buffer;
+use crate::memory::{Buffer, UNCOUNTED};
 use crate::refusal::{Reason, Refusal};
+use crate::service::Service;
 
 pub(super) const JSON: HeaderValue = HeaderValue::from_static("application/json");
 pub(super) const TEXT: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
@@ -19,6 +20,10 @@ pub(super) const BINARY: HeaderValue = HeaderValue::from_static("application/oct
 
 /// What a handler returns.
 pub(super) type Answer = Result<Response, Refusal>;
+
+/// Marks a large response whose handler has reserved its memory before it took ids or numbers.
+#[derive(Clone)]
+struct Counted;
 
 pub(super) fn with_type(content_type: HeaderValue, body: impl Into<Body>) -> Response {
     let mut response = Response::new(body.into());
@@ -40,7 +45,27 @@ pub(super) fn json(value: &Value) -> Response {
 /// Builds a response with `buffer` as its body. The buffer counts towards the server's memory limit
 /// until the client has read the response.
 pub(super) fn from_buffer(content_type: HeaderValue, buffer: Buffer) -> Response {
-    with_type(content_type, Bytes::from_owner(buffer))
+    let mut response = with_type(content_type, Bytes::from_owner(buffer));
+    if is_large(&response) {
+        response.extensions_mut().insert(Counted);
+    }
+    response
+}
+
+/// Counts any other large body towards the same limit, or refuses. Every response passes through here.
+pub(super) async fn within_memory(response: Response, service: &Service) -> Answer {
+    if !is_large(&response) || response.extensions().get::<Counted>().is_some() {
+        return Ok(response);
+    }
+
+    let (head, body) = response.into_parts();
+    let body = to_bytes(body, usize::MAX).await;
+    let buffer = service.buffer_with(&body.map_err(|error| Reason::Unavailable.because(error))?)?;
+    Ok(Response::from_parts(head, Bytes::from_owner(buffer).into()))
+}
+
+fn is_large(response: &Response) -> bool {
+    response.body().size_hint().lower() > UNCOUNTED as u64
 }
 
 impl IntoResponse for Refusal {

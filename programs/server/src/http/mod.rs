@@ -149,7 +149,7 @@ impl Http {
 
     async fn route(&self, request: Request<Body>) -> Response {
         let Ok(response) = self.router.clone().call(request).await;
-        response
+        answer::within_memory(response, &self.service).await.into_response()
     }
 
     /// Returns the request again, and the name of its token for the access log.

@@ -120,6 +120,30 @@ fn unread_answers_are_limited_and_leave_room_for_single_ids() {
 }
 
 #[test]
+fn every_large_answer_counts_towards_the_same_memory() {
+    // One batch leaves less than 16 KiB free.
+    let server =
+        Server::start("max-batch = 299500\nanswer-memory-mib = 12\nclient-timeout = '10min'");
+    let mut redis = Peer::connect(&server.redis);
+    for number in 0..150 {
+        assert_eq!(redis.command(&format!("INCR orders-{number}")), ":1");
+    }
+
+    let mut stuck = Peer::connect(&server.http);
+    assert_eq!(stuck.send(LARGE.replace("300000", "299500")).head().status, 200);
+    let large = ["/metrics", "/v1/status", "/openapi.json"];
+    for path in large {
+        server.get(path).assert_refused(503, "12 MiB");
+    }
+    assert_eq!(server.get("/v1/ids/uuid-v4").status, 200);
+
+    drop(stuck);
+    for path in large {
+        eventually(|| server.get(path).status == 200);
+    }
+}
+
+#[test]
 fn the_memory_of_an_unread_answer_is_freed_after_the_timeout() {
     let server = Server::start(&format!("{ONE_LARGE}client-timeout = '3s'"));
     let mut stuck = Peer::connect(&server.http);
@@ -147,6 +171,8 @@ fn oversized_and_malformed_requests_are_refused() {
     let huge = send(b"POST /v1/ids HTTP/1.1\r\ncontent-length: 99999999999\r\n\r\n");
     huge.assert_refused(413, "4 KiB");
     assert_eq!(send(format!("GET / HTTP/1.1\r\nx: {}", "a".repeat(99_999)).as_bytes()).status, 431);
+    let with_headers = |count| format!("GET / HTTP/1.1\r\n{}\r\n", "x: y\r\n".repeat(count));
+    assert_eq!([100, 101].map(|count| send(with_headers(count).as_bytes()).status), [200, 431]);
     assert_eq!(send(b"\xff\xfeG\0E\0T\0 \0/\0\r\0\n\0").status, 400);
 }
 

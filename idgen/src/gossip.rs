@@ -22,7 +22,20 @@ pub use idgen_gossip::{
 };
 use idgen_lease::Lease;
 
-use crate::{Place, Recipe};
+use crate::node_variable::assigned_node;
+use crate::{OpenError, Place, Recipe};
+
+/// Like [`lease`], on the store that [`Ids::from_env`](crate::Ids::from_env) would use. With a fixed
+/// node id, from the recipe or from `IDGEN_NODE`, `IDGEN_STORE` may be unset.
+///
+/// # Errors
+/// Returns an error if the node id is not fixed and `IDGEN_STORE` is unset, or if one of these
+/// variables is invalid.
+pub fn lease_from_env(gossip: &Gossip, recipe: Recipe) -> Result<Lease, OpenError> {
+    let is_fixed = recipe.settings.node.is_some() || assigned_node(recipe.scheme)?.is_some();
+    let place = if is_fixed { Place::from_env_or_folder()? } else { Place::from_env()? };
+    Ok(lease(gossip, recipe, &place))
+}
 
 /// Creates a lease on `place` that announces its node id by gossip. Pass it to
 /// [`Ids::start`](crate::Ids::start) or [`AnyIds::start`](crate::AnyIds::start).

@@ -11,6 +11,8 @@ mod first_node;
 mod first_tries;
 #[cfg(unix)]
 mod fork;
+#[cfg(feature = "gossip")]
+mod gossip;
 mod ids;
 mod lists;
 mod machine;

@@ -4,6 +4,7 @@
 
 use tempfile::TempDir;
 
+use crate::chroot::Chroot;
 use crate::program::{self, Ended, Run};
 
 const FIRST_MACHINE: &str = "0123456789abcdef0123456789abcdef";
@@ -102,9 +103,43 @@ fn copies_of_an_image_with_a_used_folder_are_refused() {
     on_machine(&disk, SECOND_MACHINE, &format!("rm {file}; idgen generate")).ok();
 }
 
+/// Podman's vfs driver gives each container a plain copy of its image.
+#[test]
+#[ignore = "needs user namespaces: scripts/test lease"]
+fn podman_is_refused_on_any_file_system_but_a_lasting_machine_is_not() {
+    let disk = disk();
+    let root = Chroot::create(disk.path());
+    root.write(".dockerenv", "");
+    root.command("generate").env("container", "lxc").run().ok();
+
+    root.write("run/.containerenv", "");
+    assert_refused(&root.command("generate").run(), "/run/.containerenv");
+    root.command("generate --store this-machine").run().ok();
+}
+
+#[test]
+#[ignore = "needs user namespaces: scripts/test lease"]
+fn clones_of_an_image_that_was_built_without_a_machine_id_are_refused() {
+    let disk = disk();
+    let root = Chroot::create(disk.path());
+    for unset in ["", "uninitialized\n", ""] {
+        root.write("etc/machine-id", unset);
+        root.command("generate").run().ok();
+    }
+
+    root.write("etc/machine-id", FIRST_MACHINE);
+    assert_refused(&root.command("generate").run(), "another machine has used");
+}
+
 #[test]
 fn a_platform_for_replicas_is_refused() {
-    for variable in ["KUBERNETES_SERVICE_HOST", "AWS_LAMBDA_FUNCTION_NAME", "K_SERVICE"] {
+    for variable in [
+        "KUBERNETES_SERVICE_HOST",
+        "AWS_LAMBDA_FUNCTION_NAME",
+        "K_SERVICE",
+        "CLOUD_RUN_WORKER_POOL",
+        "CONTAINER_APP_JOB_NAME",
+    ] {
         let mut command = program::process();
         command.env_remove("IDGEN_STORE").env(variable, "1").arg("generate");
         assert_refused(&command.run(), "so other copies may generate the same ids");

@@ -3,6 +3,8 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
 mod bench;
+#[cfg(target_os = "linux")] // uses user namespaces
+mod chroot;
 mod command;
 #[cfg(target_os = "linux")] // uses mount namespaces
 mod copies;

@@ -80,13 +80,10 @@ impl RemoteStore {
             }
             #[cfg(feature = "mysql")]
             Kind::MySql => Self::of_database::<sqlx::MySql>(address, |address| {
-                let options = idgen_connect::mysql::options(address)?;
-                // Vitess rejects both modes, and no statement of the store needs them.
-                let options = options.pipes_as_concat(false).no_engine_substitution(false);
-                Ok(std::sync::Arc::new(move |_| {
-                    let options = options.clone();
-                    Box::pin(async move { idgen_connect::mysql::connect(&options).await })
-                }))
+                // Report an unreadable file now.
+                idgen_connect::mysql::options(address)?;
+                let address = address.clone();
+                Ok(std::sync::Arc::new(move |_| Box::pin(connect_to_mysql(address.clone()))))
             }),
             #[cfg(feature = "sqlite")]
             Kind::Sqlite => Self::of_sqlite(address),
@@ -132,8 +129,9 @@ impl RemoteStore {
             }
 
             let options = options
-                // With a weaker setting, a power failure could lose the record of a granted window.
-                .synchronous(sqlx::sqlite::SqliteSynchronous::Full)
+                // A commit deletes the journal, and only this setting syncs that. Otherwise the
+                // journal could return after a power failure, and undo a granted window.
+                .synchronous(sqlx::sqlite::SqliteSynchronous::Extra)
                 // On macOS, a plain fsync leaves the data in the disk's cache.
                 .pragma("fullfsync", "ON")
                 // How long SQLite waits for another process's lock. A long wait does no harm,
@@ -143,6 +141,15 @@ impl RemoteStore {
         })?;
         Ok(Self { file, ..store })
     }
+}
+
+/// Opens a connection with new options, so that it reads the TLS files again.
+#[cfg(feature = "mysql")]
+async fn connect_to_mysql(address: Address) -> sqlx::Result<sqlx::MySqlConnection> {
+    let options = idgen_connect::mysql::options(&address).map_err(sqlx::Error::Configuration)?;
+    // Vitess rejects both modes, and no statement of the store needs them.
+    let options = options.pipes_as_concat(false).no_engine_substitution(false);
+    idgen_connect::mysql::connect(&options).await
 }
 
 /// The absolute path of the file that a SQLite address names, with its symlinks unresolved. Returns
@@ -220,8 +227,9 @@ mod databases {
         }
 
         /// A store that uses the program's pool of connections to SQLite, as
-        /// [`postgres`](Self::postgres) does. The connections must have `PRAGMA synchronous` set to
-        /// `FULL`. Otherwise a power failure could lose the store's last writes.
+        /// [`postgres`](Self::postgres) does. Each of its writes waits for the disk, whatever
+        /// `PRAGMA synchronous` the pool has. The program gets the connection back with its own
+        /// setting.
         #[cfg(feature = "sqlite")]
         #[must_use]
         pub fn sqlite(pool: &sqlx::SqlitePool) -> Self {

@@ -26,7 +26,7 @@ use idgen_range::Entry as SequenceEntry;
 use tokio::sync::Mutex;
 use zookeeper_client::{
     Acl, Acls, Client as Session, Connector, CreateMode, CreateOptions, Error, MultiWriteError,
-    MultiWriteResult, Stat,
+    MultiWriteResult, MultiWriter, Stat,
 };
 
 use crate::by_version::{ByVersion, Entry, Key, Read, VersionedRecords, Write};
@@ -42,6 +42,9 @@ use crate::request;
 /// A process that was forked after that connection cannot use ZooKeeper, because the client library
 /// depends on threads that the fork does not copy.
 static FIRST_GENERATION: AtomicU64 = AtomicU64::new(0);
+
+/// In a request, this version matches any. Before ZooKeeper 3.10, a node reaches it after 2³² writes.
+const ANY_VERSION: i32 = -1;
 
 const CONNECT_WITHIN: Duration = Duration::from_secs(2);
 
@@ -226,6 +229,41 @@ async fn create_empty(session: &Session, path: &str, acl: &[Acl]) -> Result<(), 
     }
 }
 
+/// Adds a write that succeeds only if the node has this version.
+fn add_replace(
+    writer: &mut MultiWriter<'_>,
+    path: &str,
+    data: &[u8],
+    version: i32,
+) -> Result<(), Error> {
+    writer.add_set_data(path, data, Some(version))?;
+    if version == ANY_VERSION {
+        // That write had no condition. But it leads to the next version only from the expected one,
+        // and a failed check undoes the whole transaction.
+        writer.add_check_version(path, ANY_VERSION + 1)?;
+    }
+    Ok(())
+}
+
+/// Replaces the data of a node, if it has this version.
+async fn replace(session: &Session, path: &str, data: &[u8], version: i32) -> Result<(), Error> {
+    let mut writer = session.new_multi_writer();
+    add_replace(&mut writer, path, data, version)?;
+    writer.commit().await.map(drop).map_err(Error::from)
+}
+
+/// If a node has [`ANY_VERSION`], on which no check can depend, writes its data again.
+async fn leave_any_version(session: &Session, path: &str) -> Result<(), Error> {
+    let (data, stat) = session.get_data(path).await?;
+    if stat.version != ANY_VERSION {
+        return Ok(());
+    }
+    match replace(session, path, &data, ANY_VERSION).await {
+        Err(Error::BadVersion) => Ok(()),
+        written => written,
+    }
+}
+
 /// Whether new nodes may copy this entry of the root's ACL.
 ///
 /// An entry for `world` would open the nodes of a login to everyone. And the server masks each digest
@@ -338,17 +376,24 @@ impl VersionedRecords for ZooKeeper {
 
         let mut writer = session.new_multi_writer();
         if let Some(version) = &write.namespace_version {
-            writer.add_check_version(&self.namespace_path(write.namespace), version.parse()?)?;
+            let namespace_path = self.namespace_path(write.namespace);
+            let version = version.parse()?;
+            if version == ANY_VERSION {
+                // The caller reads the new version, and tries again.
+                leave_any_version(&session, &namespace_path).await?;
+                return Ok(None);
+            }
+            writer.add_check_version(&namespace_path, version)?;
         }
         match &write.replaces {
-            Some(version) => writer.add_set_data(&path, data, Some(version.parse()?))?,
+            Some(version) => add_replace(&mut writer, &path, data, version.parse()?)?,
             None => writer.add_create(&path, data, &create_options(&self.child_acl()))?,
         }
 
         match writer.commit().await {
             Ok(done) => Ok(Some(match done.last() {
                 Some(MultiWriteResult::SetData { stat }) => self.record_write_time(stat),
-                // Some servers return no timestamp when they create a node.
+                // A check has no timestamp, and some servers return none when they create a node.
                 _ => UnixTime::from_millis(self.touch_root().await?.mtime),
             })),
             // A record has changed since the read.
@@ -394,10 +439,7 @@ impl KeySpaces for ZooKeeper {
             let path = format!("{parent}/{}", read.key);
             let data = text.as_bytes();
             let written = match read.text {
-                Some(_) => {
-                    let version = read.version.parse()?;
-                    session.set_data(&path, data, Some(version)).await.map(drop)
-                }
+                Some(_) => replace(&session, &path, data, read.version.parse()?).await,
                 None => {
                     session.create(&path, data, &create_options(&self.child_acl())).await.map(drop)
                 }

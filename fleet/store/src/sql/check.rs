@@ -376,13 +376,16 @@ impl<DB: Engine> Database<'_, DB> {
         DB::rows(self.connection, "SELECT 1 FROM sqlite_master", &[]).await?;
 
         let version = self.try_select("sqlite_version()").await.unwrap_or_default();
-        let level = self.try_select("CAST(synchronous AS text) FROM pragma_synchronous").await;
-        let durability = match level.as_deref() {
-            // These are `OFF` and `NORMAL`.
-            Some("0" | "1") => Finding::fault(
+
+        // idgen syncs each commit, even on a pool. But without a journal on the disk, a crash in the
+        // middle of one leaves the file half written. An in-memory database has no file.
+        let mode = "journal_mode FROM pragma_journal_mode, pragma_database_list \
+            WHERE name = 'main' AND file <> ''";
+        let durability = match self.try_select(mode).await.as_deref() {
+            Some(mode @ ("off" | "memory")) => Finding::fault(
                 "durability",
-                "a power failure can lose writes, and idgen would not notice",
-                "set `PRAGMA synchronous = FULL` on the pool's connections",
+                format!("with the journal mode {mode}, a crash during a write can damage the file"),
+                "set `PRAGMA journal_mode = WAL` on the pool's connections",
             ),
             _ => Finding::ok("durability", "each write waits for the disk"),
         };

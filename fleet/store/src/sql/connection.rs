@@ -112,7 +112,7 @@ impl<DB: Engine> Connections<DB> {
                 let permit = request::wait_in_queue(Arc::clone(permits).acquire_owned()).await;
                 let permit = permit.map_err(|_| sqlx::Error::PoolClosed)?;
                 let connection = connect_with_retries(|| pool.acquire()).await?;
-                let loan = Some(Loan::ProgramPool { connection, permit });
+                let loan = Some(Loan::ProgramPool { connection, permit, restore: None });
                 Ok(Lent { loan, is_new: false, transaction: None })
             }
         }
@@ -231,15 +231,29 @@ pub(super) struct Lent<'a, DB: Engine> {
 }
 
 enum Loan<'a, DB: Engine> {
-    Dedicated { open: Open<DB>, slot: MutexGuard<'a, Slot<DB>>, leftovers: &'a Leftovers },
-    ProgramPool { connection: PoolConnection<DB>, permit: OwnedSemaphorePermit },
+    Dedicated {
+        open: Open<DB>,
+        slot: MutexGuard<'a, Slot<DB>>,
+        leftovers: &'a Leftovers,
+    },
+    ProgramPool {
+        connection: PoolConnection<DB>,
+        permit: OwnedSemaphorePermit,
+        /// The statements that restore the program's settings, if a write has changed them.
+        restore: Option<String>,
+    },
 }
 
 impl<'a, DB: Engine> Lent<'a, DB> {
     /// Prepares the connection for one transaction that writes. Returns the statements that end it.
     pub(super) async fn before_write(&mut self) -> sqlx::Result<Ending> {
         match &mut self.loan {
-            Some(Loan::ProgramPool { connection, .. }) => DB::configure_write(connection).await,
+            Some(Loan::ProgramPool { connection, restore, .. }) => {
+                if restore.is_none() {
+                    *restore = DB::save_settings(connection).await?;
+                }
+                DB::configure_write(connection).await
+            }
             Some(Loan::Dedicated { open: Open { refusal: Some(why), .. }, .. }) => {
                 Err(sqlx::Error::Configuration(Refusal(why.clone()).into()))
             }
@@ -330,13 +344,18 @@ impl<'a, DB: Engine> Lent<'a, DB> {
 
     /// Keeps the connection for reuse after a successful request.
     pub(super) fn give_back(mut self) {
+        if matches!(self.loan, Some(Loan::ProgramPool { restore: Some(_), .. })) {
+            // Dropping the loan restores the settings.
+            return;
+        }
         if let Some(Loan::Dedicated { open, mut slot, .. }) = self.loan.take() {
             slot.idle = Some(Open { used: SystemClock.monotonic(), ..open });
         }
     }
 }
 
-/// Cleans up after a request that has failed or was cancelled. Its statement may still run.
+/// Cleans up after a request that has failed, was cancelled or has changed the program's settings.
+/// Its statement may still run.
 impl<DB: Engine> Drop for Lent<'_, DB> {
     fn drop(&mut self) {
         match self.loan.take() {
@@ -355,12 +374,14 @@ impl<DB: Engine> Drop for Lent<'_, DB> {
                     slot.closing = Some(tokio::spawn(answer));
                 }
             }
-            Some(Loan::ProgramPool { mut connection, permit }) => {
-                // The program's next query must not find our transaction or our running statement.
-                // So the connection returns to the pool only after it has answered.
+            Some(Loan::ProgramPool { mut connection, permit, restore }) => {
+                // The program's next query must not find our transaction, our settings or our running
+                // statement. So the connection returns to the pool only after it has answered.
                 let sql = self.transaction.map_or("SELECT ''", |ending| ending.rollback);
                 tokio::spawn(async move {
-                    let answer = timeout(UNSEEN_FOR, DB::rows(&mut connection, sql, &[])).await;
+                    let mut statements = vec![(sql, NO_VALUES)];
+                    statements.extend(restore.as_deref().map(|sql| (sql, NO_VALUES)));
+                    let answer = timeout(UNSEEN_FOR, DB::batch(&mut connection, &statements)).await;
                     if !matches!(answer, Ok(Ok(_))) {
                         connection.close_on_drop();
                     }

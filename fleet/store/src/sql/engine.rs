@@ -210,6 +210,14 @@ pub(crate) trait Engine: Database + EvidenceSource {
         Box::pin(async { Ok(Self::ENDING) })
     }
 
+    /// If the changes of [`configure_write`](Self::configure_write) outlast a transaction, returns
+    /// the statements that restore the connection's present settings.
+    fn save_settings(
+        _connection: &mut Self::Connection,
+    ) -> BoxFuture<'_, sqlx::Result<Option<String>>> {
+        Box::pin(async { Ok(None) })
+    }
+
     /// The SQL that updates one record, and returns the server's time. The condition `record` finds
     /// the row `node` by its key, and `guards` may also use its namespace's row `space`.
     fn update(prefix: &str, changes: &str, record: &str, guards: &str) -> String {

@@ -3,7 +3,7 @@
 use futures_util::future::BoxFuture;
 use sqlx::{AssertSqlSafe, Sqlite};
 
-use super::engine::{Batch, Engine, Row, Value, results};
+use super::engine::{Batch, Ending, Engine, Row, Value, results};
 use super::evidence::EvidenceSource;
 
 impl EvidenceSource for Sqlite {}
@@ -24,6 +24,25 @@ impl Engine for Sqlite {
 
     fn token_table_sql(_prefix: &str) -> String {
         String::new()
+    }
+
+    /// Gives the program's connection the settings of our own, so that a commit is on the disk.
+    fn configure_write(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<Ending>> {
+        Box::pin(async {
+            Self::rows(connection, "PRAGMA synchronous = EXTRA; PRAGMA fullfsync = ON", &[])
+                .await?;
+            Ok(Self::ENDING)
+        })
+    }
+
+    fn save_settings(
+        connection: &mut Self::Connection,
+    ) -> BoxFuture<'_, sqlx::Result<Option<String>>> {
+        Box::pin(async {
+            let sql = "SELECT printf('PRAGMA synchronous = %d; PRAGMA fullfsync = %d', synchronous, \
+                fullfsync) FROM pragma_synchronous, pragma_fullfsync";
+            sqlx::query_scalar(sql).fetch_optional(connection).await
+        })
     }
 
     fn batch<'a>(

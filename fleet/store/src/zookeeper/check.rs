@@ -1,7 +1,7 @@
 //! Checks the user's permissions on ZooKeeper. Each node has its own ACL, so each one is tested.
 //!
-//! The test is a conditional write with a version that no node has. ZooKeeper checks permissions
-//! before the version, so the error shows whether the write is allowed, and nothing changes.
+//! The test is a transaction whose conditions cannot all hold. ZooKeeper checks permissions before
+//! a version, so the error shows whether the write is allowed, and nothing changes.
 
 use futures_util::future::try_join_all;
 use zookeeper_client::{Client as Session, Error};
@@ -12,6 +12,7 @@ use crate::check::{Finding, undetected_restore_finding};
 use crate::client::{Fault, KeySpace};
 use crate::request;
 
+/// No node has this version when it is new, or after a write that has expected it.
 const IMPOSSIBLE_VERSION: i32 = i32::MAX;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -116,8 +117,10 @@ impl ZooKeeper {
             denied.push("read");
         }
 
-        let write = session.set_data(path, b"", Some(IMPOSSIBLE_VERSION)).await.map(drop);
-        let mut may_write = is_allowed(write)?;
+        let mut writer = session.new_multi_writer();
+        writer.add_set_data(path, b"", Some(IMPOSSIBLE_VERSION))?;
+        writer.add_check_version(path, IMPOSSIBLE_VERSION)?;
+        let mut may_write = is_allowed(writer.commit().await.map(drop).map_err(Error::from))?;
         if may_write && is_parent {
             may_write = self.may_create(session, &format!("{path}/check.d")).await?;
         }

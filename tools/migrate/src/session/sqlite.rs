@@ -9,7 +9,9 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use sqlx::error::DatabaseError;
-use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection, SqliteError, SqliteRow};
+use sqlx::sqlite::{
+    SqliteConnectOptions, SqliteConnection, SqliteError, SqliteRow, SqliteSynchronous,
+};
 use sqlx::{Connection as _, Row as _, Sqlite};
 
 use super::driver::{Codes, Driver, Facts, WriteBehind, driver};
@@ -70,6 +72,9 @@ pub(super) async fn connect(address: &str) -> Result<Box<dyn Driver>, Error> {
         .map_err(Error::database(CONNECTING))?
         .create_if_missing(false)
         .foreign_keys(true)
+        // With weaker settings, a power failure can undo a commit, such as that of a segment.
+        .synchronous(SqliteSynchronous::Extra)
+        .pragma("fullfsync", "ON")
         .busy_timeout(Duration::from_secs(5))
         // A negative size means KiB, not pages. It is only a limit: the cache grows as pages are
         // read.

@@ -18,7 +18,7 @@ step_mysql() {
     new_mysql mysql IDGEN_TEST_MYSQL --disabled-storage-engines=MEMORY
     # The tests that every store passes. They are named after MariaDB.
     tests fleet/store --ignored --test-threads 6 mariadb:: mariadb_answer mariadb_connection
-    tests programs/cli --ignored a_setup_prepares_oracles_mysql the_privilege_that_it_lacks \
+    tests programs/cli --ignored a_setup_prepares_oracles_mysql the_usual_collation the_privilege_that_it_lacks \
         random_bits::equal_tables_get_different_uuids::mariadb
     migrations_on_mysql 9
     ((thorough)) || return 0

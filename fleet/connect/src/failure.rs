@@ -4,6 +4,7 @@ use std::io::{Error, ErrorKind};
 
 use crate::address::Address;
 use crate::logins::mariadb_advice;
+use crate::message::message_of;
 
 /// Prepares a connection error for display: removes the password, and suggests a fix if idgen has
 /// rejected a certificate or lacks a login method. A network error keeps its kind.
@@ -14,7 +15,7 @@ pub fn explained(address: &Address, error: sqlx::Error) -> sqlx::Error {
     let advice = advice.map_or_else(String::new, |advice| format!("; {advice}"));
     let text = match &error {
         sqlx::Error::Io(cause) => cause.to_string(),
-        error => error.to_string(),
+        error => message_of(error),
     };
     let shown = format!("{}{advice}", address.without_password(text.as_str().into()));
 

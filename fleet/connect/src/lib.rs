@@ -26,6 +26,7 @@ mod logins;
 #[cfg(feature = "lookup")]
 #[doc(hidden)]
 pub mod lookup;
+mod message;
 #[cfg(feature = "mysql")]
 pub mod mysql;
 mod options;
@@ -56,6 +57,7 @@ pub use failure::{explained, read_only_advice};
 pub use kind::Kind;
 #[doc(hidden)]
 pub use logins::mariadb_advice;
+pub use message::message_of;
 pub use options::Options;
 pub use parts::{Parts, with_port};
 pub use spelling::kind_of;

@@ -175,7 +175,7 @@ impl Options {
                 });
             }
             Effect::Mode => self.theirs.push(option.into()),
-            // For compatibility, escape `#`: earlier releases stop parsing the address there.
+            // Unescaped, a `#` in one of these values would hide the later options from a store.
             effect if effect.protects() || matches!(effect, Effect::Passfile | Effect::Service) => {
                 self.theirs.push(format!("{usual}={}", value.replace('#', "%23")));
             }

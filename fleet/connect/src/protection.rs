@@ -21,7 +21,8 @@
 //! it.
 //!
 //! Invariant: a setting that asks for protection is honoured or rejected. The one exception is a
-//! TLS detail, such as a CA file, if the mode itself accepts plain text. libpq does the same.
+//! TLS detail, such as a variable's CA file, if the mode itself accepts plain text. libpq does the
+//! same.
 
 use std::path::{Path, PathBuf};
 
@@ -86,10 +87,6 @@ pub(crate) struct Request<'a> {
     pub(crate) scheme: &'a str,
     pub(crate) settings: &'a Settings,
     pub(crate) environment: &'a Environment,
-    /// Whether the address names a store, as opposed to an app's data. For compatibility, a CA file
-    /// combined with a mode that allows plain text is an error only for a store: earlier releases
-    /// accepted it in migrations.
-    pub(crate) is_store: bool,
 }
 
 impl Request<'_> {
@@ -214,7 +211,7 @@ impl Request<'_> {
             // The system's CAs sign certificates for any domain owner, so the name must match too.
             (Effect::Authority, "system") if self.kind() == Some(Kind::Postgres) => {
                 let is_weak = own.is_some_and(|own| own < Level::VerifiedName);
-                if is_weak && self.is_store && setting.origin == Origin::Address {
+                if is_weak && setting.origin == Origin::Address {
                     return Err("sslrootcert=system needs sslmode=verify-full".into());
                 }
                 Level::VerifiedName
@@ -282,22 +279,16 @@ impl Request<'_> {
         let setting = self.settings.get(Effect::Authority);
         let own = setting.filter(|setting| setting.origin == Origin::Address);
 
-        // The address names a CA file, but the level allows plain text. A store rejects this. An
-        // app's address gets a warning if a mode is set, and otherwise requires TLS.
+        // A CA file in the address requires TLS, unless a mode says otherwise.
         if let Some(own) = own
             && protection.level < Level::Encrypted
         {
-            let mode = Level::VerifiedName.option(self.kind());
-            let remedy = format!("add {mode}, or remove it");
-            if self.is_store {
-                return Err(format!("{} would have no effect; {remedy}", own.name));
-            }
             if self.settings.get(Effect::Mode).is_some() {
-                let fact = format!("{} has no effect", own.subject());
-                protection.warnings.push(Warning::new(fact, remedy));
-                return Ok(());
+                let mode = Level::VerifiedName.option(self.kind());
+                return Err(format!("{} would have no effect; add {mode}, or remove it", own.name));
             }
-            protection.level = Level::Encrypted;
+            protection.level = Level::VerifiedAuthority;
+            protection.raised_to = Some(Level::VerifiedAuthority);
         }
 
         let authority = self.path_or_default(Effect::Authority, "root.crt");
@@ -315,7 +306,7 @@ impl Request<'_> {
     }
 
     /// Chooses the certificate revocation lists. They apply only if the certificate is verified, so
-    /// at a lower level, a list in the address causes an error or a warning.
+    /// at a lower level, a list in the address causes an error.
     fn choose_revocations(&self, protection: &mut Protection) -> Result<(), String> {
         let effects = [Effect::RevocationFile, Effect::RevocationFolder];
         let mut lists = effects.into_iter().filter_map(|effect| self.settings.get(effect));
@@ -326,11 +317,7 @@ impl Request<'_> {
             }
         } else if let Some(list) = lists.find(|list| list.origin == Origin::Address) {
             let remedy = "add sslmode=verify-full, or remove it";
-            if self.is_store || protection.level == Level::Encrypted {
-                return Err(format!("{} would have no effect; {remedy}", list.subject()));
-            }
-            let fact = format!("{} has no effect", list.subject());
-            protection.warnings.push(Warning::new(fact, remedy));
+            return Err(format!("{} would have no effect; {remedy}", list.subject()));
         }
         Ok(())
     }

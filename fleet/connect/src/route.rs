@@ -1,27 +1,31 @@
-//! Leads sqlx to the address of a host name that answers.
+//! Decides at which address of a host name sqlx logs in.
 //!
-//! sqlx looks a name up by itself, and waits for its first address even if that drops packets. It
-//! accepts no stream from its caller, and with an IP address as its host it would lose the name for
-//! TLS. But it keeps that name on a Unix socket. So where sqlx would fail, we connect, and relay
-//! between a private socket and the server.
+//! Left to itself, sqlx would wait for a name's first address even if that drops packets, and would
+//! prefer `PGHOSTADDR` to any host. So it always gets a finished [`Route`], and uses the name only
+//! for TLS.
+//!
+//! sqlx accepts no stream from its caller, and does not tell when it has connected. So to try several
+//! addresses at once, we connect, and relay between a private Unix socket and the server.
 
 use core::time::Duration;
+use std::io::ErrorKind;
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
-#[cfg(unix)]
-pub(crate) use relay::connect;
+use crate::lookup;
 
 /// How long a login may stay unanswered before the name's next address is tried too.
 #[cfg_attr(not(unix), allow(dead_code, reason = "only Unix has a relay"))]
 pub(crate) const LOGIN_PATIENCE: Duration = Duration::from_millis(1_500);
 
-/// Whether a server has refused the login, so that the name's other addresses would too.
+/// Where the driver connects.
 #[cfg_attr(not(unix), allow(dead_code, reason = "only Unix has a relay"))]
-pub(crate) fn is_refusal(error: &sqlx::Error) -> bool {
-    error.as_database_error().is_some_and(|error| !error.is_transient_in_connect_phase())
+pub(crate) enum Route<'a> {
+    Direct(IpAddr),
+    Relayed(&'a Socket),
 }
 
-/// The socket to which the driver should connect, instead of looking up its host.
+/// The socket of a relay.
 #[cfg_attr(not(unix), allow(dead_code, reason = "only Unix has a relay"))]
 pub(crate) struct Socket {
     /// The folder, in which the socket has the name that PostgreSQL's clients expect.
@@ -29,14 +33,53 @@ pub(crate) struct Socket {
     pub(crate) path: PathBuf,
 }
 
-/// Leaves the host name to the driver.
-#[cfg(not(unix))]
+/// Runs `log_in` with a route to each address of the host, until one succeeds or rejects the login.
 pub(crate) async fn connect<C, F: Future<Output = sqlx::Result<C>>>(
-    _host: &str,
-    _port: u16,
-    log_in: impl Fn(Option<&Socket>) -> F,
+    host: &str,
+    port: u16,
+    log_in: impl Fn(Route<'_>) -> F,
 ) -> sqlx::Result<C> {
-    log_in(None).await
+    let addresses = lookup::find(host, port).await?.addresses;
+    #[cfg(unix)]
+    if relay::is_suitable(&addresses) {
+        return relay::connect(&addresses, port, log_in).await;
+    }
+    connect_in_turn(&addresses, log_in).await
+}
+
+/// Whether a server has rejected the user or the password, as the name's other addresses would. Any
+/// other answer, as from a full server, may be that address's alone.
+pub(crate) fn is_rejected_login(error: &sqlx::Error) -> bool {
+    // On every engine, this class of SQLSTATE is "invalid authorization specification".
+    let code = error.as_database_error().and_then(|error| error.code());
+    code.is_some_and(|code| code.starts_with("28"))
+}
+
+/// If all addresses fail, returns the error of the first server that has answered.
+async fn connect_in_turn<C, F: Future<Output = sqlx::Result<C>>>(
+    addresses: &[SocketAddr],
+    log_in: impl Fn(Route<'_>) -> F,
+) -> sqlx::Result<C> {
+    let mut failure = sqlx::Error::Io(ErrorKind::AddrNotAvailable.into());
+    for address in addresses {
+        match log_in(Route::Direct(address.ip())).await {
+            Err(error) if !is_rejected_login(&error) => {
+                if !is_answer(&failure) {
+                    failure = error;
+                }
+            }
+            done => return done,
+        }
+    }
+    Err(failure)
+}
+
+/// Whether an error comes from a server. That of a TLS handshake is `InvalidData`.
+fn is_answer(error: &sqlx::Error) -> bool {
+    match error {
+        sqlx::Error::Io(cause) => cause.kind() == ErrorKind::InvalidData,
+        _ => true,
+    }
 }
 
 #[cfg(unix)]
@@ -44,6 +87,7 @@ mod relay {
     use core::hash::BuildHasher;
     use core::pin::pin;
     use std::hash::RandomState;
+    use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
     use std::os::unix::fs::DirBuilderExt;
     use std::path::PathBuf;
     use std::{env, fs, io, process};
@@ -52,40 +96,41 @@ mod relay {
     use tokio::io::copy;
     use tokio::net::{TcpStream, UnixListener, UnixStream};
 
-    use super::{LOGIN_PATIENCE, Socket, is_refusal};
-    use crate::lookup::{self, Found, as_ip_address};
+    use super::{LOGIN_PATIENCE, Route, Socket, is_rejected_login};
+    use crate::lookup;
 
     /// Linux has sockets without a file, which also work on a read-only file system.
     const HAS_ABSTRACT_SOCKETS: bool = cfg!(target_os = "linux");
 
-    /// Runs `log_in`, with a socket that leads to the server if the driver needs one.
-    pub(crate) async fn connect<C, F: Future<Output = sqlx::Result<C>>>(
-        host: &str,
+    /// Whether these addresses need a relay, and the process may open one.
+    pub(super) fn is_suitable(addresses: &[SocketAddr]) -> bool {
+        let is_needed = match addresses {
+            // sqlx would lose the interface of a link-local address.
+            [SocketAddr::V6(only)] => only.scope_id() != 0,
+            [_] => false,
+            // The addresses of `localhost` drop no packets.
+            several => !several.iter().all(is_localhost),
+        };
+        // A sandbox may forbid the socket.
+        is_needed && Relay::listen(0).is_ok()
+    }
+
+    fn is_localhost(address: &SocketAddr) -> bool {
+        address.ip() == Ipv4Addr::LOCALHOST || address.ip() == Ipv6Addr::LOCALHOST
+    }
+
+    pub(super) async fn connect<C, F: Future<Output = sqlx::Result<C>>>(
+        addresses: &[SocketAddr],
         port: u16,
-        log_in: impl Fn(Option<&Socket>) -> F,
+        log_in: impl Fn(Route<'_>) -> F,
     ) -> sqlx::Result<C> {
-        let needs_no_name_server =
-            host.starts_with('/') || host == "localhost" || as_ip_address(host).is_some();
-        if needs_no_name_server {
-            return log_in(None).await;
-        }
-
-        let Found { addresses, was_slow } = lookup::find(host, port).await?;
-        if addresses.len() == 1 && !was_slow {
-            return log_in(None).await;
-        }
-        // A sandbox may forbid the socket. The driver then does as well as it can.
-        if Relay::listen(port).is_err() {
-            return log_in(None).await;
-        }
-
         let log_in = &log_in;
         let through_relay = |server| async move {
             let relay = Relay::listen(port)?;
             let start_relay = async { Ok(relay.start(server).await?) };
-            Ok(try_join(log_in(Some(&relay.socket)), start_relay).await?.0)
+            Ok(try_join(log_in(Route::Relayed(&relay.socket)), start_relay).await?.0)
         };
-        lookup::log_in_to_first(&addresses, LOGIN_PATIENCE, is_refusal, through_relay).await
+        lookup::log_in_to_first(addresses, LOGIN_PATIENCE, is_rejected_login, through_relay).await
     }
 
     /// A socket that waits for the driver.

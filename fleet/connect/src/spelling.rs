@@ -1,7 +1,8 @@
 //! Turns the addresses of libpq, JDBC and ORMs into URLs with one of our schemes.
 //!
 //! Invariant: if an earlier release accepted a URL, its scheme, hosts and path are kept exactly as
-//! written, because the `place=` option is a checksum of that text.
+//! written, because the `place=` option is a checksum of that text. Only JDBC's failover mode is
+//! removed.
 
 use idgen_core::environment::Environment;
 use idgen_lease::password::has_host_after_options;
@@ -36,6 +37,7 @@ pub(crate) fn url(address: &str) -> Result<String, String> {
 
     let Some((scheme, rest)) = scheme_and_rest(address) else { return Ok(address.into()) };
     let kind = Kind::of_scheme(scheme);
+    let rest = if kind == Some(Kind::MySql) { without_jdbc_mode(rest) } else { rest };
     let rest = match rest.strip_prefix("//") {
         Some(rest) if kind != Some(Kind::Sqlite) => rest,
         _ => return Ok(format!("{scheme}:{rest}")),
@@ -62,16 +64,11 @@ pub(crate) fn url(address: &str) -> Result<String, String> {
     Ok(format!("{scheme}://{rest}"))
 }
 
-/// Removes the failover mode from a JDBC URL such as `jdbc:mariadb:sequential://`. The mode only
-/// chooses among several hosts. For compatibility, this is not applied to a store's address:
-/// earlier releases did not take the login from the options of such a URL.
-pub(crate) fn without_jdbc_mode(address: &str) -> String {
-    let parts = scheme_and_rest(address).and_then(|(scheme, rest)| {
-        let (mode, place) = rest.split_once("://")?;
-        let is_mode = mode.chars().all(|c| c.is_ascii_alphabetic() || c == '-');
-        (is_mode && Kind::of_scheme(scheme) == Some(Kind::MySql)).then_some((scheme, place))
-    });
-    parts.map_or_else(|| address.into(), |(scheme, place)| format!("{scheme}://{place}"))
+/// Removes the failover mode from the `sequential://db` of `jdbc:mariadb:sequential://db`. The mode
+/// only chooses among several hosts.
+fn without_jdbc_mode(rest: &str) -> &str {
+    let after_mode = rest.trim_start_matches(|c: char| c.is_ascii_alphabetic() || c == '-');
+    after_mode.strip_prefix(':').filter(|place| place.starts_with("//")).unwrap_or(rest)
 }
 
 /// The warning for a form whose driver finds its servers in the SRV records of the host.
@@ -153,8 +150,8 @@ fn has_keywords(address: &str) -> bool {
 /// Fills in the host, port, database, user and `options` from libpq's service file. The printed
 /// address then names the store directly, and means the same to every release.
 ///
-/// For compatibility, adds nothing if the first keyword is one that earlier releases accepted,
-/// because they connected without reading the service file.
+/// Adds nothing if the first keyword is one that earlier releases accepted, because they connected
+/// without reading the service file. If that leads elsewhere, the address has two meanings.
 fn with_service(mut pairs: Vec<(&str, String)>) -> Vec<(&str, String)> {
     if pairs.first().is_some_and(|(first, _)| FIRST_KEYWORDS.contains(first)) {
         return pairs;

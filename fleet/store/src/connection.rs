@@ -205,8 +205,9 @@ impl Connection {
             return self.failed(doing, fault);
         }
 
-        let text = fault.to_string();
-        let advised = Advised::new(&text, self.without_password(fault), &self.address);
+        let text = idgen_connect::message_of(&*fault);
+        let advised =
+            Advised::new(&text, self.without_password(text.as_str().into()), &self.address);
         StoreError::Server { doing, place: self.place.clone(), source: advised.into() }
     }
 

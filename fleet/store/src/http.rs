@@ -2,12 +2,12 @@
 
 use core::time::Duration;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use idgen_connect::lookup;
 use idgen_core::UnixTime;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
-use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, DATE, HeaderMap, RETRY_AFTER};
+use reqwest::header::{AUTHORIZATION, CONNECTION, CONTENT_TYPE, DATE, HeaderMap, RETRY_AFTER};
 use reqwest::redirect::Policy;
 use reqwest::{Client, Method, StatusCode, Url};
 use serde_json::Value;
@@ -32,6 +32,8 @@ pub(crate) struct Http {
     servers: Vec<String>,
     /// Index of the server to ask first, modulo the number of servers.
     current: AtomicUsize,
+    /// Whether the last answer was a server error. Only the holder of `turn` uses it.
+    is_failing: AtomicBool,
     /// Held during a request, because each concurrent request would open another connection.
     turn: Mutex<()>,
 }
@@ -72,7 +74,18 @@ impl Http {
         let builder = builder.tls_backend_preconfigured(tls_config(&servers, certificates)?);
 
         let client = builder.build().map_err(with_causes)?;
-        Ok(Self { client, resolver, servers, current: AtomicUsize::new(0), turn: Mutex::new(()) })
+        Ok(Self::of_servers(client, resolver, servers))
+    }
+
+    fn of_servers(client: Client, resolver: Resolver, servers: Vec<String>) -> Self {
+        Self {
+            client,
+            resolver,
+            servers,
+            current: AtomicUsize::new(0),
+            is_failing: AtomicBool::new(false),
+            turn: Mutex::new(()),
+        }
     }
 
     /// A client of each server alone, with the server's host and port.
@@ -80,19 +93,8 @@ impl Http {
     pub(crate) fn per_server(&self) -> Vec<(String, Self)> {
         let alone = |server: &String| {
             let name = server.rsplit('/').next().unwrap_or_default().to_owned();
-            let client = self.client.clone();
             let servers = vec![server.clone()];
-            let resolver = self.resolver.clone();
-            (
-                name,
-                Self {
-                    client,
-                    resolver,
-                    servers,
-                    current: AtomicUsize::new(0),
-                    turn: Mutex::new(()),
-                },
-            )
+            (name, Self::of_servers(self.client.clone(), self.resolver.clone(), servers))
         };
         self.servers.iter().map(alone).collect()
     }
@@ -148,6 +150,12 @@ impl Http {
                     .body(serde_json::to_vec(body)?);
             }
 
+            // A name can have several addresses, and an open connection stays with the failing one.
+            let is_closing = self.is_failing.load(Ordering::Relaxed);
+            if is_closing {
+                request = request.header(CONNECTION, "close");
+            }
+
             // If this server hangs, the caller times out and drops this future. That drops the
             // guard, which directs the next request to the next server.
             let failover_guard = FailoverGuard { current: &self.current, next: index + 1 };
@@ -158,7 +166,12 @@ impl Http {
             match sent {
                 Ok(response) => {
                     let reply = read(response).await?;
-                    if !reply.status.is_server_error() {
+                    let is_failing = reply.status.is_server_error();
+                    self.is_failing.store(is_failing, Ordering::Relaxed);
+                    if is_failing && is_closing {
+                        self.resolver.skip_address();
+                    }
+                    if !is_failing {
                         // This server works, so stay with it.
                         core::mem::forget(failover_guard);
                         request::restart_timeout();
@@ -178,8 +191,15 @@ impl Http {
 /// Lets a lookup outlive the attempt to connect that began it.
 #[derive(Clone, Default)]
 struct Resolver {
-    /// How many requests have got no answer. It guards no other memory.
-    hangs: Arc<AtomicUsize>,
+    /// How often an address has hung or kept failing. It guards no other memory.
+    skipped: Arc<AtomicUsize>,
+}
+
+impl Resolver {
+    /// Lets the next connection begin with a name's next address.
+    fn skip_address(&self) {
+        self.skipped.fetch_add(1, Ordering::Relaxed);
+    }
 }
 
 /// Counts a request as unanswered if it is dropped.
@@ -187,19 +207,19 @@ struct HangGuard<'a>(&'a Resolver);
 
 impl Drop for HangGuard<'_> {
     fn drop(&mut self) {
-        self.0.hangs.fetch_add(1, Ordering::Relaxed);
+        self.0.skip_address();
     }
 }
 
 impl Resolve for Resolver {
     fn resolve(&self, name: Name) -> Resolving {
-        let hangs = self.hangs.load(Ordering::Relaxed);
+        let skipped = self.skipped.load(Ordering::Relaxed);
         Box::pin(async move {
             // reqwest replaces the port.
             let mut addresses = lookup::find(name.as_str(), 0).await?.addresses;
 
-            // A frozen server accepts connections, so begin at the next address after each hang.
-            let first = hangs.checked_rem(addresses.len()).unwrap_or(0);
+            // A frozen server accepts connections, so reqwest would never reach the next address.
+            let first = skipped.checked_rem(addresses.len()).unwrap_or(0);
             addresses.rotate_left(first);
             Ok(Box::new(addresses.into_iter()) as Addrs)
         })

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use idgen_connect::message_of;
 use idgen_support::escape::escaped;
 #[cfg(feature = "mysql")]
 use sqlx::mysql::MySqlDatabaseError;
@@ -17,7 +18,7 @@ use crate::target::TargetError;
 #[non_exhaustive]
 pub enum Error {
     /// The database refused a statement, or could not be reached.
-    #[error("{}: {}{}", escaped(.doing), escaped(&.source.to_string()), way_out(.source))]
+    #[error("{}: {}{}", escaped(.doing), escaped(&message_of(.source)), way_out(.source))]
     Database {
         /// What the migration was doing.
         doing: String,

@@ -12,6 +12,7 @@
 //! "Our" options are those that idgen reads itself, and `theirs` are the client library's.
 
 mod labels;
+mod meanings;
 
 use core::fmt;
 
@@ -28,7 +29,7 @@ use crate::options::Options;
 use crate::parts::{Parts, host_and_port, port};
 use crate::protection::{Protection, Request};
 use crate::secrecy::{shown_option, without};
-use crate::settings::Settings;
+use crate::settings::{Origin, Settings};
 use crate::table::{Effect, Level};
 use crate::targets::{Reader, Target};
 use crate::warning::Warning;
@@ -78,11 +79,12 @@ impl Address {
     ///
     /// # Errors
     /// If an option is invalid, would leave the connection less protected than it says, or looks
-    /// like a mistyped one of ours. No error shows the password.
+    /// like a mistyped one of ours, or if the address has two meanings. No error shows the password.
     pub fn read(text: &str) -> Result<Self, String> {
         let mut address = Self::of_url(&spelling::url(text)?, true)?;
         address.warnings.extend(spelling::srv_warning(text));
         address.options.check_spelling()?;
+        address.check_meaning()?;
         Ok(address)
     }
 
@@ -91,21 +93,13 @@ impl Address {
     ///
     /// # Errors
     /// If an option is invalid, would leave the connection less protected than it says, or selects
-    /// data in a way that idgen cannot follow. No error shows the password.
+    /// data in a way that idgen cannot follow, or if the address has two meanings. No error shows the
+    /// password.
     pub fn of_app(text: &str) -> Result<Self, String> {
-        let url = spelling::url(&spelling::without_jdbc_mode(text))?;
-        let mut address = Self::of_url(&selection::followed(&url)?, false)?;
+        let mut address = Self::of_url(&selection::followed(&spelling::url(text)?)?, false)?;
         address.warnings.extend(spelling::srv_warning(text));
         selection::check_ignored(&address.options.ignored)?;
-
-        // Without its service, an address can lead to another database. psql refuses it too.
-        if let Some(service) = &address.settings.missing_service {
-            return Err(format!(
-                "no service file defines the service that {} names; check its spelling, or set \
-                 PGSERVICEFILE to the file's path",
-                service.subject()
-            ));
-        }
+        address.check_meaning()?;
         Ok(address)
     }
 
@@ -123,7 +117,7 @@ impl Address {
         let environment = Environment::current();
         let settings = Settings::gather(kind, foreign.settings, &environment);
 
-        let request = Request { scheme, settings: &settings, environment: &environment, is_store };
+        let request = Request { scheme, settings: &settings, environment: &environment };
         let protection = request.protection()?;
         for option in foreign.unknown {
             request.check_unknown(option, &passwords, protection.level)?;
@@ -172,41 +166,42 @@ impl Address {
     }
 
     /// Sets `target` for PostgreSQL and MySQL, and validates the ports for Redis. Adds warnings
-    /// about parts of the address that may not select the server or database that the user expects.
+    /// about parts of the address that have no effect.
     fn find_target(&mut self) -> Result<(), String> {
-        match self.kind() {
-            Some(kind @ (Kind::Postgres | Kind::MySql)) if self.url.contains("://") => {
-                let settings = &self.settings;
-                let environment = &self.environment;
-                let reader = Reader { kind, url: &self.url, settings, environment };
-                let (target, warning) = reader.target(self.is_store)?;
-                self.target = target;
-                self.warnings.extend(warning);
-            }
-            Some(Kind::Redis) => {
-                for host in trimmed_as_url(self.parts().hosts).split(',') {
-                    port(host_and_port(host).1)?;
-                }
-                if self.url.contains('#') {
-                    let what = "idgen ignores any database or login after the # in the address";
-                    self.warnings.push(Warning::new(what, "within a value, write # as %23"));
-                }
-            }
-            _ => {}
+        if let Some(reader) = self.reader() {
+            self.target = reader.target(self.is_store)?;
         }
 
-        if let Some(service) = &self.settings.missing_service {
-            let what = format!(
-                "{} has no effect, because no service file defines that service",
-                service.subject()
-            );
-            self.warnings.push(Warning::new(what, "set PGSERVICEFILE to the file's path"));
+        if self.kind() == Some(Kind::Redis) {
+            for host in trimmed_as_url(self.parts().hosts).split(',') {
+                port(host_and_port(host).1)?;
+            }
+            if self.url.contains('#') {
+                let what = "idgen ignores any database or login after the # in the address";
+                self.warnings.push(Warning::new(what, "within a value, write # as %23"));
+            }
+        }
+
+        // Like `schema=`, these would move a store's tables.
+        if let Some(setting) = self.settings.get(Effect::Arguments)
+            && setting.origin == Origin::Service
+            && self.target.arguments.is_empty()
+        {
+            let fact = format!("{} has no effect on a store", setting.subject());
+            self.warnings.push(Warning::without_advice(fact));
         }
         Ok(())
     }
 
-    /// Returns warnings about parts of the address that have no effect, or that other clients
-    /// interpret differently. No warning includes an option's value.
+    /// Returns the reader of the target, if the server is PostgreSQL, MariaDB or MySQL.
+    fn reader(&self) -> Option<Reader<'_>> {
+        let kind = self.kind().filter(|kind| matches!(kind, Kind::Postgres | Kind::MySql))?;
+        let Self { url, settings, environment, .. } = self;
+        url.contains("://").then_some(Reader { kind, url, settings, environment })
+    }
+
+    /// Returns warnings about parts of the address that have no effect. No warning includes an
+    /// option's value.
     #[must_use]
     pub fn warnings(&self) -> Vec<Warning> {
         let ignored = self.options.ignored.iter().map(|name| {

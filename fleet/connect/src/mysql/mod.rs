@@ -7,11 +7,14 @@ use sqlx::mysql::{MySqlConnectOptions, MySqlSslMode};
 use sqlx::{Connection as _, MySqlConnection};
 
 use crate::address::Address;
-use crate::route::{self, Socket};
+use crate::route::{self, Route};
 use crate::table::{Effect, Level};
 use crate::{Fault, failure, pem};
 
 /// The settings with which sqlx connects to the server of an address.
+///
+/// Use them for one connection only. They keep the contents of the TLS files from their first use,
+/// and so would miss a new certificate.
 ///
 /// # Errors
 /// If the address is invalid, or names a file for TLS that cannot be read.
@@ -87,7 +90,7 @@ pub fn options(address: &Address) -> Result<MySqlConnectOptions, Fault> {
 
 /// A certificate or a key, as sqlx gets it.
 enum Pem {
-    /// The path of a file, which sqlx reads for each connection.
+    /// The path of a file, which sqlx reads when it connects.
     File(String),
     Content(String),
 }
@@ -177,10 +180,12 @@ async fn refuse_cleartext(
 }
 
 async fn connect_by_tcp(options: &MySqlConnectOptions) -> sqlx::Result<MySqlConnection> {
-    let log_in = |socket: Option<&Socket>| {
-        let options = match socket {
-            Some(socket) => options.clone().socket(&socket.path),
-            None => options.clone(),
+    let name = options.get_host().trim_matches(['[', ']']);
+    let log_in = |route: Route<'_>| {
+        let options = options.clone().tls_sni_servername(name);
+        let options = match route {
+            Route::Direct(address) => options.host(&address.to_string()),
+            Route::Relayed(socket) => options.socket(&socket.path),
         };
         async move { MySqlConnection::connect_with(&options).await }
     };

@@ -20,10 +20,11 @@ const WRONG_PASSWORD: [&str; 2] = ["28P01", "08P01"];
 
 /// The connection settings for one PostgreSQL server.
 pub(super) struct Host {
-    /// All settings except the password and the TLS files.
+    /// All settings except the route, the password and the TLS files. Their host is the name that the
+    /// certificate must have.
     options: PgConnectOptions,
-    /// The name that the certificate must have.
-    name: String,
+    /// The host name, the IP address or the socket's folder to connect to.
+    route: String,
     protection: Protection,
     passwords: Vec<String>,
     /// The password files. If the address has no password, each new connection reads them.
@@ -32,13 +33,14 @@ pub(super) struct Host {
 
 impl Host {
     pub(super) fn new(address: &Address, server: &Destination) -> Result<Self, Fault> {
-        let mut options = options(address)?.port(server.port);
-        if let Some(route) = server.route() {
-            options = options.host(&route);
-        }
+        let options = options(address)?.port(server.port);
+        // Without a host, sqlx has looked for a socket in the usual folders.
+        let route = server.route().unwrap_or_else(|| options.get_host().into());
+        let name = server.host.as_deref().filter(|host| !host.starts_with('/'));
+        let options = options.host(name.unwrap_or(&route));
 
         let mut protection = address.protection.clone();
-        if options.get_host().starts_with('/') {
+        if route.starts_with('/') {
             if let Some(subject) = protection.needs_tcp {
                 return Err(
                     format!("{subject} would have no effect on a socket; name a host").into()
@@ -61,13 +63,12 @@ impl Host {
             Level::VerifiedAuthority | Level::VerifiedName => PgSslMode::VerifyFull,
         });
 
-        let name = server.host.as_deref().filter(|host| !host.starts_with('/'));
         let passfiles =
             address.settings.with(Effect::Passfile).rev().map(|setting| setting.path().into());
         let default = user_file(&address.environment, ".pgpass", "pgpass.conf");
         Ok(Self {
-            name: name.unwrap_or(options.get_host()).into(),
             options,
+            route,
             protection,
             passwords: address.target.passwords.clone(),
             passfiles: passfiles.chain(default).collect(),
@@ -86,11 +87,11 @@ impl Host {
 
     /// The host and the port.
     pub(super) fn server(&self) -> String {
-        format!("{}:{}", self.options.get_host(), self.options.get_port())
+        format!("{}:{}", self.route, self.options.get_port())
     }
 
     /// Connects, trying each candidate password in turn. Usually there is only one, but a password
-    /// with a character such as `#` or a backslash can be parsed in two ways.
+    /// with a `#` or a `+` can be parsed in two ways.
     pub(super) async fn connect(
         &self,
         application_name: Option<&str>,
@@ -127,11 +128,10 @@ impl Host {
             return self.passwords.clone();
         }
 
-        let route = self.options.get_host();
         let user = self.options.get_username();
-        let local = if route.starts_with('/') { "localhost" } else { route };
+        let local = if self.route.starts_with('/') { "localhost" } else { &self.route };
         let login = Login {
-            hosts: &[self.name.clone(), local.into()],
+            hosts: &[self.options.get_host().into(), local.into()],
             port: self.options.get_port(),
             database: self.options.get_database().unwrap_or(user),
             user,
@@ -142,10 +142,8 @@ impl Host {
     }
 
     /// Returns whether the TLS settings need something that sqlx cannot be configured to do.
-    fn exceeds_driver(&self, options: &PgConnectOptions) -> bool {
-        let Protection { level, revocations, needs_tls_1_3, .. } = &self.protection;
-        let has_other_name = *level >= Level::VerifiedAuthority && self.name != options.get_host();
-        has_other_name || *needs_tls_1_3 || !revocations.is_empty()
+    fn exceeds_driver(&self) -> bool {
+        self.protection.needs_tls_1_3 || !self.protection.revocations.is_empty()
     }
 
     /// Returns whether a client certificate is configured for a connection that starts with TLS.
@@ -162,9 +160,9 @@ impl Host {
 
     #[cfg(feature = "tls")]
     async fn open(&self, options: PgConnectOptions) -> sqlx::Result<PgConnection> {
-        let relayed = || super::tunnel::connect(&options, &self.name, &self.protection);
+        let relayed = || super::tunnel::connect(&options, &self.route, &self.protection);
         // Given a CA file, sqlx would trust the system's CAs too, so that case needs the tunnel.
-        if self.exceeds_driver(&options)
+        if self.exceeds_driver()
             || self.protection.authority.is_some()
             || self.involves_own_certificate()
         {
@@ -186,9 +184,8 @@ impl Host {
     /// The program may have enabled TLS in sqlx itself.
     #[cfg(not(feature = "tls"))]
     async fn open(&self, options: PgConnectOptions) -> sqlx::Result<PgConnection> {
-        if self.exceeds_driver(&options) {
-            let why = "revocation lists, requiring TLS 1.3, and hostaddr with a verified host \
-                need one of idgen's TLS features";
+        if self.exceeds_driver() {
+            let why = "revocation lists and requiring TLS 1.3 need one of idgen's TLS features";
             return Err(Error::Configuration(why.into()));
         }
 
@@ -205,8 +202,8 @@ impl Host {
     /// Returns whether the server is on another machine, and can encrypt.
     #[cfg(not(feature = "tls"))]
     async fn offers_tls(&self) -> std::io::Result<bool> {
-        let host = self.options.get_host();
-        let addresses = crate::cleartext::remote_addresses(host, self.options.get_port()).await?;
+        let port = self.options.get_port();
+        let addresses = crate::cleartext::remote_addresses(&self.route, port).await?;
         if addresses.is_empty() {
             return Ok(false);
         }
@@ -235,7 +232,7 @@ impl Host {
             };
         }
 
-        super::driver::connect(&options).await
+        super::driver::connect(&options, &self.route).await
     }
 }
 

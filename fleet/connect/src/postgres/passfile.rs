@@ -13,18 +13,17 @@ pub(super) struct Login<'a> {
     pub(super) user: &'a str,
 }
 
-/// Returns two candidate passwords from each file that has a matching line. For compatibility, the
-/// first keeps any backslashes, as earlier releases did. The second is unescaped as in libpq.
+/// Returns the password from each file that has a matching line.
 pub(super) fn passwords(files: &[PathBuf], login: &Login<'_>) -> Vec<String> {
     let texts =
         files.iter().filter(|file| is_private(file)).filter_map(|file| saved::read(file).ok());
     let found = texts.filter_map(|text| {
         String::from_utf8_lossy(&text).lines().find_map(|line| password(line, login))
     });
-    found.flatten().collect()
+    found.collect()
 }
 
-fn password(line: &str, login: &Login<'_>) -> Option<[String; 2]> {
+fn password(line: &str, login: &Login<'_>) -> Option<String> {
     let (host, rest) = field(line);
     let (port, rest) = field(rest?);
     let (database, rest) = field(rest?);
@@ -38,7 +37,7 @@ fn password(line: &str, login: &Login<'_>) -> Option<[String; 2]> {
     if !is_match {
         return None;
     }
-    rest.map(|rest| [rest.into(), field(rest).0])
+    rest.map(|rest| field(rest).0)
 }
 
 /// The first field without its escapes, and the text after its colon.
@@ -56,10 +55,9 @@ fn field(text: &str) -> (String, Option<&str>) {
 }
 
 /// Returns whether a password file may be used. libpq ignores a file that other users can access.
-/// For compatibility, idgen checks the permissions only on Linux, as earlier releases did.
 fn is_private(path: &Path) -> bool {
     std::fs::metadata(path).is_ok_and(|metadata| {
-        #[cfg(target_os = "linux")]
+        #[cfg(unix)]
         if std::os::unix::fs::MetadataExt::mode(&metadata) & 0o77 != 0 {
             return false;
         }
@@ -74,7 +72,7 @@ mod tests {
     #[test]
     fn a_line_matches_by_value_or_by_star() {
         let login = Login { hosts: &["::1".into()], port: 7, database: "shop", user: "app" };
-        assert_eq!(password(r"\:\:1:7:*:app:a\:b", &login).unwrap(), [r"a\:b", "a:b"]);
+        assert_eq!(password(r"\:\:1:7:*:app:a\:b", &login).unwrap(), "a:b");
         for line in ["db:7:shop:app:a", "*:8:*:*:a", "*:*:other:*:a", "*:*:*:me:a", "*:*:*:*"] {
             assert_eq!(password(line, &login), None, "{line}");
         }

@@ -3,6 +3,7 @@
 //! sqlx accepts neither a verifier nor a stream from its caller. So it connects to a port on
 //! loopback, from which we relay.
 
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use futures_util::future::try_join;
@@ -16,28 +17,28 @@ use tokio_rustls::TlsConnector;
 use super::{driver, files};
 use crate::lookup;
 use crate::protection::Protection;
-use crate::route::{LOGIN_PATIENCE, is_refusal};
+use crate::route::{LOGIN_PATIENCE, is_rejected_login};
 use crate::table::Level;
 
 /// The longest startup message that the server accepts, in bytes.
 const LONGEST_STARTUP: u32 = 10_000;
 
-/// Connects through a loopback relay that handles TLS. `name` is the host name that the certificate
-/// must match. Each new connection reads the TLS files again.
+/// Connects to `host` through a loopback relay that handles TLS. The host in `options` is the name that
+/// the certificate must match. Each new connection reads the TLS files again.
 pub(super) async fn connect(
     options: &PgConnectOptions,
-    name: &str,
+    host: &str,
     protection: &Protection,
 ) -> sqlx::Result<PgConnection> {
-    let found = lookup::find(options.get_host(), options.get_port()).await?;
-    let log_in = |server| log_in(server, options, name, protection);
-    lookup::log_in_to_first(&found.addresses, LOGIN_PATIENCE, is_refusal, log_in).await
+    let found = lookup::find(host, options.get_port()).await?;
+    let log_in = |server| log_in(server, options, host, protection);
+    lookup::log_in_to_first(&found.addresses, LOGIN_PATIENCE, is_rejected_login, log_in).await
 }
 
 async fn log_in(
     mut server: TcpStream,
     options: &PgConnectOptions,
-    name: &str,
+    host: &str,
     protection: &Protection,
 ) -> sqlx::Result<PgConnection> {
     if !driver::ask_for_tls(&mut server).await? {
@@ -45,11 +46,12 @@ async fn log_in(
             return Err(Error::Tls("server does not support TLS".into()));
         }
         drop(server);
-        return driver::connect(&options.clone().ssl_mode(PgSslMode::Disable)).await;
+        return driver::connect(&options.clone().ssl_mode(PgSslMode::Disable), host).await;
     }
 
     let connector = TlsConnector::from(Arc::new(files::config(protection).map_err(Error::Tls)?));
-    let name = ServerName::try_from(name.to_owned()).map_err(|error| Error::Tls(error.into()))?;
+    let name = ServerName::try_from(options.get_host().to_owned())
+        .map_err(|error| Error::Tls(error.into()))?;
     let mut server = connector.connect(name, server).await?;
 
     // Another local user could connect to the relay first, and would then be authenticated by our
@@ -57,8 +59,8 @@ async fn log_in(
     // prefix of the application name. The relay checks and removes it.
     let secret = format!("{:016x}", getrandom::u64().map_err(|error| Error::Tls(error.into()))?);
     let name = format!("{secret}{}", options.get_application_name().unwrap_or_default());
-    let listener = TcpListener::bind("127.0.0.1:0").await?;
-    let local = options.clone().host("127.0.0.1").port(listener.local_addr()?.port());
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
+    let local = options.clone().hostaddr(Ipv4Addr::LOCALHOST).port(listener.local_addr()?.port());
     let local = local.ssl_mode(PgSslMode::Disable).application_name(&name);
 
     let relay = async {

@@ -29,7 +29,7 @@ fn spans<'a>(words: impl Iterator<Item = &'a str>) -> String {
 fn verdict(kind: Kind, effect: Effect) -> String {
     let text = match effect {
         Effect::Host | Effect::Port if kind == Kind::MySql => {
-            "not followed; a warning if it would lead to another server"
+            "refused if it would lead to another server"
         }
         Effect::Host | Effect::Port | Effect::Socket | Effect::Database => "honoured",
         Effect::User | Effect::Password | Effect::Driver => "honoured",
@@ -42,7 +42,7 @@ fn verdict(kind: Kind, effect: Effect) -> String {
         Effect::Login => "honoured, unless a login stands before the host",
         Effect::AppData => "honoured by takeovers and migrations; a warning for a store",
         Effect::Passfile => "honoured; the default is `~/.pgpass`",
-        Effect::Service => "honoured, but [it never moves a store](#how-addresses-are-resolved)",
+        Effect::Service => "honoured, unless [it would move a store](#how-addresses-are-resolved)",
         Effect::Mode => "honoured; an unknown mode is refused",
         Effect::Switch => {
             "honoured: a mode, or `true`, which verifies the server unless a mode is given"

@@ -18,7 +18,9 @@ pub(super) enum Escapes {
 
 pub(super) fn target(reader: &Reader<'_>, escapes: Escapes) -> Result<Target, String> {
     let place = reader.url.split('?').next().unwrap_or_default();
-    let place = if escapes == Escapes::Url { trimmed_as_url(place) } else { place.into() };
+    // An address from a file may end with a line break, which no client would take for a name.
+    let place =
+        if escapes == Escapes::Url { trimmed_as_url(place) } else { place.trim_end().into() };
     let Parts { login, hosts, path } = Parts::of(&place);
     let path = if escapes == Escapes::Url { path.trim_start_matches('/') } else { path };
 
@@ -75,7 +77,7 @@ impl Values<'_> {
         let value = match self.reader.settings.with(effect).next_back() {
             Some(setting) if setting.origin == Origin::Address || !is_in_url => {
                 match self.escapes {
-                    Escapes::Libpq => setting.value.clone(),
+                    Escapes::Libpq => setting.value.trim_end_matches(['\r', '\n']).into(),
                     Escapes::Url => setting.url_value.clone(),
                 }
             }

@@ -1,7 +1,8 @@
 //! Resolves a target exactly as earlier releases of idgen did, which passed the URL to sqlx 0.8.
 //!
 //! Those releases stop parsing at the first `#`, and do not read the service file. Of `host` and
-//! `hostaddr`, the last one wins, and a socket overrides both.
+//! `hostaddr`, the last one wins, and a socket overrides both. The result shows whether a store's
+//! address has two meanings, and which store a refusal must name.
 
 use url::Url;
 

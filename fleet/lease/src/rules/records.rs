@@ -63,16 +63,14 @@ pub trait Records: Store + Changes {
 
     /// The checksum of the [label](Self::label), for [`FleetTerms::place`].
     fn checksum(&self) -> u32 {
-        crc32fast::hash(self.label().as_bytes())
+        FleetTerms::place_of(&self.label())
     }
 
     /// Whether the address was printed for this host, database and prefix, in any spelling. It is
     /// `None` if the address does not say for which place it was printed.
     fn is_at_printed_place(&self) -> Option<bool> {
         let printed_checksum = self.named_terms().place?;
-        Some(
-            self.labels().iter().any(|label| crc32fast::hash(label.as_bytes()) == printed_checksum),
-        )
+        Some(self.labels().iter().any(|label| FleetTerms::place_of(label) == printed_checksum))
     }
 
     /// Takes the block that this process held in the store from which the fleet has moved. Returns

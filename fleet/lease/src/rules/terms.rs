@@ -69,6 +69,13 @@ pub struct Difference {
 }
 
 impl FleetTerms {
+    /// Returns the [`place`](Self::place) of the store with this label.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn place_of(label: &str) -> u32 {
+        crc32fast::hash(label.as_bytes())
+    }
+
     /// Appends these settings as options to `bare`, an address that has none of them.
     #[must_use]
     pub fn address(&self, bare: &str) -> String {

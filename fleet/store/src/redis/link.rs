@@ -203,11 +203,13 @@ impl Dialer {
                 let stream = tls.connect(name.clone(), stream).await?;
                 Link::on_stream(host, stream, settings.clone()).await
             };
-            return lookup::log_in_to_first(addresses, LOGIN_PATIENCE, is_refusal, log_in).await;
+            return lookup::log_in_to_first(addresses, LOGIN_PATIENCE, is_rejected_login, log_in)
+                .await;
         }
         if let ConnectionAddr::Tcp(..) = host.addr() {
             let log_in = |stream| Link::on_stream(host, stream, settings.clone());
-            return lookup::log_in_to_first(addresses, LOGIN_PATIENCE, is_refusal, log_in).await;
+            return lookup::log_in_to_first(addresses, LOGIN_PATIENCE, is_rejected_login, log_in)
+                .await;
         }
 
         let client = Client::open(host.clone())?;
@@ -216,9 +218,10 @@ impl Dialer {
     }
 }
 
-/// Whether the server has answered the login with an error.
-fn is_refusal(error: &redis::RedisError) -> bool {
-    !error.is_io_error()
+/// Whether the server has rejected the user or the password, as the name's other addresses would.
+/// Any other answer, as from a full server, may be that address's alone.
+fn is_rejected_login(error: &redis::RedisError) -> bool {
+    matches!(error.code(), Some("WRONGPASS" | "NOAUTH"))
 }
 
 #[cfg(feature = "tls")]

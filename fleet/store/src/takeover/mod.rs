@@ -178,10 +178,9 @@ impl Source {
 }
 
 fn advised(fault: Fault) -> Fault {
-    match fault.downcast_ref().and_then(read_only_advice) {
-        Some(advice) => format!("{fault}{advice}").into(),
-        None => fault,
-    }
+    let Some(error) = fault.downcast_ref() else { return fault };
+    let advice = read_only_advice(error).unwrap_or_default();
+    format!("{}{advice}", idgen_connect::message_of(error)).into()
 }
 
 impl fmt::Debug for Source {

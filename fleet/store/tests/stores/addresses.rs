@@ -90,7 +90,7 @@ fn a_path_on_zookeeper_has_node_ids_of_its_own() {
 fn an_authority_that_would_not_be_used_is_refused() {
     for (address, why) in [
         ("postgres://host/db?sslmode=prefer&sslrootcert=ca.pem", "add sslmode=verify-full"),
-        ("mysql://host/db?ssl-ca=ca.pem", "add ssl-mode=VERIFY_IDENTITY"),
+        ("mysql://host/db?ssl-mode=PREFERRED&ssl-ca=ca.pem", "add ssl-mode=VERIFY_IDENTITY"),
         (
             "mysql://host/db?ssl-mode=VERIFY_CA&ssl-ca=missing.pem",
             "missing.pem, which cannot be read",

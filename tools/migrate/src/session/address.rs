@@ -20,8 +20,8 @@ pub fn engine_of(address: &str) -> Option<Engine> {
     }
 }
 
-/// What an operator should know about an address: options that have no effect, and parts that other
-/// clients read differently. An invalid address has no warnings, because connecting to it fails.
+/// What an operator should know about an address: options that have no effect. An invalid address
+/// has no warnings, because connecting to it fails.
 ///
 /// # Example
 /// ```

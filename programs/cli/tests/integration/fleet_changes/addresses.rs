@@ -6,6 +6,7 @@ mod libpq;
 mod mariadb;
 mod postgres;
 mod redis;
+mod variables;
 
 use std::path::Path;
 
@@ -38,13 +39,17 @@ fn check_all(table: &[(String, Option<&str>)]) {
             let line = line.replace("ADDRESS", &address.replace(' ', "·"));
             match (machine.run(&line), refusal) {
                 (Ok(_), None) => {}
-                (Err(error), Some(words)) if error.contains(words) && !error.contains("s3cret") => {
-                }
+                (Err(error), Some(words)) if error.contains(words) && is_clean(&error) => {}
                 (result, _) => wrong.push(format!("{line}: {result:?}")),
             }
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+/// Whether an error shows neither the password nor a line of the server's source code.
+fn is_clean(error: &str) -> bool {
+    !error.contains("s3cret") && !error.contains(" at line ")
 }
 
 /// A folder with the authorities `ca.pem` and `other.pem`, with `own.pem` and `own.key` for
@@ -101,6 +106,7 @@ fn every_command_reads_the_addresses_of_postgres() {
     let pooler = PgBouncer::start(&plain, &[("shop", "")], "");
     let pooled = pooler.address.replace("idgen@", "app@");
     let closed = free_port();
+    let app = format!("app:s3cret%40%2F@{host}");
     check_all(&[
         (format!("postgres://app@{host}/postgres?password-file={at}/password"), WORKS),
         (format!("postgres://app:s3cret@{host}/postgres"), Some("authentication failed")),
@@ -110,6 +116,10 @@ fn every_command_reads_the_addresses_of_postgres() {
         (format!("postgresql+psycopg://app:s3cret%40%2F@{host}/postgres"), WORKS),
         (format!("jdbc:postgresql://{host}/postgres?user=app&password=s3cret@/"), WORKS),
         (format!("host=127.0.0.1 port={port} dbname=postgres user=app password='s3cret@/'"), WORKS),
+        // The usual URLs of Prisma, of Rails and of Django, and that of Heroku.
+        (format!("postgresql://{app}/postgres?schema=public&connection_limit=5"), WORKS),
+        (format!("postgresql://{app}/postgres?pool=5&encoding=unicode&conn_max_age=600"), WORKS),
+        (format!("postgres://{app}/postgres"), WORKS),
         (format!("{plain}?ssl=true"), Some("does not support TLS")),
         (format!("{plain}?sslMode=verify-full"), Some("does not support TLS")),
         (format!("{plain}?channel_binding=require"), Some("does not support TLS")),
@@ -127,6 +137,8 @@ fn every_command_reads_the_addresses_of_postgres() {
         (format!("{plain}?sslmode=require&sslrootcert={at}/ca.pem"), WORKS),
         (format!("{plain}?sslmode=require&sslrootcert={at}/other.pem"), Some("UnknownIssuer")),
         (format!("{neon}&sslrootcert={at}/ca.pem"), WORKS),
+        (format!("{plain}?sslrootcert={at}/other.pem"), Some("UnknownIssuer")),
+        (format!("{plain}?sslmode=prefer&sslrootcert={at}/ca.pem"), Some("would have no effect")),
         (neon, Some("UnknownIssuer")),
         (system.clone(), Some("UnknownIssuer")),
     ]);
@@ -175,7 +187,9 @@ fn every_command_reads_the_addresses_of_mariadb() {
     let plain = format!("mysql://app@{shop}?{password}");
     check_all(&[
         (plain.clone(), WORKS),
-        (format!("mysql2://app:s3cret%40%2F@{shop}?pool=5"), WORKS),
+        (format!("mysql2://app:s3cret%40%2F@{shop}?pool=5&reconnect=true"), WORKS),
+        (format!("mysql://app:s3cret%40%2F@{shop}?connection_limit=5"), WORKS),
+        (format!("jdbc:mariadb:sequential://{shop}?user=app&password=s3cret@/"), WORKS),
         (format!("jdbc:mariadb://{shop}?user=app&password=s3cret@/&useSSL=false"), WORKS),
         (format!("mysql+pymysql://app@/shop?unix_socket={socket}&{password}"), WORKS),
         (format!("{plain}&sslMode=VERIFY_IDENTITY"), Some("does not support TLS")),
@@ -186,8 +200,6 @@ fn every_command_reads_the_addresses_of_mariadb() {
         (format!("{plain}&tls=true"), Some("does not support TLS")),
         (format!("mysql://iam@{shop}?{password}"), Some("cleartext")),
     ]);
-    let sequential = format!("jdbc:mariadb:sequential://{shop}?user=app&password=s3cret@/");
-    Machine::new().ok(&format!("migrate plan customers --to uuid-v7 --database {sequential}"));
 
     server.restart(&[&format!("--ssl-cert={at}/own.pem"), &format!("--ssl-key={at}/own.key")]);
     let [app, iam] = ["app", "iam"].map(|user| {
@@ -195,12 +207,38 @@ fn every_command_reads_the_addresses_of_mariadb() {
     });
     check_all(&[
         (format!("{app}&ssl-ca={at}/ca.pem"), WORKS),
+        (format!("{plain}&sslca={at}/ca.pem"), WORKS),
         (format!("{app}&ssl-ca={at}/wide.pem").replace("/password", "/wide-password"), WORKS),
         (format!("{app}&ssl-cert={at}/missing.pem"), Some("missing.pem, which cannot be read")),
         (format!("{app}&ssl-ca={at}/other.pem"), Some("UnknownIssuer")),
         (format!("{iam}&ssl-ca={at}/ca.pem"), WORKS),
         (iam, Some("cleartext")),
     ]);
+}
+
+/// idgen's sessions have another collation, which must not clash with that of the tables.
+#[test]
+#[ignore = "needs MySQL: scripts/test mysql"]
+fn the_usual_collation_of_oracles_mysql_works() {
+    let server = MySql::oracles(&[]);
+    let machine = Machine::new();
+    let shop = server.empty_database("shop");
+    server.execute(
+        "ALTER DATABASE shop COLLATE utf8mb4_0900_ai_ci; USE shop;
+         CREATE TABLE customers (id varchar(36) PRIMARY KEY);
+         CREATE TABLE orders (n int PRIMARY KEY, customer_id varchar(36),
+             FOREIGN KEY (customer_id) REFERENCES customers (id));
+         INSERT INTO customers VALUES ('ada'), ('zoe'); INSERT INTO orders VALUES (1, 'ADA')",
+    );
+
+    let store = machine.setup(&shop);
+    machine.ok(&format!("sequence create invoices --store {store}"));
+    assert_eq!(machine.ok(&format!("sequence next invoices --store {store}")), "1\n");
+
+    machine.ok(&format!("migrate start customers --to uuid-v7 --database {shop}"));
+    machine.ok(&format!("migrate advance customers --to verified --database {shop}"));
+    let joined = "SELECT id FROM shop.customers JOIN shop.orders ON customer_id_new = id_new";
+    assert_eq!(server.query(joined), "ada");
 }
 
 #[test]
@@ -274,13 +312,20 @@ fn generated_addresses_mean_what_they_mean_to_redis_cli() {
 mod released {
     use super::super::released::released;
     use super::comparison::compare;
-    use super::{mariadb, postgres, redis};
+    use super::{mariadb, postgres, redis, variables};
 
     #[test]
     #[ignore = "needs the release and PostgreSQL: scripts/test released"]
     fn on_postgres() {
         let old = released();
         compare(&postgres::Pair::start(&old), Some(&old));
+    }
+
+    #[test]
+    #[ignore = "needs the release and PostgreSQL: scripts/test released"]
+    fn with_each_variable() {
+        let old = released();
+        variables::check_each(&postgres::Pair::start(&old), Some(&old));
     }
 
     #[test]

@@ -24,10 +24,10 @@ pub(super) const PASSWORD: &str = "Zq7+s#c:t";
 /// No output may contain this beginning of the password, which no escape changes.
 const SECRET: &str = "Zq7";
 
-const ELSEWHERE: &str = "other clients read another";
+const TWO_MEANINGS: &str = "the address has two meanings";
 
-/// Begins the last part of a place on PostgreSQL.
-const DATABASE: &str = " database=";
+/// Only an address or a variable with one of these can have two meanings.
+const AMBIGUOUS: [&str; 7] = ["#", "+", "@/", "service", "SERVICE", "hostaddr", "HOSTADDR"];
 
 /// Words with which a client refuses a server for lack of protection, in lower case.
 const UNPROTECTED: [&str; 9] = [
@@ -177,6 +177,7 @@ pub(super) fn compare<S: Servers>(servers: &S, released: Option<&Machine>) {
     let mut faults = Vec::new();
     let mut connected = 0;
     let mut refused = 0;
+    let mut ambiguous = 0;
     for seed in first..first + count {
         let case = servers.case(&mut Dice(SplitMix64::new(seed)));
         let theirs = servers.client(&case);
@@ -186,16 +187,91 @@ pub(super) fn compare<S: Servers>(servers: &S, released: Option<&Machine>) {
             let ours = servers.idgen(&machine, line, &case);
             let old = released.map(|released| servers.idgen(released, line, &case));
             let is_store = *line == S::COMMANDS[0];
-            let fault = fault_beside_client(S::DIFFERENCES, &case, &theirs, &ours)
-                .or_else(|| fault_beside_release(is_store, &theirs, &ours, old.as_ref()?));
+            let fault = match ours.output.contains(TWO_MEANINGS) {
+                true => fault_in_refusal(&case, &ours).or_else(|| {
+                    is_store.then(|| fault_in_advice(servers, &machine, released, &case, &ours))?
+                }),
+                false => fault_beside_client(S::DIFFERENCES, &case, &theirs, &ours)
+                    .or_else(|| fault_beside_release(is_store, &theirs, &ours, old.as_ref()?)),
+            };
+            ambiguous += u64::from(is_store && ours.output.contains(TWO_MEANINGS));
             faults.extend(fault.map(|fault| {
                 format!("seed {seed}, {line}: {fault}\n{case:?}\n{theirs:?}\n{ours:?}\n{old:?}\n")
             }));
         }
     }
-    println!("{} of {count}: {connected} connected, {refused} lacked protection", S::CLIENT);
+    println!(
+        "{} of {count}: {connected} connected, {refused} lacked protection, {ambiguous} had two meanings",
+        S::CLIENT
+    );
     assert!(faults.is_empty(), "{} faults:\n{}", faults.len(), faults.join("\n"));
     assert!(count < 40 || connected > 0 && refused > 0, "the addresses test too little");
+}
+
+/// Returns a case for each address that a store's refusal advises, as a user would follow it.
+pub(super) fn advised(case: &Case, refusal: &Outcome) -> Vec<Case> {
+    let Some((_, advice)) = refusal.output.split_once(TWO_MEANINGS) else { return Vec::new() };
+    let mut variables = case.variables.clone();
+    variables.retain(|(name, _)| !advice.contains(&format!("unset {name},")));
+
+    let addresses = advice.split('\'').filter(|part| part.contains("://"));
+    let with_password = |address: &str| match advice.contains("add your password") {
+        true if address.contains('@') => {
+            address.replacen('@', &format!(":{}@", escaped(PASSWORD)), 1)
+        }
+        true => format!("{address}&password={}", escaped(PASSWORD)),
+        false => address.into(),
+    };
+    let follow = |address| Case {
+        address: with_password(address),
+        variables: variables.clone(),
+        ..case.clone()
+    };
+    addresses.map(follow).collect()
+}
+
+fn fault_in_refusal(case: &Case, refusal: &Outcome) -> Option<&'static str> {
+    let asked = format!("{} {:?}", case.address, case.variables);
+    if refusal.output.contains(SECRET) {
+        Some("shows the password")
+    } else if !AMBIGUOUS.iter().any(|part| asked.contains(part)) {
+        Some("refuses a plain address")
+    } else {
+        None
+    }
+}
+
+/// Follows the advice of a store's refusal. If the release can use the refused address, both must
+/// then share a sequence.
+pub(super) fn fault_in_advice<S: Servers>(
+    servers: &S,
+    machine: &Machine,
+    released: Option<&Machine>,
+    case: &Case,
+    refusal: &Outcome,
+) -> Option<&'static str> {
+    let Some(plain) = advised(case, refusal).into_iter().next() else {
+        return Some("advises no address");
+    };
+    if servers.idgen(machine, S::COMMANDS[0], &plain).output.contains(TWO_MEANINGS) {
+        return Some("advises an address with two meanings");
+    }
+
+    let released = released?;
+    servers.idgen(released, S::COMMANDS[0], case).login?;
+    // An earlier case may have created the sequence.
+    servers.idgen(released, "sequence create shared --first 1 --store", case);
+
+    let numbers = [(released, case), (machine, &plain), (released, case)].map(|(machine, case)| {
+        let output = servers.idgen(machine, "sequence next shared --store", case).output;
+        output.lines().next().and_then(|number| number.parse::<u64>().ok())
+    });
+    match numbers {
+        [Some(first), Some(second), Some(third)] if [first + 1, first + 2] == [second, third] => {
+            None
+        }
+        _ => Some("advises another store than the release's"),
+    }
 }
 
 fn fault_beside_client(
@@ -210,10 +286,7 @@ fn fault_beside_client(
     match (&theirs.login, &ours.login) {
         _ if ours.output.contains(SECRET) => Some("shows the password"),
         (_, Some(ours)) if is_too_weak(ours) => Some("connects in plain text"),
-        // The other server may have what the client's lacks.
-        _ if ours.output.contains(&format!("{ELSEWHERE} server")) => None,
         (None, Some(_)) if theirs.lacks_protection() => Some("connects without the protection"),
-        _ if ours.output.contains(ELSEWHERE) => None,
         (Some(theirs), Some(ours)) if !theirs.is_beside(ours) => Some("leads elsewhere, silently"),
         (Some(theirs), Some(ours)) if theirs.is_encrypted && !ours.is_encrypted => {
             Some("does not encrypt")
@@ -237,15 +310,9 @@ fn fault_beside_release(
     };
     // Releases differ in the schema, and then the store warns of its second set of tables.
     let is_other_schema = login.place == old.place && ours.output.contains("the two sets");
-    // A migration follows the app's own client, unless that cannot read the address. If the name of
-    // the database has a `#` or a `+`, it keeps the release's database, and says so.
-    let keeps_database = ours.output.contains(&format!("{ELSEWHERE} database"));
-    let expected = |client: &Login| match [client, old].map(|it| it.place.split_once(DATABASE)) {
-        [Some((rest, _)), Some((_, name))] if keeps_database => format!("{rest}{DATABASE}{name}"),
-        _ => client.place.clone(),
-    };
+    // A migration follows the app's own client, unless that cannot read the address.
     let follows_client =
-        !is_store && theirs.login.as_ref().is_none_or(|it| expected(it) == login.place);
+        !is_store && theirs.login.as_ref().is_none_or(|client| client.place == login.place);
     let is_right = login.is_beside(old) || is_other_schema || follows_client;
     (!is_right).then_some("leads elsewhere than the release")
 }

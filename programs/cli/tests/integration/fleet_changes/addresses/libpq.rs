@@ -49,7 +49,7 @@ enum Expected {
 
 use Expected::{Encrypts, Fails, Reaches};
 
-fn filled(pair: &Pair, text: &str) -> String {
+pub(super) fn filled(pair: &Pair, text: &str) -> String {
     text.replace("VERIFIED", "SECURE?sslmode=verify-full&sslrootcert=FOLDER/ca.pem")
         .replace("SECURE", "postgres://localhost:TLS_PORT/shop")
         .replace("PLAIN", &format!("postgres://localhost:{}/shop", pair.ports[0]))
@@ -82,4 +82,6 @@ fn each_address_has_its_result() {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+
+    super::variables::check_each(&pair, None);
 }

@@ -181,9 +181,6 @@ impl Servers for Pair {
         // Of two demands, idgen takes the stricter, and psql the later.
         Difference { asked: "requiressl", error: "TLS" },
         Difference { asked: "requiressl", error: "certificate" },
-        // A store stays on its socket, although psql follows `hostaddr`.
-        Difference { asked: "hostaddr", error: "no effect on a socket" },
-        Difference { asked: "PGHOSTADDR", error: "no effect on a socket" },
         // psql takes a mode behind a wrong separator for a part of another value.
         Difference { asked: "", error: "write & before the option" },
     ];

@@ -53,6 +53,8 @@ step_proxies() {
     need_debian openssl openssl
     need_debian util-linux unshare
     need_debian mount mount
+    need_debian e2fsprogs /usr/sbin/mkfs.ext4
+    need_debian faketime faketime
     PATH=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1):$PATH:/usr/sbin
     tests programs/cli --ignored --test-threads 3 store_access:: --skip eighty --skip oracles_mysql --skip kubernetes
     # Eighty processes could make the requests of other tests time out.

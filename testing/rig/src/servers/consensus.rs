@@ -40,7 +40,8 @@ impl Etcd {
 pub struct ZooKeeper {
     /// The process.
     pub daemon: Daemon,
-    _folder: TempDir,
+    /// It holds the transaction log, in the folder `version-2`.
+    pub folder: TempDir,
     /// The port for clients.
     pub port: u16,
 }
@@ -59,6 +60,6 @@ impl ZooKeeper {
         command.current_dir(&folder).args(["-Xmx256m", "-XX:TieredStopAtLevel=1"]);
         command.args(["-cp", "/usr/share/java/zookeeper.jar:/usr/share/java/*"]);
         command.args(["org.apache.zookeeper.server.ZooKeeperServerMain", "./zoo.cfg"]);
-        Self { daemon: Daemon::start(command, port), _folder: folder, port }
+        Self { daemon: Daemon::start(command, port), folder, port }
     }
 }

@@ -1,12 +1,16 @@
-//! What lies between idgen and its store: proxies, host names, distance, and the app's own use of the
-//! database. Each test starts its own servers.
+//! What lies between idgen and its store: proxies, host names, certificates, disks, distance, and
+//! the app's own use of the database. Each test starts its own servers.
 
+mod busy_addresses;
 mod copies;
+mod disks;
 mod names;
 mod neighbours;
 mod proxies;
 mod reserves;
+mod rotation;
 mod split_reads;
+mod zookeeper_versions;
 
 use crate::fleet_changes::machine::Replica;
 

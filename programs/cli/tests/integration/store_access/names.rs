@@ -18,12 +18,12 @@ use idgen_rig::{
 use crate::fleet_changes::machine::{Machine, Replica};
 use crate::program::Run;
 
-const NAME: &str = "store.test";
+pub(super) const NAME: &str = "store.test";
 
 /// The resolver sorts addresses by their common prefix with the source, 127.0.0.1. So the live
 /// address comes last only if it is farther from that than the dead one.
-const DEAD_HOST: &str = "127.0.0.1";
-const LIVE_HOST: &str = "127.64.0.1";
+pub(super) const DEAD_HOST: &str = "127.0.0.1";
+pub(super) const LIVE_HOST: &str = "127.64.0.1";
 
 /// Starts a server of this kind, and returns it with its address. Returns `None` for a file, and for
 /// Kubernetes, which has a test of its own.

@@ -39,6 +39,7 @@ HARMLESS: dict[str, str] = {
     "unset it to serve without a token": "a token guards no record",
     "without a backup, create it empty": "restoring the table is advised first, and the migration then starts over",
     "is not a whole number of milliseconds": "no id can have this epoch",
+    "unset {}, ": "the plain address that follows names the store that the variable has led to",
 }
 
 SOURCE = re.compile(r"\.(rs|go|py|java|ts)$|/alerts\.yml$")

@@ -220,7 +220,7 @@ fn every_command_reads_the_addresses_of_mariadb() {
 #[test]
 #[ignore = "needs MySQL: scripts/test mysql"]
 fn the_usual_collation_of_oracles_mysql_works() {
-    let server = MySql::oracles(&[]);
+    let server = MySql::oracles(&["--log-bin-trust-function-creators=1"]);
     let machine = Machine::new();
     let shop = server.empty_database("shop");
     server.execute(

@@ -34,9 +34,10 @@ pub(super) fn target(reader: &Reader<'_>, escapes: Escapes) -> Result<Target, St
     let addresses = values.list(Effect::HostAddress, String::new());
     let ports = values.list(Effect::Port, decoded(&ports.join(",")));
     let count = hosts.len().max(addresses.len()).max(1);
-    if ![0, 1, count].contains(&ports.len())
-        || [&hosts, &addresses].iter().any(|list| ![0, count].contains(&list.len()))
-    {
+    if [&hosts, &addresses].iter().any(|list| ![0, count].contains(&list.len())) {
+        return Err("hostaddr or PGHOSTADDR must list one IP address for each host".into());
+    }
+    if ![0, 1, count].contains(&ports.len()) {
         return Err("the lists of hosts and ports differ in length; give each host its port".into());
     }
 

@@ -306,7 +306,10 @@ fn fault_beside_release(
 ) -> Option<&'static str> {
     let old = old.login.as_ref()?;
     let Some(login) = &ours.login else {
-        return (!ours.lacks_protection()).then_some("fails where the release connects");
+        // As psql does, a migration refuses one `hostaddr` for several hosts.
+        let follows_client = !is_store && theirs.output.contains("hostaddr values");
+        let is_right = ours.lacks_protection() || follows_client;
+        return (!is_right).then_some("fails where the release connects");
     };
     // Releases differ in the schema, and then the store warns of its second set of tables.
     let is_other_schema = login.place == old.place && ours.output.contains("the two sets");

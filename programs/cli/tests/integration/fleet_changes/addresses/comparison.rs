@@ -306,8 +306,9 @@ fn fault_beside_release(
 ) -> Option<&'static str> {
     let old = old.login.as_ref()?;
     let Some(login) = &ours.login else {
-        // As psql does, a migration refuses one `hostaddr` for several hosts.
-        let follows_client = !is_store && theirs.output.contains("hostaddr values");
+        // As psql does, a migration refuses lists of hosts, addresses and ports that do not match.
+        let has_uneven_lists = ours.output.contains("each host");
+        let follows_client = !is_store && theirs.login.is_none() && has_uneven_lists;
         let is_right = ours.lacks_protection() || follows_client;
         return (!is_right).then_some("fails where the release connects");
     };

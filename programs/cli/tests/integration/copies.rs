@@ -142,6 +142,6 @@ fn a_platform_for_replicas_is_refused() {
     ] {
         let mut command = program::process();
         command.env_remove("IDGEN_STORE").env(variable, "1").arg("generate");
-        assert_refused(&command.run(), "so other copies may generate the same ids");
+        assert_refused(&command.run(), &format!("{variable} shows"));
     }
 }

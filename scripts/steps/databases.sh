@@ -48,7 +48,7 @@ beyond_the_sample=(
 )
 
 # The sample also leaves out these tests of the command. `cargo test` runs those that work on SQLite.
-commands_beyond_the_sample=(migrate::{second_attempt,text_references,unlinked}::)
+commands_beyond_the_sample=(migrate::{doubts,second_attempt,text_references,unlinked}::)
 
 # migration_tests ARGUMENT...: runs eight tests at a time. Each has its own database, and mostly waits for
 # the server. The tests on SQLite need no server, so the step `test` runs all but the slow ones.

@@ -40,7 +40,7 @@ step_cost() {
         CREATE INDEX ON c (p_id); INSERT INTO p (n) SELECT generate_series(1, 20000)'
     psql -qd "$IDGEN_TEST_POSTGRES" -c "CREATE DATABASE swapped_$$ TEMPLATE plain_$$"
     for table in pgbench_accounts p; do
-        run "$idgen" migrate start "$table" --to snowflake --accept unlinked --database "$swapped" >/dev/null
+        run "$idgen" migrate start "$table" --to snowflake --accept unlinked --accept column-order --accept shared-ids --database "$swapped" >/dev/null
         run "$idgen" migrate advance "$table" --to swapped --accept shadow --database "$swapped" >/dev/null
     done
     psql -qd "$plain" -c 'VACUUM FULL ANALYZE'

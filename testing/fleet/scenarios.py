@@ -173,7 +173,7 @@ class Migration(Scenario):
         return ()
 
     def play(self) -> object:
-        self.migrate("start", "--to", self.target, *self.start_flags())
+        self.migrate("start", "--to", self.target, "--accept", "column-order", *self.start_flags())
         with self.writing():
             self.migrate("advance", "--to", self.turn, "--chunk-rows", "10", *ACCEPTED)
             self.migrate("rollback", "--to", "planned", "--yes")

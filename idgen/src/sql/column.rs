@@ -19,6 +19,8 @@ pub(super) struct ColumnDefault<'a> {
     pub(super) samples: &'a str,
     /// The SQL arithmetic of the scheme's predecessor, or nothing.
     pub(super) predecessor: &'a str,
+    /// A block that fails if another table could get the same ids, or nothing.
+    pub(super) shared_ids_check: &'a str,
 }
 
 impl ColumnDefault<'_> {
@@ -50,7 +52,7 @@ impl ColumnDefault<'_> {
             let values = [&values[..], &[("node", node.to_string())]].concat();
             fill(include_str!("node_in_use.sql"), &values)
         });
-        values.push(("node_check", node_check.unwrap_or_default()));
+        values.push(("node_check", node_check.unwrap_or_default() + self.shared_ids_check));
         Ok(fill(include_str!("column.sql"), &values))
     }
 }

@@ -12,11 +12,12 @@
             AND p.proname ~ '^idgen_[a-z0-9_]+_{{node}}$'
             AND p.oid IS DISTINCT FROM pg_catalog.to_regprocedure({{signature_literal}});
 
+        -- From format 2 on, a stored plan is wrapped in another object.
         BEGIN
             IF other IS NULL AND pg_catalog.to_regclass('idgen_migrate.state') IS NOT NULL THEN
                 SELECT pg_catalog.format('the running migration %s', running.name) INTO other
                 FROM idgen_migrate.state running,
-                    LATERAL (SELECT running.plan::json AS plan) parsed,
+                    LATERAL (SELECT coalesce(running.plan::json -> 'plan', running.plan::json) AS plan) parsed,
                     pg_catalog.pg_class c
                 JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
                 WHERE c.oid = target AND running.phase <> 'contracted'

@@ -11,7 +11,7 @@ use idgen_core::{Name, Scheme, Timebase};
 
 use super::column::ColumnDefault;
 use super::error::SqlError;
-use super::text::{delimiter, fill, identifier, literal, unquoted};
+use super::text::{delimiter, fill, identifier, literal, table_name, unquoted};
 
 /// The script. Names in double braces are replaced by values.
 const TEMPLATE: &str = include_str!("postgres.sql");
@@ -84,6 +84,7 @@ pub struct Postgres {
     max_wait: Duration,
     clock: String,
     spread: bool,
+    allows_shared_ids: bool,
     predecessor: Option<Scheme>,
 }
 
@@ -101,6 +102,7 @@ impl Postgres {
             max_wait: DEFAULT_MAX_WAIT,
             clock: "pg_catalog.clock_timestamp()".into(),
             spread: false,
+            allows_shared_ids: false,
             predecessor: None,
         }
     }
@@ -145,6 +147,13 @@ impl Postgres {
         self
     }
 
+    /// Declares that ids need only be unique within each table, as serial keys are. Otherwise the script
+    /// fails if a migration or another function uses the same node id, layout and epoch for another table.
+    pub fn allow_shared_ids(mut self, allowed: bool) -> Self {
+        self.allows_shared_ids = allowed;
+        self
+    }
+
     /// Declares that the scheme was planned as the successor of `predecessor`. The script then does
     /// not warn if the column's old default uses that layout.
     pub fn successor_of(mut self, predecessor: Scheme) -> Self {
@@ -174,7 +183,11 @@ impl Postgres {
     /// invalid.
     pub fn script(&self) -> Result<String, SqlError> {
         let mut values = self.values()?;
-        let check = fill(REPLACEMENT_TEMPLATE, &values);
+        let shared_ids_check = self.shared_ids_check(&values)?;
+        let mut check = fill(REPLACEMENT_TEMPLATE, &values);
+        if self.column.is_none() {
+            check += &shared_ids_check;
+        }
         values.push(("replacement_check", check.trim_end().into()));
         let script = fill(TEMPLATE, &values);
 
@@ -187,10 +200,32 @@ impl Postgres {
             cast_back: "bigint",
             samples: &fill(SAMPLES_TEMPLATE, &values),
             predecessor: &self.predecessor_arithmetic().unwrap_or_default(),
+            shared_ids_check: &shared_ids_check,
         };
         let has_node = self.scheme.layout.node_bits() > 0;
         let statement = default.statement(table, column, has_node.then_some(self.node))?;
         Ok(format!("{script}\n{}\n{statement}", fill(include_str!("lastval.sql"), &values)))
+    }
+
+    /// Returns the block that fails if another table could get this function's ids. It is empty if the
+    /// caller allows that.
+    fn shared_ids_check(&self, values: &[(&'static str, String)]) -> Result<String, SqlError> {
+        let Scheme { layout, timebase, .. } = self.scheme;
+        if self.allows_shared_ids || layout.node_bits() == 0 {
+            return Ok(String::new());
+        }
+
+        let own_table = match &self.column {
+            Some((table, _)) => literal(&table_name(table)?),
+            None => "NULL".into(),
+        };
+        let further = [
+            ("node", self.node.to_string()),
+            ("own_table_literal", own_table),
+            ("tick_nanos", timebase.map_or(0, |base| base.tick_nanos()).to_string()),
+            ("sequence_bits", layout.sequence_bits().to_string()),
+        ];
+        Ok(fill(include_str!("shared_ids.sql"), &[values, &further].concat()))
     }
 
     /// The values for the templates, by the names of their placeholders.

@@ -43,6 +43,7 @@ pub fn postgres_uuid_v7(
         cast_back: "text::uuid",
         samples: &format!("SELECT {EXPRESSION} AS id, false AS is_future"),
         predecessor: "",
+        shared_ids_check: "",
     };
     Ok(format!("{script}\n{}", default.statement(table, &unquoted(column.into()), None)?))
 }

@@ -16,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import django
 from django.db import connection
-from project import install, migrate_json, run_next_version
+from project import ANSWERS, install, migrate_json, run_next_version
 
 IDGEN, ADDRESS, *WIDENS = sys.argv[1:]
 
@@ -55,7 +55,7 @@ def widen(queries):
     from people.models import User
 
     User.objects.bulk_create(User(username=f"old {number}") for number in range(10_000))
-    plan = migrate_json("start", "users", "--to", "bigint", "--reference=history.user_id", "--accept=orm")
+    plan = migrate_json("start", "users", "--to", "bigint", "--reference=history.user_id", "--accept=orm", *ANSWERS)
     shared = [query for query in queries if query.__name__ not in NEED_ONE_CLIENT]
     with ThreadPoolExecutor(1 + CLIENTS) as threads:
         for phase in (leg["phase"] for leg in plan["course"]):
@@ -94,7 +94,8 @@ def main():
         widen(QUERIES)
         return
     columns = ("notes.object_id", "django_admin_log.object_id", "history.user_id")
-    plan = migrate_json("start", "users", "--to", "snowflake", *(f"--keep-old-ids={column}" for column in columns))
+    declared = [f"--keep-old-ids={column}" for column in columns]
+    plan = migrate_json("start", "users", "--to", "snowflake", *declared, *ANSWERS)
     assert plan["plan"]["order"]["time"]["column"]["name"] == "date_joined"
     expected = set()
     for phase in (leg["phase"] for leg in plan["course"]):

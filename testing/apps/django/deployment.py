@@ -17,7 +17,7 @@ from typing import Any
 import manual
 from django.apps import apps
 from django.db import IntegrityError, connection
-from project import install, migrate, migrate_json, run_next_version
+from project import ANSWERS, install, migrate, migrate_json, run_next_version
 
 IDGEN, ADDRESS, SCHEME = sys.argv[1:]
 HAS_VIEWS = ADDRESS.startswith("postgres")
@@ -163,7 +163,7 @@ def start(*flags: str) -> None:
         # The next version's model makes this column a BigIntegerField.
         declared += [f"--reference=tags.{of_users}", "--accept=orm"]
 
-    findings = str(migrate_json("start", "users", "--to", SCHEME, *declared, *flags)["plan"]["findings"])
+    findings = str(migrate_json("start", "users", "--to", SCHEME, *declared, *flags, *ANSWERS)["plan"]["findings"])
     assert findings.count("idgen migrate repair") == len(TEXT_TABLES)
     assert ("BigIntegerField" in findings) == (HAS_TAGS and connection.vendor != "sqlite"), findings
 

@@ -97,5 +97,9 @@ def migrate(*arguments: str, status: int = 0) -> subprocess.CompletedProcess[str
     return done
 
 
+# Django names its columns, and the app renumbers no rows.
+ANSWERS = ("--accept=column-order", "--accept=deferred-key", "--accept=rowid")
+
+
 def migrate_json(*arguments: str) -> Any:
     return json.loads(migrate(*arguments, "--json").stdout)

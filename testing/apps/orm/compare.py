@@ -108,7 +108,7 @@ def check(case, target, is_partitioned=False):
     before = constraints(address)
 
     commands = [
-        f"start users --to {target}",
+        f"start users --to {target} --accept column-order --accept deferred-key",
         "advance users --to contracted --yes --quiet 0s --accept shadow --accept key-default",
         *([] if target == "bigint" else ["rename users --yes"]),
     ]

@@ -171,7 +171,7 @@ def main():
             run(IDGEN, "migrate", *arguments)
             let_clients_work()
 
-        migrate("start", "users", "--to", app.target, "--key-order")
+        migrate("start", "users", "--to", app.target, "--key-order", "--accept", "column-order")
         migrate("advance", "users", "--to", "verified")
         migrate("views", "users")
         role = f"{NAME}_next"

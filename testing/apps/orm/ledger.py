@@ -28,6 +28,8 @@ ON_POSTGRES = SERVER.scheme != "mysql"
 IS_RAILS = FOLDER.name == "rails"
 # The models of the Rails app pin their keys, which the operator has to confirm.
 PINNED_KEYS = ["--accept", "orm"] if IS_RAILS else []
+# An ORM names its columns, and looks ids up only in their own tables.
+ANSWERS = ["--accept", "column-order", "--accept", "shared-ids", *PINNED_KEYS]
 NAME = f"idgen_{FOLDER.name}_{os.getpid()}"
 OWNER = NAME if ON_POSTGRES else str(SERVER.username)
 TEAMS = ["team-1", "team-2", "team-3"]
@@ -201,7 +203,7 @@ def create_tables() -> None:
 def with_views(stack: ExitStack, load: Load, old: App) -> App:
     tables = ["users", "teams"]
     for table in tables:
-        load.migrate("start", table, "--to", "snowflake", "--key-order", *PINNED_KEYS)
+        load.migrate("start", table, "--to", "snowflake", "--key-order", *ANSWERS)
         load.migrate("advance", table, "--to", "verified")
     sql(load.migrate("views", *tables, *([] if IS_RAILS else ["--all-tables"])), SERVER.geturl())
     new = App(stack, "next", f"{NAME}_next")
@@ -227,7 +229,7 @@ def with_views(stack: ExitStack, load: Load, old: App) -> App:
 
 
 def without_views(stack: ExitStack, load: Load, old: App) -> App:
-    load.migrate("start", "users", "--to", "snowflake", "--key-order", *PINNED_KEYS)
+    load.migrate("start", "users", "--to", "snowflake", "--key-order", *ANSWERS)
     load.migrate("advance", "users", "--to", "swapped", "--accept", "shadow")
     new = App(stack, "next", OWNER)
     # A process of the old version that starts now finds the new key in the catalog.
@@ -242,7 +244,7 @@ def without_views(stack: ExitStack, load: Load, old: App) -> App:
 def widen() -> None:
     # Rails made 32-bit keys before version 5.1.
     sql("ALTER TABLE users ALTER id TYPE integer")
-    assert "ignored_columns" in run(IDGEN, "migrate", "start", "users", "--to", "bigint")
+    assert "ignored_columns" in run(IDGEN, "migrate", "start", "users", "--to", "bigint", "--accept=column-order")
     run(IDGEN, "migrate", "advance", "users", "--to", "constrained")
     with ExitStack() as stack:
         client = Client(0, [App(stack, "old", OWNER)])

@@ -134,7 +134,7 @@ impl Site {
 impl Job {
     /// Returns the commands that prepare the job, and the one that is measured.
     fn commands(self, size: usize) -> (Vec<String>, &'static str) {
-        let start = "start users --to snowflake";
+        let start = "start users --to snowflake --accept column-order";
         let advance = "advance users --to verified";
         match self {
             Self::Plan => (Vec::new(), "plan users --to snowflake"),

@@ -37,7 +37,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
         survey(&mut session, &Wish::new("people", Target::of(&scheme)?), &SystemClock).await?;
     // A `duty` of 1 makes the worker run without pauses. On SQLite, the default is to sleep for
     // half of the time, so that the app can write too.
-    let options = Options { workers: 1, duty: Some(1.0), ..Options::default() };
+    let accepted = vec!["column-order".into()];
+    let options = Options { workers: 1, duty: Some(1.0), accepted, ..Options::default() };
     let mut migration = Migration::begin(&address, &plan, options).await?;
     let mut filling = Duration::ZERO;
     while migration.phase() < Phase::Backfilled {

@@ -151,8 +151,8 @@ table! {
     /// to `planned`.
     UNLINKED = "unlinked": [Gate, Finding];
 
-    /// Declarations of polymorphic columns that would replace the ids of other tables.
-    TYPES = "types": [Finding];
+    /// Declarations that would replace the ids of other tables.
+    TYPES = "types": [Gate, Finding];
 
     /// Stored programs that rely on the number of a table's columns, and fail once columns are
     /// added.
@@ -186,6 +186,15 @@ table! {
 
     /// The backfill could give other rows the ids of an attempt that was rolled back.
     REUSE = "reuse": [Gate, Finding, AskedOnce];
+
+    /// Something else generates ids with one of the migration's node ids, for another table.
+    SHARED_IDS = "shared-ids": [Gate, Finding, AskedOnce];
+
+    /// The id columns move to the end of their tables.
+    COLUMN_ORDER = "column-order": [Gate, Finding, AskedOnce];
+
+    /// On SQLite, a deferred foreign key acts at once on a changed old id, from the phase `swapped` on.
+    DEFERRED_KEY = "deferred-key": [Gate, Finding, AskedOnce];
 
     /// The app's framework would lose updates or miss rows, unless its models are changed.
     ORM = "orm": [Gate, Finding, AskedOnce];
@@ -249,6 +258,10 @@ impl Check {
         REUSE,
         ORM,
         SUBSCRIBERS,
+        TYPES,
+        SHARED_IDS,
+        COLUMN_ORDER,
+        DEFERRED_KEY,
     ];
 
     /// The names of the checks whose failure the operator may override with `--accept`, when a

@@ -316,6 +316,11 @@ impl Lanes {
         Ok(self.scheme.pack(Parts { tick, ..Parts::default() })?)
     }
 
+    /// How much an id grows from one tick to the next.
+    pub(crate) fn tick_weight(&self) -> Result<u128, TargetError> {
+        Ok(self.least_of(1)? - self.least_of(0)?)
+    }
+
     /// Returns the last tick that the layout can hold.
     pub(crate) fn last_tick(&self) -> u64 {
         u64::MAX.checked_shr(u64::BITS - self.scheme.layout.tick_bits()).unwrap_or(0)

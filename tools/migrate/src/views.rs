@@ -4,7 +4,9 @@
 //! Such a schema *shows* the new ids of certain migrations. Its `Contents` are its stored record of
 //! them, and a `Scope` adds the present state of all migrations.
 
-use crate::check::Check;
+use idgen_core::shell::quoted;
+
+use crate::check::{Check, VIEWS};
 use crate::engine::Step;
 use crate::engine::viewing::{Contents, Scope, Viewing};
 use crate::options::Options;
@@ -213,8 +215,10 @@ impl Views {
     /// app that still has the schema in its `search_path` then uses the tables themselves.
     ///
     /// # Errors
-    /// If idgen has made no such schema, the schema also holds objects of the app, or another
-    /// operator is at work.
+    /// - idgen has made no such schema, or it also holds objects of the app.
+    /// - After the last phase, the views show a column that is not renamed yet, and the options do not
+    ///   accept `views`.
+    /// - Another operator is at work.
     pub async fn remove(address: &str, schema: &str, options: Options) -> Result<Self, Error> {
         let mut session = Session::connect_for_long(address).await?;
         let viewing = viewing(&session, schema)?;
@@ -223,24 +227,39 @@ impl Views {
 
         let mut migrations = Vec::new();
         let mut warnings = Vec::new();
-        for MigrationState { plan, .. } in store::states(&mut session).await? {
-            if !contents.shows(&plan) {
+        let mut renames = Vec::new();
+        for state in store::states(&mut session).await? {
+            let plan = &state.plan;
+            if !contents.shows(plan) {
                 continue;
             }
             lock_migration(&mut session, &plan.name).await?;
 
             let catalog = session.sql().catalog(&mut session).await?;
-            let has_new_name = catalog.columns.iter().any(|(table, column)| {
-                catalog.tables[*table].is_same(plan.root()) && column.name == plan.key().new
-            });
-            if has_new_name {
+            let has_new_name = catalog.column(plan.root(), &plan.key().new).is_some();
+            let can_roll_back = state.phase < Phase::Contracted && !state.is_contracting();
+            if has_new_name && can_roll_back {
                 warnings.push(format!(
                     "{} is not renamed yet, so an app on the views would get old ids or errors \
-                     without them",
+                     without them; drop them only to roll back",
                     plan.name
                 ));
+            } else if has_new_name {
+                renames.push(format!("idgen migrate rename {}", quoted(&plan.name)));
             }
-            migrations.push(plan.name);
+            migrations.push(state.plan.name);
+        }
+
+        if renames.is_empty() {
+            renames = renames_after_forget(&mut session, &contents).await?;
+        }
+        if !renames.is_empty() {
+            let found = format!(
+                "the views show columns that are not renamed yet, so an app would fail without them: \
+                 first run `{}`; accept this only if every app uses the new column names",
+                renames.join("; ")
+            );
+            gate::enforce("dropping the views", &[Check::new(VIEWS, false, found)], &options)?;
         }
 
         let steps = viewing.remove(&mut session, schema, &contents).await?;
@@ -315,6 +334,29 @@ fn viewing(session: &Session, schema: &str) -> Result<&'static dyn Viewing, Erro
     let refused = "only PostgreSQL has views that follow a migration; on this database, let the \
         app's model name the new columns";
     session.sql().viewing().ok_or_else(|| Error::Schema(refused.into()))
+}
+
+/// Returns the statements that rename the columns which have replaced their old ones under a new name.
+/// Earlier releases could forget a migration at that point.
+async fn renames_after_forget(
+    session: &mut Session,
+    contents: &Contents,
+) -> Result<Vec<String>, Error> {
+    let sql = session.sql();
+    let catalog = sql.catalog(session).await?;
+
+    let mut statements = Vec::new();
+    for shown in &contents.tables {
+        let table = Table::new(Some(shown.schema.clone()), shown.name.clone());
+        for (new, old) in &shown.aliases {
+            if catalog.column(&table, new).is_some() && catalog.column(&table, old).is_none() {
+                let [new, old] = [new, old].map(|name| sql.quote(name));
+                statements
+                    .push(format!("ALTER TABLE {} RENAME {new} TO {old}", sql.name_of(&table)));
+            }
+        }
+    }
+    Ok(statements)
 }
 
 fn being_dropped_error() -> Error {

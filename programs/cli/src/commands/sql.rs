@@ -74,6 +74,10 @@ pub(crate) struct Arguments {
     /// Column of that table, of type BIGINT or UUID. The script fails if it cannot hold the ids
     #[arg(long, value_name = "NAME", requires = "table")]
     pub(crate) column: Option<String>,
+    /// Declare that ids need only be unique within each table, so that a migration or another function
+    /// may use the same node id for another table
+    #[arg(long, value_name = "CHECK", value_parser = ["shared-ids"], conflicts_with = "times")]
+    pub(crate) accept: Option<String>,
     /// How far ids may run ahead of the clock, such as 10ms
     #[arg(long, value_name = "DURATION", value_parser = idgen::config::parse_duration)]
     pub(crate) max_drift: Option<Duration>,
@@ -215,7 +219,7 @@ fn postgres(
     if let Some(succession) = succession {
         function = function.successor_of(succession.predecessor().scheme);
     }
-    let function = function.spread(settings.spread);
+    let function = function.spread(settings.spread).allow_shared_ids(arguments.accept.is_some());
     let script = function.script().map_err(|error| unsuitable(&error))?;
 
     if let Some(last) = ended_at(&scheme) {

@@ -130,7 +130,9 @@ async fn migrated_rows(address: &str) -> Vec<Vec<Value>> {
 fn assert_kills_do_not_change_the_result(databases: [&str; 2]) {
     for database in databases {
         block_on(fill(database));
-        migrate(database, &["start", "people", "--to", "snowflake"]).run().exits(0);
+        migrate(database, &["start", "people", "--to", "snowflake", "--accept", "column-order"])
+            .run()
+            .exits(0);
     }
     let [disturbed, undisturbed] = databases;
     Ended::wait_for(advance(undisturbed)).exits(0);

@@ -10,7 +10,7 @@ use crate::migrate::database::{Database, on_server};
 use crate::program;
 
 const SHOP: &str = "CREATE TABLE p (id SERIAL PRIMARY KEY); \
-    CREATE TABLE o (id INT PRIMARY KEY, p_id INT NOT NULL REFERENCES p); \
+    CREATE TABLE o (id SERIAL PRIMARY KEY, p_id INT NOT NULL REFERENCES p); \
     INSERT INTO p SELECT generate_series(1, 3000); INSERT INTO o SELECT id, id FROM p";
 
 /// A Pgpool-II whose standby has the shop, and no later change.
@@ -34,7 +34,7 @@ impl Cluster {
 
     fn assert_migrates(&self) {
         for command in [
-            "start p --to snowflake",
+            "start p --to snowflake --accept column-order",
             "advance p --to swapped --accept shadow --max-lag 1h",
             "rollback p --to planned --yes",
             "advance p --to contracted --yes --quiet 0s --accept shadow --max-lag 1h",
@@ -70,7 +70,7 @@ fn pgpool_gives_the_result_of_a_direct_connection() {
 fn pgpool_caches_no_phase() {
     let cluster = Cluster::start("memory_cache_enabled = on");
     let direct = at(&cluster.primary.address());
-    direct.output("start p --to snowflake", 0);
+    direct.output("start p --to snowflake --accept column-order", 0);
     cluster.pooled.assert_output("status", 0, &["p planned"]);
 
     direct.output("advance p", 0);
@@ -83,7 +83,11 @@ fn pgpool_is_refused_if_it_ignores_our_comment() {
     let for_each_statement = "statement_level_load_balance = on\nbackend_weight0 = 1";
     for settings in ["", for_each_statement] {
         let cluster = Cluster::start(&format!("allow_sql_comments = on\n{settings}"));
-        cluster.pooled.assert_output("start p --to snowflake", 1, &["reads to a standby"]);
+        cluster.pooled.assert_output(
+            "start p --to snowflake --accept column-order",
+            1,
+            &["reads to a standby"],
+        );
         assert_eq!(cluster.primary.query("SELECT to_regnamespace('idgen_migrate') IS NULL"), "t");
 
         // A session that reaches only the standby is consistent.
@@ -96,7 +100,7 @@ fn pgpool_is_refused_if_it_ignores_our_comment() {
 fn a_long_statement_is_not_lost_behind_pgpool() {
     let cluster = Cluster::start("");
     let direct = at(&cluster.primary.address());
-    direct.output("start p --to snowflake", 0);
+    direct.output("start p --to snowflake --accept column-order", 0);
     direct.run(
         "CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(25); RETURN NEW; END'; \
          CREATE TRIGGER slow BEFORE UPDATE ON idgen_migrate.state FOR EACH ROW EXECUTE FUNCTION slow()",
@@ -109,7 +113,7 @@ fn a_long_statement_is_not_lost_behind_pgpool() {
 fn a_half_open_connection_ends_the_command(variable: &str, options: &str, remedy: &str) {
     let database = on_server(variable);
     database.run("CREATE TABLE p (id INT PRIMARY KEY)");
-    database.output("start p --to snowflake", 0);
+    database.output("start p --to snowflake --accept column-order", 0);
 
     // The server never gets this statement, and so stays idle in its transaction.
     let proxy = Proxy::in_front_of(&database.address);

@@ -76,7 +76,9 @@ async fn main() -> Result<(), Box<dyn Error>> {
 
     let wish = Wish::new("customers", Target::of(&Scheme::of::<server::Snowflake>())?);
     let plan = survey(&mut session, &wish, &SystemClock).await?;
-    let options = Options { quiet: Duration::from_secs(1), ..Options::default() };
+    // On PostgreSQL, the ids move to the end of their tables. The shop's statements name their columns.
+    let accepted = vec!["column-order".into()];
+    let options = Options { quiet: Duration::from_secs(1), accepted, ..Options::default() };
     let mut migration = Migration::begin(&address, &plan, options).await?;
     let mut patience = 100;
     while migration.phase() < Phase::Contracted {

@@ -209,10 +209,10 @@ pub(crate) fn changes_order(plan: &Plan, changed: impl Fn(&str) -> String) -> St
 ///
 /// The backfill chose the row's new id from the earlier values, so the id may look out of order.
 /// The verification skips its order check for the rows in `edited`. `begin` is the engine's way to
-/// start the statement, such as `INSERT IGNORE INTO`.
-pub(crate) fn record_edited(sql: &dyn Dialect, plan: &Plan, begin: &str) -> String {
+/// start the statement, such as `INSERT IGNORE INTO`. `row` is the name of the row, such as `OLD`.
+pub(crate) fn record_edited(sql: &dyn Dialect, plan: &Plan, begin: &str, row: &str) -> String {
     let new = sql.new_column(&plan.target, &plan.key().new);
-    let id = sql.read(&format!("OLD.{}", sql.quote(&new.name)), new.kind);
+    let id = sql.read(&format!("{row}.{}", sql.quote(&new.name)), new.kind);
     let table = sql.own_name("edited");
     let name = sql.literal(&plan.name);
     format!("{begin} {table} (name, id) SELECT {name}, {id}")

@@ -52,6 +52,17 @@ pub(crate) trait Dialect: Reader + Numbers + Repairing + Sync {
         self.storage_classes().is_none()
     }
 
+    /// Whether each new column of a table is added next to its old column, and not at the end.
+    fn adds_columns_in_place(&self, _plan: &Plan, _table: usize) -> bool {
+        false
+    }
+
+    /// Returns a query for the functions of `idgen sql` that have the layout and the epoch of `lanes`,
+    /// and one of these node ids.
+    fn id_functions(&self, _lanes: &Lanes, _nodes: [u64; 2]) -> Option<String> {
+        None
+    }
+
     /// Returns a query for the GRANTs that the migrated table's owner lacks to dump its database.
     /// Each row is a [`DumpGrant`].
     fn grants_for_dump(&self, _plan: &Plan) -> Option<String> {

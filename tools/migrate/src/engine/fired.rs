@@ -2,6 +2,8 @@
 
 use serde::Deserialize;
 
+use super::dialect;
+use super::tokens::{Syntax, tokens_of};
 use crate::schema::Plan;
 
 /// One of the app's triggers or rules that fires on updates of a table.
@@ -15,8 +17,10 @@ pub(super) struct Fired {
     pub(super) columns: Vec<String>,
     /// Whether the trigger fires for each row. Otherwise it fires for each statement.
     pub(super) each_row: bool,
-    /// Whether the trigger has a WHEN clause. Only the operator can tell what it lets through.
-    pub(super) has_condition: bool,
+    /// The condition of the trigger's WHEN clause.
+    pub(super) condition: Option<String>,
+    /// Further advice for the operator.
+    pub(super) remark: Option<String>,
 }
 
 /// A trigger that the backfill would fire.
@@ -33,8 +37,42 @@ impl Fired {
         let is_new = |column: &String| {
             plan.carriers_of(self.table).any(|carrier| carrier.new.eq_ignore_ascii_case(column))
         };
-        self.columns.is_empty() || self.columns.iter().any(is_new)
+        let is_listed = self.columns.is_empty() || self.columns.iter().any(is_new);
+
+        let syntax = dialect(plan.engine).facts().syntax;
+        let watched = self.condition.as_ref().and_then(|sql| columns_that_must_change(syntax, sql));
+        is_listed && watched.is_none_or(|columns| columns.iter().any(is_new))
     }
+}
+
+/// If a condition only tests whether columns have changed, as `OLD.a <> NEW.a OR OLD.b IS DISTINCT FROM
+/// NEW.b` does, returns the names in it. It is then false for an update that changes none of them.
+fn columns_that_must_change(syntax: Syntax, condition: &str) -> Option<Vec<String>> {
+    let mut words = Vec::new();
+    for token in tokens_of(syntax, condition) {
+        if !token.is_any(&["(", ")"]) {
+            words.push(token.name().unwrap_or(token.text.into()).to_lowercase());
+        }
+    }
+
+    let mut columns = Vec::new();
+    for test in words.split(|word| word == "or" || word == "and") {
+        // PostgreSQL prints casts to text around a comparison of strings.
+        let test = test.concat().replace("::text", "");
+        let (left, right) = ["isdistinctfrom", "isnot", "<>", "!="]
+            .iter()
+            .find_map(|sign| test.split_once(sign))?;
+
+        let column = match (left.split_once('.')?, right.split_once('.')?) {
+            (("old", one), ("new", other)) | (("new", one), ("old", other)) if one == other => one,
+            _ => return None,
+        };
+        if !column.chars().all(|character| character.is_alphanumeric() || character == '_') {
+            return None;
+        }
+        columns.push(column.to_owned());
+    }
+    Some(columns)
 }
 
 /// Returns a message for each of the app's triggers that the backfill would fire.
@@ -53,11 +91,12 @@ pub(super) fn findings(plan: &Plan, found: &[Fired], how: &str, also: &str) -> V
         // gates look it up in the plan to see whether the trigger was accepted.
         let trigger = format!("{what} of {table}");
 
-        if fired.has_condition {
+        let remark = fired.remark.as_ref().map(|remark| format!("; {remark}")).unwrap_or_default();
+        if fired.condition.is_some() {
             let what = format!(
                 "{trigger} has a WHEN clause, which decides whether it fires for {each} that the \
                  backfill fills{also}: if the clause is false when only new columns change, pass \
-                 --accept on-update; otherwise limit the trigger with UPDATE OF"
+                 --accept on-update; otherwise limit the trigger with UPDATE OF{remark}"
             );
             return Firing { trigger, what };
         }
@@ -65,9 +104,32 @@ pub(super) fn findings(plan: &Plan, found: &[Fired], how: &str, also: &str) -> V
         let what = format!(
             "{trigger} fires for {each} that the backfill fills{also}, as if the app had made \
              the update: limit it to the app's columns ({how}), or drop it until the backfill is \
-             done"
+             done{remark}"
         );
         Firing { trigger, what }
     });
     findings.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_tests_for_a_change_limit_a_trigger() {
+        let columns =
+            |sql| columns_that_must_change(Syntax::POSTGRES, sql).map(|names| names.join(" "));
+        let limited = "(((old.a)::text IS DISTINCT FROM (new.a)::text) OR (NEW.b <> OLD.b))";
+        assert_eq!(columns(limited).as_deref(), Some("a b"));
+
+        for other in [
+            "old.* IS DISTINCT FROM new.*",
+            "old.a IS NOT DISTINCT FROM new.a",
+            "NOT (old.a <> new.a)",
+            "old.a <> new.b",
+            "old.a <> new.a OR new.b > 0",
+        ] {
+            assert_eq!(columns(other), None, "{other}");
+        }
+    }
 }

@@ -8,8 +8,11 @@ use crate::check::{COLUMNS, Check, DEPENDENTS, LOST, MISSING, READERS, UNLINKED}
 use crate::engine::{self, OUTDATED, SAFEGUARD, Side, UNREAD, dialect};
 use crate::schema::{self, Plan, reworded};
 use crate::session::Session;
-use crate::survey::{self, Likelihood};
+use crate::survey::{self, Reach};
 use crate::{Error, plural};
+
+// Parsed text: part of the `lost` finding that releases before 0.3.0 stored for a unique index.
+const NO_LONGER_UNIQUE: &str = "would no longer be kept unique";
 
 /// Looks for objects that depend on the old columns. Returns one check for each of three kinds:
 ///
@@ -42,6 +45,13 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
         .iter()
         .filter(|(kind, what)| kind == OUTDATED && !plan.has_blocking_finding(LOST, what));
     checks.extend(outdated.map(|(_, what)| Check::new(LOST, false, reworded(what))));
+
+    let catalog = dialect(plan.engine).catalog(session).await?;
+    let unreplaced = survey::unreplaced_indexes(session, &catalog, plan).await?;
+    if !unreplaced.is_empty() {
+        checks.retain(|check| check.name != LOST || !check.open);
+    }
+    checks.extend(unreplaced.into_iter().map(|what| Check::new(LOST, false, what)));
     checks.extend(unmovable_foreign_keys(session, plan).await?);
     Ok(checks)
 }
@@ -50,6 +60,8 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
 /// accepted with the plan: the objects that will be dropped with the old columns.
 fn accepted_losses(plan: &Plan) -> String {
     let lost = plan.findings.iter().filter(|finding| finding.name == LOST);
+    // A unique index has a check of its own, even if an earlier release had it accepted at the start.
+    let lost = lost.filter(|finding| !finding.what.contains(NO_LONGER_UNIQUE));
     let lost: Vec<_> = lost.map(ToString::to_string).collect();
     match lost.is_empty() {
         true => "no constraint or index is lost with the old ids".into(),
@@ -131,15 +143,13 @@ pub(super) async fn no_unlinked_references(
     let catalog = dialect(plan.engine).catalog(session).await?;
     // The columns that close the gate, by the advice for them.
     let mut closing = BTreeMap::<_, Vec<_>>::new();
-    let mut others = Vec::new();
-    for suspect in survey::suspects(session, &catalog, plan).await? {
-        let description = format!("{} {}", suspect.name, suspect.why);
-        let is_accepted = plan.has_blocking_finding(UNLINKED, &suspect.name);
-        match suspect.likelihood {
-            Likelihood::Likely if !is_accepted => {
-                closing.entry(suspect.late_advice).or_default().push(description)
-            }
-            _ => others.push(description),
+    let mut accepted = Vec::new();
+    for suspect in survey::suspects(session, &catalog, plan, Reach::AllRows).await? {
+        if plan.has_blocking_finding(UNLINKED, &suspect.name) {
+            accepted.push(suspect.name);
+        } else {
+            let description = format!("{} {}", suspect.name, suspect.why);
+            closing.entry(suspect.late_advice).or_default().push(description);
         }
     }
 
@@ -154,11 +164,12 @@ pub(super) async fn no_unlinked_references(
     found.extend(survey::text_search::old_ids_before_last_phase(session, &catalog, plan).await?);
 
     let is_open = found.is_empty();
-    if is_open && !others.is_empty() {
-        found.push(format!("these columns keep their values: {}", others.join("; ")));
+    if is_open && !accepted.is_empty() {
+        found
+            .push(format!("as accepted, these columns keep their values: {}", accepted.join(", ")));
     }
     if found.is_empty() {
-        found.push("a sample of each column without a foreign key shows no reference".into());
+        found.push("no column without a foreign key shows an undeclared reference".into());
     }
     Ok(Check::new(UNLINKED, is_open, found.join("; ")))
 }

@@ -3,11 +3,13 @@
 //! A new plan asks them as findings. The gates ask what has come up since, and what the plan of an
 //! earlier release has not asked. They ask only between phases, and only on the way forward.
 
-use crate::check::{Check, ORM, REUSE, ROWID, Rule, SUBSCRIBERS, ZONE};
+use crate::check::{
+    COLUMN_ORDER, Check, DEFERRED_KEY, ORM, REUSE, ROWID, Rule, SHARED_IDS, SUBSCRIBERS, ZONE,
+};
 use crate::schema::Plan;
 use crate::session::Session;
 use crate::store::MigrationState;
-use crate::survey::{frameworks, reuse, zone};
+use crate::survey::{column_order, frameworks, reuse, shared_ids, zone};
 use crate::{Error, Phase};
 
 /// Returns a failed check for each question that must be answered before the phase `to`.
@@ -31,8 +33,20 @@ pub(super) async fn unanswered(
     match to {
         Phase::Expanded => {
             questions.extend(reuse::question(session, plan).await?.map(|what| (REUSE, what)));
+
+            let shared = shared_ids::question(session, &catalog, plan).await?;
+            questions.extend(shared.map(|what| (SHARED_IDS, what)));
         }
-        Phase::Swapped => questions.extend(plan.rowid_question().map(|what| (ROWID, what))),
+        // The views, which can follow `verified`, already show the final order.
+        Phase::Verified | Phase::Contracted => {
+            let order = column_order::question(&catalog, plan);
+            questions.extend(order.map(|what| (COLUMN_ORDER, what)));
+        }
+        Phase::Swapped => {
+            questions.extend(plan.rowid_question().map(|what| (ROWID, what)));
+            questions.extend(plan.reference_rowid_question().map(|what| (ROWID, what)));
+            questions.extend(plan.deferred_key_question().map(|what| (DEFERRED_KEY, what)));
+        }
         _ => {}
     }
 

@@ -4,15 +4,16 @@
 use idgen_support::escape::escaped;
 
 use super::Migration;
-use crate::Error;
 use crate::check::{Check, UNLINKED};
 use crate::schema::{Plan, ROLE, Role};
-use crate::survey::{self, Likelihood, roles, zone};
+use crate::survey::{self, Reach, roles, zone};
+use crate::{Error, gate};
 
 impl Migration {
     /// Records that a column holds no ids of the migrated table, so that it does not block the last
     /// phase. Write it as `table.column` or `schema.table.column`. For one type of a polymorphic
-    /// column, append `:type_column=value`.
+    /// column, append `:type_column=value`. The pattern `*.column` stands for the columns of this name
+    /// that have neither a foreign key nor a declaration.
     ///
     /// # Errors
     /// If there is no such column, or another operator is at work.
@@ -26,11 +27,13 @@ impl Migration {
     /// # Errors
     /// - There is no such column, or another operator is at work.
     /// - A text reference holds no text, or is polymorphic and `column` names no type.
+    /// - A text reference seems to hold ids of another table, and the options do not accept `types`.
     pub async fn declare(&mut self, column: &str, role: Role) -> Result<(), Error> {
         self.lock_and_reload().await?;
         let mut plan = self.state.plan.clone();
         let catalog = self.session.sql().catalog(&mut self.session).await?;
-        roles::declare(&mut self.session, &catalog, &mut plan, column, role).await?;
+        let found = roles::declare(&mut self.session, &catalog, &mut plan, column, role).await?;
+        gate::enforce_findings("declared", &found, &self.options)?;
 
         let verb = match role {
             Role::NoIds => "dismissed",
@@ -84,10 +87,9 @@ impl Migration {
         }
 
         let catalog = self.session.sql().catalog(&mut self.session).await?;
-        for suspect in survey::suspects(&mut self.session, &catalog, &self.state.plan).await? {
-            if suspect.likelihood == Likelihood::Likely {
-                self.state.plan.set_json(ROLE.of(&suspect.full_name), &Role::OldIds)?;
-            }
+        let plan = &mut self.state.plan;
+        for suspect in survey::suspects(&mut self.session, &catalog, plan, Reach::AllRows).await? {
+            plan.set_json(ROLE.of(&suspect.full_name), &Role::OldIds)?;
         }
         Ok(())
     }

@@ -1,9 +1,12 @@
 //! What an operator does around the last phase: export the mapping, rename the new columns to the
 //! old names, and forget the migration.
 
+use idgen_core::shell::quoted;
+
 use super::Migration;
 use crate::engine::{Step, dialect, lookup, mapping};
 use crate::store::Note;
+use crate::survey::shared_ids;
 use crate::survey::text_search::Occasion;
 use crate::{Done, Error, Phase, gate, runner, store, verify};
 
@@ -132,7 +135,8 @@ impl Migration {
     /// [`unrepaired_columns`](Self::unrepaired_columns) for what may be left to do.
     ///
     /// # Errors
-    /// If the migration is in progress, or an instance of the app still polls its phase.
+    /// If the migration is in progress, an instance of the app still polls its phase, or
+    /// [views](crate::Views) show a column that is not [renamed](Self::rename) yet.
     pub async fn forget(self) -> Result<(), Error> {
         self.remove(MappingOutcome::Keep).await
     }
@@ -147,6 +151,28 @@ impl Migration {
         self.remove(MappingOutcome::Drop).await
     }
 
+    /// Fails if views show a column that still has its new name. Only the migration can rename it, and
+    /// without the views, the app would not find it.
+    async fn check_renamed_for_views(&mut self) -> Result<(), Error> {
+        let plan = &self.state.plan;
+        let Some(viewing) = self.session.sql().viewing() else { return Ok(()) };
+        let schemas = viewing.schemas(&mut self.session, plan).await?;
+        let Some((schema, _)) = schemas.first() else { return Ok(()) };
+
+        let key = plan.key();
+        let catalog = self.session.sql().catalog(&mut self.session).await?;
+        if catalog.column(plan.root(), &key.new).is_none() {
+            return Ok(());
+        }
+        Err(Error::Schema(format!(
+            "the views in {schema} show {new} as {old}, and an app would fail without them; first run \
+             `idgen migrate rename {name}`",
+            new = key.new,
+            old = key.column.name,
+            name = quoted(&plan.name)
+        )))
+    }
+
     async fn remove(mut self, outcome: MappingOutcome) -> Result<(), Error> {
         self.lock_and_reload().await?;
         self.state.check_idle()?;
@@ -159,6 +185,7 @@ impl Migration {
             let check =
                 gate::no_instance_remains(&mut self.session, &self.state, &self.options).await?;
             gate::enforce_without_accept_hint("forgotten", &[check], &self.options)?;
+            self.check_renamed_for_views().await?;
             if outcome == MappingOutcome::Drop {
                 let unrepaired = self.columns_needing_mapping(Occasion::BeforeForget).await?;
                 if !unrepaired.is_empty() {
@@ -177,6 +204,10 @@ impl Migration {
         // Some of our tables stay, and the app's role needs to read them for its backups. A failure
         // only yields a warning, and does not keep the migration from being forgotten.
         gate::owners::grant_dump_privileges(&mut self.session, &self.state.plan).await;
+
+        if phase == Phase::Contracted {
+            shared_ids::record(&mut self.session, &self.state.plan, &self.options).await?;
+        }
 
         // A later `repair` needs the plan as well as the mapping.
         let keeps_mapping = phase == Phase::Contracted && outcome == MappingOutcome::Keep;

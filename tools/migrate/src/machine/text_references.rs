@@ -83,7 +83,9 @@ impl Migration {
         let mut session = Session::connect_for_long(address).await?;
         let (mut plan, _) = load_forgotten(&mut session, name).await?;
         let catalog = session.sql().catalog(&mut session).await?;
-        roles::declare(&mut session, &catalog, &mut plan, column, Role::TextReference).await?;
+        let role = Role::TextReference;
+        let found = roles::declare(&mut session, &catalog, &mut plan, column, role).await?;
+        gate::enforce_findings("declared", &found, options)?;
         store::note(&mut session, name, &Note::revised(options, &plan)?).await
     }
 

@@ -82,6 +82,8 @@ impl Rehearsal {
         let mut session = Session::connect(copy).await?;
         let plan = survey_with(&mut session, wish, links, &*options.clock).await?;
         let stops = plan.findings.iter().filter(|finding| finding.risk == Risk::Stop);
+        let stops =
+            stops.filter(|finding| finding.is_firm() || !options.accepted.contains(&finding.name));
         let obstacles = stops.map(|finding| format!("{finding} ({})", finding.name)).collect();
         let mut report = Self { obstacles, ..Self::default() };
 

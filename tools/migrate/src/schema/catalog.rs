@@ -26,7 +26,7 @@ pub(crate) struct Catalog {
     /// The columns by which such a table is partitioned, at any level.
     pub(crate) partition_keys: Vec<(TableId, String)>,
     /// The columns of the app's tables that cannot be migrated, such as MariaDB's partitioned
-    /// tables. These tables are not in `tables`.
+    /// tables and SQLite's virtual ones. These tables are not in `tables`.
     pub(crate) unmigratable: Vec<(Table, Column)>,
 }
 
@@ -108,11 +108,6 @@ impl Catalog {
     /// Whether this column alone is the primary key of its table.
     pub(crate) fn is_primary_key(&self, table: &Table, column: &Column) -> bool {
         self.indexes_of(table).any(|index| index.primary && index.columns == [column.name.as_str()])
-    }
-
-    /// Whether this column alone has a unique index.
-    pub(crate) fn is_unique(&self, table: &Table, column: &Column) -> bool {
-        self.indexes_of(table).any(|index| index.unique && index.columns == [column.name.as_str()])
     }
 
     /// Whether an index begins with this column.

@@ -5,15 +5,15 @@
 //! gate of a running migration. Reword a finding only when printing it.
 //!
 //! Parsed text: the CLI's `migrate/overview.rs` splits a finding into its fact and its advice at
-//! the first ": ".
+//! the first ": ", and the facts of an `unlinked` finding at "; ".
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
 use crate::check::{
-    CASCADES, CONVERSION, LATE, LOCKED, LOOKUP, LOST, ON_UPDATE, ORM, OUTLYING, OUTSIDE, REUSE,
-    ROWID, Rule, TIMES, TYPES, UNLINKED,
+    CASCADES, COLUMN_ORDER, CONVERSION, DEFERRED_KEY, LATE, LOCKED, LOOKUP, LOST, ON_UPDATE, ORM,
+    OUTLYING, OUTSIDE, REUSE, ROWID, Rule, SHARED_IDS, TIMES, TYPES, UNLINKED,
 };
 
 /// Stored advice, and what is printed in its place.
@@ -44,8 +44,24 @@ pub struct Finding {
 impl Finding {
     /// The names of all findings that can be accepted.
     pub const ACCEPTABLE: &[&str] = &[
-        LOST, OUTSIDE, LOCKED, ON_UPDATE, CASCADES, LATE, OUTLYING, UNLINKED, TYPES, CONVERSION,
-        ROWID, REUSE, ORM, TIMES, LOOKUP,
+        LOST,
+        OUTSIDE,
+        LOCKED,
+        ON_UPDATE,
+        CASCADES,
+        LATE,
+        OUTLYING,
+        UNLINKED,
+        TYPES,
+        CONVERSION,
+        ROWID,
+        REUSE,
+        ORM,
+        TIMES,
+        LOOKUP,
+        SHARED_IDS,
+        COLUMN_ORDER,
+        DEFERRED_KEY,
     ];
 
     /// Whether the migration cannot begin even if the operator accepts the finding.

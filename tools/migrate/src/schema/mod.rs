@@ -75,6 +75,7 @@ mod rowid;
 mod setting;
 mod source;
 mod subjects;
+mod swap_questions;
 mod table;
 mod twins;
 

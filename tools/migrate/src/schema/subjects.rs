@@ -11,9 +11,14 @@ use super::{Finding, Plan};
 impl Plan {
     /// Adds a finding about `subject` that stops the migration until the operator accepts `name`.
     pub(crate) fn stop_at(&mut self, name: &str, subject: &str, what: String) {
+        self.record_subject(name, subject);
+        self.findings.push(Finding::stop(name, what));
+    }
+
+    /// Records one of the objects that a blocking finding is about.
+    pub(crate) fn record_subject(&mut self, name: &str, subject: &str) {
         self.set(HAS_SUBJECTS, true);
         self.set(SUBJECT.of(name, subject), true);
-        self.findings.push(Finding::stop(name, what));
     }
 
     /// Like `stop_at`, for a question that a gate asks too. Its subject is its fact.

@@ -55,7 +55,15 @@ pub(crate) async fn revise_plan(
 
     // Append what the app has added, and what the operator has declared.
     let before = plan.extent();
+    let settled = earlier_plan.unfinished_adoption().unwrap_or(earlier_plan.extent()).carriers;
+    let links = &links.expanded(catalog, |table, column| {
+        let mut carriers = earlier_plan.carriers[..settled].iter();
+        carriers.any(|own| {
+            earlier_plan.tables[own.table].is_same(table) && own.column.name == column.name
+        })
+    })?;
     let declared = links.columns(catalog)?;
+    conflict::check_declared(catalog, &declared, &others)?;
     check_undeclared(earlier_plan, catalog, &declared)?;
     let catalog = extend(catalog, &others, &additions, declared, &mut plan)?;
 

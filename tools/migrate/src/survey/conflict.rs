@@ -1,7 +1,7 @@
 //! Finds out whether two migrations would change the same columns.
 
 use super::sharing::may_share;
-use crate::schema::{Carrier, Plan};
+use crate::schema::{Carrier, Catalog, Plan, TableId};
 use crate::store::MigrationState;
 use crate::{Error, Phase};
 
@@ -16,6 +16,29 @@ pub(crate) fn check(plan: &Plan, others: &[MigrationState]) -> Result<(), Error>
         Some((_, error)) => Err(error),
         None => Ok(()),
     }
+}
+
+/// Checks that no other migration changes one of the declared columns. That migration already has the
+/// name of the new column, so the plan would otherwise fail with a less useful error.
+pub(super) fn check_declared(
+    catalog: &Catalog,
+    declared: &[(TableId, String)],
+    others: &[MigrationState],
+) -> Result<(), Error> {
+    for other in others.iter().filter(|other| other.phase != Phase::Contracted) {
+        for (table, column) in declared {
+            let table = &catalog.tables[*table];
+            if other.plan.holds_old_ids(table, std::slice::from_ref(column)) {
+                let what = format!("{column} of {} is", table.name);
+                return Err(Error::Shared {
+                    what,
+                    name: other.plan.name.clone(),
+                    phase: other.phase,
+                });
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Finds a migration that cannot run beside `plan`, because one of the two copies whole tables.

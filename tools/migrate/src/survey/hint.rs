@@ -17,7 +17,7 @@ const REFERRING: [&str; 8] = ["id", "ids", "by", "ref", "fk", "key", "uuid", "gu
 
 /// What a column's name and definition say about its values.
 pub(super) enum Hint {
-    /// It is named after the migrated table, as `post_id` is.
+    /// It is named after the migrated table, as `post_id` is, or like a foreign key to that table.
     NamedAfterRoot,
     /// The column `type_column` names the referenced table. The SQL condition `undeclared_rows`
     /// selects the rows that are not declared.
@@ -29,8 +29,6 @@ pub(super) enum Hint {
     NamedLikeReference,
     /// It is named after another table, or counts its own rows.
     IdOfOtherTable,
-    /// It is its own table's key, so it probably counts rows, but it may share the migrated key.
-    OwnPrimaryKey,
     NoClue,
 }
 
@@ -62,6 +60,10 @@ pub(super) fn hint(
         return Hint::Polymorphic { type_column: types.clone(), undeclared_rows: "1 = 1".into() };
     }
 
+    if has_linked_namesake(catalog, plan, table, column) {
+        return Hint::NamedAfterRoot;
+    }
+
     let words = words_of(&column.name);
     let names_own_parent = words.concat() == "parentid";
     let names_table = |other| names_a_row_of(catalog, plan, other, table, column);
@@ -71,13 +73,41 @@ pub(super) fn hint(
 
     let ends_like_reference =
         matches!(&words[..], [_, .., last] if REFERRING.contains(&last.as_str()));
-    if ends_like_reference {
-        Hint::NamedLikeReference
-    } else if catalog.is_primary_key(table, column) {
-        Hint::OwnPrimaryKey
-    } else {
-        Hint::NoClue
+    if ends_like_reference { Hint::NamedLikeReference } else { Hint::NoClue }
+}
+
+/// Returns the table after which a column is named, if that table has other ids than the migrated one.
+pub(super) fn other_named_table<'a>(
+    catalog: &'a Catalog,
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+) -> Option<&'a Table> {
+    let tables = TablesByName::new(&catalog.tables);
+    if names_the_root(catalog, &tables, plan, table, column) {
+        return None;
     }
+
+    tables.named_by(&column.name).find(|other| {
+        has_own_key(catalog, plan, other) && names_a_row_of(catalog, plan, other, table, column)
+    })
+}
+
+/// Whether a column of the same name in another table has a foreign key to the migrated ids. A key
+/// and a `parent_id` mean something else in each table, so they do not count.
+fn has_linked_namesake(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> bool {
+    if catalog.is_primary_key(table, column) || ["", "parent"].contains(&&*role(&column.name)) {
+        return false;
+    }
+
+    let mut namesakes = plan.carriers.iter().filter(|carrier| carrier.column.name == column.name);
+    namesakes.any(|carrier| plan.references_through(carrier).next().is_some())
+}
+
+/// Whether a table's key has other ids than the migrated ones.
+fn has_own_key(catalog: &Catalog, plan: &Plan, table: &Table) -> bool {
+    let mut keys = catalog.all_columns_of(table);
+    keys.any(|key| catalog.is_primary_key(table, key) && !is_carrier(plan, table, key))
 }
 
 /// Whether a column's name stands for the migrated table, and fits no other table better.
@@ -98,12 +128,8 @@ fn names_the_root(
     let is_named =
         is_list_of_rows || is_named_after(&column.name, &root.name, &plan.key().column.name);
 
-    // A table competes for the name only if its key has other ids than the migrated ones.
-    let has_own_key = |other: &Table| {
-        let mut keys = catalog.all_columns_of(other);
-        keys.any(|key| catalog.is_primary_key(other, key) && !is_carrier(plan, other, key))
-    };
-    is_named && !tables.fitting_better(&column.name, root).any(has_own_key)
+    let competes = |other| has_own_key(catalog, plan, other);
+    is_named && !tables.fitting_better(&column.name, root).any(competes)
 }
 
 /// Whether a column is one of the plan's old or new columns.

@@ -3,14 +3,15 @@
 //!
 //! The operator *declares* a column that the migration is to change. Any other gets a `Role`.
 
-use super::column_names::{exactly_one, full_name, has_name};
-use super::polymorphic::{Meaning, find_type_column, read_type, read_types};
+use super::column_names::{exactly_one, full_name, has_name, matching};
+use super::polymorphic::Meaning;
 use super::sample::is_text;
-use super::{roles, text_references};
+use super::{roles, text_references, wrong_table};
 use crate::check::TYPES;
-use crate::engine::{dialect, keeps_value_condition, type_constant};
+use crate::engine::{dialect, keeps_value_condition};
 use crate::schema::{
-    Carrier, Catalog, Column, DECLARED, Declared, Finding, Kind, Plan, ROOT, Risk, Role, TableId,
+    Carrier, Catalog, Column, DECLARED, Declared, Finding, Kind, Plan, ROOT, Risk, Role, Table,
+    TableId,
 };
 use crate::session::Session;
 use crate::{Error, plural};
@@ -21,7 +22,9 @@ pub(crate) const HISTORY_ADVICE: &str = "a history table that must keep such ids
 
 /// Says which columns without a foreign key refer to the migrated table, and which do not.
 ///
-/// Write a column as `table.column` or `schema.table.column`, without quotes.
+/// Write a column as `table.column` or `schema.table.column`, without quotes. The pattern `*.column`
+/// stands for the columns of this name in all tables, except those that have a foreign key or a
+/// declaration of their own.
 ///
 /// # Example
 /// ```
@@ -87,6 +90,48 @@ impl Links {
         self
     }
 
+    /// Replaces each pattern among the references with the columns for which it stands. It skips those
+    /// that are `already_migrated`.
+    pub(super) fn expanded(
+        &self,
+        catalog: &Catalog,
+        already_migrated: impl Fn(&Table, &Column) -> bool,
+    ) -> Result<Self, Error> {
+        let mut declared = Vec::new();
+        for declaration in &self.declared {
+            let Some(columns) = matching(catalog, &declaration.column)? else {
+                declared.push(declaration.clone());
+                continue;
+            };
+
+            let pattern = &declaration.column;
+            if declaration.of_type.is_none() && self.roles.iter().any(|(name, _)| name == pattern) {
+                let what = "has two different declarations; keep only one";
+                return Err(Error::Schema(format!("{pattern} {what}")));
+            }
+
+            for (table, column) in columns {
+                let has_type = declaration
+                    .type_column()
+                    .is_none_or(|name| roles::find_sibling(catalog, table, name).is_some());
+                if has_type && !already_migrated(table, column) && !self.names(table, column) {
+                    declared.push(Declaration {
+                        column: full_name(table, column),
+                        ..declaration.clone()
+                    });
+                }
+            }
+        }
+        Ok(Self { declared, roles: self.roles.clone() })
+    }
+
+    /// Whether a declaration names this column with its table.
+    fn names(&self, table: &Table, column: &Column) -> bool {
+        let references = self.declared.iter().map(|declaration| &declaration.column);
+        let others = self.roles.iter().map(|(name, _)| name);
+        references.chain(others).any(|name| has_name(table, column, name))
+    }
+
     /// Returns each declared column as its table's id in the catalog, and its name.
     pub(super) fn columns(&self, catalog: &Catalog) -> Result<Vec<(TableId, String)>, Error> {
         let each = self.declared.iter().map(|declaration| {
@@ -105,7 +150,8 @@ pub(super) async fn record(
     plan: &mut Plan,
 ) -> Result<(), Error> {
     for (name, role) in &links.roles {
-        roles::declare(session, catalog, plan, name, *role).await?;
+        let found = roles::declare(session, catalog, plan, name, *role).await?;
+        plan.findings.extend(found);
     }
 
     // Skip the key. Any other column without a foreign key is in the plan because it was declared.
@@ -119,15 +165,16 @@ pub(super) async fn record(
         let when = declared_type_condition(catalog, links, plan, carrier)?;
         check_types(plan, carrier, when.is_some())?;
         let mut found = match &when {
-            None => Vec::from_iter(mixed_types(session, catalog, plan, carrier).await?),
+            None => {
+                let table = &plan.tables[carrier.table];
+                Vec::from_iter(
+                    wrong_table::of_column(session, catalog, plan, table, &carrier.column).await?,
+                )
+            }
             Some((types, values)) => {
                 wrong_types(session, catalog, plan, carrier, types, values).await?
             }
         };
-
-        if when.is_none() {
-            found.extend(foreign_key_elsewhere(catalog, plan, carrier));
-        }
 
         let zero = zero_is_none(session, plan, carrier).await?;
         let declared = Declared { when, zero };
@@ -150,7 +197,7 @@ fn find_declarable_column<'a>(
 ) -> Result<(TableId, &'a Column), Error> {
     if catalog.unmigratable.iter().any(|(table, column)| has_name(table, column, name)) {
         return Err(Error::Schema(format!(
-            "{name} is in a partitioned or system-versioned table, which cannot be migrated; pass \
+            "{name} is in a partitioned, system-versioned or virtual table, which cannot be migrated; pass \
              --keep-old-ids for it, and replace its ids with the pairs from `idgen migrate export`"
         )));
     }
@@ -261,56 +308,6 @@ pub(super) fn misfit(plan: &Plan, column: &Column, is_polymorphic: bool) -> Opti
     }
 }
 
-/// Stops the plan if a column that is declared for all its rows has a type column with several values.
-/// The ids of other tables would be taken for ids of this one.
-async fn mixed_types(
-    session: &mut Session,
-    catalog: &Catalog,
-    plan: &Plan,
-    carrier: &Carrier,
-) -> Result<Option<Finding>, Error> {
-    let table = &plan.tables[carrier.table];
-    let column = &carrier.column;
-    let Some(type_column) = find_type_column(session, catalog, plan, table, column).await? else {
-        return Ok(None);
-    };
-
-    let row_condition = format!("c.{} IS NOT NULL", dialect(plan.engine).quote(&column.name));
-    let count = read_types(session, catalog, plan, table, type_column, &row_condition).await?.len();
-    if count <= 1 {
-        return Ok(None);
-    }
-
-    let name = format!("{}.{}", table.name, column.name);
-    let types = &type_column.name;
-    let root = &plan.root().name;
-    let what = format!(
-        "{name} is declared for all its rows, but {types} has {count} values: ids of other tables \
-         would be replaced as if they were ids of {root}; declare it as {name}:{types}=VALUE, or \
-         accept this if every row refers to {root}"
-    );
-    Ok(Some(Finding::stop(TYPES, what)))
-}
-
-/// Stops the plan if a declared column is a foreign key to another table, whose ids it then holds.
-fn foreign_key_elsewhere(catalog: &Catalog, plan: &Plan, carrier: &Carrier) -> Option<Finding> {
-    let table = &plan.tables[carrier.table];
-    let column = &carrier.column.name;
-    let key = catalog
-        .references
-        .iter()
-        .find(|key| catalog.tables[key.table].is_same(table) && key.columns == [column.as_str()])?;
-
-    let what = format!(
-        "{table}.{column} is declared, but has a foreign key to {other}: its ids would be replaced \
-         as if they were ids of {root}; remove the declaration, or accept this if they are",
-        table = table.name,
-        other = catalog.tables[key.to].name,
-        root = plan.root().name
-    );
-    Some(Finding::stop(TYPES, what))
-}
-
 /// Returns findings about declared types that name another table, or that no row has.
 async fn wrong_types(
     session: &mut Session,
@@ -321,17 +318,11 @@ async fn wrong_types(
     values: &[String],
 ) -> Result<Vec<Finding>, Error> {
     let table = &plan.tables[carrier.table];
-    let root = &plan.root().name;
-    let cell = format!("c.{}", dialect(plan.engine).quote(&type_column.name));
 
     let mut findings = Vec::new();
     for value in values {
         let name = format!("{}.{}:{}={value}", table.name, carrier.column.name, type_column.name);
-        let row_condition = format!("{cell} = {}", type_constant(plan, type_column, value));
-        let of_type = (type_column, value.as_str());
-        let found = read_type(session, catalog, plan, table, of_type, &row_condition).await?;
-
-        match found.map(|found| found.meaning) {
+        match wrong_table::meaning_of(session, catalog, plan, table, type_column, value).await? {
             None => {
                 let what =
                     format!("{name} is declared, but no row has this type: check its spelling");
@@ -345,12 +336,7 @@ async fn wrong_types(
                 });
             }
             Some(Meaning::Other(other)) => {
-                let what = format!(
-                    "{name} is declared, but this type names the table {other}: its ids would be \
-                     replaced as if they were ids of {root}; remove the declaration, or accept \
-                     this if they are"
-                );
-                findings.push(Finding::stop(TYPES, what));
+                findings.push(wrong_table::of_other_type(plan, &name, &other));
             }
             Some(_) => {}
         }

@@ -4,11 +4,15 @@
 //! Stored text: plans store these findings, and the `schema` check and `adopt` compare them with
 //! fresh ones (see `schema/finding.rs`).
 
+use std::collections::BTreeSet;
+
+use super::sharing;
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
 use crate::engine::{OUTDATED, RECREATED, SAFEGUARD, Side, Twin, UNREAD, dialect};
 use crate::schema::{
-    Carrier, Catalog, Column, Finding, FoundReference, Index, KEY, Plan, ROOT, Reference, TableId,
+    Carrier, Catalog, Column, Finding, FoundIndex, FoundReference, Index, KEY, Made, Plan, ROOT,
+    Reference, TableId,
 };
 use crate::session::Session;
 
@@ -145,9 +149,8 @@ fn advice_on_default(column: &Column) -> &'static str {
     }
 }
 
-/// Returns the finding for an index that cannot be copied to the new columns. The finding stops the
-/// migration if the index enforces uniqueness or a constraint, and would be dropped together with
-/// the old ids. Otherwise it is a warning.
+/// Returns the finding for an index that cannot be copied to the new columns. Its replacement needs
+/// those columns, so the plan does not stop. The last gate asks for it: see [`unreplaced_indexes`].
 pub(super) fn uncopyable_index_finding(
     plan: &Plan,
     index: &Index,
@@ -157,15 +160,7 @@ pub(super) fn uncopyable_index_finding(
     let name = &index.name;
     let table = &plan.tables[index.table].name;
     let odd = in_plain_words(odd);
-    let draft = twin.map_or_else(String::new, |Twin { shape, .. }| {
-        let sql = dialect(plan.engine);
-        format!(
-            "; adapt this statement to the new ids: CREATE {unique}INDEX CONCURRENTLY {index} ON {table} {shape}",
-            unique = if index.unique { "UNIQUE " } else { "" },
-            index = sql.quote(&plan.twin_name(name)),
-            table = sql.table(plan, index.table)
-        )
-    });
+    let draft = draft(plan, index, twin);
 
     let enforces_rule = index.unique || index.constraint;
     if plan.keep_key || !enforces_rule {
@@ -173,9 +168,90 @@ pub(super) fn uncopyable_index_finding(
             reading-new";
         return Finding::care(format!("index {name} of {table} {odd}: {what}{draft}"));
     }
-    let what = "so it is not recreated on the new ids, and rows would no longer be kept unique: \
-        create a matching index by hand on the new columns";
-    Finding::stop(LOST, format!("index {name} of {table} {odd}, {what}{draft}"))
+    let what = "create a matching index by hand on the new columns after the phase backfilled, or \
+        the last gate stays closed";
+    Finding::care(format!("index {name} of {table} {odd}, and gets no twin: {what}{draft}"))
+}
+
+/// Returns the end of a message, with a statement that the operator can adapt. It is empty if the
+/// index's SQL is not known.
+fn draft(plan: &Plan, index: &Index, twin: Option<Twin>) -> String {
+    let Some(Twin { shape, .. }) = twin else { return String::new() };
+    let sql = dialect(plan.engine);
+    format!(
+        "; adapt this statement to the new ids: CREATE {unique}INDEX CONCURRENTLY {index} ON {table} {shape}",
+        unique = if index.unique { "UNIQUE " } else { "" },
+        index = sql.quote(&plan.twin_name(&index.name)),
+        table = sql.table(plan, index.table)
+    )
+}
+
+/// Describes each unique index or exclusion constraint on old ids that has neither a twin nor a
+/// replacement. A replacement enforces a rule on the same columns, with new ids in place of old ones.
+pub(crate) async fn unreplaced_indexes(
+    session: &mut Session,
+    catalog: &Catalog,
+    plan: &Plan,
+) -> Result<Vec<String>, Error> {
+    // A copy of a whole table keeps all its indexes.
+    if plan.table_copies().is_some() {
+        return Ok(Vec::new());
+    }
+    let others = sharing::other_migrations(session, &plan.name).await?;
+
+    let mut found = Vec::new();
+    for number in plan.tables_with_old_ids() {
+        let table = &plan.tables[number];
+        let is_managed = |index: &FoundIndex| {
+            let mut plans = others.iter().map(|other| &other.plan).chain([plan]);
+            plans.any(|plan| plan.added_indexes().any(|added| added.name == index.name))
+        };
+        let rules = catalog.indexes_of(table).filter(|index| enforces_rule(catalog, index));
+        let rules: Vec<_> = rules.filter(|index| !index.primary && !is_managed(index)).collect();
+
+        for index in &rules {
+            let has_twin =
+                plan.indexes.iter().any(|own| own.table == number && own.name == index.name);
+            if has_twin || !plan.holds_old_ids(table, &index.columns) {
+                continue;
+            }
+
+            let wanted = BTreeSet::from_iter(plan.twins(number, &index.columns));
+            let replaces = |other: &&FoundIndex| {
+                BTreeSet::from_iter(other.columns.iter().map(String::as_str)) == wanted
+                    && is_plain(other) <= is_plain(index)
+            };
+            if !rules.iter().any(replaces) {
+                let rewrite = |shape| Twin::rewrite(dialect(plan.engine), plan, number, shape);
+                let twin = index.shape.as_deref().map(rewrite);
+                found.push(format!(
+                    "index {name} of {table} is dropped with the old ids, and rows would no longer be \
+                     kept unique: create a matching index on {columns}, or accept the loss{draft}",
+                    draft = draft(plan, &index.in_plan(number), twin),
+                    name = index.name,
+                    table = table.name,
+                    columns = plan.twins(number, &index.columns).join(", ")
+                ));
+            }
+        }
+    }
+    Ok(found)
+}
+
+fn enforces_rule(catalog: &Catalog, index: &FoundIndex) -> bool {
+    // SQLite's partial and expression indexes show that they are unique only in their SQL.
+    let is_defined_unique = catalog.definitions.iter().any(|definition| {
+        definition.what == Made::Index
+            && definition.name == index.name
+            && definition.sql.starts_with("CREATE UNIQUE")
+    });
+    index.unique || index.constraint || is_defined_unique
+}
+
+/// Whether an index compares nothing but the values of its columns. Such an index cannot replace one
+/// with an expression or a condition.
+fn is_plain(index: &FoundIndex) -> bool {
+    index.unique_by > 0 || index.odd == Some("is of parts of columns")
 }
 
 /// Translates `FoundIndex::odd` into the usual database terms, for a message. The strings in that

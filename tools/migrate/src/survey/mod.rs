@@ -3,6 +3,7 @@
 mod addition;
 mod adoption;
 mod column_names;
+pub(crate) mod column_order;
 mod comparison;
 pub(crate) mod conflict;
 pub(crate) mod conversion;
@@ -21,6 +22,7 @@ pub(crate) mod roles;
 mod rows;
 mod running;
 mod sample;
+pub(crate) mod shared_ids;
 pub(crate) mod sharing;
 pub(crate) mod text_references;
 pub(crate) mod text_repair;
@@ -28,6 +30,7 @@ pub(crate) mod text_search;
 pub(crate) mod triggers;
 mod unlinked;
 mod widening;
+mod wrong_table;
 pub(crate) mod zone;
 
 pub(crate) use adoption::revise_plan;
@@ -35,8 +38,10 @@ pub(crate) use comparison::{Difference, Remedy, differences, follow_twins};
 pub(crate) use dangling::dangling_indirectly;
 pub(crate) use links::HISTORY_ADVICE;
 pub use links::Links;
+pub(crate) use losses::unreplaced_indexes;
 pub(crate) use rows::{check_old_ids, has_backfilled_ids, repeated_keys};
-pub(crate) use unlinked::{Likelihood, suspects};
+pub(crate) use sample::Reach;
+pub(crate) use unlinked::suspects;
 
 use idgen_core::clock::Clock;
 use idgen_core::{IdScheme, Scheme};
@@ -47,7 +52,7 @@ use order::find_order;
 use rows::count_and_check_rows;
 
 use crate::Error;
-use crate::check::{DEPENDENTS, ON_UPDATE, ORM, REUSE, ZONE};
+use crate::check::{COLUMN_ORDER, DEPENDENTS, ON_UPDATE, ORM, REUSE, SHARED_IDS, ZONE};
 use crate::engine::{column_counts, lookup};
 use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table, TableId, check_name};
 use crate::session::Session;
@@ -155,7 +160,11 @@ pub async fn survey_with(
     // Ignore an error, so that a role that may not read the state of migrations can still make a
     // plan.
     let others = sharing::other_migrations(session, name).await.unwrap_or_default();
+    let is_key =
+        |table: &Table, column: &Column| table.is_same(&catalog.tables[root]) && *column == key;
+    let links = &links.expanded(&catalog, is_key)?;
     let declared = links.columns(&catalog)?;
+    conflict::check_declared(&catalog, &declared, &others)?;
     let planned = graph(&catalog, &others, (root, &key), declared, session.engine(), wish);
     // If this table is being migrated already, report that instead of the error that it has caused.
     let mut plan = running::check_conflict(running.clone(), &key, planned)?;
@@ -228,6 +237,12 @@ pub async fn survey_with(
     // This role may not be allowed to read the audit trail. The first gate then asks.
     if let Ok(Some(question)) = reuse::question(session, &plan).await {
         plan.ask(REUSE, question);
+    }
+    if let Ok(Some(question)) = shared_ids::question(session, &catalog, &plan).await {
+        plan.ask(SHARED_IDS, question);
+    }
+    if let Some(question) = column_order::question(&catalog, &plan) {
+        plan.ask(COLUMN_ORDER, question);
     }
     plan.findings.extend(text_references::warnings(&catalog, &plan).into_iter().map(Finding::care));
     unlinked::find(session, &catalog, &mut plan).await?;

@@ -109,17 +109,24 @@ pub(super) fn is_named_after_user(column: &str, table: &str) -> bool {
 }
 
 /// Whether a column is named after a person's role, as `ticket_owner` is.
-pub(super) fn names_a_person(column: &str) -> bool {
+fn names_a_person(column: &str) -> bool {
     const ROLES: &str =
         "by author owner creator assignee editor reviewer approver sender recipient manager member";
     ROLES.split(' ').any(|word| word == role(column))
 }
 
-/// Whether a column is named like a flag or a choice among a few values, as `order_status` is.
-pub(super) fn names_a_category(column: &str) -> bool {
-    const WORDS: &str = "status state type kind level priority rank rating position order version";
-    let role = role(column);
-    role.is_empty() || WORDS.split(' ').any(|word| word == role)
+/// Whether a column is named like a measure or a category, as `quantity` and `order_status` are. A
+/// name that may stand for a row of `table` is neither, as `last_order` is for `orders`.
+pub(super) fn names_a_measure(column: &str, table: &str) -> bool {
+    const WORDS: &str = "quantity qty amount count total price cents size weight score rating \
+        year month day status state type kind level priority rank position order version";
+
+    let words = words_of(column);
+    let Some(last) = words.last() else { return false };
+    let noun = words_of(table).pop().unwrap_or_default();
+    let is_position = words.len() > 1 && ["sort", "display"].contains(&words[0].as_str());
+    let may_name_row = singulars(&noun).any(|noun| noun == *last) && !is_position;
+    WORDS.split(' ').any(|word| word == last) && !may_name_row
 }
 
 /// Whether a name would fit a reference to this table, as `last_post` and `object_id` fit `posts`.

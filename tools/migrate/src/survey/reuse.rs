@@ -19,7 +19,7 @@ use crate::target::Target;
 use crate::{Error, Phase, millis};
 
 // Stored text: the event of an entry whose detail is an `Attempt`.
-const ROLLED_BACK: &str = "dropping the new ids";
+pub(super) const ROLLED_BACK: &str = "dropping the new ids";
 
 /// The ids that a migration had generated when it was rolled back to `planned`.
 // Stored text: the names of the fields.
@@ -103,7 +103,7 @@ pub(crate) async fn postpone(session: &mut Session, plan: &mut Plan) -> Result<(
     plan.set_json(USED_UNTIL, &until)
 }
 
-fn can_repeat_ids(plan: &Plan) -> bool {
+pub(super) fn can_repeat_ids(plan: &Plan) -> bool {
     !plan.widens() && !plan.target.is_uuid()
 }
 

@@ -3,15 +3,18 @@
 //! A text column, or one of its types, is *undecided* if an earlier release has dismissed it, or if the
 //! operator has accepted it as `unlinked`. It may be a text reference, so it is searched like one.
 
-use super::column_names::{find_column_and_type, full_name, has_name, shortest_name};
+use super::column_names::{
+    find_column_and_type, full_name, has_name, matching, shortest_name, split_type,
+};
 use super::hint::is_carrier;
 use super::polymorphic::type_column;
 use super::sample::{is_list, is_text};
+use super::wrong_table;
 use crate::Error;
-use crate::check::UNLINKED;
+use crate::check::{TYPES, UNLINKED};
 use crate::engine::text_repair::type_condition;
 use crate::schema::keys::{DISMISSED, SUBJECT};
-use crate::schema::{Catalog, Column, Kind, Plan, ROLE, Role, Table};
+use crate::schema::{Catalog, Column, Finding, Kind, Plan, ROLE, Role, Table};
 use crate::session::Session;
 
 /// Rows of a text column that hold ids of the migrated table, or may do so.
@@ -42,25 +45,61 @@ pub(crate) enum Certainty {
 }
 
 /// Gives a role to `name`, which is `table.column` or `table.column:type_column=value`. It replaces
-/// an earlier role of the same name.
+/// an earlier role of the same name. A pattern skips the columns that are already declared.
+///
+/// Returns a finding for each text reference that seems to hold ids of another table. The plan records
+/// them as accepted, so the caller must enforce them before it stores the plan.
 pub(crate) async fn declare(
     session: &mut Session,
     catalog: &Catalog,
     plan: &mut Plan,
     name: &str,
     role: Role,
-) -> Result<(), Error> {
-    let (table, column, of_type) = find_column_and_type(catalog, name)?;
-    parse_type(catalog, table, of_type)?;
-    if role == Role::TextReference {
-        check_text_reference(plan, table, column)?;
-        if of_type.is_empty() {
-            check_has_one_type(session, catalog, plan, table, column).await?;
+) -> Result<Vec<Finding>, Error> {
+    let mut findings = Vec::new();
+    for name in expand(catalog, plan, name)? {
+        let (table, column, of_type) = find_column_and_type(catalog, &name)?;
+        let parsed_type = parse_type(catalog, table, of_type)?;
+        // Stored text: the gates look this name up in the plan.
+        let full_name = full_name(table, column) + of_type;
+
+        if role == Role::TextReference {
+            check_text_reference(plan, table, column)?;
+            if of_type.is_empty() {
+                check_has_one_type(session, catalog, plan, table, column).await?;
+            }
+
+            let found =
+                wrong_table::of_text_reference(session, catalog, plan, table, column, parsed_type)
+                    .await?;
+            if let Some(finding) = found {
+                plan.record_answer(TYPES, &full_name);
+                findings.push(finding);
+            }
+        }
+        plan.set_json(ROLE.of(&full_name), &role)?;
+    }
+    Ok(findings)
+}
+
+/// Returns the names for which a pattern stands, or else the name itself.
+fn expand(catalog: &Catalog, plan: &Plan, name: &str) -> Result<Vec<String>, Error> {
+    let (pattern, of_type) = split_type(name);
+    let Some(columns) = matching(catalog, pattern)? else { return Ok(vec![name.into()]) };
+    let type_name = of_type.strip_prefix(':').and_then(|rest| Some(rest.split_once('=')?.0));
+
+    let mut names = Vec::new();
+    for (table, column) in columns {
+        let name = full_name(table, column) + of_type;
+        let has_type = type_name.is_none_or(|name| find_sibling(catalog, table, name).is_some());
+        // The other types of a polymorphic column in the plan can still get a role.
+        let is_migrated =
+            is_carrier(plan, table, column) && type_column(catalog, table, column).is_none();
+        if has_type && !is_migrated && !plan.has(ROLE.of(&name)) {
+            names.push(name);
         }
     }
-
-    // Stored text: the gates look this name up in the plan.
-    plan.set_json(ROLE.of(&(full_name(table, column) + of_type)), &role)
+    Ok(names)
 }
 
 /// Withdraws the declaration that the column `name`, or one of its types, keeps its old ids.

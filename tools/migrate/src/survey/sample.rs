@@ -2,13 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use serde::Deserialize;
-
 use super::naming::is_named_after;
 use crate::Error;
 use crate::engine::dialect;
 use crate::schema::{Column, Kind, Plan, ROOT, Table, words_of};
-use crate::session::Session;
+use crate::session::{Row, Session};
 
 /// How many rows of a column are read.
 const ROWS: usize = 10_000;
@@ -25,17 +23,28 @@ const DOCUMENT_LENGTH: usize = 20_000;
 /// A value of this many characters does not equal an id by chance.
 pub(super) const DISTINCTIVE: usize = 12;
 
+/// Which rows of a column are read.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Reach {
+    FirstRows,
+    AllRows,
+}
+
 /// The distinct values of a column.
 #[derive(Default)]
 pub(super) struct Sample {
     /// How many values were read, except for 0.
     pub(super) values: usize,
-    /// The values that are old ids.
+    /// How many of them are old ids.
+    pub(super) matches: usize,
+    /// Those ids. If all rows were read, this may have only the first ones.
     pub(super) ids: Vec<String>,
     /// Whether all of these are UUIDs that the key stores in another spelling.
     pub(super) is_respelled: bool,
     /// Whether the values were found inside JSON documents.
     pub(super) is_in_documents: bool,
+    /// Whether the values are the items of lists, such as `{1,4}` or the path `1/4/12`.
+    pub(super) is_in_lists: bool,
 }
 
 pub(super) fn is_text(column: &Column) -> bool {
@@ -43,9 +52,16 @@ pub(super) fn is_text(column: &Column) -> bool {
     column.kind == Kind::Text || (column.kind == Kind::Other && column.sql_type.contains("text "))
 }
 
-/// Whether a column is an array, or is a text or JSON whose name ends in `ids`.
+/// Whether a column holds numbers that may have a fraction.
+pub(super) fn is_fractional(column: &Column) -> bool {
+    let sql_type = column.stored_type().to_lowercase();
+    let types = ["real", "double", "float", "numeric", "decimal"];
+    types.iter().any(|name| sql_type.starts_with(name)) && !is_list(column)
+}
+
+/// Whether a column is an array or a path, or is a text or JSON whose name ends in `ids`.
 pub(super) fn is_list(column: &Column) -> bool {
-    let is_array = column.stored_type().ends_with("[]");
+    let is_array = column.stored_type().ends_with("[]") || column.stored_type().ends_with("ltree");
     let is_named_ids = words_of(&column.name).last().is_some_and(|word| word == "ids");
     is_array || (matches!(column.kind, Kind::Text | Kind::Other) && is_named_ids)
 }
@@ -63,13 +79,72 @@ pub(super) async fn search(
     among: &str,
 ) -> Result<Sample, Error> {
     let first = sample(session, plan, table, column, among).await?;
-    if !first.ids.is_empty() || first.values == 0 || is_list(column) || is_json(column) {
+    if !first.ids.is_empty() || first.values == 0 || first.is_in_lists || is_json(column) {
         return Ok(first);
     }
 
     let among = format!("{among} AND {}", is_old_id(plan, column));
     let matching = sample(session, plan, table, column, &among).await?;
     Ok(Sample { values: first.values + matching.values, ..matching })
+}
+
+/// Like [`sample`], but reads all rows.
+pub(super) async fn read_all(
+    session: &mut Session,
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+) -> Result<Sample, Error> {
+    let first = sample(session, plan, table, column, "1 = 1").await?;
+    if first.is_in_lists {
+        return read_all_lists(session, plan, table, column).await;
+    }
+
+    let is_old_id = is_old_id(plan, column);
+    let matching = sample(session, plan, table, column, &is_old_id).await?;
+    if matching.matches == 0 {
+        return Ok(first);
+    }
+
+    // The server counts the values, because there may be too many to transfer.
+    let sql = dialect(plan.engine);
+    let value = sql.as_text(&format!("c.{}", sql.quote(&column.name)), LONGEST);
+    let all = format!(
+        "SELECT count(DISTINCT {value}) FROM {} c WHERE {value} <> '0'",
+        sql.name_of(table)
+    );
+    let values = session.number(&all, &[]).await?;
+    let matches = session.number(&format!("{all} AND {is_old_id}"), &[]).await?;
+    Ok(Sample {
+        values: usize::try_from(values).unwrap_or(usize::MAX),
+        matches: usize::try_from(matches).unwrap_or(usize::MAX),
+        ..matching
+    })
+}
+
+/// Compares the items of all lists in a column with the old ids.
+async fn read_all_lists(
+    session: &mut Session,
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+) -> Result<Sample, Error> {
+    let sql = dialect(plan.engine);
+    let name = sql.quote(&column.name);
+    let query = format!(
+        "SELECT {value} FROM {table} WHERE {name} IS NOT NULL",
+        value = sql.read(&name, Kind::Other),
+        table = sql.name_of(table)
+    );
+
+    let mut items = BTreeSet::new();
+    let mut collect = |row: Row| {
+        let list = row.optional(0).unwrap_or_default();
+        items.extend(items_of(column, &list).into_iter().map(String::from));
+        Ok(())
+    };
+    session.stream(&query, &[], &mut collect).await?;
+    Ok(Sample { is_in_lists: true, ..compare_all(session, plan, items).await? })
 }
 
 /// Returns an SQL condition that holds at least for the rows `c` in which `column` is an old id.
@@ -79,7 +154,8 @@ fn is_old_id(plan: &Plan, column: &Column) -> String {
     let root = sql.table(plan, ROOT);
     let value = format!("c.{}", sql.quote(&column.name));
     let id = format!("r.{}", sql.quote(&key.name));
-    if column.kind == key.kind && key.kind != Kind::Text {
+    let are_numbers = key.kind == Kind::Integer && is_fractional(column);
+    if are_numbers || (column.kind == key.kind && key.kind != Kind::Text) {
         return format!("{value} IN (SELECT {id} FROM {root} r)");
     }
 
@@ -98,43 +174,52 @@ pub(super) async fn sample_documents(
     plan: &Plan,
     table: &Table,
     column: &Column,
+    reach: Reach,
 ) -> Result<Sample, Error> {
     let sql = dialect(plan.engine);
     let name = sql.quote(&column.name);
     let text = sql.as_text("s.v", DOCUMENT_LENGTH);
+    let limit =
+        |rows| if reach == Reach::AllRows { String::new() } else { format!(" LIMIT {rows}") };
     let query = format!(
-        "SELECT substr({text}, 1, {DOCUMENT_LENGTH}) FROM (SELECT {name} AS v FROM {table} c WHERE {name} IS NOT NULL LIMIT {ROWS}) s \
-         WHERE substr({text}, 1, 1) IN ('{{', '[') LIMIT {VALUES}",
-        table = sql.name_of(table)
+        "SELECT substr({text}, 1, {DOCUMENT_LENGTH}) FROM (SELECT {name} AS v FROM {table} c WHERE {name} IS NOT NULL{first_rows}) s \
+         WHERE substr({text}, 1, 1) IN ('{{', '['){first_documents}",
+        table = sql.name_of(table),
+        first_rows = limit(ROWS),
+        first_documents = limit(VALUES)
     );
-    // On SQLite, a text column can hold the bytes of UUIDs, which are no valid text.
-    let rows = match session.rows(&query, &[]).await {
-        Err(_) if !sql.enforces_types() => Vec::new(),
-        rows => rows?,
-    };
 
-    let root = &plan.root().name;
-    let key = &plan.key().column.name;
     let mut values = BTreeSet::new();
-    for document in rows.iter().filter_map(|row| row.optional(0)) {
-        let mut previous = "";
-        for item in document.split(is_separator).filter(|item| !item.is_empty()) {
-            let is_distinctive = (DISTINCTIVE..=LONGEST).contains(&item.len());
-            if is_distinctive
-                || (item.parse::<i64>().is_ok() && is_named_after(previous, root, key))
-            {
-                values.insert(item.to_owned());
-            }
-            previous = item;
-        }
+    let mut collect = |row: Row| {
+        let document = row.optional(0).unwrap_or_default();
+        values.extend(possible_ids_in(plan, &document).into_iter().map(String::from));
+        Ok(())
+    };
+    match session.stream(&query, &[], &mut collect).await {
+        // On SQLite, a text column can hold the bytes of UUIDs, which are no valid text.
+        Err(_) if !sql.enforces_types() => {}
+        read => read?,
     }
+    Ok(Sample { is_in_documents: true, ..compare_all(session, plan, values).await? })
+}
 
-    let values = Vec::from_iter(values.into_iter().take(ROWS));
-    let mut ids = Vec::new();
-    for some in values.chunks(VALUES) {
-        ids.extend(compare(session, plan, some.to_vec()).await?.ids);
+/// Lists the values of a JSON document that would be evidence if they were old ids.
+fn possible_ids_in<'a>(plan: &Plan, document: &'a str) -> Vec<&'a str> {
+    let root = &plan.root().name;
+    let key = &plan.key().column;
+
+    let mut found = Vec::new();
+    let mut previous = "";
+    for item in document.split(is_separator).filter(|item| !item.is_empty()) {
+        let is_number = item.parse::<i128>().is_ok();
+        let fits_key = is_number || key.kind != Kind::Integer;
+        let is_distinctive = fits_key && (DISTINCTIVE..=LONGEST).contains(&item.len());
+        if is_distinctive || (is_number && is_named_after(previous, root, &key.name)) {
+            found.push(item);
+        }
+        previous = item;
     }
-    Ok(Sample { values: values.len(), ids, is_respelled: false, is_in_documents: true })
+    found
 }
 
 /// Samples a column in the rows that meet the SQL condition `among`. The table has the alias `c`.
@@ -176,13 +261,26 @@ pub(super) async fn sample(
     );
 
     let rows = session.rows(&query, &[]).await?;
-    let mut read: Vec<_> = rows.iter().filter_map(|row| row.optional(0)).collect();
-    if is_list(column) {
-        read = items_of(&read);
+    let read: Vec<_> = rows.iter().filter_map(|row| row.optional(0)).collect();
+    let is_in_lists = is_list(column) || read.iter().any(|value| are_delimited_numbers(value));
+
+    let items: BTreeSet<_> = read.iter().flat_map(|value| items_of(column, value)).collect();
+    let items = items.into_iter().take(VALUES).map(String::from).collect();
+    Ok(Sample { is_in_lists, ..compare(session, plan, items).await? })
+}
+
+/// Like [`compare`], for more values than one query can hold.
+async fn compare_all(
+    session: &mut Session,
+    plan: &Plan,
+    read: BTreeSet<String>,
+) -> Result<Sample, Error> {
+    let read = Vec::from_iter(read);
+    let mut ids = Vec::new();
+    for some in read.chunks(VALUES) {
+        ids.extend(compare(session, plan, some.to_vec()).await?.ids);
     }
-    // Many schemas write 0 for "no row", so it is not evidence for or against a reference.
-    read.retain(|value| value != "0");
-    compare(session, plan, read).await
+    Ok(Sample { values: read.len(), matches: ids.len(), ids, ..Sample::default() })
 }
 
 /// Finds out which of the values that were `read` are old ids.
@@ -204,7 +302,7 @@ async fn compare(
 
     let values = read.len();
     read.retain(|value| matching_ids.contains(&normalized(value)));
-    Ok(Sample { values, ids: read, is_respelled, is_in_documents: false })
+    Ok(Sample { values, matches: read.len(), ids: read, is_respelled, ..Sample::default() })
 }
 
 /// Returns a UUID with and without hyphens, in both letter cases.
@@ -214,13 +312,51 @@ fn spellings(uuid: &str) -> [String; 4] {
     [digits.to_uppercase(), hyphenated.to_uppercase(), digits, hyphenated]
 }
 
-/// Splits lists such as `{1,2}`, `[1, 2]` or YAML's `--- - 1` into their distinct items.
-fn items_of(lists: &[String]) -> Vec<String> {
-    let may_be_id = |item: &&str| item.len() <= LONGEST && !["", "-", "---", "NULL"].contains(item);
+/// Returns the possible ids in one value of a column. That is the value itself, unless it is a list
+/// such as `{1,2}`, `1/4/12` or YAML's `--- - 1`.
+fn items_of<'a>(column: &Column, value: &'a str) -> Vec<&'a str> {
+    let mut items = if are_delimited_numbers(value) {
+        numbers_in(value).collect()
+    } else if is_list(column) {
+        let is_item = |item: &&str| !["", "-", "---", "NULL"].contains(item);
+        value.split(is_separator).filter(is_item).collect()
+    } else {
+        vec![without_zero_fraction(value)]
+    };
 
-    let items: BTreeSet<_> =
-        lists.iter().flat_map(|list| list.split(is_separator)).filter(may_be_id).collect();
-    items.into_iter().take(VALUES).map(String::from).collect()
+    // Many schemas write 0 for "no row", so it is not evidence for or against a reference.
+    items.retain(|item| *item != "0" && item.len() <= LONGEST);
+    items
+}
+
+/// Whether a value consists of whole numbers and delimiters, and is neither one number nor a date.
+fn are_delimited_numbers(value: &str) -> bool {
+    let is_allowed =
+        |character: char| character.is_ascii_digit() || ",;/|.-_ []{}\"".contains(character);
+    if !value.chars().all(is_allowed) || value.trim().parse::<f64>().is_ok() || is_uuid(value) {
+        return false;
+    }
+
+    let lengths: Vec<_> = numbers_in(value).map(str::len).collect();
+    let is_date = matches!(lengths[..], [4, 2, 2] | [2, 2, 4]) && !value.contains(',');
+    let is_padded = numbers_in(value).any(|number| number.len() > 1 && number.starts_with('0'));
+    !lengths.is_empty() && !is_date && !is_padded
+}
+
+fn numbers_in(value: &str) -> impl Iterator<Item = &str> {
+    value.split(|character: char| !character.is_ascii_digit()).filter(|number| !number.is_empty())
+}
+
+/// Turns `12.0` into `12`.
+fn without_zero_fraction(value: &str) -> &str {
+    match value.split_once('.') {
+        Some((whole, fraction))
+            if !fraction.is_empty() && fraction.bytes().all(|digit| digit == b'0') =>
+        {
+            whole
+        }
+        _ => value,
+    }
 }
 
 fn is_separator(character: char) -> bool {
@@ -274,41 +410,26 @@ fn normalized(value: &str) -> String {
     if is_uuid(&value) { value.replace('-', "") } else { value }
 }
 
-/// The row of the query in [`maximum_is_near_last_id`]. The fields are strings, because a value may
-/// exceed 63 bits, or not be a number.
-#[derive(Deserialize)]
-struct Extremes {
-    least_key: Option<String>,
-    greatest_key: Option<String>,
-    greatest_value: Option<String>,
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-/// Whether a column's greatest value lies in the upper half of the key's range, or a little above
-/// it. References do; a quantity that merely matches the first ids does not.
-pub(super) async fn maximum_is_near_last_id(
-    session: &mut Session,
-    plan: &Plan,
-    table: &Table,
-    column: &Column,
-) -> Result<bool, Error> {
-    let sql = dialect(plan.engine);
-    let key = sql.quote(&plan.key().column.name);
-    let root = sql.table(plan, ROOT);
-    let query = format!(
-        "SELECT (SELECT min({key}) FROM {root}) AS least_key, \
-         (SELECT max({key}) FROM {root}) AS greatest_key, \
-         (SELECT max({column}) FROM {table}) AS greatest_value",
-        column = sql.quote(&column.name),
-        table = sql.name_of(table)
-    );
-    let Some(row) = session.row_as::<Extremes>(&query, &[]).await? else { return Ok(false) };
-
-    // Values that are not integers have no range to compare.
-    let numbers = [row.least_key, row.greatest_key, row.greatest_value]
-        .map(|text| text?.parse::<i128>().ok());
-    let [Some(low), Some(high), Some(greatest)] = numbers else { return Ok(false) };
-
-    // The triggers may have made negative ids, which say nothing about the range.
-    let range = high - low.max(0);
-    Ok((high - range / 2..=high + range / 10).contains(&greatest))
+    #[test]
+    fn paths_and_lists_are_split_but_numbers_and_dates_are_not() {
+        let column = Column::new("path", "text", Kind::Text);
+        for (value, items) in [
+            ("1/4/12", &["1", "4", "12"][..]),
+            ("1.4.12", &["1", "4", "12"]),
+            (",7,", &["7"]),
+            ("[0, 3]", &["3"]),
+            ("12.00", &["12"]),
+            ("1.5", &["1.5"]),
+            ("-5", &["-5"]),
+            ("2024-11-12", &["2024-11-12"]),
+            ("030 1234", &["030 1234"]),
+            ("page 1/4", &["page 1/4"]),
+        ] {
+            assert_eq!(items_of(&column, value), items, "{value}");
+        }
+    }
 }

@@ -9,7 +9,9 @@ use super::frameworks::is_django;
 use super::roles::{check_text_reference, find_sibling, parse_type};
 use super::sample::is_uuid;
 use super::text_references::GUIDE;
+use super::wrong_table;
 use crate::Error;
+use crate::check::TYPES;
 use crate::engine::text_repair::{Direction, Form, Forms, TextRepair};
 use crate::schema::{Carrier, Catalog, Column, Kind, Order, Plan, ROLE, ROOT, Role, Table};
 use crate::session::Session;
@@ -35,7 +37,8 @@ pub(crate) async fn script(
 ) -> Result<(String, Vec<String>), Error> {
     let catalog = session.sql().catalog(session).await?;
     let (table, column, of_type) = find_column_and_type(&catalog, request.column)?;
-    let role = plan.json_of(ROLE.of(&(full_name(table, column) + of_type)));
+    let full_name = full_name(table, column) + of_type;
+    let role = plan.json_of(ROLE.of(&full_name));
     if role != Some(Role::TextReference) {
         return Err(Error::Schema(format!(
             "{name} is not declared as a text reference, and a repair replaces every value that \
@@ -45,6 +48,15 @@ pub(crate) async fn script(
         )));
     }
     let of_type = parse_type(&catalog, table, of_type)?;
+
+    // The declaration may come from a release that did not check it.
+    if !plan.is_answered(TYPES, &full_name)
+        && let Some(finding) =
+            wrong_table::of_text_reference(session, &catalog, plan, table, column, of_type).await?
+    {
+        return Err(Error::Schema(format!("{finding}, with `--declare --accept {TYPES}`")));
+    }
+
     let spare = request.spare.map(|name| find_spare(&catalog, table, name)).transpose()?;
 
     let mut repair = TextRepair {

@@ -2,41 +2,30 @@
 //! their references would be cut off in the last phase.
 //!
 //! The values decide. A UUID or a long number does not match an id by chance, so one match is
-//! enough. A small number does, so it blocks the migration only if the column's name suggests a
-//! reference.
+//! enough. The same holds under a name that suggests a reference. Any other column is a question if
+//! half of its values are old ids, unless its name or definition explains them.
 //!
 //! A polymorphic column is judged once for each type, also after some of its types are declared.
 
-use std::cmp::Reverse;
-use std::collections::HashSet;
-
 use idgen_core::shell::quoted;
 
-use super::column_names::{full_name, shortest_name};
+use super::column_names::{ForeignKeyColumns, full_name, shortest_name};
 use super::hint::{Hint, hint, is_carrier};
 use super::links::{HISTORY_ADVICE, misfit};
-use super::naming::{
-    TablesByName, is_named_after_user, may_name_a_row, names_a_category, names_a_person,
-};
+use super::naming::{TablesByName, is_named_after_user, may_name_a_row, names_a_measure};
 use super::polymorphic::{Meaning, Type, read_types};
 use super::roles::{declared_type_column, is_excluded};
 use super::sample::{
-    DISTINCTIVE, Sample, is_json, is_list, is_text, maximum_is_near_last_id, sample,
+    DISTINCTIVE, Reach, Sample, is_fractional, is_json, is_list, is_text, read_all, sample,
     sample_documents, search,
 };
-use super::text_references;
-use crate::Error;
+use super::{sharing, text_references};
 use crate::check::UNLINKED;
 use crate::engine::{dialect, keeps_value_condition};
 use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table};
 use crate::session::Session;
-
-/// How many distinct small numbers must be ids if the column's name gives no hint.
-const SEVERAL: usize = 5;
-
-/// From this many distinct matches on, a column gets a note even without any other evidence.
-/// Another table's primary key gets a note only with at least this many.
-const MANY: usize = 20;
+use crate::store::MigrationState;
+use crate::{Error, Phase};
 
 /// A column, or one type of a polymorphic column, that may hold old ids.
 pub(crate) struct Suspect {
@@ -45,13 +34,14 @@ pub(crate) struct Suspect {
     pub(crate) name: String,
     /// The full name, without quotes.
     pub(crate) full_name: String,
-    pub(crate) likelihood: Likelihood,
-    /// How many distinct values of the sample are old ids.
-    matches: usize,
+    /// The pattern for all columns of this name. `None` for one type of a column.
+    pattern: Option<String>,
     /// The evidence, worded to follow the column's name in a message, such as "could not be read".
     pub(crate) why: String,
     /// What the operator can do if it is a reference.
     advice: String,
+    /// Whether that advice is `--reference`, although some values match no row.
+    may_be_history: bool,
     /// What the operator can do about it at the last gate.
     pub(crate) late_advice: String,
 }
@@ -60,56 +50,73 @@ pub(crate) struct Suspect {
 struct Evidence {
     /// `:TYPE_COLUMN=VALUE` if only the rows of one type were read.
     of_type: Option<String>,
-    likelihood: Likelihood,
     why: String,
     sample: Sample,
 }
 
 impl Evidence {
     /// Creates the evidence about a column of which no value was read.
-    fn new(likelihood: Likelihood, why: String) -> Self {
-        Self { of_type: None, likelihood, why, sample: Sample::default() }
-    }
-
-    fn is_likely(&self) -> bool {
-        self.likelihood == Likelihood::Likely
-    }
-
-    fn for_whole_column(self) -> Self {
-        Self { of_type: None, ..self }
+    fn new(why: String) -> Self {
+        Self { of_type: None, why, sample: Sample::default() }
     }
 }
 
-/// Adds a finding for each column that may be a reference without a foreign key.
+/// Adds a finding for the columns of each name that may be references without a foreign key.
 pub(super) async fn find(
     session: &mut Session,
     catalog: &Catalog,
     plan: &mut Plan,
 ) -> Result<(), Error> {
-    let harm = plan.goal().unlinked_harm;
-    let root = plan.root().name.clone();
-    for Suspect { name, likelihood, why, advice, .. } in suspects(session, catalog, plan).await? {
-        let warning = format!(
-            "{name} {why}: no foreign key leads to it, so it would {harm}; if it is a reference \
-             to {root}, {advice}; otherwise exclude it with --dismiss"
-        );
-        match likelihood {
-            Likelihood::Likely => plan.stop_at(UNLINKED, &name, warning),
-            Likelihood::Possible | Likelihood::Unlikely => {
-                let note = format!("{name} {why}: if it is a reference, {advice}");
-                plan.findings.push(Finding::note(note));
-            }
+    let mut groups: Vec<Vec<Suspect>> = Vec::new();
+    for suspect in suspects(session, catalog, plan, Reach::FirstRows).await? {
+        plan.record_subject(UNLINKED, &suspect.name);
+        let has_same_answer = |group: &&mut Vec<Suspect>| {
+            suspect.pattern.is_some()
+                && group[0].pattern == suspect.pattern
+                && group[0].advice == suspect.advice
+        };
+        match groups.iter_mut().find(has_same_answer) {
+            Some(group) => group.push(suspect),
+            None => groups.push(vec![suspect]),
         }
+    }
+
+    for group in groups {
+        plan.findings.push(Finding::stop(UNLINKED, question(plan, &group)));
     }
     Ok(())
 }
 
+/// Words the question about one column, or about several that have the same name and advice.
+fn question(plan: &Plan, group: &[Suspect]) -> String {
+    let harm = plan.goal().unlinked_harm;
+    let root = &plan.root().name;
+    let facts =
+        Vec::from_iter(group.iter().map(|suspect| format!("{} {}", suspect.name, suspect.why)));
+
+    let mut advice = group[0].advice.clone();
+    if group.iter().any(|suspect| suspect.may_be_history) {
+        advice += &format!(", but some values match no row, and {HISTORY_ADVICE}");
+    }
+
+    let mut question = format!(
+        "{facts}: no foreign key leads to it, so it would {harm}; if it is a reference to {root}, \
+         {advice}; otherwise exclude it with --dismiss",
+        facts = facts.join("; ")
+    );
+    if let [Suspect { pattern: Some(pattern), .. }, _, ..] = group {
+        question += &format!("; to answer for all {} columns, write {pattern}", group.len());
+    }
+    question
+}
+
 /// Examines every column and type that has no foreign key, and that the operator has neither
-/// declared nor dismissed. The strongest suspects come first.
+/// declared nor dismissed.
 pub(crate) async fn suspects(
     session: &mut Session,
     catalog: &Catalog,
     plan: &Plan,
+    reach: Reach,
 ) -> Result<Vec<Suspect>, Error> {
     // If the old key stays, its references stay valid.
     if plan.keep_key {
@@ -117,12 +124,18 @@ pub(crate) async fn suspects(
     }
 
     let tables = TablesByName::new(&catalog.tables);
-    let foreign_keys = foreign_key_columns(catalog);
+    let foreign_keys = ForeignKeyColumns::of(catalog);
+    // A role that may not read the state of migrations can still make a plan.
+    let mut others = sharing::other_migrations(session, &plan.name).await.unwrap_or_default();
+    others.retain(|other| other.phase != Phase::Contracted);
 
     let mut suspects = Vec::new();
     for (table, column) in catalog.all_columns() {
         let full_name = full_name(table, column);
-        if is_excluded(plan, &full_name, "") {
+        // Another migration's new column only repeats what its old column holds.
+        let name = std::slice::from_ref(&column.name);
+        let is_twin = others.iter().any(|other| other.plan.holds_new_ids(table, name));
+        if is_twin || is_excluded(plan, &full_name, "") {
             continue;
         }
 
@@ -139,21 +152,18 @@ pub(crate) async fn suspects(
             }
             None => continue,
         };
+        if !has_fitting_type(plan, column, &hint) {
+            continue;
+        }
 
-        let candidate = Candidate { catalog, plan, table, column };
-        let mut found = match candidate.gather_evidence(session, &hint).await {
+        let candidate = Candidate { catalog, plan, others: &others, table, column };
+        let mut found = match candidate.gather_evidence(session, &hint, reach).await {
             Ok(found) => found,
             Err(error) if error.is_connection_lost() => return Err(error),
             // The operator may lack the privilege to read this table. That must not prevent a plan,
             // so the column is reported as unread, and judged by its name alone.
-            Err(_) => {
-                let likelihood = if hint.suggests_reference() {
-                    Likelihood::Likely
-                } else {
-                    Likelihood::Possible
-                };
-                vec![Evidence::new(likelihood, "could not be read".into())]
-            }
+            Err(_) if candidate.has_explained_numbers(&hint) => Vec::new(),
+            Err(_) => vec![Evidence::new("could not be read".into())],
         };
 
         found.retain(|evidence| match &evidence.of_type {
@@ -162,18 +172,11 @@ pub(crate) async fn suspects(
         });
         // A widening changes the whole column, so one type is enough.
         if plan.widens() {
-            let first_likely = found.iter().position(Evidence::is_likely);
-            let strongest = found.into_iter().nth(first_likely.unwrap_or(0));
-            found = Vec::from_iter(strongest.map(Evidence::for_whole_column));
+            found.truncate(1);
+            found.iter_mut().for_each(|evidence| evidence.of_type = None);
         }
         suspects.extend(found.into_iter().map(|evidence| candidate.suspect(evidence)));
     }
-
-    // The operator has to resolve every likely suspect, so those keep the order of the catalog.
-    suspects.sort_by_key(|suspect| match suspect.likelihood {
-        Likelihood::Likely => Reverse((suspect.likelihood, 0)),
-        _ => Reverse((suspect.likelihood, suspect.matches)),
-    });
     Ok(suspects)
 }
 
@@ -195,55 +198,35 @@ fn undeclared_types(plan: &Plan, table: &Table, column: &Column) -> Option<Hint>
     Some(Hint::Polymorphic { type_column, undeclared_rows })
 }
 
-/// Whether a column can hold old ids, but is neither in the plan nor in any foreign key.
-fn is_candidate(foreign_keys: &ColumnSet<'_>, plan: &Plan, table: &Table, column: &Column) -> bool {
-    has_fitting_type(plan, column)
-        && !foreign_keys.contains(&(table.schema.as_deref(), &table.name, &column.name))
-        && !is_carrier(plan, table, column)
-}
-
-/// Columns, each with its schema, its table and its name.
-type ColumnSet<'a> = HashSet<(Option<&'a str>, &'a str, &'a str)>;
-
-/// Lists the columns that are in a foreign key. That of a partition counts for its whole table.
-fn foreign_key_columns(catalog: &Catalog) -> ColumnSet<'_> {
-    let mut columns = HashSet::new();
-    for key in &catalog.references {
-        let table = &catalog.tables[catalog.top_level_table(key.table)];
-        for column in &key.columns {
-            columns.insert((table.schema.as_deref(), table.name.as_str(), column.as_str()));
-        }
-    }
-    columns
+/// Whether a column is neither in the plan nor in any foreign key.
+fn is_candidate(
+    foreign_keys: &ForeignKeyColumns<'_>,
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+) -> bool {
+    !foreign_keys.contains(table, column) && !is_carrier(plan, table, column)
 }
 
 /// Whether a column's type can hold old ids. In a widening, only narrow types matter.
-fn has_fitting_type(plan: &Plan, column: &Column) -> bool {
+fn has_fitting_type(plan: &Plan, column: &Column, hint: &Hint) -> bool {
     let sql = dialect(plan.engine);
     let key = &plan.key().column;
 
-    // A NUMERIC column can hold integer ids. A widening cares only if it has at most 10 digits,
-    // like a 32-bit integer.
-    let is_numeric_id = column.kind == Kind::Other
-        && key.kind == Kind::Integer
-        && whole_digits(column).is_some_and(|digits| digits <= 10 || !plan.widens());
-    if is_numeric_id {
-        return true;
-    }
     if plan.widens() {
-        let is_narrow = column.kind == Kind::Integer && sql.greatest(column) < i64::MAX.into();
+        let is_narrow = match column.kind {
+            Kind::Integer => sql.greatest(column) < i64::MAX.into(),
+            // A NUMERIC column with at most 10 digits is like a 32-bit integer.
+            _ => whole_digits(column).is_some_and(|digits| digits <= 10),
+        };
         return is_narrow || ["integer[]", "smallint[]"].contains(&column.stored_type());
-    }
-    if is_json(column) {
-        return true;
-    }
-    if is_list(column) {
-        return !["real[]", "double precision[]"].contains(&column.stored_type());
     }
 
     match column.kind {
         Kind::Time => false,
-        _ if is_text(column) => true,
+        _ if hint.suggests_reference() || is_text(column) || is_json(column) => true,
+        _ if is_list(column) => !["real[]", "double precision[]"].contains(&column.stored_type()),
+        _ if is_fractional(column) && key.kind == Kind::Integer => true,
         kind if kind == key.kind || !sql.enforces_types() => true,
         kind => kind == Kind::Uuid && key.kind != Kind::Integer,
     }
@@ -252,21 +235,9 @@ fn has_fitting_type(plan: &Plan, column: &Column) -> bool {
 /// The digits of a NUMERIC column that may hold whole numbers, as schemas from Oracle have for ids.
 fn whole_digits(column: &Column) -> Option<u32> {
     match column.stored_type().split(['(', ',', ')']).collect::<Vec<_>>()[..] {
-        ["numeric"] => Some(u32::MAX),
         ["numeric" | "decimal", digits, "0", ..] => digits.parse().ok(),
         _ => None,
     }
-}
-
-/// How strongly a sample suggests that its column is a reference.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Likelihood {
-    /// The column is not mentioned.
-    Unlikely,
-    /// The column gets a note.
-    Possible,
-    /// The column blocks the migration until the operator declares, dismisses or accepts it.
-    Likely,
 }
 
 /// A column whose values are compared with the old ids.
@@ -274,6 +245,8 @@ pub(crate) enum Likelihood {
 struct Candidate<'a> {
     catalog: &'a Catalog,
     plan: &'a Plan,
+    /// The other migrations that have not ended.
+    others: &'a [MigrationState],
     table: &'a Table,
     column: &'a Column,
 }
@@ -285,6 +258,7 @@ impl Candidate<'_> {
         self,
         session: &mut Session,
         hint: &Hint,
+        reach: Reach,
     ) -> Result<Vec<Evidence>, Error> {
         let Self { catalog, plan, table, .. } = self;
         if let Hint::Polymorphic { type_column, undeclared_rows } = hint {
@@ -297,134 +271,108 @@ impl Candidate<'_> {
             return Ok(found);
         }
 
-        let found = self.evidence_from_all_rows(session, hint).await?;
-        if found.as_ref().is_some_and(Evidence::is_likely) {
-            return Ok(Vec::from_iter(found));
+        if let Some(found) = self.evidence_from_values(session, hint, reach).await? {
+            return Ok(vec![found]);
         }
-        Ok(Vec::from_iter(self.evidence_from_documents(session).await?.or(found)))
+        Ok(Vec::from_iter(self.evidence_from_documents(session, reach).await?))
     }
 
     /// Looks for ids inside JSON, if the column can hold any.
     async fn evidence_from_documents(
         self,
         session: &mut Session,
+        reach: Reach,
     ) -> Result<Option<Evidence>, Error> {
         let Self { plan, table, column, .. } = self;
         if plan.widens() || !(is_json(column) || is_text(column)) {
             return Ok(None);
         }
 
-        let sample = sample_documents(session, plan, table, column).await?;
-        if sample.ids.is_empty() {
+        let sample = sample_documents(session, plan, table, column, reach).await?;
+        if sample.matches == 0 {
             return Ok(None);
         }
-        let why = self.describe_matches(true, &sample) + " inside JSON";
-        Ok(Some(Evidence { of_type: None, likelihood: Likelihood::Likely, why, sample }))
+        let why = self.describe_matches("holds", &sample) + " inside JSON";
+        Ok(Some(Evidence { of_type: None, why, sample }))
     }
 
-    /// Weighs a sample of all rows of the column.
-    async fn evidence_from_all_rows(
+    /// Weighs the values of a column that has no type column.
+    async fn evidence_from_values(
         self,
         session: &mut Session,
         hint: &Hint,
+        reach: Reach,
     ) -> Result<Option<Evidence>, Error> {
         let Self { plan, table, column, .. } = self;
         // A sample sees only the first rows, which may all refer to deleted ones. So search all rows
         // if one match is enough.
         let is_of_key_type = column.kind == plan.key().column.kind;
         let has_uuids = is_of_key_type && matches!(column.kind, Kind::Uuid | Kind::Bytes);
-        let sample = match hint.suggests_reference() || has_uuids {
+        let mut sample = match hint.suggests_reference() || has_uuids {
             true => search(session, plan, table, column, "1 = 1").await?,
             false => sample(session, plan, table, column, "1 = 1").await?,
         };
         if matches!(hint, Hint::NamedAfterRoot) && sample.values == 0 {
             let why = format!("is named like a reference to {}, but is empty", plan.root().name);
-            return Ok(Some(Evidence::new(Likelihood::Possible, why)));
+            return Ok(Some(Evidence::new(why)));
         }
 
-        let likelihood = self.likelihood(session, hint, &sample).await?;
-        if likelihood == Likelihood::Unlikely {
-            return Ok(None);
+        let mut claim = self.claim(hint, &sample);
+        let is_searched = !self.has_explained_numbers(hint) || is_text(column);
+        if claim.is_none() && reach == Reach::AllRows && is_searched {
+            sample = read_all(session, plan, table, column).await?;
+            claim = self.claim(hint, &sample);
         }
 
-        // Under a name such as `buyer_id`, small numbers may still be the ids of another table.
-        let is_certain = likelihood == Likelihood::Likely
-            && (is_distinctive(&sample) || !matches!(hint, Hint::NamedLikeReference));
-        let why = self.describe_matches(is_certain, &sample);
-        Ok(Some(Evidence { of_type: None, likelihood, why, sample }))
+        let Some(claim) = claim else { return Ok(None) };
+        Ok(Some(Evidence { of_type: None, why: self.describe_matches(claim, &sample), sample }))
     }
 
-    /// Judges a column by its name, and by the share of its sampled values that are old ids.
-    async fn likelihood(
-        self,
-        session: &mut Session,
-        hint: &Hint,
-        sample: &Sample,
-    ) -> Result<Likelihood, Error> {
-        let Self { plan, column, .. } = self;
+    /// Judges a column by its name, and by the share of its values that are old ids. Returns the
+    /// verb for the message, or `None` if the column raises no question.
+    fn claim(self, hint: &Hint, sample: &Sample) -> Option<&'static str> {
+        let Self { catalog, plan, table, column, .. } = self;
         let root = &plan.root().name;
-        let ids = sample.ids.len();
 
-        if ids == 0 {
-            return Ok(Likelihood::Unlikely);
+        if sample.matches == 0 {
+            return None;
         }
-        if is_distinctive(sample) || hint.suggests_reference() {
-            return Ok(Likelihood::Likely);
+        if is_distinctive(sample) || matches!(hint, Hint::NamedAfterRoot) {
+            return Some("holds");
         }
-        if matches!(hint, Hint::IdOfOtherTable) {
-            return Ok(Likelihood::Unlikely);
+        // Under a name such as `buyer_id`, small numbers may still be the ids of another table.
+        if hint.suggests_reference() {
+            return Some("may hold");
         }
 
         // Without a foreign key, references to deleted rows stay behind and match no id. So it is
         // enough that half of the values match.
-        if ids * 2 < sample.values {
-            return Ok(Likelihood::Unlikely);
-        }
-        if is_named_after_user(&column.name, root) {
-            return Ok(Likelihood::Likely);
-        }
-        self.likelihood_if_most_match(session, hint, sample).await
-    }
-
-    /// Most sampled values are old ids. That is also true of a quantity or a status whose small
-    /// numbers equal the first ids, so this looks for further signs of a reference.
-    async fn likelihood_if_most_match(
-        self,
-        session: &mut Session,
-        hint: &Hint,
-        sample: &Sample,
-    ) -> Result<Likelihood, Error> {
-        let Self { plan, table, column, .. } = self;
-        let ids = sample.ids.len();
-
-        if self.is_indexed() && may_name_a_row(&column.name, &plan.root().name) {
-            return Ok(Likelihood::Likely);
+        if matches!(hint, Hint::IdOfOtherTable) || sample.matches * 2 < sample.values {
+            return None;
         }
 
-        let are_too_few = match hint {
-            Hint::NoClue => ids < SEVERAL && !self.may_refer_to_few(ids),
-            Hint::OwnPrimaryKey => ids < MANY,
-            _ => false,
-        };
-        if are_too_few {
-            return Ok(Likelihood::Unlikely);
-        }
-
+        let has_telling_name = is_named_after_user(&column.name, root)
+            || (catalog.is_indexed(table, column) && may_name_a_row(&column.name, root));
         // Unlike small numbers, strings seldom match by chance.
         let has_string_id = sample.ids.iter().any(|id| id.parse::<i64>().is_err());
-        if has_string_id {
-            return Ok(Likelihood::Likely);
-        }
+        let is_flag = sample.values == 1 && sample.ids == ["1"];
 
-        let may_be_quantity = matches!(hint, Hint::NoClue)
-            && ids < MANY
-            && !is_list(column)
-            && !self.is_indexed()
-            && plan.key().column.kind == Kind::Integer;
-        if may_be_quantity && !maximum_is_near_last_id(session, plan, table, column).await? {
-            return Ok(Likelihood::Unlikely);
+        if has_telling_name || has_string_id {
+            Some("holds")
+        } else if is_flag || self.has_explained_numbers(hint) {
+            None
+        } else {
+            Some("has numbers that match")
         }
-        Ok(Likelihood::Possible)
+    }
+
+    /// Whether the column's name or definition says what its small numbers are.
+    fn has_explained_numbers(self, hint: &Hint) -> bool {
+        match hint {
+            Hint::IdOfOtherTable => true,
+            Hint::NoClue => names_a_measure(&self.column.name, &self.plan.root().name),
+            _ => false,
+        }
     }
 
     /// Weighs a sample of the rows that have this value in the type column `types`.
@@ -455,66 +403,79 @@ impl Candidate<'_> {
         };
         Ok(Some(Evidence {
             of_type: row_type.value.as_ref().map(|value| format!(":{}={value}", types.name)),
-            likelihood: Likelihood::Likely,
-            why: self.describe_matches(is_certain, &sample) + &doubt,
+            why: self.describe_matches(if is_certain { "holds" } else { "may hold" }, &sample)
+                + &doubt,
             sample,
         }))
     }
 
-    /// Whether a column that holds only this many different ids is worth a note. A few people may own
-    /// all rows of a table, but a flag or a status matches the first ids too.
-    fn may_refer_to_few(self, ids: usize) -> bool {
-        let name = &self.column.name;
-        let is_unique = self.catalog.is_unique(self.table, self.column);
-
-        // A unique column probably numbers its own rows, and 1, 2, 3 match the first ids by chance.
-        let is_shared = ids > 1 && !is_unique && !names_a_category(name);
-        self.is_indexed() && (names_a_person(name) || is_shared)
+    fn describe_matches(self, verb: &str, Sample { values, matches, .. }: &Sample) -> String {
+        format!("{verb} ids of {} ({matches} of {values} sampled)", self.plan.root().name)
     }
 
-    /// Whether an index begins with the column, as it does for most references.
-    fn is_indexed(self) -> bool {
-        self.catalog.is_indexed(self.table, self.column)
-    }
-
-    fn describe_matches(self, is_certain: bool, Sample { values, ids, .. }: &Sample) -> String {
-        let holds = if is_certain { "holds" } else { "may hold" };
-        format!(
-            "{holds} ids of {root} ({matches} of {values} sampled)",
-            root = self.plan.root().name,
-            matches = ids.len()
-        )
-    }
-
-    fn suspect(self, Evidence { of_type, likelihood, why, sample }: Evidence) -> Suspect {
-        let Self { catalog, plan, table, column } = self;
+    fn suspect(self, Evidence { of_type, why, sample }: Evidence) -> Suspect {
+        let Self { catalog, plan, table, column, .. } = self;
         let full_name = full_name(table, column) + of_type.as_deref().unwrap_or("");
         let mut name = shortest_name(catalog, table, column);
+        let mut pattern = Some(quoted(&format!("*.{}", column.name)).to_string());
         if let Some(of_type) = &of_type {
             name = quoted(&format!("{name}{of_type}")).to_string();
+            pattern = None;
         }
 
         let is_polymorphic = of_type.is_some();
-        let has_unmatched = sample.ids.len() < sample.values;
-        let advice = if is_list(column) || sample.is_in_documents {
-            plan.goal().list_advice.into()
-        } else if sample.is_respelled && is_text(column) {
-            // A declared reference must equal its key.
-            text_references::advice()
-        } else if is_polymorphic && is_text(column) && plan.key().column.kind != Kind::Text {
-            // Other tables may need the column's type, even if SQLite would allow a declaration.
-            text_references::advice()
-        } else if let Some(misfit) = misfit(plan, column, is_polymorphic) {
-            misfit.advice
-        } else if has_unmatched && !plan.widens() {
-            format!(
-                "migrate it with --reference, but some values match no row, and {HISTORY_ADVICE}"
-            )
-        } else {
-            "migrate it with --reference".into()
-        };
-        let late_advice = self.late_advice(is_polymorphic, &sample);
-        Suspect { name, full_name, likelihood, matches: sample.ids.len(), why, advice, late_advice }
+        let other_advice = self.advice_if_undeclarable(is_polymorphic, &sample);
+        let has_unmatched = sample.matches < sample.values;
+        Suspect {
+            name,
+            full_name,
+            pattern,
+            why,
+            may_be_history: other_advice.is_none() && has_unmatched && !plan.widens(),
+            advice: other_advice.unwrap_or("migrate it with --reference".into()),
+            late_advice: self.late_advice(is_polymorphic, &sample),
+        }
+    }
+
+    /// Says what to do about a reference for which `--reference` would fail.
+    fn advice_if_undeclarable(self, is_polymorphic: bool, sample: &Sample) -> Option<String> {
+        let Self { plan, column, .. } = self;
+        if !self.holds_one_id(sample) {
+            return Some(plan.goal().list_advice.into());
+        }
+        if !self.catalog.tables.contains(self.table) {
+            return Some(
+                "declare it with --keep-old-ids, because this kind of table cannot be migrated, and \
+                 replace its ids from the lookup after the last phase"
+                    .into(),
+            );
+        }
+
+        // A declared reference must equal its key. And other tables may need the type of a
+        // polymorphic column, even if SQLite would allow a declaration.
+        let is_shared_text = is_polymorphic && plan.key().column.kind != Kind::Text;
+        if is_text(column) && (sample.is_respelled || is_shared_text) {
+            return Some(text_references::advice());
+        }
+        if let Some(other) = self.other_migration() {
+            return Some(format!(
+                "finish the migration {} first, which also changes this column, and then migrate \
+                 it with --reference",
+                other.name
+            ));
+        }
+        Some(misfit(plan, column, is_polymorphic)?.advice)
+    }
+
+    fn holds_one_id(self, sample: &Sample) -> bool {
+        let column = self.column;
+        !is_list(column) && !is_json(column) && !sample.is_in_lists && !sample.is_in_documents
+    }
+
+    /// Returns the plan of another migration that changes this column.
+    fn other_migration(&self) -> Option<&Plan> {
+        let mut plans = self.others.iter().map(|other| &other.plan);
+        plans.find(|plan| is_carrier(plan, self.table, self.column))
     }
 
     /// Lists only the steps that a running migration accepts for this column.
@@ -524,9 +485,10 @@ impl Candidate<'_> {
             return "widen it yourself, or exclude it with --dismiss".into();
         }
 
-        let holds_one_id = !is_list(column) && !is_json(column) && !sample.is_in_documents;
-        let can_be_declared = holds_one_id && !is_carrier(plan, table, column);
+        let can_be_declared = self.holds_one_id(sample) && !is_carrier(plan, table, column);
         let can_be_adopted = plan.method().adoption_steps().is_some()
+            && self.catalog.tables.contains(table)
+            && self.other_migration().is_none()
             && !sample.is_respelled
             && misfit(plan, column, is_polymorphic).is_none();
 

@@ -50,7 +50,7 @@ async fn a_widening_rolls_back_without_a_dropped_foreign_key() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_and_sqlite_ask_for_no_second_when_clause() {
-    let trigger = "CREATE TRIGGER t BEFORE UPDATE ON p FOR EACH ROW WHEN (OLD.n <> NEW.n)";
+    let trigger = "CREATE TRIGGER t BEFORE UPDATE ON p FOR EACH ROW WHEN (NEW.n > 0)";
     for (engine, body) in [
         (Engine::Postgres, "EXECUTE FUNCTION suppress_redundant_updates_trigger()"),
         (Engine::Sqlite, "BEGIN SELECT 1; END"),

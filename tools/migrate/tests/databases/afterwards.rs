@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Links, survey, survey_with};
+use idgen_migrate::plan::Links;
 use idgen_migrate::session::Engine::{self, MariaDb, Postgres};
 use idgen_migrate::target::Target;
 use idgen_migrate::{Error, Headroom, Migration, Options, Phase};
 
+use crate::answered::{survey, survey_with};
 use crate::course::{advance_to, back_to_planned};
 use crate::dump::{self, rows};
 use crate::every_engine;

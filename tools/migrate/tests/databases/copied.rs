@@ -1,10 +1,12 @@
 //! Tests of `--to bigint` on MariaDB and MySQL, where it copies whole tables.
 
-use idgen_migrate::plan::Wish;
+use idgen_core::clock::SystemClock;
+use idgen_migrate::plan::{Links, Wish};
 use idgen_migrate::session::Engine;
 use idgen_migrate::target::Target;
 use idgen_migrate::{Error, Failpoints, Migration, Options, Phase};
 
+use crate::answered::survey_with;
 use crate::course::back_to_planned;
 use crate::dump::rows;
 use crate::obstacles::closed;
@@ -38,7 +40,9 @@ async fn shop(id: &str) -> Trial {
 }
 
 async fn begin(trial: &Trial) -> Migration {
-    let plan = trial.plan().await;
+    let links = Links::default().dismiss("shop.n").dismiss("kind.n");
+    let mut session = trial.database.session().await;
+    let plan = survey_with(&mut session, &trial.wish, &links, &SystemClock).await.unwrap();
     assert_eq!(plan.findings, []);
     let options = Options { chunk_rows: 2, ..Options::default() };
     Migration::begin(&trial.database.address, &plan, options).await.unwrap()
@@ -222,7 +226,7 @@ async fn mariadb_a_second_migration_waits_for_the_first() {
     first.advance().await.unwrap();
     let second = Wish::new("o", Target::bigint());
     let mut second =
-        Migration::start(&trial.database.address, &second, accepting(&[])).await.unwrap();
+        Migration::start(&trial.database.address, &second, accepting(&["unlinked"])).await.unwrap();
     second.advance_to(Phase::Contracted).await.unwrap();
 }
 

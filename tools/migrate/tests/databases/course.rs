@@ -4,10 +4,11 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use idgen_core::clock::{Clock, SystemClock};
-use idgen_migrate::plan::{Wish, survey};
+use idgen_migrate::plan::Wish;
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Error, Evidence, Migration, Options, Phase};
 
+use crate::answered::{ROUTINE, matching_by_chance, survey};
 use crate::load::Load;
 use crate::server::Database;
 use crate::shop::{self, Path};
@@ -25,7 +26,8 @@ pub(crate) fn options() -> Options {
     // Let the migration advance even if the check `shadow` fails. That check needs an app that
     // looks rows up by both ids (shadow reads), and most tests run no such app. Nor do they insert
     // rows without a key after the last phase, keep new ids after a rollback, or have subscribers.
-    let accepted = ["shadow", "key-default", "reuse", "subscribers"].map(String::from).into();
+    let accepted = ["shadow", "key-default", "reuse", "subscribers"].into_iter().chain(ROUTINE);
+    let accepted = accepted.map(String::from).collect();
     Options { chunk_rows, quiet: Duration::from_millis(300), accepted, ..Options::default() }
 }
 
@@ -63,7 +65,7 @@ fn pause(migration: &Migration) -> Duration {
 }
 
 /// Advances to a phase. If a check fails only because the app or the clock is not ready yet, sleeps
-/// and tries again.
+/// and tries again. It dismisses the columns whose numbers have come to match ids by chance.
 pub(crate) async fn advance_to(migration: &mut Migration, phase: Phase) -> Vec<Evidence> {
     let (mut evidence, mut closed) = (Vec::new(), 0);
     while migration.phase() < phase {
@@ -84,6 +86,11 @@ pub(crate) async fn advance_to(migration: &mut Migration, phase: Phase) -> Vec<E
                     migration.phase()
                 );
                 tokio::time::sleep(pause(migration)).await;
+            }
+            Err(Error::Gate { reasons, .. }) if !matching_by_chance(&reasons).is_empty() => {
+                for column in matching_by_chance(&reasons) {
+                    migration.dismiss(column).await.unwrap();
+                }
             }
             Err(error) => panic!("{} on from {}: {error:?}", error, migration.phase()),
         }

@@ -2,10 +2,11 @@
 //! stored as numbers, and columns whose type cannot hold a time.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Risk, Wish, survey};
+use idgen_migrate::plan::{Risk, Wish};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Migration, Options, Phase};
 
+use crate::answered::survey;
 use crate::course::advance_to;
 use crate::every_engine;
 use crate::references::quick_options;

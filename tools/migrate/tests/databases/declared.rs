@@ -1,11 +1,12 @@
 //! Tests of references without a foreign key that the operator declares.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Links, Plan, survey_with};
+use idgen_migrate::plan::{Links, Plan};
 use idgen_migrate::session::Engine;
 use idgen_migrate::target::Target;
 use idgen_migrate::{Error, Migration, Phase};
 
+use crate::answered::survey_with;
 use crate::course::{advance_to, back_to_planned};
 use crate::dump::{self, rows};
 use crate::every_engine;

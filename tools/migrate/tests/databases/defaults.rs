@@ -3,10 +3,11 @@
 //! app wrote.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Wish, survey};
+use idgen_migrate::plan::Wish;
 use idgen_migrate::session::Engine;
 use idgen_migrate::{Error, Migration, Options, Phase};
 
+use crate::answered::survey;
 use crate::course::advance_to;
 use crate::references::{mismatched, quick_options};
 use crate::server::{Database, run};

@@ -1,10 +1,11 @@
 //! Tables with a dot in their name.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Wish, survey};
+use idgen_migrate::plan::Wish;
 use idgen_migrate::session::Engine;
 use idgen_migrate::{Migration, Phase};
 
+use crate::answered::survey;
 use crate::course::{advance_to, back_to_planned};
 use crate::every_engine;
 use crate::references::quick_options;

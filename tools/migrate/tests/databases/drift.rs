@@ -1,10 +1,11 @@
 //! Tests what a migration does if the schema changes after the plan was made.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Links, survey};
+use idgen_migrate::plan::Links;
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Error, Migration, Phase};
 
+use crate::answered::survey;
 use crate::course::{advance_to, back_to_planned, options};
 use crate::every_engine;
 use crate::references::quick_options;

@@ -2,10 +2,10 @@
 //! not refuse a migration that would work.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::survey;
 use idgen_migrate::session::Engine;
 use idgen_migrate::{Error, Phase};
 
+use crate::answered::survey;
 use crate::course::{advance_to, back_to_planned};
 use crate::every_engine;
 use crate::trial::{PAIR, Trial};

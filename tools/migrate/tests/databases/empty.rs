@@ -1,10 +1,11 @@
 //! Tests migrations of empty tables, as in a database that has just been set up.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Order, Wish, survey};
+use idgen_migrate::plan::{Order, Wish};
 use idgen_migrate::session::Engine;
 use idgen_migrate::{Migration, Phase};
 
+use crate::answered::survey;
 use crate::course::advance_to;
 use crate::every_engine;
 use crate::references::{self, quick_options};

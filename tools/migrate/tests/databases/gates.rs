@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use idgen_core::clock::{Clock, ScriptedClock, SystemClock};
 use idgen_migrate::app::Live;
-use idgen_migrate::plan::{Wish, survey};
+use idgen_migrate::plan::Wish;
 use idgen_migrate::session::Engine;
 use idgen_migrate::{Error, Failpoints, Migration, Options, Phase};
 
+use crate::answered::survey;
 use crate::clocks::{HOUR, moved};
 use crate::course::advance_to;
 use crate::every_engine;

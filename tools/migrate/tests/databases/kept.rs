@@ -2,10 +2,11 @@
 //! their indexes, and leave the old ids and indexes as they were.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Wish, survey};
+use idgen_migrate::plan::Wish;
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Migration, Phase};
 
+use crate::answered::survey;
 use crate::course::{advance_to, back_to_planned};
 use crate::dump::rows;
 use crate::every_engine;

@@ -3,10 +3,11 @@
 //! all.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Plan, Wish, survey};
+use idgen_migrate::plan::{Plan, Wish};
 use idgen_migrate::session::Engine;
 use idgen_migrate::{Error, Failpoints, Migration, Options, Phase};
 
+use crate::answered::survey;
 use crate::course::{advance_to, back_to_planned};
 use crate::references::{mismatched, planned, quick_options};
 use crate::server::{Database, run};

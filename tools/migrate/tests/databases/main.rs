@@ -13,6 +13,7 @@ mod adopted;
 mod advice;
 mod afterwards;
 mod altered;
+mod answered;
 mod between;
 mod cascades;
 mod clocks;

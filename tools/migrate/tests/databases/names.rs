@@ -2,9 +2,10 @@
 
 use idgen_core::clock::SystemClock;
 use idgen_migrate::Phase;
-use idgen_migrate::plan::{Settings, survey};
+use idgen_migrate::plan::Settings;
 use idgen_migrate::session::Engine;
 
+use crate::answered::survey;
 use crate::course::{advance_to, back_to_planned};
 use crate::every_engine;
 use crate::trial::{PAIR, Trial};

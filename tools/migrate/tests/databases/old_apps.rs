@@ -2,10 +2,11 @@
 
 use idgen_core::clock::SystemClock;
 use idgen_migrate::Phase;
-use idgen_migrate::plan::{Links, Plan, Risk, survey_with};
+use idgen_migrate::plan::{Links, Plan, Risk};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::target::Target;
 
+use crate::answered::survey_with;
 use crate::course::advance_to;
 use crate::obstacles::closed;
 use crate::server::Database;

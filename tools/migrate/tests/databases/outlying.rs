@@ -2,10 +2,11 @@
 //! future, or is a placeholder that a trigger wrote during an earlier, rolled-back migration.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Plan, Risk, Wish, survey};
+use idgen_migrate::plan::{Plan, Risk, Wish};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Migration, Phase};
 
+use crate::answered::survey;
 use crate::course::{advance_to, back_to_planned};
 use crate::every_engine;
 use crate::references::quick_options;

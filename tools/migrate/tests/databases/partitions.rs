@@ -5,13 +5,14 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Links, Risk, survey, survey_with};
+use idgen_migrate::plan::{Links, Risk};
 use idgen_migrate::session::Engine;
 use idgen_migrate::target::Target;
 use idgen_migrate::{Error, Failpoints, Migration, Options, Phase};
 use idgen_testkit::Deadline;
 use tokio::task::JoinHandle;
 
+use crate::answered::{survey, survey_with};
 use crate::course::{advance_to, back_to_planned};
 use crate::dump::{self, rows};
 use crate::obstacles::closed;

@@ -4,11 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Risk, survey};
+use idgen_migrate::plan::Risk;
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Error, Ladder, Migration, Options, Phase, Watch};
 use idgen_testkit::Deadline;
 
+use crate::answered::survey;
 use crate::course::{advance_to, back_to_planned, begin, options};
 use crate::every_engine;
 use crate::progress_reports::Heard;

@@ -5,10 +5,11 @@
 use std::time::Duration;
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Plan, Wish, survey};
+use idgen_migrate::plan::{Plan, Wish};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Error, Migration, Options, Phase};
 
+use crate::answered::survey;
 use crate::course::{advance_to, back_to_planned, options};
 use crate::every_engine;
 use crate::server::{Database, run};

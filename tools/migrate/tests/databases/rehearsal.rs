@@ -1,10 +1,12 @@
 //! Tests of rehearsals on a copy.
 
-use idgen_migrate::plan::Links;
+use idgen_core::clock::SystemClock;
+use idgen_migrate::plan::{Links, survey_with};
 use idgen_migrate::session::Engine::{self, MariaDb, Postgres};
 use idgen_migrate::target::Target;
 use idgen_migrate::{Error, Options, Rehearsal};
 
+use crate::answered::{ROUTINE, with_answers};
 use crate::fast_clock::hurried;
 use crate::server::Database;
 use crate::shop::flakes;
@@ -13,14 +15,18 @@ use crate::unlinked::stopping;
 use crate::{dump, every_engine};
 
 async fn beside(real: &str, copy: &Trial, links: &Links, probes: &str) -> Result<Rehearsal, Error> {
+    let mut session = copy.database.session().await;
+    let plan = survey_with(&mut session, &copy.wish, links, &SystemClock).await?;
+    // The test itself stays connected to the copy.
+    let accepted = ["instances"].into_iter().chain(ROUTINE).map(String::from).collect();
+
     Rehearsal::run(
         real,
         &copy.database.address,
         &copy.wish,
-        links,
+        &with_answers(links, &plan),
         probes,
-        // The test itself stays connected to the copy.
-        hurried(Options { accepted: vec!["instances".into()], ..Options::default() }),
+        hurried(Options { accepted, ..Options::default() }),
     )
     .await
 }

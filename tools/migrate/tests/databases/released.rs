@@ -8,11 +8,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Links, Settings, Wish, survey_with};
+use idgen_migrate::plan::{Links, Settings, Wish};
 use idgen_migrate::segment::{Change, Number, Segments, Stage};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Migration, Phase};
 
+use crate::answered::survey_with;
 use crate::course::{advance_to, back_to_planned};
 use crate::dump::{self, rows};
 use crate::every_engine;
@@ -289,13 +290,30 @@ async fn a_new_plan_has_the_stored_findings_and_fingerprint(engine: Engine) {
     let fresh =
         survey_with(&mut database.session().await, &wish, &links, &SystemClock).await.unwrap();
     assert_eq!(stored.fingerprint.until(&fresh.fingerprint), [""; 0]);
-    for finding in &stored.findings {
+    // No gate compares the findings about unique indexes, which no longer stop a plan.
+    for finding in stored.findings.iter().filter(|finding| !finding.what.contains("kept unique")) {
         assert!(fresh.findings.contains(finding), "{finding:#?} is not in {:#?}", fresh.findings);
     }
 }
 
 async fn accepted_findings_close_no_gate(engine: Engine) {
-    let (_database, mut migration) = with_accepted_findings(engine).await;
+    let (database, mut migration) = with_accepted_findings(engine).await;
+    advance_to(&mut migration, Phase::OldWritesStopped).await;
+
+    // Only a unique index is asked about again, because its replacement could not exist at the start.
+    let mut session = database.session().await;
+    let sql = match engine {
+        Engine::Postgres => {
+            "CREATE UNIQUE INDEX by_new_value ON orders (note) WHERE customer_id_new > 1; \
+            ALTER TABLE orders ADD EXCLUDE (customer_id_new WITH =)"
+        }
+        Engine::MariaDb => "SELECT 1",
+        Engine::Sqlite => {
+            "CREATE UNIQUE INDEX by_new_value ON orders (note) WHERE customer_id_new > 1"
+        }
+    };
+    run(&mut session, sql).await;
+
     let evidence = advance_to(&mut migration, Phase::Contracted).await;
     let last_gate = &evidence.last().unwrap().checks;
     let lost = last_gate.iter().find(|check| check.name == "lost").unwrap();

@@ -3,10 +3,11 @@
 //! migration must refuse to start.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Wish, survey};
+use idgen_migrate::plan::Wish;
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Migration, Phase};
 
+use crate::answered::survey;
 use crate::course::advance_to;
 use crate::references::{begun, shop};
 use crate::server::{Database, run};

@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::survey;
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Migration, Options, Phase};
 
+use crate::answered::survey;
 use crate::course::{advance_to, back_to_planned, options};
 use crate::fast_clock::hurried;
 use crate::instances::own;

@@ -56,12 +56,12 @@ async fn sqlite_the_next_version_runs_through_the_last_phase() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sqlite_a_gate_finds_the_orphans_of_replace() {
+async fn sqlite_a_gate_finds_the_orphans_of_a_reinserted_row() {
     for phase in [Phase::ReadingNew, Phase::OldWritesStopped] {
         let mut trial = Trial::new(Engine::Sqlite, SCHEMA).await;
         let mut migration = trial.begin(&[]).await;
         advance_to(&mut migration, phase).await;
-        trial.run("PRAGMA foreign_keys = OFF; REPLACE INTO p (id, n) VALUES (1, 1)").await;
+        trial.run("PRAGMA foreign_keys = OFF; DELETE FROM p WHERE id = 1; INSERT INTO p (id, n) VALUES (1, 1)").await;
         let error = migration.advance().await.unwrap_err().to_string();
         assert!(error.contains("(references)"), "{error}");
 

@@ -4,7 +4,7 @@
 //! done harm. A test that changes a global setting starts its own server.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Wish, survey};
+use idgen_migrate::plan::Wish;
 use idgen_migrate::segment::{Change, Segments, find};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::target::Target;
@@ -12,6 +12,7 @@ use idgen_migrate::{Migration, Phase};
 use idgen_rig::{MySql, Postgres};
 use idgen_testkit::Deadline;
 
+use crate::answered::survey;
 use crate::course::{advance_to, options};
 use crate::server::run;
 use crate::shop::flakes;

@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use idgen_core::clock::SystemClock;
 use idgen_migrate::app::Live;
-use idgen_migrate::plan::{Wish, survey};
+use idgen_migrate::plan::Wish;
 use idgen_migrate::session::Engine;
 use idgen_migrate::{Error, Migration, Options, Phase};
 use idgen_testkit::Deadline;
 
+use crate::answered::survey;
 use crate::course::{advance_to, back_to_planned};
 use crate::every_engine;
 use crate::references::{begun, mismatched, planned, quick_options, shop};

@@ -4,10 +4,11 @@
 use std::time::Duration;
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Wish, survey};
+use idgen_migrate::plan::Wish;
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Error, Migration, Options, Phase};
 
+use crate::answered::survey;
 use crate::course::{advance_to, back_to_planned, begin, options};
 use crate::races::{PATH, shop};
 use crate::references::quick_options;

@@ -8,10 +8,11 @@ use std::time::Duration;
 
 use idgen_core::clock::SystemClock;
 use idgen_migrate::app::Live;
-use idgen_migrate::plan::{Plan, Risk, Settings, Wish, survey};
+use idgen_migrate::plan::{Plan, Risk, Settings, Wish};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Error, Failpoints, Ladder, Lock, Migration, Options, Phase};
 
+use crate::answered::survey;
 use crate::course::{advance_to, back_to_planned, options};
 use crate::server::{Database, run};
 use crate::{dump, shop};

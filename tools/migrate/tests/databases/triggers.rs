@@ -5,12 +5,13 @@ use std::panic::AssertUnwindSafe;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Links, survey};
+use idgen_migrate::plan::Links;
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::target::Target;
 use idgen_migrate::{Failpoints, Migration, Options, Phase};
 use tokio::runtime::Handle;
 
+use crate::answered::survey;
 use crate::dump::rows;
 use crate::obstacles::closed;
 use crate::server::{Database, run, run_past_triggers};
@@ -35,6 +36,7 @@ pub(crate) async fn methods(engine: Engine) -> Vec<Target> {
     methods
 }
 
+// No gate requires SQLite's trigger for REPLACE, which earlier releases did not create.
 async fn ours(session: &mut Session, table: &str) -> Vec<String> {
     let all = match session.engine() {
         Engine::Postgres => "tgname::text AS name FROM pg_trigger WHERE tgrelid::regclass::text",
@@ -46,7 +48,7 @@ async fn ours(session: &mut Session, table: &str) -> Vec<String> {
     };
     rows(
         session,
-        &format!("SELECT name FROM (SELECT {all} = '{table}') t WHERE name LIKE '%idgen%'"),
+        &format!("SELECT name FROM (SELECT {all} = '{table}') t WHERE name LIKE '%idgen%' AND name NOT LIKE '%replace'"),
     )
     .await
 }

@@ -42,10 +42,10 @@ async fn postgres_partial_covering_and_expression_indexes_get_twins() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a PostgreSQL: scripts/test schemas"]
-async fn postgres_the_last_gate_names_an_accepted_loss_with_sql_for_a_twin() {
+async fn postgres_the_last_gate_names_a_lost_index_with_sql_for_a_twin() {
     let mut trial = Trial::new(Engine::Postgres, PAIR).await;
     trial.run("CREATE UNIQUE INDEX few ON a (x) WHERE p > 0").await;
-    let mut migration = trial.begin(&["lost"]).await;
+    let mut migration = trial.begin(&[]).await;
     advance_to(&mut migration, Phase::OldWritesStopped).await;
     let checks = migration.check().await.unwrap();
     let found = &checks.iter().find(|check| check.name == "lost").unwrap().found;

@@ -1,10 +1,11 @@
 //! Tests that columns which hold old ids without a foreign key close a gate.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Links, survey_with};
+use idgen_migrate::plan::{Links, survey};
 use idgen_migrate::session::Engine;
 use idgen_migrate::{Migration, Phase};
 
+use crate::answered::survey_with;
 use crate::course::advance_to;
 use crate::every_engine;
 use crate::obstacles::closed;
@@ -12,10 +13,14 @@ use crate::trial::{PAIR, Trial, accepting};
 
 /// Returns the columns that stop the plan.
 pub(crate) async fn stopping(trial: &Trial) -> Vec<String> {
-    let findings = trial.plan().await.findings.into_iter();
-    let found = findings.filter(|finding| finding.name == "unlinked");
-    let mut columns: Vec<_> =
-        found.map(|finding| finding.what.split(' ').next().unwrap().to_owned()).collect();
+    let mut session = trial.database.session().await;
+    let plan = survey(&mut session, &trial.wish, &SystemClock).await.unwrap();
+
+    let mut columns = Vec::new();
+    for finding in plan.findings.iter().filter(|finding| finding.name == "unlinked") {
+        let (facts, _advice) = finding.what.split_once(": ").unwrap();
+        columns.extend(facts.split("; ").map(|fact| fact.split(' ').next().unwrap().to_owned()));
+    }
     columns.sort();
     columns
 }
@@ -36,7 +41,7 @@ async fn uuids_give_a_reference_away_whatever_its_name(engine: Engine) {
     assert!(error.contains("--reference") && error.contains("`--accept unlinked`"), "{error}");
 }
 
-async fn small_numbers_need_more_evidence(engine: Engine) {
+async fn small_numbers_are_a_question_unless_a_name_explains_them(engine: Engine) {
     let list = |row: &dyn Fn(u32) -> String| (1..=40).map(row).collect::<Vec<_>>().join(", ");
     let schema = format!(
         "CREATE TABLE posts (id INT PRIMARY KEY); INSERT INTO posts VALUES {}; \
@@ -50,11 +55,13 @@ async fn small_numbers_need_more_evidence(engine: Engine) {
     );
     let mut trial = Trial::new(engine, &schema).await;
     trial.wish.table = "posts".into();
-    assert_eq!(stopping(&trial).await, ["e.owner_id:owner_type=Blog::Post", "e.post_id"]);
-    trial.assert_finding("", "e.topic may hold ids of posts").await;
+    assert_eq!(
+        stopping(&trial).await,
+        ["e.owner_id:owner_type=Blog::Post", "e.post_id", "e.topic"]
+    );
 }
 
-async fn small_numbers_stop_the_plan_only_under_a_telling_name(engine: Engine) {
+async fn a_key_without_a_counter_may_be_a_reference(engine: Engine) {
     let rows = (1..=50).map(|n| format!("({n}, {n})")).collect::<Vec<_>>().join(", ");
     for table in ["acc", "users"] {
         let schema = format!(
@@ -63,8 +70,7 @@ async fn small_numbers_stop_the_plan_only_under_a_telling_name(engine: Engine) {
         );
         let mut trial = Trial::new(engine, &schema).await;
         trial.wish.table = table.into();
-        assert_eq!(stopping(&trial).await, ["e.created_by"]);
-        trial.assert_finding("", "e.id may hold").await;
+        assert_eq!(stopping(&trial).await, ["e.created_by", "e.id"]);
     }
 }
 
@@ -133,8 +139,8 @@ async fn a_table_that_gives_users_a_role_hides_no_reference(engine: Engine) {
     assert_eq!(stopping(&trial).await, ["issues.assignee_id", "issues.payer_id"]);
 }
 
-async fn an_indexed_column_with_few_ids_is_mentioned(engine: Engine) {
-    for (root, stops) in [("users", &["tickets.ticket_owner"][..]), ("agents", &[])] {
+async fn a_column_with_few_ids_is_a_question(engine: Engine) {
+    for root in ["users", "agents"] {
         let schema = format!(
             "CREATE TABLE tickets (n INT PRIMARY KEY, ticket_owner INT, handler INT, status INT); \
              CREATE INDEX by_owner ON tickets (ticket_owner); CREATE INDEX by_handler ON tickets (handler); \
@@ -143,12 +149,7 @@ async fn an_indexed_column_with_few_ids_is_mentioned(engine: Engine) {
              FROM {root} a, {root} b WHERE b.id <= 8"
         );
         let trial = fifty(engine, root, &schema).await;
-        assert_eq!(stopping(&trial).await, stops);
-        let findings = trial.plan().await.findings;
-        let is_mentioned = |column| findings.iter().any(|found| found.what.starts_with(column));
-        let mentioned =
-            ["tickets.ticket_owner", "tickets.handler", "tickets.status"].map(is_mentioned);
-        assert_eq!(mentioned, [true, true, false], "{findings:#?}");
+        assert_eq!(stopping(&trial).await, ["tickets.handler", "tickets.ticket_owner"]);
     }
 }
 
@@ -188,11 +189,11 @@ every_engine!(
     flags_and_counts_are_no_references,
     the_name_of_a_join_table_hides_no_reference,
     a_table_that_gives_users_a_role_hides_no_reference,
-    an_indexed_column_with_few_ids_is_mentioned,
+    a_column_with_few_ids_is_a_question,
     a_tables_own_key_is_no_polymorphic_reference,
     a_name_belongs_to_the_table_that_it_fits_best,
     uuids_give_a_reference_away_whatever_its_name,
-    small_numbers_need_more_evidence,
-    small_numbers_stop_the_plan_only_under_a_telling_name,
+    small_numbers_are_a_question_unless_a_name_explains_them,
+    a_key_without_a_counter_may_be_a_reference,
     a_reference_that_appears_later_closes_the_last_gate
 );

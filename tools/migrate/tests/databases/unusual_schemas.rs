@@ -3,12 +3,15 @@
 use std::time::Duration;
 
 use idgen_core::clock::{Clock, SystemClock};
-use idgen_migrate::plan::{Order, Plan, Risk, Wish, survey};
+use idgen_migrate::plan::{Order, Plan, Risk, Wish};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Error, Failpoints, Ladder, Migration, Options, Phase};
 
+use crate::answered::survey;
 use crate::course::{advance_to, back_to_planned};
 use crate::every_engine;
+use crate::fast_clock::hurried;
+use crate::obstacles::closed;
 use crate::races;
 use crate::references::{begun, mismatched, quick_options, shop};
 use crate::server::{Database, run};
@@ -33,6 +36,21 @@ pub(crate) async fn stops(engine: Engine, made: &[&str], name: &str, expected: &
     assert!(closed, "{made:?}: {error}");
     let accepting = Options { accepted: vec![name.into()], ..quick_options() };
     Migration::begin(&database.address, &plan, accepting).await.unwrap();
+}
+
+/// Creates a unique index that gets no twin. Checks that the plan has a to-do with the text `expected`,
+/// and that only the last gate stops.
+pub(crate) async fn closes_last_gate(engine: Engine, made: &str, expected: &str) {
+    let database = shop(engine).await;
+    run(&mut database.session().await, made).await;
+    let plan = planned(&database, &Wish::new("c", flakes())).await;
+    assert!(plan.findings.iter().any(|found| found.what.contains(expected)), "{:?}", plan.findings);
+
+    let mut migration =
+        Migration::begin(&database.address, &plan, hurried(quick_options())).await.unwrap();
+    advance_to(&mut migration, Phase::OldWritesStopped).await;
+    let reasons = closed(&mut migration).await;
+    assert!(reasons.contains("would no longer be kept unique"), "{made}: {reasons}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -78,7 +96,7 @@ async fn postgres_objects_without_a_twin_stop_the_migration() {
             "apart of o belongs to an exclusion constraint",
         ),
     ] {
-        stops(engine, &[made], "lost", expected).await;
+        closes_last_gate(engine, made, expected).await;
     }
     let made =
         ["CREATE TABLE parts (a BIGINT, c_id BIGINT REFERENCES c (id)) PARTITION BY RANGE (c_id)"];

@@ -2,16 +2,17 @@
 //! correctly, or else report it.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Plan, Risk, Wish, survey};
+use idgen_migrate::plan::{Plan, Risk, Wish};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Migration, Options, Phase};
 
+use crate::answered::survey;
 use crate::course::{advance_to, back_to_planned};
 use crate::dump;
 use crate::references::{begun, mismatched, planned, quick_options, shop};
 use crate::server::{Database, run};
 use crate::shop::flakes;
-use crate::unusual_schemas::stops;
+use crate::unusual_schemas::{closes_last_gate, stops};
 
 /// Creates a database from this SQL, and opens a session on it.
 async fn made(sql: &str) -> (Database, Session) {
@@ -57,7 +58,10 @@ async fn an_unreadable_definition_stops_only_migrations_of_its_table() {
         INSERT INTO sqlite_schema VALUES ('table', 'far', 'far', 0, 'CREATE VIRTUAL TABLE far USING nosuch(a)'); \
         PRAGMA writable_schema = RESET";
     run(&mut session, module).await;
-    let mut migration = begun(&database).await;
+    let plan = planned(&database, "c").await;
+    assert!(plan.findings[0].what.starts_with("far.rowid could not be read"), "{plan:?}");
+    let mut migration =
+        Migration::begin(&database.address, &plan, accepting(&["unlinked"])).await.unwrap();
     advance_to(&mut migration, Phase::Backfilled).await;
     migration.status().await.unwrap();
     // Add a table that our parser cannot read, and that refers to the migrated table. This one must
@@ -195,13 +199,12 @@ async fn constraints_on_old_ids_are_named_and_dropped_with_them() {
             format!("{table}, CHECK (c_id > 0))"),
             "CHECK (c_id > 0) of p is dropped with the old ids",
         ),
-        (
-            format!("{table}); CREATE UNIQUE INDEX one ON p (n) WHERE c_id > 1"),
-            "index one of p uses",
-        ),
-        (format!("{table}); CREATE UNIQUE INDEX one ON p (abs(c_id), n)"), "index one of p uses"),
     ] {
         stops(engine, &[&made], "lost", expected).await;
+    }
+    for index in ["(n) WHERE c_id > 1", "(abs(c_id), n)"] {
+        let made = format!("{table}); CREATE UNIQUE INDEX one ON p {index}");
+        closes_last_gate(engine, &made, "index one of p uses").await;
     }
     let (database, mut session) = made(
         "CREATE TABLE c (id BIGINT PRIMARY KEY, name TEXT, born INT REFERENCES years CHECK (born <> id));
@@ -214,7 +217,7 @@ async fn constraints_on_old_ids_are_named_and_dropped_with_them() {
     .await;
     let plan = planned(&database, "c").await;
     let stop: Vec<_> = plan.findings.iter().filter(|found| found.name == "lost").collect();
-    assert_eq!(stop.len(), 4, "{stop:?}");
+    assert_eq!(stop.len(), 3, "{stop:?}");
     let care = |found: &&idgen_migrate::plan::Finding| {
         found.risk == Risk::Care && found.what.starts_with("index shown of o uses the values")
     };

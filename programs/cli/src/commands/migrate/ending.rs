@@ -27,7 +27,7 @@ pub(super) struct Rename {
 #[derive(Args, Debug)]
 pub(super) struct Forget {
     /// Name of the migration
-    pub(super) name: String,
+    name: String,
     /// Also drop the table and the view that map old to new ids, unless a column still needs them
     #[arg(long)]
     drop_mapping: bool,
@@ -35,6 +35,9 @@ pub(super) struct Forget {
     /// repeated
     #[arg(long, value_name = "COLUMN", requires = "drop_mapping")]
     withdraw: Vec<String>,
+    /// Declare a --text-reference even if it seems to hold ids of another table
+    #[arg(long, value_name = "CHECK", requires = "text_reference", value_parser = ["types"])]
+    accept: Vec<String>,
     /// Skip the confirmation before the mapping is dropped
     #[arg(short, long)]
     yes: bool,
@@ -83,8 +86,12 @@ pub(super) async fn note_mapping(migration: &mut Migration, json: bool) {
     }
 }
 
-pub(super) async fn forget(mut migration: Migration, arguments: &Forget) -> Result<(), Failure> {
+pub(super) async fn forget(address: &str, arguments: &Forget) -> Result<(), Failure> {
     let name = &arguments.name;
+    let options =
+        with_operator(Options { accepted: arguments.accept.clone(), ..Options::default() });
+    let mut migration = Migration::open(address, name, options).await.map_err(failure)?;
+
     let mapping = migration.mapping().await.map_err(failure)?;
     if arguments.drop_mapping && mapping.is_some() {
         let what =

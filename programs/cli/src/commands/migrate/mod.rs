@@ -291,7 +291,7 @@ async fn act(address: &str, action: &Action) -> Result<(), Failure> {
             export::run(&mut open(&arguments.name).await?, arguments).await
         }
         Action::Segments(action) => segments::act(address, action).await,
-        Action::Forget(arguments) => ending::forget(open(&arguments.name).await?, arguments).await,
+        Action::Forget(arguments) => ending::forget(address, arguments).await,
     }
 }
 

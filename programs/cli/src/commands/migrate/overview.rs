@@ -47,7 +47,8 @@ pub(super) fn started(plan: &Plan) -> String {
 
     // One `--accept` covers every finding with that name, so list the findings that it covered.
     let stops = plan.findings.iter().filter(|finding| finding.risk == Risk::Stop);
-    let accepted: Vec<_> = stops.filter_map(|finding| finding.what.split(": ").next()).collect();
+    let stops: Vec<_> = stops.flat_map(entries).collect();
+    let accepted: Vec<_> = stops.iter().filter_map(|entry| entry.split(": ").next()).collect();
     if !accepted.is_empty() {
         let _ = write!(text, "\n  you accepted:\n{}", listed(&accepted, FEW));
     }
@@ -181,7 +182,7 @@ fn findings(all: &[Finding], most: usize) -> String {
             Risk::Stop if finding.is_firm() => "stops the migration, and cannot be accepted".into(),
             Risk::Stop => format!("stops the migration without --accept {}", finding.name),
         };
-        kinds.entry((Reverse(finding.risk), heading)).or_default().push(finding.to_string());
+        kinds.entry((Reverse(finding.risk), heading)).or_default().extend(entries(finding));
     }
 
     let mut text = String::new();
@@ -192,6 +193,18 @@ fn findings(all: &[Finding], most: usize) -> String {
         let _ = write!(text, "\n  {heading}:\n{}", listed(&found, most));
     }
     text
+}
+
+/// Returns the text of a finding. One that is about several columns gives an entry for each.
+fn entries(finding: &Finding) -> Vec<String> {
+    let text = finding.to_string();
+    match text.split_once(": ") {
+        // Parsed text: the facts of an `unlinked` finding are separated by "; ".
+        Some((facts, advice)) if finding.name == "unlinked" => {
+            facts.split("; ").map(|fact| format!("{fact}: {advice}")).collect()
+        }
+        _ => vec![text],
+    }
 }
 
 /// Formats findings as a list. Findings with the same advice are grouped, and share one copy of it.

@@ -58,7 +58,8 @@ pub(super) struct Request {
     #[arg(long)]
     keep_key: bool,
     /// Also migrate this column, which refers to the table without a foreign key: TABLE.COLUMN, or
-    /// TABLE.COLUMN:TYPE_COLUMN=VALUE if it is polymorphic; can be repeated
+    /// TABLE.COLUMN:TYPE_COLUMN=VALUE if it is polymorphic. TABLE can be *, for all columns of this
+    /// name that have no foreign key; can be repeated
     #[arg(long, value_name = "COLUMN")]
     reference: Vec<String>,
     #[command(flatten)]

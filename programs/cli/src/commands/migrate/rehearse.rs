@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
+use clap::builder::PossibleValuesParser;
 use idgen::input::escaped;
+use idgen_migrate::plan::Finding;
 use idgen_migrate::{Options, Rehearsal};
 use idgen_support::prose::counted;
 
@@ -28,6 +30,9 @@ pub(super) struct Arguments {
     /// Also compare the results of the SQL statements in this file, which are rolled back
     #[arg(long, value_name = "FILE")]
     probe: Option<PathBuf>,
+    /// Do not count the findings with this name as obstacles, as for `start`; can be repeated
+    #[arg(long, value_name = "CHECK", value_parser = PossibleValuesParser::new(Finding::ACCEPTABLE))]
+    accept: Vec<String>,
     /// Print the report as a JSON object
     #[arg(long)]
     json: bool,
@@ -45,8 +50,12 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
     confirm(arguments).await?;
 
     let progress = Arc::<Progress>::default();
-    let options =
-        with_operator(Options { watch: progress.clone(), duty: Some(1.0), ..Options::default() });
+    let options = with_operator(Options {
+        accepted: arguments.accept.clone(),
+        watch: progress.clone(),
+        duty: Some(1.0),
+        ..Options::default()
+    });
     let report = Rehearsal::run(
         address,
         &arguments.on,

@@ -17,6 +17,9 @@ pub(super) struct Arguments {
     /// First declare that the column holds ids of this table, as --text-reference does
     #[arg(long)]
     declare: bool,
+    /// Declare the column even if it seems to hold ids of another table
+    #[arg(long, value_name = "CHECK", requires = "declare", value_parser = ["types"])]
+    accept: Vec<String>,
     /// A nullable text column of the same table, which receives the ids of deleted rows. Without
     /// it, those ids stay in the column
     #[arg(long, value_name = "COLUMN")]
@@ -36,9 +39,9 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
 
 /// Returns the script and its warnings.
 async fn script(address: &str, arguments: &Arguments) -> Result<(String, Vec<String>), Failure> {
-    let Arguments { name, column, declare, spare, undo } = arguments;
+    let Arguments { name, column, declare, accept, spare, undo } = arguments;
     let spare = spare.as_deref();
-    let options = with_operator(Options::default());
+    let options = with_operator(Options { accepted: accept.clone(), ..Options::default() });
 
     let mut migration = match Migration::open(address, name, options.clone()).await {
         Err(Error::Unknown { .. }) => {

@@ -10,7 +10,8 @@ use crate::exit::Failure;
 #[derive(Args, Debug)]
 pub(super) struct Roles {
     /// Declare that a column holds no ids of this table: TABLE.COLUMN, or
-    /// TABLE.COLUMN:TYPE_COLUMN=VALUE for one type of a polymorphic column; can be repeated
+    /// TABLE.COLUMN:TYPE_COLUMN=VALUE for one type of a polymorphic column. TABLE can be *; can be
+    /// repeated
     #[arg(long, value_name = "COLUMN")]
     dismiss: Vec<String>,
     /// Declare that a text column holds ids of this table, which you will replace with `idgen

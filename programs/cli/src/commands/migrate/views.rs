@@ -32,7 +32,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "ROLE", conflicts_with_all = ["drop", "dry_run"])]
     role: Option<String>,
     /// Continue despite the hazards with this name, which the schema then records; can be repeated
-    #[arg(long, value_name = "CHECK", conflicts_with = "drop", value_parser = PossibleValuesParser::new(Check::OF_VIEWS))]
+    #[arg(long, value_name = "CHECK", value_parser = PossibleValuesParser::new(Check::OF_VIEWS))]
     accept: Vec<String>,
     /// Drop the views and their schema
     #[arg(long, conflicts_with = "names")]

@@ -29,6 +29,28 @@ impl Database {
         block_on(async { Session::connect(&self.address).await?.run(sql).await }).unwrap();
     }
 
+    /// Runs statements that must fail, and returns the error.
+    pub(crate) fn error_of(&self, sql: &str) -> String {
+        let ran = block_on(async { Session::connect(&self.address).await?.run(sql).await });
+        ran.unwrap_err().to_string()
+    }
+
+    pub(crate) fn is_postgres(&self) -> bool {
+        self.address.starts_with("postgres")
+    }
+
+    /// Runs `start` with these arguments. If it asks whether the app names its columns, answers yes.
+    #[track_caller]
+    pub(crate) fn start(&self, arguments: &str) {
+        let start = format!("start {arguments}");
+        let first = idgen(Some(&self.address), &start.split(' ').collect::<Vec<_>>());
+        if first.stderr.contains("(column-order)") {
+            self.output(&format!("{start} --accept column-order"), 0);
+        } else {
+            first.ok();
+        }
+    }
+
     /// Runs a query whose result is one number.
     pub(crate) fn number(&self, query: &str) -> i64 {
         let read = async { Session::connect(&self.address).await?.number(query, &[]).await };
@@ -76,6 +98,14 @@ fn block_on<T>(future: impl Future<Output = T>) -> T {
 /// Returns a list for VALUES, with one row for each number.
 pub(crate) fn rows(numbers: impl Iterator<Item = i32>, row: impl Fn(i32) -> String) -> String {
     Vec::from_iter(numbers.map(|number| format!("({})", row(number)))).join(", ")
+}
+
+/// Returns the statements that create `users` with the ids from 1 to `count`.
+pub(crate) fn users(count: i32) -> String {
+    let rows = rows(1..=count, |id| format!("'user {id}', {id}"));
+    format!(
+        "CREATE TABLE users (name VARCHAR(20), id INT PRIMARY KEY); INSERT INTO users VALUES {rows}"
+    )
 }
 
 /// Advances the migration `users` through its last phase.

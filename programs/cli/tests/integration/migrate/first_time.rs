@@ -37,7 +37,7 @@ fn references_without_a_foreign_key_are_declared_or_dismissed() {
     let start = "start wp_posts --to snowflake --reference a.post_id \
         --reference b.owner_id:owner_type=Blog::Post";
     database.assert_output(start, 1, &["a.LastPostId", "--accept unlinked"]);
-    database.output(&format!("{start} --dismiss a.LastPostId"), 0);
+    database.output(&format!("{start} --dismiss a.LastPostId --dismiss wp_posts.parent_id"), 0);
     database.run("CREATE TABLE c (post_id INT); INSERT INTO c VALUES (1)");
     let end = "advance wp_posts --to contracted --accept shadow --quiet 0s --yes";
     database.assert_output(end, 1, &["c.post_id holds"]);
@@ -57,7 +57,7 @@ fn the_plan_of_a_large_schema_is_short_unless_its_steps_are_asked_for() {
         "CREATE TABLE p (id INT PRIMARY KEY); INSERT INTO p VALUES (1); {tables}"
     ));
     let parts =
-        ["cannot start, because of 60 findings", "t59.p_id holds", "and 57 more tables", " MB "];
+        ["cannot start, because of 1 finding", "t59.p_id holds", "and 57 more tables", " MB "];
     let short = database.assert_output(PLAN, 0, &parts);
     assert!(short.split(' ').count() < 1_200, "{short}");
     database.assert_output(&format!("{PLAN} --steps"), 0, &["t59.p_id holds", "triggers to t59"]);

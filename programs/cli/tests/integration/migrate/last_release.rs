@@ -16,6 +16,9 @@ const SHOP: &str = "CREATE TABLE p (id INT PRIMARY KEY, n INT); \
 
 pub(super) const START: &str = "start p --to snowflake";
 
+/// The answers to what earlier releases did not ask.
+const ANSWERS: &str = "--accept column-order --dismiss o.id";
+
 fn postgres() -> Database {
     on_server("IDGEN_TEST_POSTGRES")
 }
@@ -68,10 +71,10 @@ pub(super) fn linked(database: &Database) -> i64 {
 fn assert_goes_on(database: &Database, phase: Phase) {
     write(database, 2);
     if phase < Phase::OldWritesStopped {
-        database.output(&advance(Phase::OldWritesStopped), 0);
+        database.output(&format!("{} {ANSWERS}", advance(Phase::OldWritesStopped)), 0);
     }
     write(database, 3);
-    database.output(&format!("{} --accept key-default", advance(Phase::Contracted)), 0);
+    database.output(&format!("{} {ANSWERS} --accept key-default", advance(Phase::Contracted)), 0);
     assert_eq!(linked(database), 3, "{phase} on {}", database.address);
     database.output("rename p --yes", 0);
 }
@@ -119,14 +122,17 @@ fn a_partitioned_table_that_an_early_release_left_outside_stays_there() {
     for phase in [Phase::Planned, Phase::Constrained] {
         let database = postgres();
         restore(&database, "outside", phase);
-        database.output(&advance(Phase::ReadingNew), 0);
+        database.output(&format!("{} --accept column-order", advance(Phase::ReadingNew)), 0);
         database.assert_output(
             &advance(Phase::Swapped),
             1,
             &["e_p_id_fkey", "drop this foreign key"],
         );
         database.run("ALTER TABLE e DROP CONSTRAINT e_p_id_fkey");
-        database.output(&format!("{} --accept unlinked", advance(Phase::Contracted)), 0);
+        database.output(
+            &format!("{} --accept unlinked --accept column-order", advance(Phase::Contracted)),
+            0,
+        );
         assert_eq!(linked(&database), 1);
     }
 }
@@ -137,7 +143,7 @@ fn the_release_works_with_our_triggers_on_postgres() {
     for phase in [Phase::Expanded, Phase::Constrained, Phase::Swapped] {
         let database = postgres();
         database.run(SHOP);
-        database.output(START, 0);
+        database.start("p --to snowflake");
         database.output(&advance(phase), 0);
         write(&database, 2);
         if phase == Phase::Swapped {

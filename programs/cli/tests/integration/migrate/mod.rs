@@ -3,6 +3,7 @@
 
 mod advice;
 pub(crate) mod database;
+mod doubts;
 mod files;
 mod first_time;
 mod last_release;
@@ -14,11 +15,13 @@ mod questions;
 mod random_bits;
 mod rowid;
 mod second_attempt;
+mod shared_ids;
 #[cfg(unix)]
 mod terminal;
 mod text_references;
 mod unlinked;
 mod views;
+mod writes;
 
 use std::path::Path;
 use std::process::Command;
@@ -204,8 +207,9 @@ fn whole_migration(database: &str, pairs: &Path) {
     assert!(columns["held_seconds"].is_number() && columns["sql"].is_array(), "{columns}");
     assert!(expanded["back"].is_array() && plan["course"][9]["back"].is_null(), "{plan}");
     assert!(migrate(&["status"], 0).is_empty(), "a plan changes nothing");
-    migrate(&["start", "people", "--to", "snowflake"], 0);
-    assert!(migrate(&["start", "people", "--to", "snowflake"], 1).contains("already exists"));
+    let start = ["start", "people", "--to", "snowflake", "--accept", "column-order"];
+    migrate(&start, 0);
+    assert!(migrate(&start, 1).contains("already exists"));
     let all = migrate(&["status", "--json"], 0);
     assert_eq!(all, "[{\"name\":\"people\",\"phase\":\"planned\"}]\n");
     export(database, pairs, 1, "has no new ids yet");

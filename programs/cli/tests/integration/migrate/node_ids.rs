@@ -8,6 +8,7 @@ use std::thread;
 use serde_json::{Value, json};
 
 use super::database::{Database, on_server};
+use super::shared_ids::install;
 use crate::program::{self, Run};
 
 const TABLE: &str = "CREATE TABLE users (id INTEGER PRIMARY KEY); INSERT INTO users VALUES (1)";
@@ -171,20 +172,12 @@ fn no_process_gets_the_node_id_that_the_default_keeps() {
     let database = on_server("IDGEN_TEST_POSTGRES");
     database.run(SERIAL);
     let store = store(&database, "nodes=1021-1023");
-    let start = format!("start users --to snowflake --store {store}");
+    let start = format!("start users --to snowflake --accept column-order --store {store}");
     database.assert_output(&start, 0, &["the key's default keeps 1022 permanently"]);
     database.output(END, 0);
 
     let generate = format!("generate -n 100000 --store {store}");
     assert_eq!(insert_beside(&database, &generate), HashSet::from([1_022]));
-}
-
-/// Runs the script of `idgen sql` with these arguments. Returns its errors.
-fn install(database: &Database, arguments: &str) -> String {
-    let script = command(&format!("sql {arguments}")).run().exits(0).stdout;
-    let mut psql = assert_cmd::Command::new("psql");
-    psql.env("PGOPTIONS", "-c client_min_messages=warning");
-    psql.args(["-1", "-qd", &database.address]).write_stdin(script).run().stderr
 }
 
 #[test]
@@ -200,9 +193,10 @@ fn a_function_and_a_migration_share_no_node_id_for_a_table() {
     database.assert_output(PLAN, 1, &["calls idgen_twitter_1022"]);
 
     database.run("ALTER TABLE users ALTER a DROP DEFAULT, ALTER b DROP DEFAULT");
-    database.output("start users --to snowflake", 0);
+    database.start("users --to snowflake");
     assert!(install(&database, "snowflake --node 1022 --table users --column a").contains(taken));
-    assert_eq!(install(&database, "snowflake --node 1022 --table others --column id"), "");
+    let for_others = "snowflake --node 1022 --table others --column id --accept shared-ids";
+    assert_eq!(install(&database, for_others), "");
 }
 
 /// Each store begins its search at a random node id.

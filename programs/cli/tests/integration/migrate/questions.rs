@@ -52,9 +52,9 @@ fn assert_asks_for_zone(database: &Database, zone: &str) {
     for unknown in ["Asia/Nowhere", "UTC+9", "IST", "'"] {
         database.assert_output(&format!("{start} --zone {unknown}"), 1, &["cannot convert"]);
     }
-    database.assert_output("plan users --to uuid-v7 --key-order", 0, &["migration can start"]);
+    assert!(!database.output("plan users --to uuid-v7 --key-order", 0).contains("--zone"));
 
-    database.output(&format!("{start} --zone {zone}"), 0);
+    database.start(&format!("users --to uuid-v7 --zone {zone}"));
     assert_backfills_utc(database);
     database.assert_output("advance users --zone UTC", 1, &["already chosen the times"]);
 }
@@ -92,7 +92,7 @@ fn postgres_local_times_need_their_zone() {
 #[ignore = "needs a PostgreSQL: scripts/test migrate"]
 fn postgres_a_gate_asks_for_the_zone_only_before_the_backfill() {
     let (database, move_to_tokyo) = postgres_with_local_times();
-    database.output("start users --to uuid-v7", 0);
+    database.start("users --to uuid-v7");
     database.run(&move_to_tokyo);
     let refusal = database.assert_output("advance users", 1, &["--zone"]);
     assert!(!refusal.contains("--key-order"), "{refusal}");
@@ -100,7 +100,7 @@ fn postgres_a_gate_asks_for_the_zone_only_before_the_backfill() {
     assert_backfills_utc(&database);
 
     let (database, move_to_tokyo) = postgres_with_local_times();
-    database.output("start users --to uuid-v7", 0);
+    database.start("users --to uuid-v7");
     database.output("advance users --to backfilling", 0);
     database.run(&move_to_tokyo);
     database.output("advance users --to verified", 0);

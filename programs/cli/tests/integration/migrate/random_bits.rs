@@ -13,7 +13,7 @@ fn equal_tables_get_different_uuids(new_database: fn() -> Database) {
             "CREATE TABLE users (id INT PRIMARY KEY, created_at BIGINT); INSERT INTO users VALUES {}",
             rows(1..=100, |n| format!("{n}, {}", 1_700_000_000 + n / 3))
         ));
-        database.output("start users --to uuid-v7", 0);
+        database.start("users --to uuid-v7");
         database.output("advance users --to verified --chunk-rows 7", 0);
 
         database.assert_output("verify users", 0, &["unchanged in 15 of 15 chunks"]);
@@ -32,7 +32,7 @@ on_every_engine!(equal_tables_get_different_uuids);
 fn mariadb_generates_ids_from_random_bytes() {
     let database = on_server("IDGEN_TEST_MYSQL");
     database.run("CREATE TABLE users (id CHAR(36) PRIMARY KEY)");
-    database.output("start users --to uuid-v7", 0);
+    database.start("users --to uuid-v7");
     database.output("advance users --to swapped --accept shadow", 0);
     database.run("INSERT INTO users (id_new) VALUES (unhex(repeat('7', 32)))");
 
@@ -44,7 +44,7 @@ fn mariadb_generates_ids_from_random_bytes() {
 
     let database = on_server("IDGEN_TEST_MYSQL");
     database.run("CREATE TABLE users (id INT AUTO_INCREMENT PRIMARY KEY)");
-    database.output("start users --to uuid-v7", 0);
+    database.start("users --to uuid-v7");
     database.output(FINISH, 0);
     database.run("INSERT INTO users VALUES (), ()");
     let random = "SELECT count(*) FROM information_schema.columns \

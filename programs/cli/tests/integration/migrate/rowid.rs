@@ -19,7 +19,8 @@ fn warns(database: &Database, command: &str) -> bool {
 fn assert_goes_back_and_on(database: &Database) {
     write(database, 2);
     database.output("rollback p --to planned --yes", 0);
-    database.output(&format!("{} --accept key-default", advance(Phase::Contracted)), 0);
+    database
+        .output(&format!("{} --accept key-default --dismiss o.id", advance(Phase::Contracted)), 0);
     assert_eq!(linked(database), 2);
 }
 

@@ -12,7 +12,7 @@ fn first_attempt(database: &Database, flags: &str) -> BTreeSet<String> {
         "CREATE TABLE users (id INT PRIMARY KEY, created_at BIGINT); INSERT INTO users VALUES {}",
         rows(1..=50, |n| format!("{n}, 1700000000"))
     ));
-    database.output(&format!("start users {flags}"), 0);
+    database.start(&format!("users {flags}"));
     database.output(BACKFILL, 0);
 
     let served = database.pairs("users").into_values().collect();
@@ -44,7 +44,7 @@ fn time_order_needs_another_node_id(new_database: fn() -> Database) {
     let start = "start users --to snowflake --name again";
     database.assert_output(start, 1, &parts);
     database.assert_output(&format!("{start} --node-ids 1022,1023"), 1, &parts);
-    database.output(&format!("{start} --key-order"), 0);
+    database.start("users --to snowflake --name again --key-order");
     assert_backfills_other_ids(&database, "again", &served);
 }
 
@@ -74,7 +74,7 @@ fn uuids_and_an_attempt_without_a_backfill_need_no_answer() {
     assert_backfills_other_ids(&database, "users", &served);
 
     let database = Database::with("CREATE TABLE users (id INT PRIMARY KEY, created_at BIGINT)");
-    database.output("start users --to snowflake", 0);
+    database.start("users --to snowflake");
     database.output("advance users", 0);
     database.output("rollback users --yes", 0);
     database.output("advance users", 0);

@@ -19,7 +19,7 @@ struct Site {
 impl Site {
     fn new(database: Database, start_flags: &str) -> Self {
         database.run(SCHEMA);
-        database.output(&format!("start users {start_flags}"), 0);
+        database.start(&format!("users {start_flags} --dismiss notes.n"));
         database.output("advance users --to verified", 0);
         Self { database }
     }
@@ -254,7 +254,8 @@ fn a_text_reference_can_be_declared_after_forget(new_database: fn() -> Database)
     assert!(!notes.contains("--withdraw"), "{notes}");
 
     // A later migration of the same name does not hide the plan.
-    database.output("start teams --to snowflake --name users --accept unlinked --accept lookup", 0);
+    let answers = "--accept unlinked --accept lookup --accept shared-ids";
+    database.start(&format!("teams --to snowflake --name users {answers}"));
     database.output("forget users", 0);
     let repair = format!("repair users {USERS}");
     database.assert_output(&repair, 1, &["--declare"]);

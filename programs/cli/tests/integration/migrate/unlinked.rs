@@ -2,7 +2,7 @@
 
 use super::database::{Database, FINISH, on_every_engine, rows};
 
-const START: &str = "start users --to snowflake";
+const START: &str = "start users --to snowflake --accept column-order";
 
 fn with_users(new_database: fn() -> Database, more: &str) -> Database {
     let database = new_database();
@@ -25,7 +25,7 @@ fn a_match_under_the_name_of_a_reference_stops_the_plan(new_database: fn() -> Da
     database.run("DELETE FROM orders WHERE buyer_id % 7 = 0");
     database
         .output(&format!("{START} --reference orders.buyer_id --dismiss orders.user_from_id"), 0);
-    database.assert_output(FINISH, 0, &["orders.quantity may hold ids"]);
+    assert!(!database.output(FINISH, 0).contains("orders.quantity"));
     let linked = "SELECT count(*) FROM orders JOIN users ON id_new = buyer_id_new";
     assert_eq!(database.number(linked), 60);
 }
@@ -63,7 +63,8 @@ fn ids_inside_json_keep_the_mapping(new_database: fn() -> Database) {
 }
 
 fn the_last_gate_advises_only_what_a_column_accepts(new_database: fn() -> Database) {
-    let database = with_users(new_database, "CREATE TABLE log (user_id INT)");
+    let database =
+        with_users(new_database, "CREATE TABLE log (user_id INT); INSERT INTO log VALUES (500)");
     let is_sqlite = database.address.starts_with("sqlite");
     let json = if database.address.starts_with("postgres") { "jsonb" } else { "JSON" };
     database.run(&format!("CREATE TABLE jobs (payload {json})"));
@@ -87,7 +88,7 @@ fn an_id_that_a_composite_key_does_not_check_is_not_lost(new_database: fn() -> D
              FOREIGN KEY (tenant, buyer) REFERENCES users (tenant, id)); \
          INSERT INTO users VALUES (1, 5); INSERT INTO orders VALUES (1, 5, 1), (2, NULL, 1), (3, NULL, 99)",
     );
-    database.output(START, 0);
+    database.output(&format!("{START} --dismiss orders.n"), 0);
     database.assert_output(FINISH, 1, &["orders.buyer has an id without a new id in 1 row"]);
 
     database.run("DELETE FROM orders WHERE n = 3");
@@ -107,9 +108,8 @@ on_every_engine!(
 fn a_column_that_was_accepted_keeps_the_mapping() {
     for (start, finish) in [(" --accept unlinked", ""), ("", " --accept unlinked")] {
         let database = with_users(|| Database::with("SELECT 1"), "CREATE TABLE log (user_id INT)");
-        if finish.is_empty() {
-            database.run("INSERT INTO log VALUES (1)");
-        }
+        let first_id = if finish.is_empty() { 1 } else { 500 };
+        database.run(&format!("INSERT INTO log VALUES ({first_id})"));
         database.output(&format!("{START}{start}"), 0);
         database.run("INSERT INTO log VALUES (2)");
         database.output(&format!("{FINISH}{finish}"), 0);

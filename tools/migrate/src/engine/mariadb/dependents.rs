@@ -54,7 +54,8 @@ impl Reader for MariaDb {
                         what,
                         columns: Vec::new(),
                         each_row: true,
-                        has_condition: false,
+                        condition: None,
+                        remark: None,
                     });
                 }
             }

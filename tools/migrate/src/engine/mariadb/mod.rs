@@ -93,6 +93,11 @@ static FACTS: Facts = Facts {
 };
 
 impl Dialect for MariaDb {
+    /// The server cannot shift a virtual column without copying the table under a lock.
+    fn adds_columns_in_place(&self, plan: &Plan, table: usize) -> bool {
+        !plan.has(keys::HAS_VIRTUAL.of(table))
+    }
+
     fn facts(&self) -> &'static Facts {
         &FACTS
     }

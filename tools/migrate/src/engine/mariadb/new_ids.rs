@@ -23,10 +23,7 @@ pub(super) struct NewIds;
 
 impl Method for NewIds {
     fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
-        let what =
-            format!("REPLACE gives a row of {} another new id: use an upsert", plan.root().name);
-        let replace = Breakage { name: "replace", from: Phase::Expanded, what };
-        [prepared_statement_breakage(plan), replace, replace_count_breakage()]
+        [prepared_statement_breakage(plan), replace_count_breakage()]
             .into_iter()
             .chain(lock_tables_breakage(plan))
             .collect()

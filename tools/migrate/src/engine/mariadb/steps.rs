@@ -78,10 +78,16 @@ pub(super) fn add_columns<'a>(
     let sql_type = MariaDb.new_column(&plan.target, "").sql_type;
     // Make the column INVISIBLE, so that an INSERT without column names keeps working.
     let if_not_exists = on_mariadb(plan, "IF NOT EXISTS ");
-    let new = carriers.into_iter().map(|carrier| MariaDb.quote(&carrier.new));
-    let added = new
-        .map(|new| format!("ADD COLUMN {if_not_exists}{new} {sql_type} NULL INVISIBLE"))
-        .collect();
+    let add = |carrier: &Carrier| {
+        let new = MariaDb.quote(&carrier.new);
+        let mut change = format!("ADD COLUMN {if_not_exists}{new} {sql_type} NULL INVISIBLE");
+        // The new column then has the old one's position once that is dropped.
+        if MariaDb.adds_columns_in_place(plan, table) {
+            change += &format!(" AFTER {}", MariaDb.quote(&carrier.column.name));
+        }
+        change
+    };
+    let added = carriers.into_iter().map(add).collect();
 
     let title = title_with_table("add columns to", plan, table);
     match plan.has(COPIES_UNKNOWN) {

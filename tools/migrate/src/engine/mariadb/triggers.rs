@@ -222,13 +222,50 @@ fn changed(column: &str) -> String {
 fn insert_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error> {
     let new = MariaDb.quote(&plan.key().new);
     let give_id = positions::give_id(plan, lanes, &new)?;
-    let new_id = format!("IF NEW.{new} IS NULL THEN\n{give_id}END IF;\n");
+    let keep_id = keep_replaced_id(plan);
+    let new_id = format!("IF NEW.{new} IS NULL THEN\n{give_id}{keep_id}END IF;\n");
     if stage != Stage::Swapped {
         return Ok(new_id);
     }
 
     // After the swap, a client may omit the old id too.
     Ok([old_ids::bypass_nearly_full_counter(plan), new_id, old_ids::generate_old_id(plan)].concat())
+}
+
+/// Returns trigger code that gives an inserted row the new id of the row that has its old id, so that
+/// REPLACE keeps that id. Any other INSERT conflicts with that row anyway.
+///
+/// The read must take no lock, which only SELECT INTO avoids. With a shared lock on the row or on its
+/// gap, two concurrent upserts or inserts would deadlock.
+fn keep_replaced_id(plan: &Plan) -> String {
+    let key = plan.key();
+    let old = MariaDb.quote(&key.column.name);
+    let new = MariaDb.quote(&key.new);
+    let sql_type = MariaDb.new_column(&plan.target, "").sql_type;
+
+    // AUTO_INCREMENT has not filled in an omitted id yet, so it is 0.
+    let is_given = if key.column.is_identity() { "<> 0" } else { "IS NOT NULL" };
+
+    // With another time of creation, the kept id may look out of order. Tell the verification.
+    let moved = conditions::changes_order(plan, |column| {
+        format!("NOT (r.{column} <=> NEW.{column})", column = MariaDb.quote(column))
+    });
+    format!(
+        "\
+IF NEW.{old} {is_given} THEN BEGIN
+DECLARE idgen_kept {sql_type};
+DECLARE idgen_moved INT;
+SELECT max(r.{new}), max({moved}) INTO idgen_kept, idgen_moved FROM {root} r WHERE r.{old} = NEW.{old};
+IF idgen_kept IS NOT NULL THEN
+SET NEW.{new} = idgen_kept;
+IF idgen_moved THEN {record};
+END IF;
+END IF;
+END; END IF;
+",
+        root = MariaDb.table(plan, ROOT),
+        record = conditions::record_edited(&MariaDb, plan, "INSERT IGNORE INTO", "NEW")
+    )
 }
 
 /// Returns the trigger code for updates of the migrated table.
@@ -243,7 +280,7 @@ fn update_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error>
     let give_id = positions::give_id(plan, lanes, &new)?;
     let moved = conditions::changes_order(plan, changed);
     let backfilled = conditions::is_backfilled(&MariaDb, plan, lanes)?;
-    let record = conditions::record_edited(&MariaDb, plan, "INSERT IGNORE INTO");
+    let record = conditions::record_edited(&MariaDb, plan, "INSERT IGNORE INTO", "OLD");
 
     let give_id = format!(
         "IF OLD.{new} IS NULL AND NEW.{new} IS NULL AND ({moved}) THEN\n{give_id}END IF;\n"

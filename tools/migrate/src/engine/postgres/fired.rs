@@ -1,12 +1,12 @@
 //! Finds the app's own triggers and rules that the backfill's updates would fire.
 
-use super::{names, partitions};
+use super::{Dialect, Postgres, names, partitions};
 use crate::Error;
 use crate::engine::fired::{self, Fired, Firing};
 use crate::schema::Plan;
 use crate::session::Session;
 
-/// A warning that is appended to each finding about one of the app's triggers.
+/// A warning that is appended to the finding about a trigger whose function sets no search path.
 ///
 /// The migration's trigger functions set the search path to `pg_catalog`, so that a client cannot
 /// make them call operators that it has defined itself. This has a side effect. When one of these
@@ -21,6 +21,7 @@ const SEARCH_PATH: &str = "if the migration's triggers fire this trigger, it run
 /// In `tgtype`, the flag 1 means FOR EACH ROW, and the flag 16 means UPDATE.
 fn query(plan: &Plan) -> String {
     let ours = names::is_migration_trigger();
+    let remark = Postgres.literal(SEARCH_PATH);
     let each = (0..plan.tables.len()).map(|table| {
         let name = names::table_literal(plan, table);
         let tree = partitions::tree_of(plan, table);
@@ -29,10 +30,13 @@ fn query(plan: &Plan) -> String {
              (SELECT json_agg(a.attname) FROM unnest(g.tgattr::smallint[]) AS k (attnum) \
              JOIN pg_attribute a ON a.attrelid = g.tgrelid AND a.attnum = k.attnum)::text AS columns, \
              (g.tgtype & 1)::bigint AS each_row, \
-             g.tgqual IS NOT NULL AS has_condition \
+             CASE WHEN g.tgqual IS NOT NULL THEN \
+             coalesce(substring(pg_get_triggerdef(g.oid) FROM ' WHEN (.*) EXECUTE FUNCTION '), '') END AS condition, \
+             CASE WHEN NOT EXISTS (SELECT FROM pg_proc p, unnest(p.proconfig) AS setting \
+             WHERE p.oid = g.tgfoid AND starts_with(setting, 'search_path=')) THEN {remark} END AS remark \
              FROM pg_trigger g WHERE g.tgrelid IN {tree} AND g.tgparentid = 0 AND g.tgtype & 16 <> 0 AND NOT g.tgisinternal \
              AND g.tgenabled IN ('O', 'A') AND NOT {ours} \
-             UNION ALL SELECT {table}::bigint, 'rule ' || r.rulename, NULL, 0, false FROM pg_rewrite r \
+             UNION ALL SELECT {table}::bigint, 'rule ' || r.rulename, NULL, 0, NULL, NULL FROM pg_rewrite r \
              WHERE r.ev_class = {name}::regclass AND r.ev_type = '2' AND r.ev_enabled IN ('O', 'A')"
         )
     });
@@ -41,9 +45,5 @@ fn query(plan: &Plan) -> String {
 
 pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<Firing>, Error> {
     let found: Vec<Fired> = session.rows_as(&query(plan), &[]).await?;
-    let mut findings = fired::findings(plan, &found, "UPDATE OF, or WHEN", "");
-    for finding in &mut findings {
-        finding.what += &format!("; {SEARCH_PATH}");
-    }
-    Ok(findings)
+    Ok(fired::findings(plan, &found, "UPDATE OF, or WHEN", ""))
 }

@@ -46,6 +46,7 @@ mod routines;
 mod server;
 mod settle;
 mod spelling;
+mod stale_ids;
 mod steps;
 mod stored_rows;
 mod template;
@@ -127,6 +128,21 @@ static FACTS: Facts = Facts {
 };
 
 impl Dialect for Postgres {
+    /// Parsed text: the name of such a function, and the arithmetic in its source, which is the same in
+    /// every release (`idgen/src/sql/postgres.rs`).
+    fn id_functions(&self, lanes: &Lanes, [first, second]: [u64; 2]) -> Option<String> {
+        let base = lanes.timebase();
+        Some(format!(
+            "SELECT proname::text FROM pg_proc WHERE proname ~ '^idgen_[a-z0-9_]+_({first}|{second})$' \
+             AND strpos(prosrc, '- ({epoch_micros})) / {tick_micros};') > 0 \
+             AND prosrc ~ '[(]claimed / {per_tick}[)] [*] {tick_weight}[ ;]' ORDER BY 1",
+            epoch_micros = base.epoch().as_nanos() / 1_000,
+            tick_micros = base.tick_nanos() / 1_000,
+            per_tick = lanes.per_tick(),
+            tick_weight = lanes.tick_weight().ok()?
+        ))
+    }
+
     fn facts(&self) -> &'static Facts {
         &FACTS
     }

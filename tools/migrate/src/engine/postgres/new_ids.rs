@@ -12,7 +12,7 @@ use crate::engine::expected::Expected;
 use crate::engine::method::{COMPLETING_KEYS, Method};
 use crate::engine::reader::{Answer, Dependents};
 use crate::engine::{Step, Work, programs};
-use crate::schema::{Breakage, Finding, Index, Plan, ROOT, Reference, Repair};
+use crate::schema::{Breakage, Finding, Index, Plan, ROOT, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase, plural};
@@ -25,7 +25,6 @@ impl Method for NewIds {
         let key = &plan.key().column.name;
         let mut all = vec![prepared_star()];
         all.extend(racing_upserts(plan));
-        all.extend(disabled_triggers(plan));
 
         let what = format!(
             "`GROUP BY {table}.{key}` fails if the query selects other columns of {table} \
@@ -164,25 +163,6 @@ impl Method for NewIds {
     fn restore_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         Ok(vec![contract::restore_triggers(plan, lanes)?])
     }
-}
-
-/// Returns the warning about writes that bypass the triggers, if a foreign key has an ON DELETE
-/// action.
-///
-/// Such a write can leave a stale new id, and the twin's action then hits the wrong row. The twin
-/// cannot do without the action, because it would then refuse ordinary deletes.
-fn disabled_triggers(plan: &Plan) -> Option<Breakage> {
-    let acts = |key: &&Reference| {
-        key.clauses.contains("ON DELETE CASCADE") || key.clauses.contains("ON DELETE SET")
-    };
-    let example = &plan.references.iter().find(acts)?.name;
-
-    let what = format!(
-        "an update with DISABLE TRIGGER leaves a stale new id, \
-         so an ON DELETE action, such as that of {example}, deletes or changes the wrong rows without an \
-         error: write both columns while triggers are off",
-    );
-    Some(Breakage { name: "disabled-triggers", from: Phase::Constrained, what })
 }
 
 /// Returns the warning about concurrent upserts, if a unique index includes a reference.

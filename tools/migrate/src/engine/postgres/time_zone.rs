@@ -27,6 +27,9 @@ const CONFIGURED: &str = r#"
 SELECT coalesce(substring(pg_read_file('postmaster.opts') FROM '["-][Tt]ime[Zz]one=([^"]*)'),
     (SELECT setting FROM pg_file_settings WHERE lower(name) = 'timezone' ORDER BY seqno DESC LIMIT 1))"#;
 
+/// Stands for the zone's name in the question. The log's zone is no substitute, because it is set apart.
+const UNKNOWN: &str = "a zone that only a superuser can read";
+
 const NAMES_OF_UTC: [&str; 7] = ["UTC", "UCT", "GMT", "GREENWICH", "UNIVERSAL", "ZULU", ""];
 
 pub(super) async fn local_zone(
@@ -37,22 +40,18 @@ pub(super) async fn local_zone(
         return Ok(None);
     }
 
-    // An administrator may have hidden this catalog. A warning is no reason to fail.
-    let overrides: Vec<Override> = session.rows_as(OVERRIDES, &[]).await.unwrap_or_default();
+    // An administrator may have hidden this catalog.
+    let Ok(overrides) = session.rows_as::<Override>(OVERRIDES, &[]).await else {
+        return Ok(Some(UNKNOWN.into()));
+    };
+
     let uses_server_zone = !overrides.iter().any(|setting| setting.is_general);
     let mut zones: Vec<_> = overrides.into_iter().map(|setting| setting.zone).collect();
     if uses_server_zone {
-        zones.extend(server_zone(session).await?);
+        // If no file sets a zone, the server uses GMT.
+        zones.extend(session.text(CONFIGURED, &[]).await.unwrap_or(Some(UNKNOWN.into())));
     }
     Ok(zones.into_iter().find(|zone| !is_utc(zone)))
-}
-
-async fn server_zone(session: &mut Session) -> Result<Option<String>, Error> {
-    if let Ok(Some(zone)) = session.text(CONFIGURED, &[]).await {
-        return Ok(Some(zone));
-    }
-    // `initdb` gives the log the same zone as the sessions.
-    session.text("SELECT current_setting('log_timezone')", &[]).await
 }
 
 /// Whether a zone is UTC, with or without an offset of zero.

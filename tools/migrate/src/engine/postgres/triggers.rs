@@ -6,7 +6,7 @@ use super::names::{
     view_function, view_positions,
 };
 use super::template::fill;
-use super::{Dialect, Postgres, clearing, generated, next, old_ids, rekey, settle};
+use super::{Dialect, Postgres, clearing, generated, next, old_ids, rekey, settle, stale_ids};
 use crate::Error;
 use crate::engine::Side;
 use crate::engine::conditions::{self, Lookup, Stage};
@@ -41,6 +41,7 @@ pub(super) fn drop_functions(plan: &Plan) -> Vec<String> {
     functions.extend(carriers().map(|i| settling_function(plan, i)));
     functions.extend(carriers().map(|i| clearing::function(plan, i)));
     functions.extend([next_function(plan), edited_function(plan)]);
+    functions.extend((1..plan.tables.len()).map(|table| stale_ids::function(plan, table)));
 
     let mut sql: Vec<_> =
         functions.iter().map(|name| format!("DROP FUNCTION IF EXISTS {name}()")).collect();
@@ -77,6 +78,7 @@ pub(super) fn triggers(plan: &Plan, table: usize, stage: Stage) -> Vec<String> {
         }
     }
 
+    sql.extend(stale_ids::trigger(plan, table, stage));
     if table == ROOT && stage == Stage::Swapped {
         sql.extend(rekey::triggers(plan));
     }
@@ -208,6 +210,8 @@ pub(super) fn possible_names(plan: &Plan, table: usize) -> Vec<String> {
     }
     if table == ROOT {
         triggers.extend(rekey::trigger_names(plan));
+    } else {
+        triggers.push(stale_ids::trigger_name(plan, table));
     }
     triggers
 }
@@ -220,7 +224,7 @@ pub(super) fn possible_names(plan: &Plan, table: usize) -> Vec<String> {
 /// `edited`, and the verification does not check its order.
 fn create_edited_function(plan: &Plan, lanes: &Lanes) -> Result<String, Error> {
     let backfilled = conditions::is_backfilled(&Postgres, plan, lanes)?;
-    let record = conditions::record_edited(&Postgres, plan, "INSERT INTO");
+    let record = conditions::record_edited(&Postgres, plan, "INSERT INTO", "OLD");
     let body = format!("    {record} WHERE {backfilled} ON CONFLICT DO NOTHING;\n");
     Ok(create_function(&edited_function(plan), "", &body))
 }
@@ -333,9 +337,19 @@ fn derive_id_from(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> 
     // transaction. The foreign key check takes the same lock, but that does not help: it runs only
     // at the end of the statement, and it compares only new ids.
     let lock = if stage == Stage::Swapped { " FOR KEY SHARE" } else { "" };
+    let parent = format!("FROM {root} r WHERE r.{given_key} = NEW.{given_column}{lock}");
+
+    // A subscription or a bulk load may write a row before its parent, and no foreign key stops it. If
+    // such a write supplies both ids, they stay unless the lookup knows better.
+    let is_supplied_by_replica = format!(
+        "NEW.{derived_column} IS NOT NULL AND current_setting('session_replication_role') = 'replica' \
+         AND OLD.{derived_column} IS DISTINCT FROM NEW.{derived_column}"
+    );
     format!(
-        "IF NEW.{given_column} IS NULL THEN NEW.{derived_column} := NULL; {copy_branch}{self_reference_branch}ELSE
-        SELECT r.{derived_key} INTO NEW.{derived_column} FROM {root} r WHERE r.{given_key} = NEW.{given_column}{lock};{if_not_found}
+        "IF NEW.{given_column} IS NULL THEN NEW.{derived_column} := NULL; {copy_branch}{self_reference_branch}ELSIF {is_supplied_by_replica} THEN
+        NEW.{derived_column} := coalesce((SELECT r.{derived_key} {parent}), NEW.{derived_column});
+    ELSE
+        SELECT r.{derived_key} INTO NEW.{derived_column} {parent};{if_not_found}
     END IF;"
     )
 }

@@ -13,9 +13,6 @@ pub(super) fn all(plan: &Plan) -> Vec<Breakage> {
     let what = "an INSERT into these tables without column names fails: name the columns";
     add("unnamed-columns", Phase::Expanded, what.into());
 
-    let what = format!("REPLACE gives a row of {table} another new id: use an upsert");
-    add("replace", Phase::Expanded, what);
-
     let may_come_first =
         |reference: &&Reference| reference.table == ROOT || reference.is_deferred();
     if let Some(reference) = plan.references.iter().find(may_come_first) {

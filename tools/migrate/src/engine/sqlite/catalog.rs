@@ -14,6 +14,7 @@ use serde::de::DeserializeOwned;
 
 use super::definition::{Definition, Rule};
 use super::parser::parse;
+use super::search_indexes;
 use super::tokens::tokens;
 use crate::Error;
 use crate::engine::tokens::Token;
@@ -24,9 +25,10 @@ use crate::schema::{
 use crate::session::Session;
 
 /// An SQL condition that selects the app's tables. Virtual tables are left out, because their
-/// modules may be available only inside the app.
+/// modules may be available only inside the app, and so are the tables in which they keep their data.
 const IS_APP_TABLE: &str = "s.type = 'table' AND s.name NOT LIKE 'sqlite\\_%' ESCAPE '\\' \
-    AND s.name NOT LIKE 'idgen\\_migrate\\_%' ESCAPE '\\' AND s.sql NOT LIKE 'CREATE VIRTUAL%'";
+    AND s.name NOT LIKE 'idgen\\_migrate\\_%' ESCAPE '\\' AND s.sql NOT LIKE 'CREATE VIRTUAL%' \
+    AND s.name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')";
 
 const TABLES: &str = "SELECT s.name AS name, s.sql AS sql FROM sqlite_schema s";
 
@@ -138,6 +140,7 @@ pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
     }
 
     read_triggers_and_views(session, &mut catalog, &table_ids).await?;
+    catalog.unmigratable = search_indexes::columns_with_own_content(session).await?;
     Ok(catalog)
 }
 

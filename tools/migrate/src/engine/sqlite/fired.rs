@@ -38,9 +38,12 @@ fn updated(sql: &str) -> Option<Vec<String>> {
     Some(columns.filter_map(Token::name).collect())
 }
 
-fn has_condition(sql: &str) -> bool {
+/// Returns the condition of a trigger's WHEN clause.
+fn condition(sql: &str) -> Option<String> {
     let words = tokens(sql);
-    words.iter().take_while(|word| !word.is_word("BEGIN")).any(|word| word.is_word("WHEN"))
+    let begin = words.iter().position(|word| word.is_word("BEGIN"))?;
+    let when = words[..begin].iter().find(|word| word.is_word("WHEN"))?;
+    Some(sql[when.end()..words[begin].start].into())
 }
 
 /// Extra text for the warning that the backfill fires one of the app's triggers. On SQLite, inserts
@@ -58,7 +61,8 @@ pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<F
                 what: format!("trigger {name}"),
                 columns,
                 each_row: true,
-                has_condition: has_condition(&sql),
+                condition: condition(&sql),
+                remark: None,
             });
         }
     }

@@ -107,13 +107,10 @@ fn exclude_value_indexes(plan: &mut Plan, findings: &mut Vec<Finding>) {
         let what = format!("index {name} of {table} uses the values of old ids");
         let is_unique = tokens(&definition.sql).get(1).is_some_and(|token| token.is_word("UNIQUE"));
         findings.push(match is_unique && !plan.keep_key {
-            true => Finding::stop(
-                LOST,
-                format!(
-                    "{what}, so it is not recreated on the new ids, and rows would no longer \
-                    be kept unique: create a matching index by hand on the new columns"
-                ),
-            ),
+            true => Finding::care(format!(
+                "{what}, and gets no twin: create a matching index by hand on the new columns after \
+                 the phase backfilled, or the last gate stays closed"
+            )),
             false => Finding::care(format!(
                 "{what}: create a matching index by hand on the new \
                 columns before the phase reading-new"

@@ -3,7 +3,7 @@
 use super::{
     Sqlite, breakages, catalog, changes, contents, fired, losses, search_indexes, steps, triggers,
 };
-use crate::check::ROWID;
+use crate::check::{DEFERRED_KEY, ROWID};
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
 use crate::engine::fired::Firing;
@@ -59,6 +59,12 @@ impl Method for NewIds {
                 plan.set(KEEPS_OLD_KEYS, true);
                 if let Some(question) = plan.rowid_question() {
                     plan.ask(ROWID, question);
+                }
+                if let Some(question) = plan.reference_rowid_question() {
+                    plan.ask(ROWID, question);
+                }
+                if let Some(question) = plan.deferred_key_question() {
+                    plan.ask(DEFERRED_KEY, question);
                 }
 
                 // The foreign keys act in the order of their tables' creation, which copying changes.

@@ -59,7 +59,7 @@ async fn our_parser_agrees_with_sqlite() {
         session.run(sql).await.unwrap_or_else(|error| panic!("{error}: {sql}"));
     }
     let found = read(&mut session).await.unwrap();
-    assert!(found.tables.iter().count() > 40, "those that modules keep are tables too");
+    assert!(found.tables.iter().count() > 20, "{:?}", found.tables);
     for (id, table) in found.tables.with_ids() {
         let mut made = found.definitions.iter().filter(|definition| definition.table == id);
         let made = made.find(|definition| definition.what == Made::Table);

@@ -1,4 +1,5 @@
 //! Finds the full-text indexes that read their rows from a table of the plan, and hold its old ids.
+//! Any other virtual table may hold ids too, so its columns are searched like those of an ordinary table.
 //!
 //! # Source
 //! "External Content Tables", on SQLite's pages about FTS5 and FTS4.
@@ -14,7 +15,7 @@ use crate::Error;
 use crate::engine::OUTDATED;
 use crate::engine::reader::Dependents;
 use crate::engine::tokens::Token;
-use crate::schema::{Carrier, Plan};
+use crate::schema::{Carrier, Column, Kind, Plan, Table};
 use crate::session::Session;
 
 const VIRTUAL_TABLES: &str = "SELECT name, sql FROM sqlite_schema \
@@ -68,6 +69,33 @@ pub(super) async fn outdated(session: &mut Session, plan: &Plan) -> Result<Depen
             index.content
         );
         found.push((OUTDATED.into(), what));
+    }
+    Ok(found)
+}
+
+/// Lists the rowid and the columns of each virtual table, unless it indexes an ordinary table.
+pub(super) async fn columns_with_own_content(
+    session: &mut Session,
+) -> Result<Vec<(Table, Column)>, Error> {
+    let views = session.texts("SELECT name FROM sqlite_schema WHERE type = 'view'").await?;
+
+    let mut found = Vec::new();
+    for VirtualTable { name, sql } in session.rows_as(VIRTUAL_TABLES, &[]).await? {
+        let reads_view = |index: &SearchIndex| {
+            views.iter().any(|view| view.eq_ignore_ascii_case(&index.content))
+        };
+        if parse(&sql).is_some_and(|index| !reads_view(&index)) {
+            continue;
+        }
+
+        // This fails if only the app has the table's module. Its rowid is then reported as unread.
+        let query = format!("SELECT name FROM pragma_table_info({})", Sqlite.literal(&name));
+        let declared = session.texts(&query).await.unwrap_or_default();
+
+        let table = Table::new(None, name);
+        found.push((table.clone(), Column::new("rowid", "INTEGER", Kind::Integer)));
+        found
+            .extend(declared.iter().map(|name| (table.clone(), Column::new(name, "", Kind::Text))));
     }
     Ok(found)
 }

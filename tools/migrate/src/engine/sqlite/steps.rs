@@ -464,8 +464,8 @@ fn unknown_objects_of(plan: &Plan, table: usize) -> Result<String, Error> {
     columns.extend(plan.carriers_of(table).map(|carrier| carrier.new.clone()));
 
     // The migration's own triggers and indexes are known by their names.
-    let mut ours =
-        Vec::from(["insert", "update"].map(|event| triggers::trigger_name(plan, table, event)));
+    let events = triggers::events(table).iter();
+    let mut ours: Vec<_> = events.map(|event| triggers::trigger_name(plan, table, event)).collect();
     for index in plan.indexes.iter().filter(|index| index.table == table) {
         ours.extend([plan.twin_name(&index.name), plan.kept_name(&index.name)]);
     }

@@ -10,7 +10,7 @@ mod unchanged;
 
 use futures_util::{StreamExt, stream};
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Links, survey_with};
+use idgen_migrate::plan::Links;
 use idgen_migrate::session::Engine;
 use idgen_migrate::target::Target;
 use idgen_migrate::{Error, Migration, Options, Phase};
@@ -18,6 +18,7 @@ use proptest::prelude::Rng;
 use proptest::test_runner::{RngAlgorithm, TestRng};
 use table::Change;
 
+use crate::answered::survey_with;
 use crate::course::{advance_to, back_to_planned};
 use crate::dump::{self, rows};
 use crate::shop::flakes;

@@ -237,7 +237,8 @@ async fn postgres_released_views_work_to_the_end_and_can_be_refreshed_after_forg
     let mut migration = open(&trial, accepting(&[])).await;
     use_views(&mut app).await;
     advance_to(&mut migration, Phase::Contracted).await;
-    migration.forget().await.unwrap();
+    drop(migration);
+    trial.run(super::FORGET_UNRENAMED).await;
     trial.run("ALTER TABLE users ADD age int DEFAULT 7").await;
     for _ in 0..2 {
         views(&trial, &[]).await.unwrap();

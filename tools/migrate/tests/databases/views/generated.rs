@@ -274,8 +274,11 @@ async fn views_give_what_the_tables_give(seed: u64, stride: usize) {
     let mut migration = pair.views.contract(&pair.shape).await;
     if seed.is_multiple_of(2) {
         migration.rename().await.unwrap();
+        migration.forget().await.unwrap();
+    } else {
+        drop(migration);
+        pair.views.trial.run(super::FORGET_UNRENAMED).await;
     }
-    migration.forget().await.unwrap();
     pair.alter("orders", "ALTER TABLE $t ADD last int DEFAULT 8").await;
     pair.refresh().await;
     pair.compare(&["users", "orders"], "after forget").await;

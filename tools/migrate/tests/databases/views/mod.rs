@@ -39,6 +39,9 @@ async fn views(trial: &Trial, names: &[&str]) -> Result<Vec<String>, Error> {
     views.apply().await.map(|_| warnings)
 }
 
+/// Forgets a migration whose columns are not renamed, as releases before 0.3.0 did.
+const FORGET_UNRENAMED: &str = "DELETE FROM idgen_migrate.state";
+
 async fn remove(trial: &Trial) -> Result<Views, Error> {
     Views::remove(&trial.database.address, "next", Options::default()).await
 }
@@ -112,7 +115,7 @@ async fn postgres_one_version_of_the_app_works_to_the_end_and_is_no_old_writer()
     }
     drop(migration);
     views(&trial, &[]).await.unwrap();
-    assert!(remove(&trial).await.unwrap().warnings()[0].contains("not renamed"));
+    assert!(remove(&trial).await.unwrap_err().to_string().contains("not renamed"));
     let mut migration = open(&trial, options()).await;
     migration.rename().await.unwrap();
     use_views(&mut app).await;

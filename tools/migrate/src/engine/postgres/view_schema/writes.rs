@@ -76,13 +76,24 @@ pub(super) async fn mixing_objects(
     plan: &Plan,
     schema: &str,
 ) -> Result<Vec<Hazard>, Error> {
+    // A trigger gets its ids from the table's row. So with a search path of its own, it sees only old
+    // ids. Another routine may still get new ids as arguments.
+    let with_own_path = format!(
+        "SELECT 'trigger ' || g.tgname || ' on table ' || g.tgrelid::regclass::text \
+         FROM pg_trigger g JOIN pg_proc p ON p.oid = g.tgfoid, unnest(p.proconfig) AS setting \
+         WHERE starts_with(setting, 'search_path=') \
+         AND {schema} <> ALL (regexp_split_to_array(substr(setting, 13), '\"*, *\"*|\"'))",
+        schema = Postgres.literal(schema)
+    );
+    let with_own_path = session.texts(&with_own_path).await?;
+
     let mut hazards = Vec::new();
     for (kind, subject) in plan.method().dependents(session, plan).await? {
-        if kind == READERS {
+        if kind == READERS && !with_own_path.contains(&subject) {
             let what = format!(
                 "{subject} uses old ids, and would find new ones under the search_path of {schema}: \
-                 qualify its tables with their schema, or give its function a search_path, and then \
-                 accept this"
+                 give a trigger's function a search_path without {schema}; otherwise, accept this \
+                 only if it qualifies its tables with their schema, and the app passes it no id"
             );
             hazards.push(Hazard { check: READERS, subject, what });
         }

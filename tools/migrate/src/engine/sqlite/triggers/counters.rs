@@ -16,6 +16,11 @@ pub(super) fn old_counter(plan: &Plan) -> String {
     Sqlite.own_name(&format!("{}_old", plan.name))
 }
 
+/// The name of the table in which a trigger saves the ids of a row that may be replaced.
+pub(super) fn replaced_ids(plan: &Plan) -> String {
+    Sqlite.own_name(&format!("{}_replaced", plan.name))
+}
+
 /// The statements that create a counter table, which starts at the SQL expression `last`.
 fn create_counter_table(table: &str, last: &str) -> Vec<String> {
     vec![
@@ -31,9 +36,11 @@ pub(in crate::engine::sqlite) fn create_id_counter(plan: &Plan) -> Vec<String> {
     create_counter_table(&id_counter(plan), "0")
 }
 
-/// The statements that drop the counters.
+/// The statements that drop the counters, and the other table of the triggers.
 pub(in crate::engine::sqlite) fn drop_counters(plan: &Plan) -> Vec<String> {
-    [id_counter(plan), old_counter(plan)].map(|name| format!("DROP TABLE IF EXISTS {name}")).into()
+    [id_counter(plan), old_counter(plan), replaced_ids(plan)]
+        .map(|name| format!("DROP TABLE IF EXISTS {name}"))
+        .into()
 }
 
 /// How the triggers count when they generate an old id for a row that was inserted without one.

@@ -4,7 +4,7 @@
 
 use super::super::{Dialect, Sqlite, changed};
 use super::counters::{Direction, advance_id_counter, direction, id_counter, old_counter};
-use super::{Bodies, refuse_null};
+use super::{Bodies, refuse_null, replace};
 use crate::Error;
 use crate::engine::conditions::{self, Stage};
 use crate::engine::ids::{self, Pieces};
@@ -66,20 +66,20 @@ pub(super) fn add_statements(
     let key = plan.key();
     let old = Sqlite.quote(&key.column.name);
     let new = Sqlite.quote(&key.new);
-    insert.extend(give_missing_ids(plan, lanes, stage)?);
+    insert.extend(give_missing_ids(plan, lanes, stage, Some(&replace::saved_id(plan)))?);
 
     let moved = conditions::changes_order(plan, changed);
     // The backfill reads rows in the order of their key or time of creation. If an update changes
     // these columns, a row that has no new id yet could move into the part that the backfill has
     // already passed. So give that row its new id at once.
     let condition = format!("OLD.{new} IS NULL AND NEW.{new} IS NULL AND ({moved})");
-    update.extend(give_id(plan, lanes, &condition)?);
+    update.extend(give_id(plan, lanes, &condition, None)?);
 
     // After such an update, a backfilled id may look out of order. Tell the verification.
     let backfilled = conditions::is_backfilled(&Sqlite, plan, lanes)?;
     // OR IGNORE would not do: the conflict policy of the app's statement overrides it, and an
     // upsert's policy is ABORT.
-    let edited = conditions::record_edited(&Sqlite, plan, "INSERT INTO");
+    let edited = conditions::record_edited(&Sqlite, plan, "INSERT INTO", "OLD");
     update.push(format!("{edited} WHERE {backfilled} AND ({moved}) ON CONFLICT DO NOTHING"));
 
     if stage == Stage::Swapped {
@@ -101,14 +101,16 @@ pub(super) fn add_statements(
     Ok(())
 }
 
-/// Returns the statements that give a row its new id, and after the swap also its old id.
+/// Returns the statements that give a row its new id, and after the swap also its old id. If the SQL
+/// expression `earlier_id` is not NULL, the row gets that new id.
 pub(super) fn give_missing_ids(
     plan: &Plan,
     lanes: &Lanes,
     stage: Stage,
+    earlier_id: Option<&str>,
 ) -> Result<Vec<String>, Error> {
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| Sqlite.quote(name));
-    let mut sql = Vec::from(give_id(plan, lanes, &format!("NEW.{new} IS NULL"))?);
+    let mut sql = Vec::from(give_id(plan, lanes, &format!("NEW.{new} IS NULL"), earlier_id)?);
 
     // If the old key is still the rowid, SQLite generates it.
     if stage == Stage::Swapped && !plan.keeps_rowid() {
@@ -157,10 +159,18 @@ fn generate_old_id(plan: &Plan, old: &str) -> Vec<String> {
 ///
 /// The first statement increments the triggers' counter. If the counter is behind the clock, it
 /// jumps to the current tick instead. The second statement builds the id from the counter.
-fn give_id(plan: &Plan, lanes: &Lanes, condition: &str) -> Result<[String; 2], Error> {
+fn give_id(
+    plan: &Plan,
+    lanes: &Lanes,
+    condition: &str,
+    earlier_id: Option<&str>,
+) -> Result<[String; 2], Error> {
     let root = Sqlite.table(plan, ROOT);
     let new = Sqlite.quote(&plan.key().new);
-    let id = ids::of_position(&Sqlite, lanes, &Hex { is_utf16: plan.has(UTF16) })?;
+    let mut id = ids::of_position(&Sqlite, lanes, &Hex { is_utf16: plan.has(UTF16) })?;
+    if let Some(earlier_id) = earlier_id {
+        id = format!("coalesce({earlier_id}, {id})");
+    }
     let position = id_counter(plan);
     Ok([
         advance_id_counter(plan, lanes, condition),

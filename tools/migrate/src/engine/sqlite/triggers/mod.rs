@@ -15,6 +15,7 @@
 mod counters;
 mod key;
 mod references;
+mod replace;
 
 pub(super) use counters::{
     create_id_counter, create_old_id_counter, drop_counters, last_old_id, last_tick,
@@ -42,10 +43,16 @@ pub(super) fn trigger_name(plan: &Plan, table: usize, event: &str) -> String {
 /// The statements that drop a table's triggers.
 pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Vec<String> {
     let drop = |event: &str| format!("DROP TRIGGER IF EXISTS {}", name(plan, table, event));
-    ["insert", "update"].map(drop).into()
+    events(table).iter().map(|event| drop(event)).collect()
 }
 
-/// The triggers of all tables. They have the same names in every stage.
+/// The last parts of the names of a table's triggers.
+pub(super) fn events(table: usize) -> &'static [&'static str] {
+    if table == ROOT { &["insert", "update", "replace"] } else { &["insert", "update"] }
+}
+
+/// The triggers that all tables need. They have the same names in every stage. Releases before 0.3.0
+/// created no trigger for REPLACE, so that one is optional.
 pub(super) fn expected(plan: &Plan) -> Vec<Expected> {
     let each = (0..plan.tables.len()).map(|table| {
         let existing_triggers = format!(
@@ -62,7 +69,7 @@ pub(super) fn expected(plan: &Plan) -> Vec<Expected> {
 /// one transaction, because they create a temporary trigger that no other client should fire.
 pub(super) fn complete_keys(plan: &Plan, stage: Stage) -> Result<Vec<String>, Error> {
     let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| Sqlite.quote(name));
-    let body = key::give_missing_ids(plan, &plan.target.lanes()?, stage)?;
+    let body = key::give_missing_ids(plan, &plan.target.lanes()?, stage, None)?;
     let root = Sqlite.table(plan, ROOT);
     let trigger = name(plan, ROOT, "fill");
     Ok(vec![
@@ -123,6 +130,9 @@ pub(super) fn triggers(
     }
 
     let mut sql = drop_triggers(plan, table);
+    if table == ROOT {
+        sql.extend(replace::create(plan, &name(plan, ROOT, "replace")));
+    }
     sql.push(create(plan, table, "insert", &Filter::default(), &bodies.insert));
     sql.push(create(plan, table, "update", &update_filter(plan, table, stage)?, &bodies.update));
     Ok(sql)

@@ -1,7 +1,7 @@
 //! A database with tables of the model, as its app uses it.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Links, survey_with};
+use idgen_migrate::plan::Links;
 use idgen_migrate::target::Target;
 use idgen_migrate::{Error, Migration, Options, Phase};
 
@@ -10,6 +10,7 @@ use super::model::{Table, on_old};
 use super::operator::statements_after;
 use super::{Scenario, special_tables};
 use crate::altered::{catalog, reopen};
+use crate::answered::survey_with;
 use crate::dump::rows;
 use crate::trial::{Trial, accepting};
 use crate::triggers::lose;

@@ -1,7 +1,7 @@
 //! A second migration, of the own key of a table that refers to `users`.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::plan::{Wish, survey};
+use idgen_migrate::plan::Wish;
 use idgen_migrate::target::Target;
 use idgen_migrate::{Error, Migration, Phase};
 use idgen_testkit::SplitMix64;
@@ -9,6 +9,7 @@ use idgen_testkit::SplitMix64;
 use super::app::{App, options};
 use super::model::Table;
 use super::pick;
+use crate::answered::survey;
 use crate::shop::flakes;
 use crate::triggers::methods;
 

@@ -8,6 +8,7 @@ use super::changes::Change;
 use super::late::AtWork;
 use super::unwatched;
 use crate::altered::reopen;
+use crate::answered::matching_by_chance;
 
 /// The words with which a message asks to take a change back.
 const UNDO: [&str; 7] = [
@@ -74,6 +75,10 @@ impl Operator {
                 command = way;
                 continue;
             };
+            if let [column, ..] = matching_by_chance(&message)[..] {
+                reopen(&self.app.trial, options(&[])).await.dismiss(column).await.unwrap();
+                continue;
+            }
             self.messages.push(message.clone());
             let situation =
                 (message.clone(), self.changes.len(), self.accepted.contains(&"locked"));
@@ -154,7 +159,10 @@ impl Operator {
         let has_renamed = self.changes.iter().any(|it| it.sql.ends_with("TO stray"));
         let starts_again =
             self.app.widens() && message.contains("roll back to planned and plan again");
-        if message.contains("to keep the old ids") {
+        if message.contains("create a matching index on") {
+            self.accepted.push("lost");
+            Ok(None)
+        } else if message.contains("to keep the old ids") {
             self.choose_ids(message).await
         } else if message.contains(STEP_HAS_STOPPED) {
             Ok(None)

@@ -1,0 +1,148 @@
+//! Tests that a statement of the old version keeps its meaning, or that the operator is asked first.
+
+use super::database::{Database, FINISH, on_server, users};
+
+const ACCOUNTS: &str = "CREATE TABLE users (id INT PRIMARY KEY, balance INT DEFAULT 0); \
+    CREATE TABLE orders (user_id INT, total INT, FOREIGN KEY (user_id) REFERENCES users (id)); \
+    INSERT INTO users VALUES (1, 500)";
+
+fn assert_columns_keep_their_order(database: &Database) {
+    database.run(ACCOUNTS);
+    database.output("start users --to snowflake", 0);
+    database.output(FINISH, 0);
+
+    database.run("INSERT INTO users VALUES (7, 600); INSERT INTO orders VALUES (7, 1)");
+    assert_eq!(database.number("SELECT balance FROM users WHERE id_new = 7"), 600);
+    assert_eq!(database.number("SELECT total FROM orders WHERE user_id_new = 7"), 1);
+}
+
+#[test]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+fn columns_keep_their_order_on_mariadb() {
+    assert_columns_keep_their_order(&on_server("IDGEN_TEST_MYSQL"));
+}
+
+#[test]
+fn columns_keep_their_order_on_sqlite() {
+    assert_columns_keep_their_order(&Database::with("SELECT 1"));
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+fn another_order_of_columns_is_one_question_on_postgres() {
+    let database = on_server("IDGEN_TEST_POSTGRES");
+    database.run(ACCOUNTS);
+    for target in ["snowflake", "bigint"] {
+        let asked = ["in users, orders", "`--accept column-order`"];
+        database.assert_output(&format!("start users --to {target}"), 1, &asked);
+    }
+    database.assert_output("plan users --to snowflake --keep-key", 0, &["The migration can start"]);
+
+    database.output("start users --to bigint --accept column-order", 0);
+    database.output("advance users --to contracted --yes", 0);
+
+    // The ids are last now, so they stay where they are.
+    database.output("forget users", 0);
+    database.output("start users --to snowflake", 0);
+}
+
+fn assert_replace_keeps_the_new_id(database: &Database) {
+    database.run(
+        "CREATE TABLE users (id INT PRIMARY KEY, name VARCHAR(9), created_at DATETIME); \
+         INSERT INTO users VALUES (1, 'a', '2024-01-01 00:00:00'), (2, 'b', '2024-01-02 00:00:00')",
+    );
+    database.output("start users --to snowflake --zone UTC", 0);
+    let replace = |id: u32| {
+        format!(
+            "REPLACE INTO users (id, name, created_at) VALUES ({id}, 'c', '2025-01-01 00:00:00')"
+        )
+    };
+
+    for phase in ["backfilled", "verified", "swapped"] {
+        database.output(&format!("advance users --to {phase} --accept shadow"), 0);
+        let before = database.pairs("users");
+        database.run(&replace(1));
+        assert_eq!(database.pairs("users"), before, "{phase}");
+    }
+
+    // A row that only takes the old id of a deleted one is another row.
+    let deleted = database.pairs("users")["1"].clone();
+    database.run(&format!("DELETE FROM users WHERE id = 1; {}", replace(1)));
+    assert_ne!(database.pairs("users")["1"], deleted);
+    database.output(FINISH, 0);
+}
+
+#[test]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+fn replace_keeps_the_new_id_on_mariadb() {
+    assert_replace_keeps_the_new_id(&on_server("IDGEN_TEST_MYSQL"));
+}
+
+/// The trigger looks for a replaced row. If that took a lock, the second insert would wait for the first.
+#[test]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+fn an_insert_locks_no_gap_on_mariadb() {
+    let database = on_server("IDGEN_TEST_MYSQL");
+    database.run(&users(3));
+    database.start("users --to snowflake");
+    database.output("advance users", 0);
+
+    let (mut first, runtime) = database.client("users");
+    runtime.block_on(first.run("BEGIN; INSERT INTO users (id) VALUES (100)")).unwrap();
+    database
+        .run("SET innodb_lock_wait_timeout = 1; INSERT INTO users (id, id_new) VALUES (101, 7)");
+}
+
+#[test]
+fn replace_keeps_the_new_id_on_sqlite() {
+    assert_replace_keeps_the_new_id(&Database::with("SELECT 1"));
+}
+
+fn shop_in(phase: &str) -> Database {
+    let database = on_server("IDGEN_TEST_POSTGRES");
+    database.run(&format!(
+        "{}; CREATE TABLE orders (user_id int NOT NULL REFERENCES users ON DELETE CASCADE); \
+         INSERT INTO orders SELECT id FROM users",
+        users(4)
+    ));
+    database.start("users --to snowflake");
+    database.output(&format!("advance users --to {phase} --accept shadow"), 0);
+    database
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+fn no_twin_deletes_a_row_whose_ids_disagree() {
+    for phase in ["verified", "swapped"] {
+        let database = shop_in(phase);
+        database.run("ALTER TABLE orders DISABLE TRIGGER USER");
+        database.run("UPDATE orders SET user_id = 3 WHERE user_id = 2");
+        database.run("ALTER TABLE orders ENABLE TRIGGER USER");
+
+        let error = database.error_of("DELETE FROM users WHERE id = 2");
+        assert!(error.contains("old and new ids disagree"), "{error}");
+        database.run("DELETE FROM users WHERE id = 4");
+        assert_eq!(database.number("SELECT count(*) FROM orders"), 3);
+
+        // The error advises `adopt`, which prints the statement that keeps the old ids first.
+        let repairs = database.output("adopt users", 1);
+        let keep_old_ids = &repairs[repairs.find("UPDATE ").unwrap()..];
+        database.run(keep_old_ids.split_once([';', '`']).unwrap().0);
+        database.run("DELETE FROM users WHERE id = 2");
+        assert_eq!(database.number("SELECT count(*) FROM orders WHERE user_id = 3"), 2);
+    }
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+fn a_replica_may_load_children_before_their_parents() {
+    for phase in ["backfilled", "verified", "swapped"] {
+        let database = shop_in(phase);
+        database.run(
+            "CREATE TEMP TABLE u AS TABLE users; CREATE TEMP TABLE o AS TABLE orders; TRUNCATE users, orders; \
+             SET session_replication_role = replica; INSERT INTO orders TABLE o; INSERT INTO users TABLE u",
+        );
+        let linked = "SELECT count(*) FROM orders o JOIN users u ON (u.id, u.id_new) = (o.user_id, o.user_id_new)";
+        assert_eq!(database.number(linked), 4, "{phase}");
+    }
+}

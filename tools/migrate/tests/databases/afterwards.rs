@@ -397,7 +397,8 @@ async fn a_numeric_reference_stops_the_plan(engine: Engine) {
     let schema = format!(
         "{PAIR}; CREATE TABLE bills (p_id NUMERIC(10), fee NUMERIC(10)); INSERT INTO bills VALUES (2, 2)"
     );
-    assert_eq!(crate::unlinked::stopping(&Trial::new(engine, &schema).await).await, ["bills.p_id"]);
+    let asked = crate::unlinked::stopping(&Trial::new(engine, &schema).await).await;
+    assert_eq!(asked, ["bills.fee", "bills.p_id", "p.n"]);
 }
 
 every_engine!(schemas: a_default_of_zero_for_no_row_stays, a_numeric_reference_stops_the_plan);

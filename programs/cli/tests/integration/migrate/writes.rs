@@ -135,6 +135,20 @@ fn no_twin_deletes_a_row_whose_ids_disagree() {
 
 #[test]
 #[ignore = "needs a PostgreSQL: scripts/test migrate"]
+fn a_default_of_a_reference_closes_the_gate_before_it_can_mislead_the_triggers() {
+    let database = shop_in("constrained");
+    for (column, phase) in [("user_id", "verified"), ("user_id_new", "swapped")] {
+        let advance = format!("advance users --to {phase} --accept shadow");
+        database.run(&format!("ALTER TABLE orders ALTER {column} SET DEFAULT 1"));
+        database.assert_output(&advance, 1, &["got the default 1", "so undo it"]);
+
+        database.run(&format!("ALTER TABLE orders ALTER {column} DROP DEFAULT"));
+        database.output(&advance, 0);
+    }
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
 fn a_replica_may_load_children_before_their_parents() {
     for phase in ["backfilled", "verified", "swapped"] {
         let database = shop_in(phase);

@@ -32,6 +32,7 @@ impl Comparison<'_> {
                 Some(new) if !self.damaged.carriers.contains(carrier) => {
                     differences.extend(self.nullability_difference(number, old, new));
                     differences.extend(self.default_difference(carrier, old, new));
+                    differences.extend(self.early_new_default(carrier, new));
                     differences.extend(self.setting_differences(number));
                 }
                 // The new column was dropped, and perhaps created again without its NOT NULL.
@@ -151,9 +152,37 @@ impl Comparison<'_> {
         }
 
         let subject = column_fact(&old.name, &self.plan.tables[carrier.table]);
+
+        // The triggers would take a reference's default for an id that the client wrote. That harms
+        // clients that write only new ids, which can come from `verified` on.
+        let misleads_triggers = carrier != self.plan.key() && now.is_some();
+        let first_blocked = if misleads_triggers { Phase::Verified } else { Phase::Contracted };
+
         let change = now.map_or("lost its default".into(), |now| format!("got the default {now}"));
-        let blocks = if self.plan_has_all_details() { Some(Phase::Contracted) } else { None };
+        let blocks = if self.plan_has_all_details() { Some(first_blocked) } else { None };
         Some(Difference { blocks, ..Difference::new(subject, change, Remedy::Repeat) })
+    }
+
+    /// Finds a default on a reference's new column while clients may still write only old ids. After the
+    /// swap, the triggers would take it for an id that the client wrote, and overwrite the old id.
+    fn early_new_default(&self, carrier: &Carrier, new: &Column) -> Option<Difference> {
+        let plan = self.plan;
+        let default = new.default.as_ref()?;
+        let has_old_writers =
+            plan.has_phase(Phase::Swapped) && self.state.phase < Phase::OldWritesStopped;
+        let is_ours = plan.method().has_placeholder(plan, carrier, new);
+        if carrier == plan.key() || is_ours || !has_old_writers || !self.state.is_idle() {
+            return None;
+        }
+
+        let subject = column_fact(&new.name, &plan.tables[carrier.table]);
+        let advice = "it would replace the ids that the old version writes, so undo it until the phase \
+            old-writes-stopped";
+        Some(Difference {
+            blocks: Some(Phase::Swapped),
+            advice: Some(advice.into()),
+            ..Difference::new(subject, format!("got the default {default}"), Remedy::Repeat)
+        })
     }
 
     /// Compares the settings of a pair of columns, such as their comments. The new column outlives

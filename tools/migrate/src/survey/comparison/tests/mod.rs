@@ -291,8 +291,8 @@ fn a_column_follows_not_null_but_no_default() {
         Case(|shop| shop.allow_null("customer_id").allow_null("customer_id_new"),
              &["Adopt, plan NULL"]),
         Case(|shop| shop.allow_null("id_new"), &["Undo"]),
-        Case(|shop| shop.set_default("customer_id"), &["Repeat, blocks contracted"]),
-        Case(|shop| shop.set_default("customer_id").set_default("customer_id_new"), &[]),
+        Case(|shop| shop.set_default("customer_id"), &["Repeat, blocks verified"]),
+        Case(|shop| shop.set_default("customer_id").set_default("customer_id_new"), &["Repeat, blocks swapped"]),
     ]);
 }
 

@@ -248,7 +248,7 @@ async fn mariadb_wordpress_keeps_its_answers_with_the_references_that_the_plan_n
                 "wp_posts.post_parent",
                 "wp_term_relationships.object_id",
             ],
-            &[],
+            &["wp_posts.post_author"],
         ),
     ] {
         for target in [Target::bigint(), flakes()] {
@@ -259,7 +259,9 @@ async fn mariadb_wordpress_keeps_its_answers_with_the_references_that_the_plan_n
                 target,
             )
             .await;
-            assert_eq!(stopping(&trial).await, [references, lookalikes].concat());
+            let mut asked = [references, lookalikes].concat();
+            asked.sort_unstable();
+            assert_eq!(stopping(&trial).await, asked);
 
             let links = references.iter().fold(Links::default(), |links, it| links.reference(it));
             let links = lookalikes.iter().fold(links, |links, column| links.dismiss(column));

@@ -78,6 +78,34 @@ fn replace_keeps_the_new_id_on_mariadb() {
     assert_replace_keeps_the_new_id(&on_server("IDGEN_TEST_MYSQL"));
 }
 
+#[test]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+fn an_old_snapshot_destroys_no_renumbered_row_on_mariadb() {
+    let database = on_server("IDGEN_TEST_MYSQL");
+    database.run(&users(3));
+    database.start("users --to snowflake");
+    database.output("advance users --to backfilled", 0);
+    let (mut client, runtime) = database.client("users");
+
+    for (old_id, write) in [
+        (1, "REPLACE INTO users (id) VALUES (1)"),
+        (2, "INSERT INTO users (id) VALUES (2) ON DUPLICATE KEY UPDATE id = 99"),
+    ] {
+        runtime.block_on(client.run("BEGIN; SELECT * FROM users")).unwrap();
+        database.run(&format!("UPDATE users SET id = id + 10 WHERE id = {old_id}"));
+
+        let error = runtime.block_on(client.run(write)).unwrap_err();
+        assert!(error.to_string().contains("Record has changed since last read"), "{error}");
+        runtime.block_on(client.run(&format!("ROLLBACK; {write}"))).unwrap();
+    }
+    assert_eq!(database.number("SELECT count(*) FROM users WHERE id IN (1, 2, 11, 12)"), 4);
+
+    // An earlier statement's claim stops nothing.
+    let later = "REPLACE INTO users (id) VALUES (3); UPDATE users SET id = 13 WHERE id = 3; \
+                 DELETE FROM users WHERE id = 13";
+    runtime.block_on(client.run(later)).unwrap();
+}
+
 /// The trigger looks for a replaced row. If that took a lock, the second insert would wait for the first.
 #[test]
 #[ignore = "needs a MariaDB: scripts/test migrate"]

@@ -26,6 +26,7 @@ mod old_ids;
 mod positions;
 mod rehearsing;
 mod repairs;
+mod replaced;
 mod server;
 mod steps;
 mod text_repair;

@@ -1,5 +1,6 @@
 //! Builds the triggers that keep a row's old and new ids consistent, however a client writes the
-//! row. In each table, one trigger does this for inserts, and one for updates.
+//! row. In each table, one trigger does this for inserts, and one for updates. The migrated table also has
+//! one for deletes: see `replaced`.
 //!
 //! A foreign key cascade changes rows without firing their triggers. The ids still stay consistent,
 //! because the foreign key on the new id has the same `ON DELETE` and `ON UPDATE` actions as the
@@ -12,7 +13,7 @@ use super::alter::{exclusive_step, title_with_table};
 use super::defaults::value_if_omitted;
 use super::keys::FIRST_TRIGGER;
 use super::lookup::triggers_of;
-use super::{Dialect, MariaDb, blanks, flavor, keep_timestamps, old_ids, positions};
+use super::{Dialect, MariaDb, blanks, flavor, keep_timestamps, old_ids, positions, replaced};
 use crate::Error;
 use crate::engine::conditions::{self, Lookup, Stage};
 use crate::engine::expected::Expected;
@@ -53,6 +54,9 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Step {
     let mut events = vec!["insert", "update"];
     if plan.has(FIRST_TRIGGER.of(table)) {
         events.push("blanks");
+    }
+    if table == ROOT {
+        events.push("delete");
     }
 
     let mut names = Vec::new();
@@ -179,6 +183,7 @@ fn create(
     let mut update = declarations.to_owned();
     if table == ROOT {
         insert += &insert_key(plan, lanes, stage)?;
+        update += &replaced::refuse_stale_claim(plan);
         update += &update_key(plan, lanes, stage)?;
     }
     for carrier in plan.carriers.iter().skip(1).filter(|carrier| carrier.table == table) {
@@ -193,6 +198,11 @@ fn create(
         replace(plan, table, event, &format!("BEFORE {when} ON {on} FOR EACH ROW BEGIN\n{body}END"))
     };
     let mut sql = [create("insert", &insert), create("update", &update)].concat();
+    if table == ROOT {
+        // Releases before 0.3.0 do not know this trigger, so it must be harmless without the old columns.
+        let delete = OUTLIVES_COLUMNS.to_owned() + &replaced::refuse_stale_claim(plan);
+        sql.extend(create("delete", &delete));
+    }
 
     // If an INSERT omits a column of ids, the column may get one of our placeholder defaults
     // (see `blanks`). The app's own triggers must not see that placeholder. So add a trigger that
@@ -222,7 +232,7 @@ fn changed(column: &str) -> String {
 fn insert_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error> {
     let new = MariaDb.quote(&plan.key().new);
     let give_id = positions::give_id(plan, lanes, &new)?;
-    let keep_id = keep_replaced_id(plan);
+    let keep_id = replaced::keep_id(plan);
     let new_id = format!("IF NEW.{new} IS NULL THEN\n{give_id}{keep_id}END IF;\n");
     if stage != Stage::Swapped {
         return Ok(new_id);
@@ -230,42 +240,6 @@ fn insert_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error>
 
     // After the swap, a client may omit the old id too.
     Ok([old_ids::bypass_nearly_full_counter(plan), new_id, old_ids::generate_old_id(plan)].concat())
-}
-
-/// Returns trigger code that gives an inserted row the new id of the row that has its old id, so that
-/// REPLACE keeps that id. Any other INSERT conflicts with that row anyway.
-///
-/// The read must take no lock, which only SELECT INTO avoids. With a shared lock on the row or on its
-/// gap, two concurrent upserts or inserts would deadlock.
-fn keep_replaced_id(plan: &Plan) -> String {
-    let key = plan.key();
-    let old = MariaDb.quote(&key.column.name);
-    let new = MariaDb.quote(&key.new);
-    let sql_type = MariaDb.new_column(&plan.target, "").sql_type;
-
-    // AUTO_INCREMENT has not filled in an omitted id yet, so it is 0.
-    let is_given = if key.column.is_identity() { "<> 0" } else { "IS NOT NULL" };
-
-    // With another time of creation, the kept id may look out of order. Tell the verification.
-    let moved = conditions::changes_order(plan, |column| {
-        format!("NOT (r.{column} <=> NEW.{column})", column = MariaDb.quote(column))
-    });
-    format!(
-        "\
-IF NEW.{old} {is_given} THEN BEGIN
-DECLARE idgen_kept {sql_type};
-DECLARE idgen_moved INT;
-SELECT max(r.{new}), max({moved}) INTO idgen_kept, idgen_moved FROM {root} r WHERE r.{old} = NEW.{old};
-IF idgen_kept IS NOT NULL THEN
-SET NEW.{new} = idgen_kept;
-IF idgen_moved THEN {record};
-END IF;
-END IF;
-END; END IF;
-",
-        root = MariaDb.table(plan, ROOT),
-        record = conditions::record_edited(&MariaDb, plan, "INSERT IGNORE INTO", "NEW")
-    )
 }
 
 /// Returns the trigger code for updates of the migrated table.

@@ -233,12 +233,10 @@ pub(crate) fn failure(error: &StoreError) -> Failure {
     match error {
         _ if error.kind() == ErrorKind::Invalid => Failure::usage(error),
         _ if error.is_limit_on_files() => failure,
-        _ if error.is_about_unused_folder() => failure.tip(format!(
-            "{}. Two folders grant the same node ids, so ids can repeat; only if all processes \
-                 of this machine will use it, pass --state DIR with a writable folder (or set \
-                 IDGEN_STATE)",
-            error.remedy().unwrap_or_default()
-        )),
+        _ if error.is_about_unused_folder() => failure.tip(
+            "pass --state DIR with a writable folder (or set IDGEN_STATE), but only if all \
+             processes of this machine will use it; with two folders, ids can repeat",
+        ),
         // `fleet.d` may record that the folder's fleet has moved to a server, or that it grants
         // only some node ids. Another folder would ignore both, so do not suggest one.
         StoreError::Io { path, source, .. }

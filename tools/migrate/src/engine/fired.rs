@@ -3,6 +3,7 @@
 use serde::Deserialize;
 
 use super::dialect;
+use super::reader::Firing;
 use super::tokens::{Syntax, tokens_of};
 use crate::schema::Plan;
 
@@ -21,14 +22,6 @@ pub(super) struct Fired {
     pub(super) condition: Option<String>,
     /// Further advice for the operator.
     pub(super) remark: Option<String>,
-}
-
-/// A trigger that the backfill would fire.
-pub(crate) struct Firing {
-    /// Its kind, its name and its table.
-    pub(crate) trigger: String,
-    /// The message for the operator.
-    pub(crate) what: String,
 }
 
 impl Fired {

@@ -67,7 +67,7 @@ pub(crate) use {
     mariadb::keys as mariadb_keys, postgres::keys as postgres_keys, sqlite::keys as sqlite_keys,
 };
 
-use fired::Firing;
+use reader::Firing;
 use table_copies::TableCopies;
 
 use crate::schema::{Plan, Repair};

@@ -4,7 +4,6 @@ use futures_util::future::BoxFuture;
 use serde::Deserialize;
 
 use super::Side;
-use super::fired::Firing;
 use crate::Error;
 use crate::schema::{Catalog, Column, Plan};
 use crate::session::Session;
@@ -123,4 +122,12 @@ pub(super) async fn dependents(session: &mut Session, query: &str) -> Result<Dep
     found.sort();
     found.dedup();
     Ok(found)
+}
+
+/// A trigger that the backfill would fire.
+pub(crate) struct Firing {
+    /// Its kind, its name and its table.
+    pub(crate) trigger: String,
+    /// The message for the operator.
+    pub(crate) what: String,
 }

@@ -7,8 +7,8 @@ use super::triggers::PREFIX;
 use super::{Dialect, MariaDb, catalog, flavor};
 use crate::Error;
 use crate::check::{DEPENDENTS, READERS};
-use crate::engine::fired::{self, Fired, Firing};
-use crate::engine::reader::{Answer, Dependents, Reader, SAFEGUARD};
+use crate::engine::fired::{self, Fired};
+use crate::engine::reader::{Answer, Dependents, Firing, Reader, SAFEGUARD};
 use crate::schema::{Catalog, Column, FoundIndex, Plan, ROOT, Reference, suffixed};
 use crate::session::Session;
 

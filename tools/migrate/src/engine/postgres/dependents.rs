@@ -10,8 +10,7 @@ use super::{
 };
 use crate::Error;
 use crate::check::{DEPENDENTS, LOST};
-use crate::engine::fired::Firing;
-use crate::engine::reader::{self, Answer, Dependents, Reader};
+use crate::engine::reader::{self, Answer, Dependents, Firing, Reader};
 use crate::engine::{SAFEGUARD, Side};
 use crate::schema::{Catalog, Column, Plan};
 use crate::session::Session;

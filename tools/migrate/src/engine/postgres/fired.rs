@@ -2,7 +2,8 @@
 
 use super::{Dialect, Postgres, names, partitions};
 use crate::Error;
-use crate::engine::fired::{self, Fired, Firing};
+use crate::engine::fired::{self, Fired};
+use crate::engine::reader::Firing;
 use crate::schema::Plan;
 use crate::session::Session;
 

@@ -4,7 +4,8 @@ use serde::Deserialize;
 
 use super::tokens::tokens;
 use crate::Error;
-use crate::engine::fired::{self, Fired, Firing};
+use crate::engine::fired::{self, Fired};
+use crate::engine::reader::Firing;
 use crate::engine::tokens::Token;
 use crate::schema::Plan;
 use crate::session::Session;

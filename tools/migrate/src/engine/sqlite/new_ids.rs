@@ -6,10 +6,9 @@ use super::{
 use crate::check::{DEFERRED_KEY, ROWID};
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
-use crate::engine::fired::Firing;
 use crate::engine::method::{COMPLETING_KEYS, Method};
 use crate::engine::missing;
-use crate::engine::reader::{Answer, Dependents, Reader};
+use crate::engine::reader::{Answer, Dependents, Firing, Reader};
 use crate::engine::{Lock, Step, Work, cascade_order, programs};
 use crate::schema::keys::KEEPS_OLD_KEYS;
 use crate::schema::{Breakage, Catalog, Finding, FoundReference, Index, Plan, ROOT};

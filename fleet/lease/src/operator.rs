@@ -2,6 +2,7 @@
 
 pub mod change;
 pub mod fleet;
+mod home;
 mod identity;
 pub mod moving;
 mod reserving;

@@ -312,6 +312,8 @@ pub(crate) struct Advised {
     /// Whether nothing has answered, or the database does not exist. A rejected login, for example,
     /// shows that a server is there.
     pub(crate) is_absent: bool,
+    /// Whether a server has answered that the database does not exist.
+    pub(crate) lacks_database: bool,
 }
 
 impl Advised {
@@ -319,13 +321,15 @@ impl Advised {
     pub(crate) fn new(text: &str, mut fault: Fault, address: &Address) -> Self {
         let mut advice = Advice::for_failure(text, address);
         let is_absent = matches!(advice, Unreached | Missing | Text(NO_HOSTS | CLOSED_BY_REDIS));
+        let lacks_database = matches!(advice, Missing);
         if matches!(advice, Unreached)
             && let Some(host) = idgen_connect::lookup::slow_host(address)
         {
             fault = format!("{fault}, and the DNS lookup of {host} has not finished").into();
             advice = Text(SLOW_LOOKUP);
         }
-        Self { fault, advice: advice.in_error(), remedy: advice.in_check(address), is_absent }
+        let remedy = advice.in_check(address);
+        Self { fault, advice: advice.in_error(), remedy, is_absent, lacks_database }
     }
 }
 

@@ -34,7 +34,7 @@ use idgen_range::{Error, FileSequences, SequenceStore, Status, recovery};
 #[doc(hidden)]
 pub use self::diagnosis::{Diagnosis, Event, Standing};
 #[doc(hidden)]
-pub use self::original::Original;
+pub use self::original::{Inactivity, Original};
 pub use self::role::Role;
 #[doc(hidden)]
 pub use self::role::{Claims, Question, Step};
@@ -53,6 +53,8 @@ pub struct Recovery {
     store: Source,
     /// The server that this one replaces, if it answers.
     original: Option<Source>,
+    /// The label of another address that leads to this very store.
+    other_name: Option<String>,
     role: Role,
 }
 
@@ -88,7 +90,8 @@ impl Recovery {
             found = found.for_other_ids();
         }
 
-        Ok(Self { lost_terms, found, server, store: store.clone(), original: None, role })
+        let store = store.clone();
+        Ok(Self { lost_terms, found, server, store, original: None, other_name: None, role })
     }
 
     /// The window that the address names, or that [`assume_window`](Self::assume_window) has set.
@@ -112,10 +115,14 @@ impl Recovery {
     }
 
     /// Makes [`all_stopped`](Answers::all_stopped) also watch the leases on the server that this one
-    /// replaces.
+    /// replaces. If the original's address leads to this very store, it stays one of its places.
     #[doc(hidden)]
     #[must_use]
     pub fn replacing(self, original: &Original) -> Self {
+        if let Original::ThisStore { label, .. } = original {
+            return Self { other_name: Some(label.clone()), ..self };
+        }
+
         let original = original.with_records().cloned().map(Source::Server);
         // A standby of PostgreSQL refuses to show leases.
         let is_readable = original.as_ref().is_some_and(|store| holders::names(store).is_ok());
@@ -169,6 +176,15 @@ impl Recovery {
         Ok(sequences)
     }
 
+    /// Records only the new place of a store that has lost nothing, instead of a [`run`](Self::run).
+    ///
+    /// # Errors
+    /// If the store cannot be reached.
+    #[doc(hidden)]
+    pub fn record_place(&self) -> Result<(), Error> {
+        self.server.iter().try_for_each(|server| self.finish(server)).map_err(Error::unavailable)
+    }
+
     /// Writes the lost terms back, and makes each namespace wait until lost windows have ended.
     fn restore_ids(&self, server: &RemoteStore, answers: &Answers) -> Result<(), StoreError> {
         // Restoring a lost identity also records the loss.
@@ -195,7 +211,12 @@ impl Recovery {
         if self.role == Role::NewFleet {
             server.client.found_new_fleet()?;
         }
-        server.client.adopt_server()
+
+        let client = &server.client;
+        let has_new_home =
+            self.role != Role::Same || client.is_current_place(client)? == Some(false);
+        client.adopt_server()?;
+        if has_new_home { client.record_home(self.other_name.as_deref()) } else { Ok(()) }
     }
 }
 

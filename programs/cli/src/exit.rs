@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 use std::process::ExitCode;
+use std::sync::OnceLock;
 
 use anstyle::AnsiColor;
 use idgen::input::escaped;
@@ -12,6 +13,9 @@ use crate::text::width::{error_columns, wrapped_message};
 /// The tip for a feature that this build lacks.
 pub(crate) const INSTALL_FULL_BUILD: &str =
     "install the full build with `cargo install --locked --path programs/cli`";
+
+/// The address of `--store` as messages show it, if only that flag has its password.
+static STORE_WITHOUT_PASSWORD: OnceLock<String> = OnceLock::new();
 
 /// Why a command ends early.
 #[derive(Debug)]
@@ -82,6 +86,18 @@ pub(crate) fn code(done: Result<(), Failure>) -> ExitCode {
     }
 }
 
+/// Makes each message that advises a command for this address say that it lacks the password.
+#[cfg(feature = "stores")]
+pub(crate) fn mention_password_of(address: &str) {
+    STORE_WITHOUT_PASSWORD.get_or_init(|| address.into());
+}
+
+fn omits_password(message: &str) -> bool {
+    STORE_WITHOUT_PASSWORD.get().is_some_and(|address| {
+        ["", "'"].iter().any(|quote| message.contains(&format!("--store {quote}{address}")))
+    })
+}
+
 /// Prints an error to standard error.
 pub(crate) fn complain(message: &str) {
     print("error:", AnsiColor::Red, message);
@@ -98,6 +114,9 @@ fn print(label: &str, color: AnsiColor, message: &str) {
     let message = without_passwords(message);
     let lines: Vec<_> = message.split('\n').map(escaped).collect();
     let mut text = format!("{label} {}", lines.join("\n"));
+    if omits_password(&message) {
+        text += " (add your password to the address)";
+    }
     if let Some(width) = error_columns() {
         text = wrapped_message(&text, width);
     }

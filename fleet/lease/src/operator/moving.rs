@@ -25,6 +25,8 @@ mod steps;
 mod votes;
 
 pub use copy::Copied;
+#[doc(hidden)]
+pub use steps::{Arrival, arrival, source_of};
 pub use steps::{Moved, run};
 
 pub use crate::stores::following::Following;

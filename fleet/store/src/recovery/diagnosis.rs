@@ -1,7 +1,8 @@
 //! Finds out what has happened to a store, and how its address relates to the fleet. Writes nothing.
 //!
 //! A *place* is a store's hosts and database, as an address names them. The fleet *knows* the place
-//! that its address was printed for, and those at which its processes have reached the store.
+//! that its address was printed for, and those at which its processes have reached the store. Of
+//! those, the ones from before the last move or replacement are no longer *current*.
 
 use std::sync::Arc;
 
@@ -35,8 +36,10 @@ pub enum Event {
 /// How an address relates to the fleet that has used the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
-    /// The fleet knows this place.
+    /// This is a current place of the fleet's store.
     KnownPlace,
+    /// The fleet has used this place, but its address has been printed for another since.
+    FormerPlace,
     /// The fleet has never used this place.
     NewPlace,
     /// The address was printed for this place, but the store belongs to another fleet, as after a
@@ -98,6 +101,12 @@ impl Diagnosis {
             is_proven_copy: signs.has_loaded_dump && is_elsewhere,
             server: Some(server.clone()),
         })
+    }
+
+    /// Returns whether the store shows any sign of a loss.
+    #[must_use]
+    pub fn shows_loss(&self) -> bool {
+        self.event != Event::Unseen || self.found.loss.is_some()
     }
 
     /// Returns whether it is worth asking the operator if nothing was lost. The declaration is
@@ -287,7 +296,8 @@ fn standing(server: &RemoteStore, fleet: &Fleet, signs: &Signs) -> Result<Standi
                 Err(Remedy::Redeploy.error(&client.place(), why))
             }
         }
-        _ if client.knows_place_of(client)? == Some(false) => Ok(Standing::NewPlace),
-        _ => Ok(Standing::KnownPlace),
+        _ if client.is_current_place(client)? != Some(false) => Ok(Standing::KnownPlace),
+        _ if client.knows_place_of(client)? == Some(true) => Ok(Standing::FormerPlace),
+        _ => Ok(Standing::NewPlace),
     }
 }

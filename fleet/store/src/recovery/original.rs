@@ -2,8 +2,12 @@
 //!
 //! **Invariant:** nothing here writes through that address, so a recovery of staging never changes
 //! production.
+//!
+//! **Invariant:** a server that the fleet has left never counts as the original. Whatever has become of
+//! it, its successor may still grant node ids.
 
 use idgen_lease::fleet::{Door, Records, put_note};
+use idgen_lease::moving::{Arrival, arrival};
 use idgen_lease::{Remedy, StoreError};
 use idgen_range::Error;
 
@@ -19,19 +23,53 @@ const PROBE: &str = "probe";
 pub enum Original {
     /// The very store that is being recovered.
     ThisStore {
-        /// Whether the fleet has used the store at that address.
-        is_known_place: bool,
+        /// The label of the address.
+        label: String,
+        /// Whether the address is a current place of the fleet's store.
+        is_current_place: bool,
     },
     /// Another server that has the fleet's records, and accepts writes.
     Writable(RemoteStore),
-    /// A server that has the fleet's records, and refuses writes.
-    ReadOnly(RemoteStore),
-    /// A server that no longer has the fleet's records.
-    WithoutFleet,
-    /// No server answers, or its database is gone.
-    Silent,
+    /// The sealed source of a move to the store that is being recovered.
+    Sealed(RemoteStore, Arrival),
+    /// A server that cannot grant the fleet's node ids now.
+    Inactive {
+        /// The server.
+        server: RemoteStore,
+        /// Why it cannot.
+        state: Inactivity,
+        /// Whether the address can be a current place of the fleet's store. If it is mistyped or
+        /// outdated, the state says nothing about the original.
+        is_current_place: bool,
+    },
     /// The operator does not know the address.
     Unknown,
+}
+
+/// Why a server cannot grant the fleet's node ids.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Inactivity {
+    /// It has the fleet's records, and refuses writes.
+    ReadOnly,
+    /// It lacks the fleet's records.
+    WithoutFleet,
+    /// The database or the file does not exist.
+    NoDatabase,
+    /// No server answers.
+    Silent,
+}
+
+impl Inactivity {
+    /// Describes the state, in words that follow the server's address.
+    #[must_use]
+    pub const fn fact(self) -> &'static str {
+        match self {
+            Self::ReadOnly => "has the fleet, and refuses writes",
+            Self::WithoutFleet => "does not have this fleet's records",
+            Self::NoDatabase => "names a database that does not exist",
+            Self::Silent => "does not answer",
+        }
+    }
 }
 
 impl Original {
@@ -39,86 +77,68 @@ impl Original {
     /// a note to `store`, and looks for it in `original`.
     ///
     /// # Errors
-    /// If `original` rejects the login, or has moved to a third store. Also if it does not lead to
-    /// the fleet's records, and the fleet has never used that address.
+    /// If `original` rejects the login, has moved to a third store, or was replaced and still
+    /// accepts writes.
     pub fn examine(store: &RemoteStore, original: &RemoteStore) -> Result<Self, Error> {
         Self::find(store, original).map_err(Error::unavailable)
     }
 
-    /// The other server, if it has the fleet's records.
+    /// The other server, if it has the fleet's current leases.
     pub(super) const fn with_records(&self) -> Option<&RemoteStore> {
         match self {
-            Self::Writable(server) | Self::ReadOnly(server) => Some(server),
+            Self::Writable(server) | Self::Inactive { server, state: Inactivity::ReadOnly, .. } => {
+                Some(server)
+            }
             _ => None,
         }
     }
 
     fn find(store: &RemoteStore, original: &RemoteStore) -> Result<Self, StoreError> {
-        let is_known_place = store.client.knows_place_of(&original.client)?;
-        let found = Self::contact(store, original, is_known_place != Some(false))?;
+        let is_current_place = store.client.is_current_place(&original.client)? != Some(false);
+        let inactive = |state| Self::Inactive { server: original.clone(), state, is_current_place };
 
-        // A mistyped address would look like a server that is gone.
-        let fact = match found {
-            Self::Silent => "does not answer",
-            Self::WithoutFleet => "does not have this fleet's records",
-            _ => return Ok(found),
-        };
-        if is_known_place == Some(false) {
-            let why = format!(
-                "{fact}, and the fleet has never used that address; pass --from with the hosts and \
-                 the database that the fleet's processes have used; if they reached the old server only \
-                 through a name that now leads here, pass --from unknown"
-            );
-            return Err(Remedy::Redeploy.error(&original.client.place(), why));
-        }
-        Ok(found)
-    }
-
-    fn contact(
-        store: &RemoteStore,
-        original: &RemoteStore,
-        is_known_place: bool,
-    ) -> Result<Self, StoreError> {
         // A connection could create the file.
         if original.file.as_ref().is_some_and(|file| !file.exists()) {
-            return Ok(Self::Silent);
+            return Ok(inactive(Inactivity::NoDatabase));
         }
         let fleet = match original.client.fleet() {
-            Err(error) if is_absent(&error) => return Ok(Self::Silent),
-            read => read?,
+            Ok(fleet) => fleet,
+            Err(error) => return absence(&error).map(inactive).ok_or(error),
         };
+        if let Some(arrival) = arrival(&fleet, &store.client)? {
+            return Ok(Self::Sealed(original.clone(), arrival));
+        }
 
         let expected_id = store.client.fleet()?.id.or(store.fleet_id());
         let is_used = fleet.id.is_some() || !original.client.likely_namespaces()?.is_empty();
-        if fleet.id != expected_id || !is_used {
-            let is_this_store = is_same_store(store, original)?;
-            return Ok(if is_this_store {
-                Self::ThisStore { is_known_place }
-            } else {
-                Self::WithoutFleet
-            });
-        }
-
-        if let Door::Sealed { to, .. } = fleet.door {
-            if store.client.labels().contains(&to) {
-                return Ok(Self::WithoutFleet);
-            }
+        let has_fleet = fleet.id == expected_id && is_used;
+        if has_fleet && let Door::Sealed { to, .. } = fleet.door {
             return Err(StoreError::Moved { place: original.client.place(), to });
         }
 
-        Ok(if refuses_writes(original) {
-            Self::ReadOnly(original.clone())
+        if has_fleet && refuses_writes(original) {
+            Ok(inactive(Inactivity::ReadOnly))
         } else if is_same_store(store, original)? {
-            Self::ThisStore { is_known_place }
+            Ok(Self::ThisStore { label: original.client.label(), is_current_place })
+        } else if !has_fleet {
+            Ok(inactive(Inactivity::WithoutFleet))
+        } else if store.client.has_left(&original.client)? {
+            let why = "has outdated records, because the fleet has left it; pass --from with the \
+                address that was printed last; if processes still use this server, their ids can \
+                repeat, so also seal it with `idgen store move`, from here to that address";
+            Err(Remedy::Redeploy.error(&original.client.place(), why))
         } else {
-            Self::Writable(original.clone())
-        })
+            Ok(Self::Writable(original.clone()))
+        }
     }
 }
 
-fn is_absent(error: &StoreError) -> bool {
-    let StoreError::Server { source, .. } = error else { return false };
-    source.downcast_ref::<Advised>().is_some_and(|advised| advised.is_absent)
+/// Returns what is absent, unless the error shows that a store is there.
+fn absence(error: &StoreError) -> Option<Inactivity> {
+    let StoreError::Server { source, .. } = error else { return None };
+    let advised = source.downcast_ref::<Advised>()?;
+    let state = if advised.lacks_database { Inactivity::NoDatabase } else { Inactivity::Silent };
+    advised.is_absent.then_some(state)
 }
 
 fn refuses_writes(server: &RemoteStore) -> bool {

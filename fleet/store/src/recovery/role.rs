@@ -7,11 +7,12 @@
 //! has said that it is not the original.
 
 use idgen_lease::fleet::{Fleet, Records};
+use idgen_lease::moving::Arrival;
 use idgen_lease::{Remedy, StoreError};
 use idgen_range::Error;
 
 use super::diagnosis::{Diagnosis, Event, Standing};
-use super::original::Original;
+use super::original::{Inactivity, Original};
 use crate::RemoteStore;
 
 /// What a server is to the fleet that its address names.
@@ -66,6 +67,8 @@ pub enum Step {
     Recover(Role),
     /// Move the fleet here from this server, which still accepts its writes.
     Move(Box<RemoteStore>),
+    /// Finish the move from this server, which is sealed already.
+    FinishMove(Box<RemoteStore>),
 }
 
 impl Diagnosis {
@@ -80,17 +83,22 @@ impl Diagnosis {
             _ if claims.new_fleet => self.decide_for_copy(server, claims),
             Standing::Overwritten => Ok(Step::Ask(Question::Refreshed)),
             Standing::OutdatedAddress => outdated_address(server),
-            Standing::KnownPlace | Standing::NewPlace => self.decide_for_fleet(server, claims),
+            Standing::KnownPlace | Standing::FormerPlace | Standing::NewPlace => {
+                self.decide_for_fleet(server, claims)
+            }
         };
         step.map_err(Error::unavailable)
     }
 
     /// Decides for a server that is to be the fleet's store.
     fn decide_for_fleet(&self, server: &RemoteStore, claims: &Claims) -> Result<Step, StoreError> {
-        let is_new_place = self.standing == Standing::NewPlace;
+        let is_new_place = self.standing != Standing::KnownPlace;
         let is_declared = claims.same_server || claims.moved_here;
 
         let question = match &claims.original {
+            Some(Original::Writable(original)) if self.is_exchanged_with(server, original)? => {
+                return Err(exchanged_addresses(original));
+            }
             Some(Original::Writable(original)) if is_declared => {
                 let why = "is another server, and still accepts this fleet's writes, so ids would \
                     repeat; omit --moved-here and --same-server, so that the fleet can move";
@@ -99,18 +107,26 @@ impl Diagnosis {
             Some(Original::Writable(original)) => {
                 return Ok(Step::Move(Box::new(original.clone())));
             }
+            Some(Original::Sealed(source, Arrival::Pending)) => {
+                return Ok(Step::FinishMove(Box::new(source.clone())));
+            }
+            Some(Original::Inactive { server: other, state, is_current_place: false }) => {
+                return Err(wrong_original(other, *state));
+            }
             None if is_new_place && is_declared => Some(Question::OriginalAddress),
             None if is_new_place => Some(Question::Purpose),
             _ if is_declared => None,
-            None => self.may_have_changed_server.then_some(Question::SameServer),
-            Some(Original::ThisStore { is_known_place }) => {
-                // A dump can be loaded into another database of the same server, so that proves
-                // nothing for an address that the fleet has never used.
-                let is_proven = self.is_same_server && *is_known_place;
-                let has_changed = self.event != Event::Unseen || self.may_have_changed_server;
-                (has_changed && !is_proven).then_some(Question::SameServer)
+            // A seal shows that the fleet has moved to this place, but not what has happened since.
+            None | Some(Original::Sealed(..)) => {
+                self.may_have_changed_server.then_some(Question::SameServer)
             }
-            Some(_) => Some(Question::OldServerGone),
+            // Any copy leads to itself.
+            Some(Original::ThisStore { is_current_place: false, .. }) => Some(Question::SameServer),
+            Some(Original::ThisStore { .. }) => {
+                let has_changed = self.event != Event::Unseen || self.may_have_changed_server;
+                (has_changed && !self.is_same_server).then_some(Question::SameServer)
+            }
+            Some(Original::Inactive { .. } | Original::Unknown) => Some(Question::OldServerGone),
         };
         if let Some(question) = question {
             return Ok(Step::Ask(question));
@@ -119,6 +135,18 @@ impl Diagnosis {
         let is_elsewhere = is_new_place || server.client.is_at_printed_place() == Some(false);
         let has_moved = is_elsewhere || claims.moved_here;
         Ok(Step::Recover(if has_moved { Role::MovedHere } else { Role::Same }))
+    }
+
+    /// Returns whether `server` looks like the fleet's store, and `original` like a copy of it.
+    fn is_exchanged_with(
+        &self,
+        server: &RemoteStore,
+        original: &RemoteStore,
+    ) -> Result<bool, StoreError> {
+        let is_in_place = self.standing == Standing::KnownPlace && !self.may_have_changed_server;
+        Ok(is_in_place
+            && server.client.is_current_place(&original.client)? != Some(true)
+            && looks_like_copy(original)?)
     }
 
     /// Decides for a store that is to get an identity of its own.
@@ -133,15 +161,15 @@ impl Diagnosis {
         }
 
         let is_other_store = match &claims.original {
-            Some(Original::ThisStore { .. }) => {
+            Some(Original::ThisStore { .. } | Original::Sealed(_, Arrival::Complete)) => {
                 let why = "is the original itself, and a new identity would lock its fleet out; \
                     pass --store with the address of the copy";
                 return Err(Remedy::Redeploy.error(&server.client.place(), why));
             }
-            Some(Original::Writable(original)) => {
-                check_is_no_copy(original)?;
-                true
+            Some(Original::Writable(original)) if looks_like_copy(original)? => {
+                return Err(exchanged_addresses(original));
             }
+            Some(Original::Writable(_)) => true,
             // A read-only server may be a standby of this very store.
             _ => false,
         };
@@ -169,16 +197,26 @@ pub(super) fn check_can_be_copy(server: &RemoteStore, fleet: &Fleet) -> Result<(
     Err(Remedy::Redeploy.error(&client.place(), why))
 }
 
-/// Fails if the supposed original looks like a copy, as when the two addresses were exchanged.
-fn check_is_no_copy(original: &RemoteStore) -> Result<(), StoreError> {
-    let client = &original.client;
-    if !client.has_loaded_dump()? && client.doubt_about_place()?.is_none() {
-        return Ok(());
-    }
+fn looks_like_copy(server: &RemoteStore) -> Result<bool, StoreError> {
+    Ok(server.client.has_loaded_dump()? || server.client.doubt_about_place()?.is_some())
+}
 
-    let why = "looks like a copy itself; pass --store with the address of the copy, and --from with \
-        the one that the fleet's processes use";
-    Err(Remedy::Redeploy.error(&client.place(), why))
+/// The error for a supposed original that looks like a copy.
+fn exchanged_addresses(original: &RemoteStore) -> StoreError {
+    let why = "looks like a copy itself, so the two addresses may be exchanged; pass --store with the \
+        address of the copy, and --from with the one that the fleet's processes use";
+    Remedy::Redeploy.error(&original.client.place(), why)
+}
+
+/// The error for a mistyped or outdated address, which would look like an original that is gone.
+fn wrong_original(other: &RemoteStore, state: Inactivity) -> StoreError {
+    let why = format!(
+        "{}, and the fleet has never used that address, or has left it; pass --from with the hosts \
+         and the database of the address that was printed last; if the fleet's processes reached the \
+         old server only through a name that now leads here, pass --from unknown",
+        state.fact()
+    );
+    Remedy::Redeploy.error(&other.client.place(), why)
 }
 
 fn outdated_address(server: &RemoteStore) -> Result<Step, StoreError> {

@@ -65,6 +65,28 @@ pub(crate) fn default_server() -> Option<String> {
     std::env::var(STORE_VARIABLE).ok().filter(|address| is_server(address))
 }
 
+/// Returns `$IDGEN_STORE` if `address` is the same without its password, and otherwise `address`.
+///
+/// The commands in errors and logs omit the password, and must work when they are pasted.
+#[cfg(feature = "stores")]
+fn with_known_password(address: String) -> String {
+    use idgen::store::RemoteStore;
+
+    let Ok(store) = RemoteStore::connect(&address) else { return address };
+    let with_password = default_server().filter(|default| {
+        RemoteStore::connect(default).is_ok_and(|default| {
+            default.has_password() && default.address_with_options() == store.address_with_options()
+        })
+    });
+
+    match with_password {
+        Some(default) if !store.has_password() => return default,
+        None if store.has_password() => crate::exit::mention_password_of(store.address()),
+        _ => {}
+    }
+    address
+}
+
 /// Returns whether the value of `--store` or `$IDGEN_STORE` is meant as a server's address.
 pub(crate) fn is_server(address: &str) -> bool {
     !["", THIS_MACHINE].contains(&address.trim())
@@ -132,7 +154,10 @@ impl StoreFlags {
 
     /// Returns the server's address, or `None` if the records are in a folder.
     pub(crate) fn address(&self) -> Option<String> {
-        self.named_store().filter(|address| is_server(address))
+        let address = self.named_store().filter(|address| is_server(address))?;
+        #[cfg(feature = "stores")]
+        let address = with_known_password(address);
+        Some(address)
     }
 
     /// Returns the value of `--store`, or of `$IDGEN_STORE` unless a flag names a folder.

@@ -17,7 +17,7 @@ use idgen_core::Name;
 use super::copy::{Copied, CopiedNamespace, prepare_target_only_namespace};
 use super::votes::check_votes;
 use crate::operator::fleet;
-use crate::rules::fleet_record::{Door, Fleet, unfinished_move};
+use crate::rules::fleet_record::{Door, Fleet, LONGEST_NOTE, unfinished_move};
 use crate::rules::nodes::Nodes;
 use crate::rules::records::{Records, check_id, error_with_remedy, put_note, update_fleet};
 use crate::rules::reserve::Reserve;
@@ -29,6 +29,9 @@ use crate::{Remedy, StoreError};
 
 /// The key of a note that shows whether two addresses lead to one store.
 const PROBE: &str = "probe";
+
+/// The key of the target's note with the source's address, for the command that finishes a move.
+const SOURCE: &str = "source";
 
 /// The result of a move.
 #[derive(Clone, Debug)]
@@ -42,6 +45,42 @@ pub struct Moved {
     pub was_complete: bool,
     /// The namespaces that were copied.
     pub namespaces: Vec<Copied>,
+}
+
+/// How far a move has come, whose sealed source names a store as its target.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Arrival {
+    /// The move was interrupted, or is under way.
+    Pending,
+    /// The target has opened.
+    Complete,
+    /// The source has committed to the target, which has since forgotten the move.
+    Lost,
+}
+
+/// Returns how far the move from the store with the record `source` has come in the open store `to`.
+/// Returns `None` unless a seal names the address of `to`: a copy of the target has the same notes.
+///
+/// # Errors
+/// If `to` cannot be reached.
+pub fn arrival(source: &Fleet, to: &Client) -> Result<Option<Arrival>, StoreError> {
+    let Door::Sealed { seal, to: target_address, arrival } = &source.door else { return Ok(None) };
+    if to.labels().iter().all(|label| *target_address != shortened_address(source, label)) {
+        return Ok(None);
+    }
+
+    let Some(arrival) = arrival else { return Ok(Some(Arrival::Pending)) };
+    let has_opened = to.note(&key_of_move(*seal))? == Some(arrival.to_string());
+    Ok(Some(if has_opened { Arrival::Complete } else { Arrival::Lost }))
+}
+
+/// Returns the source of the last move to `target`, if it was recorded: a folder's path, or an address
+/// without its password.
+///
+/// # Errors
+/// If the store cannot be reached.
+pub fn source_of(target: &dyn Records) -> Result<Option<String>, StoreError> {
+    Ok(target.note(SOURCE)?.filter(|source| source != "-"))
 }
 
 /// Moves all node ids from one store to another. After a failure or a crash, call it again.
@@ -87,6 +126,8 @@ pub fn run<E: From<StoreError>>(
     if source.door == Door::Open {
         check_votes(from, to, &terms)?;
     }
+
+    record_source(from, to)?;
 
     let server_identities = || Ok::<_, StoreError>((from.identity()?, to.identity()?));
     let identities_before = server_identities()?;
@@ -397,6 +438,13 @@ fn check_copyable(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
     Ok(())
 }
 
+/// Writes the note for [`source_of`]. A dash stands for an address that no note can hold.
+fn record_source(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
+    let address = from.advised_address();
+    let fits = address.len() <= LONGEST_NOTE && address.bytes().all(|byte| byte.is_ascii_graphic());
+    put_note(to, SOURCE, if fits { &address } else { "-" })
+}
+
 /// Step 1: makes the source stop granting.
 fn seal_source(from: &dyn Records, to: &Client, our_seal: u64) -> Result<Fleet, StoreError> {
     update_fleet(from, |fleet| match fleet.door {
@@ -505,7 +553,8 @@ fn record_arrival(
     for key in [key_of_move(seal), key_of_source(&from.label())] {
         put_note(to, &key, &arrival.to_string())?;
     }
-    to.adopt_server()
+    to.adopt_server()?;
+    to.record_home(None)
 }
 
 /// Returns the target's record in the state `Open`. Fails unless the target awaits this arrival.

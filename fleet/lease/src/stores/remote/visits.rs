@@ -167,20 +167,45 @@ impl Client {
         Ok(!self.server().is_run_visited()?)
     }
 
+    /// Returns the checksums of the recorded places, oldest first.
+    pub(crate) fn recorded_places(&self) -> Result<Vec<u32>, StoreError> {
+        let places = if self.server().has_runs() { self.note(PLACES)? } else { None };
+        let checksums = recorded(places.as_deref()).map(|place| u32::from_str_radix(place, 16));
+        Ok(checksums.flatten().collect())
+    }
+
+    /// Puts this process's place at the end of the list, even if the list has it already.
+    pub(crate) fn record_place_as_newest(&self) -> Result<(), StoreError> {
+        if !self.server().has_runs() {
+            return Ok(());
+        }
+
+        let own = checksum(&self.label());
+        self.append_place_unless(|places| recorded(places).last() == Some(own.as_str()))
+    }
+
     fn record_place(&self) -> Result<(), StoreError> {
+        self.append_place_unless(|places| self.is_among(places))
+    }
+
+    fn append_place_unless(
+        &self,
+        is_done: impl Fn(Option<&str>) -> bool,
+    ) -> Result<(), StoreError> {
         // The visit comes first, or a process at another place could find only the list.
         self.server().record_visit(&self.identity()?)?;
 
         let own = checksum(&self.label());
         for _ in 0..TRIES {
             let old = self.note(PLACES)?;
-            if self.is_among(old.as_deref()) {
+            if is_done(old.as_deref()) {
                 return Ok(());
             }
 
-            let mut places = Vec::from_iter(recorded(old.as_deref()));
+            let mut places: Vec<_> =
+                recorded(old.as_deref()).filter(|&place| place != own).collect();
             if places.len() == MOST_PLACES {
-                // Keep the first place, at which the store was set up.
+                // Keep the oldest place, at which the store was usually set up.
                 places.remove(1);
             }
             places.push(&own);

@@ -124,7 +124,7 @@ fn source(Arguments { from, replica, .. }: &Arguments) -> Result<Source, Failure
     crate::leases::folders::open(from, replica.as_deref()).map(Source::Folder)
 }
 
-fn is_address(text: &str) -> bool {
+pub(super) fn is_address(text: &str) -> bool {
     (text.contains("://") && !text.starts_with(['.', '/']))
         || ["sqlite:", "kubernetes:", "host=", "dbname="].iter().any(|kind| text.starts_with(kind))
 }

@@ -45,6 +45,7 @@ pub(super) fn findings(diagnosis: &Diagnosis) -> String {
     });
     let standing = match diagnosis.standing {
         Standing::KnownPlace => None,
+        Standing::FormerPlace => Some("the fleet's address has changed since it used this one"),
         Standing::NewPlace => Some("the fleet has never used this address"),
         Standing::Overwritten | Standing::OutdatedAddress => {
             Some("the store belongs to another fleet than the address")

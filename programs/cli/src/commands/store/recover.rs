@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use clap::Args;
 use idgen::lease::Remedy;
+use idgen::lease::moving::{Arrival, source_of};
+use idgen::lease::shell::quoted;
 use idgen::sequence::moving::survey;
 use idgen::sequence::{Error, Options, Status};
 use idgen::store::recovery::{
@@ -14,7 +16,7 @@ use idgen::store::recovery::{
 use idgen::store::{RemoteStore, Source};
 
 use super::answers::{issued, issued_in_file};
-use super::moving::{connect, move_fleet};
+use super::moving::{connect, is_address, move_fleet};
 use super::plan::{
     findings, note_holders, original_in_use, outcome, savings, warn, warn_of_ignored_skips,
     warn_of_lowered_skips, without_skip,
@@ -142,10 +144,18 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
     let site = Site::new(&place, Purpose::Repair);
     let store = place.present();
-    let diagnosis = site.checked(Diagnosis::of(&store))?;
+    let may_ask = has_terminal() && !arguments.yes;
+
+    let diagnosis = match (Diagnosis::of(&store), &store) {
+        (Err(error), Source::Server(target)) if error.ways_out() == [Remedy::FinishMove] => {
+            arguments.finish_move(target, None)?;
+            let diagnosis = site.checked(Diagnosis::of(&store))?;
+            return Session { arguments, site, store, diagnosis, may_ask }.check_result();
+        }
+        (diagnosis, _) => site.checked(diagnosis)?,
+    };
     print(&format!("{place}:\n{}", findings(&diagnosis)))?;
 
-    let may_ask = has_terminal() && !arguments.yes;
     let session = Session { arguments, site, store, diagnosis, may_ask };
     let mut claims = session.claims()?;
     loop {
@@ -153,6 +163,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             Step::Ask(question) if may_ask => session.add(ask_for_role(question)?, &mut claims)?,
             Step::Ask(question) => return Err(session.refusal(question, &claims, &answers)),
             Step::Move(original) => return session.move_here(*original),
+            Step::FinishMove(source) => return session.finish_move(&source),
+            Step::Recover(_) if session.is_repeated_move(&claims) => return session.report_move(),
             Step::Recover(role) => return session.recover(role, &claims, answers),
         }
     }
@@ -197,12 +209,12 @@ impl Session<'_> {
 
         let other = connect(address)?;
         let original = self.site.checked(Original::examine(server, &other))?;
-        let fact = match original {
+        let fact = match &original {
             Original::ThisStore { .. } => "leads to this very store",
             Original::Writable(_) => "is another server that has the fleet",
-            Original::ReadOnly(_) => "has the fleet, and refuses writes",
-            Original::WithoutFleet => "no longer has the fleet",
-            Original::Silent | Original::Unknown => "does not answer",
+            Original::Sealed(..) => "was sealed by a move to this store",
+            Original::Inactive { state, .. } => state.fact(),
+            Original::Unknown => "is unknown",
         };
         print(&format!("  {} {fact}\n", other.address()))?;
         Ok(original)
@@ -239,9 +251,42 @@ impl Session<'_> {
             require_agreement("Move the fleet here now?")?;
         }
 
-        let target =
-            if self.arguments.detached { server.clone().detached() } else { server.clone() };
-        move_fleet(&original, &target)?;
+        move_fleet(&original, &self.arguments.target(server))?;
+        self.check_result()
+    }
+
+    /// Finishes a move that has sealed its source, and has not yet closed this store.
+    fn finish_move(&self, source: &RemoteStore) -> Result<(), Failure> {
+        let Some(server) = self.server() else { return Ok(()) };
+        self.arguments.finish_move(server, Some(source))?;
+        self.check_result()
+    }
+
+    /// Returns whether the command only repeats a move that is complete, and has lost nothing since.
+    fn is_repeated_move(&self, claims: &Claims) -> bool {
+        let has_moved = matches!(claims.original, Some(Original::Sealed(_, Arrival::Complete)));
+        let asks_for_move = self.arguments.may_move || !self.arguments.reports_loss();
+        has_moved && asks_for_move && !self.diagnosis.shows_loss()
+    }
+
+    fn report_move(&self) -> Result<(), Failure> {
+        let Some(server) = self.server() else { return Ok(()) };
+        print("the fleet has already moved here; nothing has changed\n")?;
+        print(&deployment(server, &deployed(server)?))?;
+        self.check_result()
+    }
+
+    /// Records a second name of a store that shows no loss.
+    fn record_place(&self, recovery: &Recovery) -> Result<(), Failure> {
+        let Some(server) = self.server() else { return Ok(()) };
+        print(
+            "only the address is new, so nothing is recovered; if the store was restored too, also \
+             pass --issued\n",
+        )?;
+        self.require_confirmation()?;
+
+        self.site.checked(recovery.record_place())?;
+        print(&deployment(server, &deployed(server)?))?;
         self.check_result()
     }
 
@@ -253,6 +298,17 @@ impl Session<'_> {
         }
         if let Some(original) = &claims.original {
             recovery = recovery.replacing(original);
+        }
+
+        let is_second_name = role == Role::MovedHere
+            && !claims.same_server
+            && !claims.moved_here
+            && matches!(claims.original, Some(Original::ThisStore { .. }));
+        let may_have_lost = self.diagnosis.shows_loss()
+            || !recovery.lost_terms.is_empty()
+            || self.arguments.reports_loss();
+        if is_second_name && !may_have_lost {
+            return self.record_place(&recovery);
         }
 
         // The numbers of a copy may repeat the original's.
@@ -324,6 +380,13 @@ impl Session<'_> {
 
         let plan = outcome(recovery, planned, answers, self.server().is_some());
         print(&format!("after the recovery:\n{plan}{}", savings(recovery, planned, answers)))?;
+        self.require_confirmation()
+    }
+
+    fn require_confirmation(&self) -> Result<(), Failure> {
+        if self.arguments.yes {
+            return Ok(());
+        }
         if !self.may_ask {
             return Err(Failure::usage(
                 "nothing has changed, because the recovery needs confirmation",
@@ -379,6 +442,47 @@ impl Arguments {
         answers.nothing_was_lost = self.nothing_was_lost;
         answers.none_missing = self.none_missing;
         Ok(answers)
+    }
+
+    /// Returns whether a flag speaks of a loss, which the store may not show.
+    const fn reports_loss(&self) -> bool {
+        !self.issued.is_empty() || self.issued_file.is_some() || self.window.is_some()
+    }
+
+    /// Returns the store as the target of a move.
+    fn target(&self, store: &RemoteStore) -> RemoteStore {
+        if self.detached { store.clone().detached() } else { store.clone() }
+    }
+
+    /// Finishes an interrupted move to `target` if the flags ask for that, and otherwise names the
+    /// command that does. `sealed` is the source, if it is known.
+    fn finish_move(
+        &self,
+        target: &RemoteStore,
+        sealed: Option<&RemoteStore>,
+    ) -> Result<(), Failure> {
+        let from = self.from.as_deref().filter(|&from| from != UNKNOWN);
+        if let Some(from) = from
+            && self.may_move
+        {
+            return move_fleet(&Source::Server(connect(from)?), &self.target(target));
+        }
+
+        let source = match sealed {
+            Some(source) => Some(source.address_with_options()),
+            None => source_of(target.records()).map_err(|error| state::failure(&error))?,
+        };
+        let store = quoted(&target.address_with_options());
+        let command = match source {
+            Some(folder) if !is_address(&folder) => format!("move {} {store}", quoted(&folder)),
+            Some(address) => format!("recover --store {store} --from {} --move", quoted(&address)),
+            None => format!("move OLD_STORE {store}"),
+        };
+        Err(Failure::data(format!(
+            "{} is the target of a move that is not complete; wait for it, or if it was \
+             interrupted, add any passwords, and run `idgen store {command}`",
+            target.address()
+        )))
     }
 
     /// Returns a flag that was passed, and has no meaning for a folder.

@@ -3,6 +3,7 @@
 use std::fs;
 
 use idgen_rig::wait_until;
+use sqlx::{AssertSqlSafe, Connection, Executor, SqliteConnection};
 
 use super::operator::printed_address;
 use crate::fleet_changes::machine::{Machine, Replica, millis_of, now, parsed};
@@ -59,6 +60,153 @@ fn only_an_address_that_the_fleet_has_used_counts_as_gone() {
     machine.refuses(&format!("{recover} {blue}"), "--moved-here: only if");
     let moved = printed_address(&machine.ok(&format!("{recover} {blue} --moved-here"))).unwrap();
     assert_eq!(machine.ok(&format!("sequence next orders --store {moved}")), "4\n");
+}
+
+/// Sets up `first`, and makes `second` the store, by a move or by a declaration. Returns both addresses.
+fn hand_over(machine: &Machine, flags: &str) -> (String, String) {
+    let first = set_up(machine);
+    let second = copy(machine, &first, "second");
+    let flags = flags.replace("OLD", &first);
+    let done = machine.ok(&format!("store recover --yes --store {second} {flags}"));
+    (first, printed_address(&done).unwrap())
+}
+
+const MOVE: &str = "--from OLD --move";
+const DECLARATION: &str = "--from unknown --moved-here --nothing-was-lost";
+
+#[test]
+fn a_store_that_the_fleet_has_left_is_no_proof_about_the_original() {
+    for flags in [MOVE, DECLARATION] {
+        let machine = Machine::new();
+        let (first, second) = hand_over(&machine, flags);
+        fs::copy(machine.path("second"), machine.path("third")).unwrap();
+        let copies = [first.replace("/blue", "/third"), second.replace("/second", "/third")];
+        let recover = |copy: &str, from: &str| {
+            format!(
+                "store recover --moved-here --nothing-was-lost --yes --store {copy} --from {from}"
+            )
+        };
+
+        // The first store is gone, and then it is empty.
+        fs::remove_file(machine.path("blue")).unwrap();
+        for _ in 0..2 {
+            for copy in &copies {
+                machine.refuses(&recover(copy, &first), "or has left it");
+            }
+            fs::write(machine.path("blue"), "").unwrap();
+        }
+
+        machine.refuses(&recover(&copies[1], &second), "still accepts");
+        fs::remove_file(machine.path("second")).unwrap();
+        machine.ok(&recover(&copies[1], &second));
+    }
+}
+
+#[test]
+fn a_replaced_store_that_has_come_back_is_not_the_original() {
+    let machine = Machine::new();
+    let (first, second) = hand_over(&machine, DECLARATION);
+    fs::copy(machine.path("second"), machine.path("third")).unwrap();
+    std::os::unix::fs::symlink(machine.path("second"), machine.path("alias")).unwrap();
+
+    for (name, flag) in [("/third", "--move"), ("/alias", "--new-fleet")] {
+        let store = second.replace("/second", name);
+        let recover = format!("store recover --yes --store {store} --from {first} {flag}");
+        machine.refuses(&recover, "the fleet has left it");
+    }
+
+    machine.ok(&format!("store move {first} {second}"));
+    machine.refuses(&format!("generate --store {first}"), "sealed");
+}
+
+#[test]
+fn a_copy_is_not_its_own_original() {
+    let machine = Machine::new();
+    let green = copy(&machine, &set_up(&machine), "green");
+    let recover = format!("store recover --nothing-was-lost --yes --store {green} --from {green}");
+    machine.refuses(&recover, "lead to another server");
+}
+
+#[test]
+fn a_copy_of_a_moves_target_has_not_been_moved_to() {
+    let machine = Machine::new();
+    let (first, second) = hand_over(&machine, MOVE);
+    fs::copy(machine.path("second"), machine.path("third")).unwrap();
+    let third = second.replace("/second", "/third");
+    machine.refuses(&format!("store recover --store {third} --from {first} --move"), "sealed");
+}
+
+#[test]
+fn a_repeated_move_prints_the_address_and_changes_nothing() {
+    let machine = Machine::new();
+    let (first, second) = hand_over(&machine, MOVE);
+    let before = fs::read(machine.path("second")).unwrap();
+
+    let store = first.replace("/blue", "/second");
+    let recover = format!("store recover --store {store} --from {first}");
+    let done = machine.ok(&format!("{recover} --move"));
+    assert!(done.contains("has already moved here"), "{done}");
+    assert_eq!(printed_address(&done).unwrap(), second);
+    assert!(fs::read(machine.path("second")).unwrap() == before, "the store has changed");
+
+    // A loss since then needs a recovery.
+    fs::remove_file(machine.path("second")).unwrap();
+    let recover = format!("store recover --store {second} --from {first} --move");
+    machine.refuses(&recover, "Is a sequence missing?");
+}
+
+/// Runs SQL in one of the machine's files.
+fn execute(machine: &Machine, name: &str, sql: &str) {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    runtime.block_on(async {
+        let mut file = SqliteConnection::connect(&machine.sqlite(name)).await.unwrap();
+        file.execute(AssertSqlSafe(sql)).await.unwrap();
+        file.close().await.unwrap();
+    });
+}
+
+#[test]
+fn an_interrupted_move_is_finished() {
+    // The move fails just before it closes the target, or just before it opens it.
+    for door in ["arriving", "open"] {
+        let machine = Machine::new();
+        let blue = set_up(&machine);
+        let green = copy(&machine, &blue, "green");
+        let trigger = format!(
+            "CREATE TRIGGER fault BEFORE UPDATE ON idgen_namespaces WHEN new.realm LIKE '%door%{door}%' \
+             BEGIN SELECT RAISE(IGNORE); END"
+        );
+        execute(&machine, "green", &trigger);
+        let recover = format!("store recover --store {green}");
+        machine.refuses(&format!("{recover} --from {blue} --move"), "is being changed");
+        execute(&machine, "green", "DROP TRIGGER fault");
+
+        // Only the source knows of a move that has not closed the target.
+        let from = if door == "open" { String::new() } else { format!(" --from {blue}") };
+        let error = machine.run(&format!("{recover}{from}")).unwrap_err();
+        let advised = error.split("`idgen ").nth(1).unwrap().split('`').next().unwrap();
+        let moved = printed_address(&machine.ok(&advised.replace('\'', ""))).unwrap();
+        assert_eq!(machine.ok(&format!("sequence next orders --store {moved}")), "4\n");
+    }
+}
+
+#[test]
+fn a_second_name_is_only_recorded() {
+    let machine = Machine::new();
+    let blue = set_up(&machine);
+    std::os::unix::fs::symlink(machine.path("blue"), machine.path("alias")).unwrap();
+    let recover =
+        format!("store recover --store {} --from {blue}", blue.replace("/blue", "/alias"));
+
+    machine.refuses(&recover, "add --yes");
+    let alias = printed_address(&machine.ok(&format!("{recover} --yes"))).unwrap();
+    assert_eq!(machine.ok(&format!("sequence next orders --store {alias}")), "4\n");
+
+    // The first name still counts as the store's.
+    let green = copy(&machine, &alias.replace("/alias", "/blue"), "green");
+    fs::remove_file(machine.path("blue")).unwrap();
+    let declared = "--moved-here --nothing-was-lost --yes";
+    machine.ok(&format!("store recover --store {green} --from {blue} {declared}"));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! What `idgen store recover` asks and refuses, on servers that show their restarts and restores.
 
-use idgen_rig::{Postgres, Redis, wait_until};
+use idgen_rig::{Postgres, Proxy, Redis, wait_until};
 
 use super::operator::{advised_command, printed_address};
 use super::servers::Server;
@@ -39,6 +39,11 @@ fn green_does_not_become_the_store_while_blue_accepts_writes() {
     let stranger = blue.url().replace("idgen@", "stranger@");
     machine.refuses(&format!("{declared} --from {stranger}"), "check the user and the password");
 
+    let mistyped = format!("{}x", blue.url());
+    machine.refuses(&format!("{declared} --from {mistyped}"), "database that does not exist");
+    let exchanged = format!("store recover --store {address} --from {}", green.url());
+    machine.refuses(&exchanged, "may be exchanged");
+
     let recover = advised_command(&machine.run(&format!("generate --store {copied}")).unwrap_err());
     let plan = machine.command(&format!("{recover} --from {}", blue.url())).run().exits(2).stdout;
     assert!(plan.contains("holds a node id there") && plan.contains("IDGEN_NEXT_STORE"), "{plan}");
@@ -50,7 +55,8 @@ fn green_does_not_become_the_store_while_blue_accepts_writes() {
 fn all_stopped_watches_the_leases_of_a_read_only_original() {
     let machine = Machine::new();
     let blue = Redis::with(&["--repl-diskless-sync-delay", "0"]);
-    let address = set_up(&machine, &blue.url());
+    let name = Proxy::in_front_of(&blue.url());
+    let address = set_up(&machine, name.address()).replace(name.address(), &blue.url());
     let mut green = Redis::start();
     blue.dump_into(&mut green);
 
@@ -60,8 +66,70 @@ fn all_stopped_watches_the_leases_of_a_read_only_original() {
 
     let copied = address.replace(&blue.url(), &green.url());
     let answers = "--moved-here --issued orders=0 --all-stopped --none-missing --yes";
-    let recover = format!("store recover --store {copied} --from {} {answers}", standby.url());
-    machine.refuses(&recover, "not all processes are stopped");
+    let recover = format!("store recover --store {copied} {answers} --from");
+
+    // Any standby is read-only, so only the fleet's own address proves something.
+    machine.refuses(&format!("{recover} {}", standby.url()), "never used that address");
+    name.redirect_to(&standby.url());
+    machine.refuses(&format!("{recover} {}", name.address()), "not all processes are stopped");
+}
+
+#[test]
+#[ignore = "needs Redis: scripts/test restores"]
+fn a_server_that_the_fleet_has_left_is_no_proof_about_the_original() {
+    for flags in ["--move --detached --from OLD", "--from unknown --moved-here --nothing-was-lost"]
+    {
+        let machine = Machine::new();
+        let [mut first, mut second, mut third] = [(); 3].map(|()| Redis::start());
+        let old = first.url();
+        let address = set_up(&machine, &old);
+        let old_name = old.replace("127.0.0.1", "localhost");
+        machine.ok(&format!("sequence next orders --store {}", address.replace(&old, &old_name)));
+
+        first.dump_into(&mut second);
+        let copied = address.replace(&old, &second.url());
+        let flags = flags.replace("OLD", &old);
+        let done = machine.ok(&format!("store recover --yes --store {copied} {flags}"));
+        let current = printed_address(&done).unwrap();
+        let name = second.url().replace("127.0.0.1", "localhost");
+        machine
+            .ok(&format!("sequence next orders --store {}", current.replace(&second.url(), &name)));
+
+        // A copy at the first place must not pass for the store after a restart.
+        second.dump_into(&mut first);
+        let back = current.replace(&second.url(), &old);
+        machine
+            .refuses(&format!("store recover --nothing-was-lost --yes --store {back}"), "--from");
+
+        second.dump_into(&mut third);
+        let copy = current.replace(&second.url(), &third.url());
+        let recover = format!("store recover --moved-here --nothing-was-lost --yes --store {copy}");
+        first.send("CONFIG SET min-replicas-to-write 1");
+        machine.refuses(&format!("{recover} --from {old}"), "refuses writes, and the fleet");
+        first.shut_off();
+        for from in [&old, &old_name] {
+            machine.refuses(&format!("{recover} --from {from}"), "or has left it");
+        }
+
+        second.shut_off();
+        machine.ok(&format!("{recover} --from {name}"));
+    }
+}
+
+#[test]
+#[ignore = "needs Redis: scripts/test restores"]
+fn an_advised_command_finds_its_password_or_asks_for_it() {
+    let machine = Machine::new();
+    let mut redis = Redis::start();
+    let address = set_up(&machine, &redis.url()).replace("://", "://:hunter2@");
+    redis.restart_cleanly();
+    redis.send("CONFIG SET requirepass hunter2");
+    machine.refuses(&format!("sequence next orders --store {address}"), "add your password");
+
+    let with_variable = |line: &str| machine.command(line).env("IDGEN_STORE", &address).run();
+    let error = with_variable("sequence next orders").exits(1).stderr;
+    assert!(!error.contains("hunter2") && !error.contains("password"), "{error}");
+    with_variable(&format!("{} --nothing-was-lost --yes", advised_command(&error))).exits(0);
 }
 
 #[test]
@@ -69,7 +137,8 @@ fn all_stopped_watches_the_leases_of_a_read_only_original() {
 fn all_stopped_promises_no_watch_of_leases_that_it_cannot_see() {
     let machine = Machine::new();
     let blue = Postgres::start();
-    let address = set_up(&machine, &blue.url());
+    let name = Proxy::in_front_of(&blue.url());
+    let address = set_up(&machine, name.address()).replace(name.address(), &blue.url());
     let standby = Postgres::standby_of(&blue.url());
     let mut green = Postgres::start();
     let replica = start_replica(&machine, &address);
@@ -78,7 +147,8 @@ fn all_stopped_promises_no_watch_of_leases_that_it_cannot_see() {
 
     let copied = address.replace(&blue.url(), &green.url());
     let answers = "--moved-here --issued orders=0 --all-stopped --none-missing";
-    let recover = format!("store recover --store {copied} --from {} {answers}", standby.url());
+    name.redirect_to(&standby.url());
+    let recover = format!("store recover --store {copied} --from {} {answers}", name.address());
     let plan = machine.command(&recover).run().exits(2);
     assert!(plan.stdout.contains("refuses writes"), "{plan:?}");
     assert!(plan.stderr.contains("add --yes") && !plan.stderr.contains("watches"), "{plan:?}");

@@ -166,6 +166,7 @@ fn execute(machine: &Machine, name: &str, sql: &str) {
 }
 
 #[test]
+#[ignore = "waits for the probes of its moves: scripts/test restores"]
 fn an_interrupted_move_is_finished() {
     // The move fails just before it closes the target, or just before it opens it.
     for door in ["arriving", "open"] {

@@ -99,7 +99,7 @@ fn a_second_name_is_recognised_on_every_kind_of_server() {
 
         machine.refuses(&format!("{recover} --nothing-was-lost"), "--from ADDRESS");
         machine.refuses(&format!("{recover} --new-fleet --from {store}"), "the original itself");
-        let done = machine.ok(&format!("{recover} --from {store}"));
+        let done = machine.ok(&format!("{recover} --nothing-was-lost --from {store}"));
         assert!(done.contains("leads to this very store"), "{done}");
         machine.ok(&format!("sequence create orders --store {store}"));
     }

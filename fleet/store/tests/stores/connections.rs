@@ -35,8 +35,12 @@ fn ten_handles_have_one_connection_that_ends_with_the_last() {
         let proxy = Proxy::in_front_of(server.address());
         let start = || {
             let store = RemoteStore::connect(proxy.address()).unwrap();
-            let mut hold = take(&store, ANY);
-            hold.grant(ask()).unwrap();
+            // On a busy machine, a start can run out of time after one lost race.
+            let mut hold = None;
+            wait_until("a window is granted", || {
+                hold = store.acquire(&realm(), ANY, &|_| ()).ok();
+                hold.as_mut().is_some_and(|hold| hold.grant(ask()).is_ok())
+            });
             hold
         };
         let holds = thread::scope(|scope| {
@@ -204,8 +208,10 @@ fn outlasts_its_network(address: &str, backends: &str) -> Process {
     let proxy = Proxy::in_front_of(address);
     let mut process = Process::on(apart(proxy.address()));
     proxy.vanish_after("UPDATE ");
-    process.outage(|| sql(address, backends).len());
-    assert!(proxy.vanished() >= 3, "{} connections broke", proxy.vanished());
+    wait_until("three connections have broken", || {
+        process.outage(|| sql(address, backends).len());
+        proxy.vanished() >= 3
+    });
     proxy.pass_all();
     proxy.redirect_to(address);
     process

@@ -76,6 +76,8 @@ pub(crate) struct Cluster {
     pub(crate) asked: BTreeSet<Name>,
     /// Whether the server shows that it was made from a dump, or was a replica.
     pub(super) is_copy: bool,
+    /// Whether the fleet has visited the server since it loaded that copy, and so has made it its store.
+    pub(super) is_adopted: bool,
     pub(super) was_replica: bool,
     /// How many calls the server has got, and how many records of blocks it has sent.
     pub(crate) traffic: (u64, u64),
@@ -106,6 +108,7 @@ impl Cluster {
             is_kept: false,
             asked: BTreeSet::new(),
             is_copy: false,
+            is_adopted: false,
             was_replica: false,
             traffic: (0, 0),
             writes: 0,
@@ -168,6 +171,7 @@ impl Cluster {
     /// Loads a dump of another server.
     pub(crate) fn load(&mut self, other: &Self) {
         (self.data, self.server, self.is_copy) = (other.data.clone(), self.number(), true);
+        self.is_adopted = false;
         self.past = [self.data.clone()].into();
     }
 

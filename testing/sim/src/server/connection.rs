@@ -168,7 +168,7 @@ impl Server for Connection {
     }
 
     fn is_copy(&self) -> Result<bool, StoreError> {
-        self.call(|cluster| cluster.is_copy)
+        self.call(|cluster| cluster.is_copy && !cluster.is_adopted)
     }
 
     fn has_runs(&self) -> bool {
@@ -189,7 +189,7 @@ impl Server for Connection {
         if old.as_deref() != Some(identity) {
             self.replace_note(VISIT, old.as_deref(), identity)?;
         }
-        Ok(())
+        self.call(|cluster| cluster.is_adopted = true)
     }
 
     fn record_loss(&self) -> Result<(), StoreError> {

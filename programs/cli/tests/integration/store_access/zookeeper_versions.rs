@@ -44,7 +44,7 @@ impl Log {
         let starts = (0..self.bytes.len()).filter(|&at| self.bytes[at..].starts_with(&name));
         // In a check, a small version follows the name instead.
         let mut records = starts.map(|at| at + name.len());
-        let at = records.rfind(|&at| length_at(&self.bytes, at) > 16).expect(node);
+        let at = records.rfind(|&at| length_at(&self.bytes, at) > 16).unwrap();
         self.bytes[at + 4..][..length_at(&self.bytes, at)].into()
     }
 

@@ -79,7 +79,7 @@ impl Unleased {
                     format!("a process can lease node id {node} of {name}"),
                     format!(
                         "use {}, which leases leave to the database, unless a function or a \
-                         migration of this table does so already; {declare}",
+                         migration of this database does so already; {declare}",
                         free.join(if nodes.len() == 1 { " or " } else { " and " })
                     ),
                 ),

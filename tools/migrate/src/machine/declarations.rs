@@ -16,7 +16,7 @@ impl Migration {
     /// that have neither a foreign key nor a declaration.
     ///
     /// # Errors
-    /// If there is no such column, or another operator is at work.
+    /// If there is no such column, the migration replaces its ids, or another operator is at work.
     pub async fn dismiss(&mut self, column: &str) -> Result<(), Error> {
         self.declare(column, Role::NoIds).await
     }
@@ -26,6 +26,7 @@ impl Migration {
     ///
     /// # Errors
     /// - There is no such column, or another operator is at work.
+    /// - The migration replaces the ids of this column or type.
     /// - A text reference holds no text, or is polymorphic and `column` names no type.
     /// - A text reference seems to hold ids of another table, and the options do not accept `types`.
     pub async fn declare(&mut self, column: &str, role: Role) -> Result<(), Error> {

@@ -178,7 +178,11 @@ impl Migration {
         self.state.check_idle()?;
         let phase = self.state.phase;
         if !matches!(phase, Phase::Planned | Phase::Contracted) {
-            return Err(Error::Exists { name: self.state.plan.name.clone(), phase });
+            return Err(Error::Schema(format!(
+                "{name} is at {phase}, and only a migration that is planned or contracted can be \
+                 forgotten; finish it first, or run `idgen migrate rollback {name} --to planned`",
+                name = quoted(&self.state.plan.name)
+            )));
         }
 
         if phase == Phase::Contracted {

@@ -5,11 +5,12 @@
 //! begins.
 
 use super::addition::Addition;
+use super::column_names::full_name;
 use super::comparison::Difference;
 use super::graph::{extend, renew_key};
 use super::links::{self, Links};
 use super::losses::{add_default_findings, check_names_unused};
-use super::{conflict, sharing};
+use super::{conflict, roles, sharing};
 use crate::check::ON_UPDATE;
 use crate::engine::dialect;
 use crate::schema::keys::{IDENTITY_INDEX, NEEDS_LOCK, NOT_VALID};
@@ -58,9 +59,10 @@ pub(crate) async fn revise_plan(
     let settled = earlier_plan.unfinished_adoption().unwrap_or(earlier_plan.extent()).carriers;
     let links = &links.expanded(catalog, |table, column| {
         let mut carriers = earlier_plan.carriers[..settled].iter();
-        carriers.any(|own| {
+        let is_migrated = carriers.any(|own| {
             earlier_plan.tables[own.table].is_same(table) && own.column.name == column.name
-        })
+        });
+        is_migrated || roles::is_excluded(earlier_plan, &full_name(table, column), "")
     })?;
     let declared = links.columns(catalog)?;
     conflict::check_declared(catalog, &declared, &others)?;

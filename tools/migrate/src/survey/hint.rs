@@ -27,6 +27,8 @@ pub(super) enum Hint {
     },
     /// It refers to some table, as `created_by` does, or is the key of a table like `user_profiles`.
     NamedLikeReference,
+    /// A column of the same name is declared to hold old ids, or is reported for its values.
+    Namesake,
     /// It is named after another table, or counts its own rows.
     IdOfOtherTable,
     NoClue,
@@ -35,7 +37,7 @@ pub(super) enum Hint {
 impl Hint {
     /// Whether the column's name suggests a reference, so that one matching value is evidence.
     pub(super) fn suggests_reference(&self) -> bool {
-        matches!(self, Self::NamedAfterRoot | Self::Polymorphic { .. } | Self::NamedLikeReference)
+        !matches!(self, Self::IdOfOtherTable | Self::NoClue)
     }
 }
 
@@ -93,10 +95,33 @@ pub(super) fn other_named_table<'a>(
     })
 }
 
-/// Whether a column of the same name in another table has a foreign key to the migrated ids. A key
-/// and a `parent_id` mean something else in each table, so they do not count.
+/// Says why a column seems to hold ids of its own table, if that is not the migrated one.
+pub(super) fn evidence_of_own_ids(
+    catalog: &Catalog,
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+) -> Option<&'static str> {
+    if names_the_root(catalog, &TablesByName::new(&catalog.tables), plan, table, column) {
+        None
+    } else if numbers_own_rows(catalog, plan, table, column) {
+        Some("numbers the rows of its own table")
+    } else if role(&column.name) == "parent" && has_own_key(catalog, plan, table) {
+        Some("is named like a reference to its own table")
+    } else {
+        None
+    }
+}
+
+/// Whether other tables' columns of the same name say anything about this one. A key and a `parent_id`
+/// mean something else in each table.
+pub(super) fn resembles_namesakes(catalog: &Catalog, table: &Table, column: &Column) -> bool {
+    !catalog.is_primary_key(table, column) && !["", "parent"].contains(&&*role(&column.name))
+}
+
+/// Whether a column of the same name in another table has a foreign key to the migrated ids.
 fn has_linked_namesake(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> bool {
-    if catalog.is_primary_key(table, column) || ["", "parent"].contains(&&*role(&column.name)) {
+    if !resembles_namesakes(catalog, table, column) {
         return false;
     }
 

@@ -3,7 +3,7 @@
 //!
 //! The operator *declares* a column that the migration is to change. Any other gets a `Role`.
 
-use super::column_names::{exactly_one, full_name, has_name, matching};
+use super::column_names::{exactly_one, full_name, has_name, matching, split_type};
 use super::polymorphic::Meaning;
 use super::sample::is_text;
 use super::{roles, text_references, wrong_table};
@@ -60,6 +60,13 @@ impl Declaration {
     fn type_column(&self) -> Option<&str> {
         self.of_type.as_ref().map(|of_type| of_type.type_column.as_str())
     }
+
+    /// Whether a role for `of_type` of the same column is about rows that this declaration covers.
+    fn covers(&self, of_type: &str) -> bool {
+        self.of_type.as_ref().is_none_or(|DeclaredType { type_column, value }| {
+            of_type == format!(":{type_column}={value}")
+        })
+    }
 }
 
 impl Links {
@@ -91,11 +98,11 @@ impl Links {
     }
 
     /// Replaces each pattern among the references with the columns for which it stands. It skips those
-    /// that are `already_migrated`.
+    /// that are `already_declared`. Fails if a role contradicts a reference.
     pub(super) fn expanded(
         &self,
         catalog: &Catalog,
-        already_migrated: impl Fn(&Table, &Column) -> bool,
+        already_declared: impl Fn(&Table, &Column) -> bool,
     ) -> Result<Self, Error> {
         let mut declared = Vec::new();
         for declaration in &self.declared {
@@ -103,18 +110,13 @@ impl Links {
                 declared.push(declaration.clone());
                 continue;
             };
-
-            let pattern = &declaration.column;
-            if declaration.of_type.is_none() && self.roles.iter().any(|(name, _)| name == pattern) {
-                let what = "has two different declarations; keep only one";
-                return Err(Error::Schema(format!("{pattern} {what}")));
-            }
+            self.check_has_no_role(declaration, |name| name == declaration.column)?;
 
             for (table, column) in columns {
                 let has_type = declaration
                     .type_column()
                     .is_none_or(|name| roles::find_sibling(catalog, table, name).is_some());
-                if has_type && !already_migrated(table, column) && !self.names(table, column) {
+                if has_type && !already_declared(table, column) && !self.names(table, column) {
                     declared.push(Declaration {
                         column: full_name(table, column),
                         ..declaration.clone()
@@ -122,7 +124,31 @@ impl Links {
                 }
             }
         }
+
+        for declaration in &declared {
+            let (table, column) = find_declarable_column(catalog, &declaration.column)?;
+            let table = &catalog.tables[table];
+            self.check_has_no_role(declaration, |name| has_name(table, column, name))?;
+        }
         Ok(Self { declared, roles: self.roles.clone() })
+    }
+
+    /// Fails if rows that `declaration` covers also have a role. `is_same` recognises its column.
+    fn check_has_no_role(
+        &self,
+        declaration: &Declaration,
+        is_same: impl Fn(&str) -> bool,
+    ) -> Result<(), Error> {
+        for (name, _) in &self.roles {
+            let (column, of_type) = split_type(name);
+            if is_same(column) && declaration.covers(of_type) {
+                return Err(Error::Schema(format!(
+                    "{name} has two different declarations; pass only one of --reference, \
+                     --dismiss, --text-reference and --keep-old-ids"
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Whether a declaration names this column with its table.
@@ -179,6 +205,7 @@ pub(super) async fn record(
         let zero = zero_is_none(session, plan, carrier).await?;
         let declared = Declared { when, zero };
         plan.set_json(DECLARED.of(carrier.table, &carrier.column.name), &declared)?;
+        roles::remove_replaced(plan, carrier);
 
         // If the declaration is wrong, rows of other types look like dangling references. Omit
         // the finding about those then, because it advises deleting the rows.

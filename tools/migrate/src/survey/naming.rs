@@ -119,7 +119,8 @@ fn names_a_person(column: &str) -> bool {
 /// name that may stand for a row of `table` is neither, as `last_order` is for `orders`.
 pub(super) fn names_a_measure(column: &str, table: &str) -> bool {
     const WORDS: &str = "quantity qty amount count total price cents size weight score rating \
-        year month day status state type kind level priority rank position order version";
+        ratio downloads hours year month day status state type kind level priority rank position \
+        order version lft rgt";
 
     let words = words_of(column);
     let Some(last) = words.last() else { return false };

@@ -79,7 +79,8 @@ pub(crate) async fn question(session: &mut Session, plan: &Plan) -> Result<Optio
     Ok(Some(format!(
         "a migration of {table} was rolled back at about {time}, and the backfill could give its ids \
          to other rows: forget the migration, and start again with --key-order, or with an unused \
-         node id for the backfill (--node-ids), which you first take out of each store's range; \
+         node id for the backfill (--node-ids and --never-leased), which you first take out of each \
+         store's range; \
          accept this only if none of those ids was kept anywhere, or it may lead to another row",
         table = plan.root().name,
         time = UnixTime::from_millis(until)

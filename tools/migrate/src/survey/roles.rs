@@ -3,6 +3,8 @@
 //! A text column, or one of its types, is *undecided* if an earlier release has dismissed it, or if the
 //! operator has accepted it as `unlinked`. It may be a text reference, so it is searched like one.
 
+use idgen_core::shell::quoted;
+
 use super::column_names::{
     find_column_and_type, full_name, has_name, matching, shortest_name, split_type,
 };
@@ -14,7 +16,7 @@ use crate::Error;
 use crate::check::{TYPES, UNLINKED};
 use crate::engine::text_repair::type_condition;
 use crate::schema::keys::{DISMISSED, SUBJECT};
-use crate::schema::{Catalog, Column, Finding, Kind, Plan, ROLE, Role, Table};
+use crate::schema::{Carrier, Catalog, Column, Declared, Finding, Kind, Plan, ROLE, Role, Table};
 use crate::session::Session;
 
 /// Rows of a text column that hold ids of the migrated table, or may do so.
@@ -45,7 +47,8 @@ pub(crate) enum Certainty {
 }
 
 /// Gives a role to `name`, which is `table.column` or `table.column:type_column=value`. It replaces
-/// an earlier role of the same name. A pattern skips the columns that are already declared.
+/// an earlier role of the same name, but fails for rows whose ids the migration replaces. A pattern
+/// skips the columns that are already declared.
 ///
 /// Returns a finding for each text reference that seems to hold ids of another table. The plan records
 /// them as accepted, so the caller must enforce them before it stores the plan.
@@ -77,9 +80,72 @@ pub(crate) async fn declare(
                 findings.push(finding);
             }
         }
+
+        check_stays_outside(plan, table, column, of_type)?;
         plan.set_json(ROLE.of(&full_name), &role)?;
     }
     Ok(findings)
+}
+
+/// Fails if the migration replaces the ids in these rows, and so would ignore their role.
+fn check_stays_outside(
+    plan: &Plan,
+    table: &Table,
+    column: &Column,
+    of_type: &str,
+) -> Result<(), Error> {
+    let Some(carrier) = replacing_carrier(plan, table, column, of_type) else { return Ok(()) };
+
+    let (cause, way_out) = match plan.declared(carrier) {
+        Some(_) => ("is declared as a reference", "start again without that --reference"),
+        None => ("has a foreign key", "drop that foreign key before you start again"),
+    };
+    Err(Error::Schema(format!(
+        "{table}.{column}{of_type} {cause}, so the migration replaces its ids; omit this \
+         declaration; if the column must not change and the migration has started, run `idgen \
+         migrate rollback {name} --to planned` and `idgen migrate forget {name}`, and {way_out}",
+        table = table.name,
+        column = column.name,
+        name = quoted(&plan.name)
+    )))
+}
+
+/// Returns the reference of the plan that covers this column or this type of it. The role of a whole
+/// polymorphic column is about its other types.
+fn replacing_carrier<'a>(
+    plan: &'a Plan,
+    table: &Table,
+    column: &Column,
+    of_type: &str,
+) -> Option<&'a Carrier> {
+    let carrier = plan.carriers.iter().find(|carrier| {
+        carrier.column.name == column.name && plan.tables[carrier.table].is_same(table)
+    })?;
+
+    let is_replaced = match plan.declared(carrier) {
+        Some(Declared { when: Some((types, values)), .. }) => {
+            values.iter().any(|value| of_type == format!(":{}={value}", types.name))
+        }
+        Some(_) => true,
+        None => plan.references_through(carrier).next().is_some(),
+    };
+    is_replaced.then_some(carrier)
+}
+
+/// Removes the roles that the declaration of `carrier` as a reference has replaced.
+pub(super) fn remove_replaced(plan: &mut Plan, carrier: &Carrier) {
+    let table = &plan.tables[carrier.table];
+    let name = full_name(table, &carrier.column);
+
+    let mut replaced = Vec::new();
+    for (of_type, _) in plan.roles_of(&name) {
+        if replacing_carrier(plan, table, &carrier.column, of_type).is_some() {
+            replaced.push(format!("{name}{of_type}"));
+        }
+    }
+    for name in replaced {
+        plan.remove(ROLE.of(&name));
+    }
 }
 
 /// Returns the names for which a pattern stands, or else the name itself.
@@ -93,8 +159,8 @@ fn expand(catalog: &Catalog, plan: &Plan, name: &str) -> Result<Vec<String>, Err
         let name = full_name(table, column) + of_type;
         let has_type = type_name.is_none_or(|name| find_sibling(catalog, table, name).is_some());
         // The other types of a polymorphic column in the plan can still get a role.
-        let is_migrated =
-            is_carrier(plan, table, column) && type_column(catalog, table, column).is_none();
+        let is_migrated = replacing_carrier(plan, table, column, of_type).is_some()
+            || (is_carrier(plan, table, column) && type_column(catalog, table, column).is_none());
         if has_type && !is_migrated && !plan.has(ROLE.of(&name)) {
             names.push(name);
         }

@@ -88,7 +88,8 @@ pub(crate) async fn question(
     // Stored text: the part before the colon, by which a gate recognises the operator's answer.
     Ok(Some(format!(
         "rows of two tables can get the same id: a node id of this migration is also used by \
-         {others}; start with two unused --node-ids, which you first take out of each store's range; \
+         {others}; take two unused node ids out of each store's range, and start with `--node-ids \
+         BACKFILL,TRIGGERS --never-leased`; \
          accept this only if ids need to be unique just within each table, as serial keys are, which \
          then holds for all tables of this database",
         others = Vec::from_iter(others).join(", ")

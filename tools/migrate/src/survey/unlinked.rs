@@ -3,14 +3,17 @@
 //!
 //! The values decide. A UUID or a long number does not match an id by chance, so one match is
 //! enough. The same holds under a name that suggests a reference. Any other column is a question if
-//! half of its values are old ids, unless its name or definition explains them.
+//! half of its values are old ids, unless its name or definition explains them. Once a column is
+//! declared or reported, its name suggests a reference in other tables too.
 //!
 //! A polymorphic column is judged once for each type, also after some of its types are declared.
+
+use std::collections::HashSet;
 
 use idgen_core::shell::quoted;
 
 use super::column_names::{ForeignKeyColumns, full_name, shortest_name};
-use super::hint::{Hint, hint, is_carrier};
+use super::hint::{Hint, hint, is_carrier, resembles_namesakes};
 use super::links::{HISTORY_ADVICE, misfit};
 use super::naming::{TablesByName, is_named_after_user, may_name_a_row, names_a_measure};
 use super::polymorphic::{Meaning, Type, read_types};
@@ -22,7 +25,7 @@ use super::sample::{
 use super::{sharing, text_references};
 use crate::check::UNLINKED;
 use crate::engine::{dialect, keeps_value_condition};
-use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table};
+use crate::schema::{Catalog, Column, Finding, Kind, Plan, Role, Table};
 use crate::session::Session;
 use crate::store::MigrationState;
 use crate::{Error, Phase};
@@ -58,6 +61,11 @@ impl Evidence {
     /// Creates the evidence about a column of which no value was read.
     fn new(why: String) -> Self {
         Self { of_type: None, why, sample: Sample::default() }
+    }
+
+    /// Whether old ids were found, and not just inside JSON documents.
+    fn is_about_whole_values(&self) -> bool {
+        self.sample.matches > 0 && !self.sample.is_in_documents
     }
 }
 
@@ -130,6 +138,8 @@ pub(crate) async fn suspects(
     others.retain(|other| other.phase != Phase::Contracted);
 
     let mut suspects = Vec::new();
+    let mut telling_names = declared_names(catalog, plan);
+    let mut unsuspected = Vec::new();
     for (table, column) in catalog.all_columns() {
         let full_name = full_name(table, column);
         // Another migration's new column only repeats what its old column holds.
@@ -152,32 +162,48 @@ pub(crate) async fn suspects(
             }
             None => continue,
         };
-        if !has_fitting_type(plan, column, &hint) {
-            continue;
-        }
 
         let candidate = Candidate { catalog, plan, others: &others, table, column };
-        let mut found = match candidate.gather_evidence(session, &hint, reach).await {
-            Ok(found) => found,
-            Err(error) if error.is_connection_lost() => return Err(error),
-            // The operator may lack the privilege to read this table. That must not prevent a plan,
-            // so the column is reported as unread, and judged by its name alone.
-            Err(_) if candidate.has_explained_numbers(&hint) => Vec::new(),
-            Err(_) => vec![Evidence::new("could not be read".into())],
-        };
-
-        found.retain(|evidence| match &evidence.of_type {
-            Some(of_type) => !is_excluded(plan, &full_name, of_type),
-            None => true,
-        });
-        // A widening changes the whole column, so one type is enough.
-        if plan.widens() {
-            found.truncate(1);
-            found.iter_mut().for_each(|evidence| evidence.of_type = None);
+        let found = candidate.examine(session, &hint, reach).await?;
+        if !matches!(hint, Hint::Polymorphic { .. }) {
+            if found.is_empty() && resembles_namesakes(catalog, table, column) {
+                unsuspected.push(candidate);
+            }
+            if found.iter().any(Evidence::is_about_whole_values) {
+                telling_names.insert(column.name.as_str());
+            }
         }
         suspects.extend(found.into_iter().map(|evidence| candidate.suspect(evidence)));
     }
+
+    // A column's own values may show too little, as in a `write_uid` that only user 1 has written.
+    for candidate in unsuspected {
+        if telling_names.contains(candidate.column.name.as_str()) {
+            let found = candidate.examine(session, &Hint::Namesake, reach).await?;
+            suspects.extend(found.into_iter().map(|evidence| candidate.suspect(evidence)));
+        }
+    }
     Ok(suspects)
+}
+
+/// Lists the names of the columns that the operator has declared to hold old ids in all their rows.
+fn declared_names<'a>(catalog: &'a Catalog, plan: &'a Plan) -> HashSet<&'a str> {
+    let mut names = HashSet::new();
+    for carrier in plan.carriers.iter().skip(1) {
+        if !plan.is_polymorphic(carrier) {
+            names.insert(carrier.column.name.as_str());
+        }
+    }
+
+    for (table, column) in catalog.all_columns() {
+        let roles = plan.roles_of(&full_name(table, column));
+        let has_ids =
+            roles.iter().any(|&(of_type, role)| of_type.is_empty() && role != Role::NoIds);
+        if has_ids && !is_json(column) {
+            names.insert(column.name.as_str());
+        }
+    }
+    names
 }
 
 /// If a column is declared for some of its types, returns the hint for its other rows.
@@ -252,6 +278,39 @@ struct Candidate<'a> {
 }
 
 impl Candidate<'_> {
+    /// Returns the evidence about which the operator has to be asked.
+    async fn examine(
+        self,
+        session: &mut Session,
+        hint: &Hint,
+        reach: Reach,
+    ) -> Result<Vec<Evidence>, Error> {
+        let Self { plan, table, column, .. } = self;
+        if !has_fitting_type(plan, column, hint) {
+            return Ok(Vec::new());
+        }
+
+        let mut found = match self.gather_evidence(session, hint, reach).await {
+            Ok(found) => found,
+            Err(error) if error.is_connection_lost() => return Err(error),
+            // The operator may lack the privilege to read this table. That must not prevent a plan,
+            // so the column is reported as unread, and judged by its name alone.
+            Err(_) if self.has_explained_numbers(hint) => Vec::new(),
+            Err(_) => vec![Evidence::new("could not be read".into())],
+        };
+
+        found.retain(|evidence| match &evidence.of_type {
+            Some(of_type) => !is_excluded(plan, &full_name(table, column), of_type),
+            None => true,
+        });
+        // A widening changes the whole column, so one type is enough.
+        if plan.widens() {
+            found.truncate(1);
+            found.iter_mut().for_each(|evidence| evidence.of_type = None);
+        }
+        Ok(found)
+    }
+
     /// Returns the evidence that the column is a reference: at most one entry, or one per type if
     /// the column is polymorphic.
     async fn gather_evidence(
@@ -312,7 +371,12 @@ impl Candidate<'_> {
             true => search(session, plan, table, column, "1 = 1").await?,
             false => sample(session, plan, table, column, "1 = 1").await?,
         };
-        if matches!(hint, Hint::NamedAfterRoot) && sample.values == 0 {
+        let is_name_enough = match hint {
+            Hint::NamedAfterRoot => true,
+            Hint::Namesake => is_of_key_type,
+            _ => false,
+        };
+        if is_name_enough && sample.values == 0 {
             let why = format!("is named like a reference to {}, but is empty", plan.root().name);
             return Ok(Some(Evidence::new(why)));
         }
@@ -339,6 +403,9 @@ impl Candidate<'_> {
         }
         if is_distinctive(sample) || matches!(hint, Hint::NamedAfterRoot) {
             return Some("holds");
+        }
+        if matches!(hint, Hint::Namesake) {
+            return Some("has numbers that match");
         }
         // Under a name such as `buyer_id`, small numbers may still be the ids of another table.
         if hint.suggests_reference() {

@@ -1,7 +1,7 @@
 //! Finds declarations that would replace the ids of another table. Every declaration that replaces
 //! ids passes this check, whether the migration replaces them or a repair.
 
-use super::hint::other_named_table;
+use super::hint::{evidence_of_own_ids, other_named_table};
 use super::polymorphic::{Meaning, find_type_column, read_type, read_types};
 use crate::Error;
 use crate::check::TYPES;
@@ -20,6 +20,7 @@ pub(super) async fn of_column(
     let name = format!("{}.{}", table.name, column.name);
     let root = &plan.root().name;
 
+    let mut has_our_type = false;
     if let Some(type_column) = find_type_column(session, catalog, plan, table, column).await? {
         let has_id = format!("c.{} IS NOT NULL", dialect(plan.engine).quote(&column.name));
         let found = read_types(session, catalog, plan, table, type_column, &has_id).await?;
@@ -37,15 +38,20 @@ pub(super) async fn of_column(
         if let Some(Meaning::Other(other)) = found.first().map(|only| &only.meaning) {
             return Ok(Some(finding(plan, &name, &format!("{types} names the table {other}"))));
         }
+        has_our_type = found.iter().any(|only| only.meaning == Meaning::Migrated);
     }
 
     let foreign_key = catalog.references.iter().find(|key| {
         catalog.tables[key.table].is_same(table) && key.columns == [column.name.as_str()]
     });
-    let evidence = match foreign_key {
-        Some(key) => Some(format!("has a foreign key to {}", catalog.tables[key.to].name)),
-        None => other_named_table(catalog, plan, table, column)
-            .map(|other| format!("is named after the table {}", other.name)),
+    let evidence = if let Some(key) = foreign_key {
+        Some(format!("has a foreign key to {}", catalog.tables[key.to].name))
+    } else if let Some(other) = other_named_table(catalog, plan, table, column) {
+        Some(format!("is named after the table {}", other.name))
+    } else if has_our_type {
+        None
+    } else {
+        evidence_of_own_ids(catalog, plan, table, column).map(String::from)
     };
     Ok(evidence.map(|evidence| finding(plan, &name, &evidence)))
 }

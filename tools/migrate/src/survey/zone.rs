@@ -29,11 +29,17 @@ pub(crate) async fn declare(
     zone: &str,
 ) -> Result<(), Error> {
     if offset_millis(zone).is_none() && !knows_zone(session, zone).await? {
-        return Err(Error::Schema(format!(
-            "the database cannot convert times from the zone '{zone}'; pass UTC, an offset such as \
-             +09:00, or a name such as Asia/Tokyo, which needs PostgreSQL, or the time zone tables \
-             of MariaDB or MySQL"
-        )));
+        let knows_names = knows_zone(session, "Asia/Tokyo").await?;
+        return Err(Error::Schema(match knows_names {
+            true => format!(
+                "the database knows no zone '{zone}'; check its spelling, and pass UTC, an offset \
+                 such as +09:00, or a name such as Asia/Tokyo"
+            ),
+            false => format!(
+                "the database cannot convert times from the zone '{zone}'; pass UTC, or an offset \
+                 such as +09:00; a name needs PostgreSQL, or the time zone tables of MariaDB or MySQL"
+            ),
+        }));
     }
     plan.set_text(CREATED_ZONE, Some(zone.into()));
     Ok(())

@@ -72,7 +72,7 @@ enum Action {
     /// Run all phases on a throwaway copy of the database, and report what differs afterwards
     Rehearse(rehearse::Arguments),
     /// Begin a migration: store its plan in the database, and change nothing else
-    Start(plan::Start),
+    Start(plan::Arguments),
     /// Enter the next phase, or advance to a later one
     Advance(Advance),
     /// Go back to the previous phase, or to an earlier one

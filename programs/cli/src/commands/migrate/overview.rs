@@ -14,20 +14,31 @@ const FEW: usize = 4;
 
 /// Formats the plan to fit about one screen: the verdict, the most serious findings, and the cost
 /// of each phase.
-pub(super) fn short(plan: &Plan, node_ids: &str, timeline: &Timeline, course: &[Leg]) -> String {
+pub(super) fn short(
+    plan: &Plan,
+    accepted: &[String],
+    node_ids: &str,
+    timeline: &Timeline,
+    course: &[Leg],
+) -> String {
     let last = "--steps prints every finding, each step with its locks, and the assumptions.";
-    format!("{}{node_ids}\n{timeline:#}{}{last}\n", summary(plan, FEW), cost(plan, course))
+    format!(
+        "{}{node_ids}\n{timeline:#}{}{last}\n",
+        summary(plan, accepted, FEW),
+        cost(plan, course)
+    )
 }
 
 /// Formats the plan with every finding and every step.
 pub(super) fn whole(
     plan: &Plan,
+    accepted: &[String],
     node_ids: &str,
     estimate: &Estimate,
     timeline: &Timeline,
     course: &[Leg],
 ) -> String {
-    let mut text = format!("{}{node_ids}\n{timeline}", summary(plan, usize::MAX));
+    let mut text = format!("{}{node_ids}\n{timeline}", summary(plan, accepted, usize::MAX));
     for leg in course {
         let _ = write!(text, "\n{leg}");
     }
@@ -53,7 +64,7 @@ pub(super) fn started(plan: &Plan) -> String {
         let _ = write!(text, "\n  you accepted:\n{}", listed(&accepted, FEW));
     }
     // List every to-do, because the plan of a running migration cannot be printed again.
-    text + &findings(&to_do, usize::MAX)
+    text + &findings(&to_do, &[], usize::MAX)
 }
 
 fn title(plan: &Plan) -> String {
@@ -71,8 +82,9 @@ fn title(plan: &Plan) -> String {
     )
 }
 
-fn verdict(all: &[Finding]) -> String {
-    let count = |risk| all.iter().filter(|finding| finding.risk == risk).count();
+fn verdict(all: &[Finding], accepted: &[String]) -> String {
+    let open = Vec::from_iter(all.iter().filter(|finding| !is_accepted(finding, accepted)));
+    let count = |risk| open.iter().filter(|finding| finding.risk == risk).count();
     match (count(Risk::Stop), count(Risk::Care)) {
         (0, 0) => "The migration can start.".into(),
         (0, to_do) => format!("The migration can start, with {} to do.", counted(to_do, "thing")),
@@ -82,10 +94,14 @@ fn verdict(all: &[Finding]) -> String {
     }
 }
 
+fn is_accepted(finding: &Finding, accepted: &[String]) -> bool {
+    finding.risk == Risk::Stop && !finding.is_firm() && accepted.contains(&finding.name)
+}
+
 /// Formats everything above the timeline. Each list has at most `most` entries.
-fn summary(plan: &Plan, most: usize) -> String {
-    let mut text = format!("{}{}\n", title(plan), verdict(&plan.findings));
-    text += &findings(&plan.findings, most);
+fn summary(plan: &Plan, accepted: &[String], most: usize) -> String {
+    let mut text = format!("{}{}\n", title(plan), verdict(&plan.findings, accepted));
+    text += &findings(&plan.findings, accepted, most);
     let _ = writeln!(text, "\n{}  {}", tables(plan, most), escaped(&order(plan)));
 
     let breakages = plan.breakages();
@@ -173,12 +189,13 @@ fn order(plan: &Plan) -> String {
 }
 
 /// Formats the findings by kind, the most serious first.
-fn findings(all: &[Finding], most: usize) -> String {
+fn findings(all: &[Finding], accepted: &[String], most: usize) -> String {
     let mut kinds = BTreeMap::<_, Vec<_>>::new();
     for finding in all {
         let heading = match finding.risk {
             Risk::Note => "note".into(),
             Risk::Care => "to do".into(),
+            Risk::Stop if is_accepted(finding, accepted) => format!("you accept {}", finding.name),
             Risk::Stop if finding.is_firm() => "stops the migration, and cannot be accepted".into(),
             Risk::Stop => format!("stops the migration without --accept {}", finding.name),
         };

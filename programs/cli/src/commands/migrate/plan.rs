@@ -93,13 +93,7 @@ pub(super) struct Arguments {
     /// Write the timeline to this SVG file
     #[arg(long, value_name = "FILE")]
     svg: Option<PathBuf>,
-}
-
-#[derive(Args, Debug)]
-pub(super) struct Start {
-    #[command(flatten)]
-    plan: Arguments,
-    /// Start even if the plan reports problems for this check; can be repeated
+    /// Let the migration start even if the plan reports problems for this check; can be repeated
     #[arg(long, value_name = "CHECK", value_parser = PossibleValuesParser::new(Finding::ACCEPTABLE))]
     accept: Vec<String>,
 }
@@ -220,14 +214,14 @@ pub(super) async fn show(address: &str, arguments: &Arguments) -> Result<(), Fai
     print_plan(&plan, node_ids.as_ref(), arguments, false)
 }
 
-pub(super) async fn start(address: &str, arguments: &Start) -> Result<(), Failure> {
-    let (plan, node_ids) = plan(address, &arguments.plan).await?;
+pub(super) async fn start(address: &str, arguments: &Arguments) -> Result<(), Failure> {
+    let (plan, node_ids) = plan(address, arguments).await?;
     let options =
         with_operator(Options { accepted: arguments.accept.clone(), ..Options::default() });
     Migration::begin(address, &plan, options).await.map_err(failure)?;
 
-    print_plan(&plan, node_ids.as_ref(), &arguments.plan, true)?;
-    if !arguments.plan.json {
+    print_plan(&plan, node_ids.as_ref(), arguments, true)?;
+    if !arguments.json {
         show::started(&plan.name, "advance");
     }
     Ok(())
@@ -255,9 +249,10 @@ fn print_plan(
 
     if !arguments.json {
         let node_ids = node_ids.map(Report::text).unwrap_or_default();
+        let accepted = &arguments.accept;
         return show::prose(&match (arguments.steps, is_started) {
-            (true, _) => overview::whole(plan, &node_ids, &estimate, &timeline, &course),
-            (false, false) => overview::short(plan, &node_ids, &timeline, &course),
+            (true, _) => overview::whole(plan, accepted, &node_ids, &estimate, &timeline, &course),
+            (false, false) => overview::short(plan, accepted, &node_ids, &timeline, &course),
             (false, true) => overview::started(plan) + &node_ids,
         });
     }

@@ -49,6 +49,115 @@ fn a_foreign_key_of_the_same_name_raises_a_question(new: fn() -> Database) {
     database.assert_output(START, 1, &["tags.write_uid", "drafts.write_uid"]);
 }
 
+fn a_namesake_of_a_reported_or_declared_column_is_a_question(new: fn() -> Database) {
+    let database = with_users(
+        new,
+        "CREATE TABLE approvals (write_uid INT, hidden INT); INSERT INTO approvals VALUES (1, 1); \
+         CREATE TABLE lists (write_uid INT, hidden INT); INSERT INTO lists SELECT id, 1 FROM users",
+    );
+    for answer in ["", " --reference lists.write_uid", " --keep-old-ids lists.write_uid"] {
+        database.assert_output(&format!("{START}{answer}"), 1, &["approvals.write_uid"]);
+    }
+
+    database.start("users --to snowflake --reference *.write_uid");
+    finish_and_rename(&database);
+    let join = "SELECT count(*) FROM approvals a JOIN users u ON u.id = a.write_uid";
+    assert_eq!(database.number(join), 1);
+}
+
+#[test]
+fn plain_measures_are_no_questions() {
+    let database = Database::with(&format!(
+        "{}; CREATE TABLE tasks (estimated_hours REAL, lft INT, rgt INT, done_ratio INT, downloads INT); \
+         INSERT INTO tasks SELECT id, id, id, id, id FROM users",
+        users(30)
+    ));
+    database.output(START, 0);
+}
+
+#[test]
+fn a_reference_cannot_have_another_declaration() {
+    let database = Database::with(&format!(
+        "{}; CREATE TABLE issues (priority_id INT, user_id INT REFERENCES users (id)); \
+         CREATE TABLE notes (owner_type TEXT, owner_id INT); \
+         INSERT INTO issues VALUES (2, 1); INSERT INTO notes VALUES ('User', 1), ('Team', 2)",
+        users(3)
+    ));
+    let of_users = "notes.owner_id:owner_type=User";
+    let start = format!("{START} --reference {of_users} --reference issues.priority_id");
+    let contradictions = [
+        "--dismiss issues.priority_id".to_owned(),
+        "--keep-old-ids issues.priority_id".to_owned(),
+        format!("--dismiss {of_users}"),
+    ];
+    for other in &contradictions {
+        database.assert_output(&format!("{start} {other}"), 1, &["two different declarations"]);
+    }
+
+    // These are about other rows, or skip the declared ones.
+    database.output(&format!("{start} --dismiss notes.owner_id"), 0);
+    database.output(
+        "advance users --dismiss notes.owner_id:owner_type=Team --dismiss *.priority_id",
+        0,
+    );
+
+    let way_out = ["`idgen migrate rollback users --to planned`", "`idgen migrate forget users`"];
+    for other in &contradictions {
+        database.assert_output(&format!("advance users {other}"), 1, &way_out);
+    }
+    database.assert_output("advance users --dismiss issues.user_id", 1, &["has a foreign key"]);
+    database.assert_output("forget users", 1, &["only a migration that is planned", way_out[0]]);
+
+    database.output("rollback users --to planned --yes", 0);
+    database.output("forget users", 0);
+    database.start(&format!("users --to uuid-v7 --dismiss notes.owner_id {}", contradictions[0]));
+    finish_and_rename(&database);
+    assert_eq!(database.number("SELECT priority_id FROM issues"), 2);
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+fn adopting_a_column_replaces_its_declaration_but_a_pattern_does_not() {
+    let database = on_server("IDGEN_TEST_POSTGRES");
+    database.run(&format!(
+        "{}; CREATE TABLE log (handler int); CREATE TABLE jobs (handler int); \
+         INSERT INTO log VALUES (2); INSERT INTO jobs VALUES (2)",
+        users(3)
+    ));
+    database.start("users --to snowflake --keep-old-ids log.handler --dismiss jobs.handler");
+    database.output("advance users", 0);
+    database.output("adopt users --reference log.handler --reference *.handler", 0);
+
+    finish_and_rename(&database);
+    assert_eq!(database.number("SELECT handler FROM jobs"), 2);
+    database.output("forget users --drop-mapping --yes", 0);
+}
+
+#[test]
+fn a_reference_to_its_own_table_is_a_question() {
+    let database = Database::with(&format!(
+        "{}; CREATE TABLE issues (id INTEGER PRIMARY KEY, parent_id INT); INSERT INTO issues VALUES (1, NULL), (2, 1); \
+         ALTER TABLE users ADD parent_id INT; UPDATE users SET parent_id = 1",
+        users(3)
+    ));
+    let asked = ["issues.parent_id is declared", "its own table", "(types)"];
+    database.assert_output(&format!("{START} --reference *.parent_id"), 1, &asked);
+    database.start("users --to snowflake --reference users.parent_id");
+}
+
+#[test]
+fn a_type_column_is_not_hidden_as_a_secret() {
+    let database = Database::with(&format!(
+        "{}; CREATE TABLE details (prop_key TEXT, value TEXT); INSERT INTO details VALUES ('owner', '2')",
+        users(3)
+    ));
+    let column = "details.value:prop_key=owner";
+    database.start("users --to snowflake --dismiss details.value");
+    let repair = format!("idgen migrate repair users {column}");
+    let text = database.output(&format!("{FINISH} --text-reference {column}"), 1);
+    assert!(super::words(&text).replace('\'', "").contains(&repair), "{text}");
+}
+
 fn floats_and_paths_are_questions(new: fn() -> Database) {
     let paths = rows(1..=20, |id| format!("'1/4/{id}', '2024-11-{}', '1.{id}'", id + 10));
     let database = with_users(
@@ -205,6 +314,9 @@ fn a_role_that_cannot_read_the_zone_of_the_server_is_asked_for_it() {
         "CREATE TABLE users (created_at timestamp, id int PRIMARY KEY); INSERT INTO users VALUES ('2024-01-01 09:00', 1)",
     );
     database.assert_output(START, 1, &["only a superuser can read", "(zone)"]);
+    let misspelt =
+        database.assert_output(&format!("{START} --zone Europe/Berln"), 1, &["spelling"]);
+    assert!(!misspelt.contains("PostgreSQL"), "{misspelt}");
 
     // Everyone can read a setting of the database.
     database.run("DO $$BEGIN EXECUTE format('ALTER DATABASE %I SET timezone = UTC', current_database()); END$$");
@@ -302,6 +414,7 @@ fn the_last_gate_does_not_advise_adopting_a_document() {
 on_every_engine!(
     columns_of_one_name_are_one_question_with_one_answer,
     a_foreign_key_of_the_same_name_raises_a_question,
+    a_namesake_of_a_reported_or_declared_column_is_a_question,
     floats_and_paths_are_questions,
     the_last_gate_reads_all_rows,
     a_reference_that_is_named_after_another_table_is_a_question,

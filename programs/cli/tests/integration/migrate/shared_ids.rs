@@ -17,7 +17,8 @@ fn create_tables(database: &Database) {
 }
 
 fn assert_teams_are_asked(database: &Database) {
-    database.assert_output(&format!("start {TEAMS}"), 1, &["users", "`--accept shared-ids`"]);
+    let asked = ["users", "--never-leased`", "`--accept shared-ids`"];
+    database.assert_output(&format!("start {TEAMS}"), 1, &asked);
 }
 
 fn a_running_or_forgotten_migration_keeps_its_node_ids(new: fn() -> Database) {

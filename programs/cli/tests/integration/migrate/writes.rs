@@ -37,6 +37,8 @@ fn another_order_of_columns_is_one_question_on_postgres() {
         database.assert_output(&format!("start users --to {target}"), 1, &asked);
     }
     database.assert_output("plan users --to snowflake --keep-key", 0, &["The migration can start"]);
+    let answered = ["The migration can start", "you accept column-order"];
+    database.assert_output("plan users --to snowflake --accept column-order", 0, &answered);
 
     database.output("start users --to bigint --accept column-order", 0);
     database.output("advance users --to contracted --yes", 0);
@@ -78,20 +80,24 @@ fn replace_keeps_the_new_id_on_mariadb() {
     assert_replace_keeps_the_new_id(&on_server("IDGEN_TEST_MYSQL"));
 }
 
+/// Our sessions use READ COMMITTED, unlike most apps.
+const TAKE_SNAPSHOT: &str =
+    "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; BEGIN; SELECT * FROM users";
+
 #[test]
 #[ignore = "needs a MariaDB: scripts/test migrate"]
 fn an_old_snapshot_destroys_no_renumbered_row_on_mariadb() {
     let database = on_server("IDGEN_TEST_MYSQL");
     database.run(&users(3));
     database.start("users --to snowflake");
-    database.output("advance users --to backfilled", 0);
+    database.output("advance users --to constrained", 0);
     let (mut client, runtime) = database.client("users");
 
     for (old_id, write) in [
         (1, "REPLACE INTO users (id) VALUES (1)"),
         (2, "INSERT INTO users (id) VALUES (2) ON DUPLICATE KEY UPDATE id = 99"),
     ] {
-        runtime.block_on(client.run("BEGIN; SELECT * FROM users")).unwrap();
+        runtime.block_on(client.run(TAKE_SNAPSHOT)).unwrap();
         database.run(&format!("UPDATE users SET id = id + 10 WHERE id = {old_id}"));
 
         let error = runtime.block_on(client.run(write)).unwrap_err();
@@ -104,6 +110,77 @@ fn an_old_snapshot_destroys_no_renumbered_row_on_mariadb() {
     let later = "REPLACE INTO users (id) VALUES (3); UPDATE users SET id = 13 WHERE id = 3; \
                  DELETE FROM users WHERE id = 13";
     runtime.block_on(client.run(later)).unwrap();
+}
+
+/// `key` is the type of the old id, and `start` holds further flags.
+fn assert_replace_keeps_the_old_id(database: &Database, key: &str, start: &str) {
+    database.run(&format!(
+        "CREATE TABLE users (id {key}, boss_id INT, name VARCHAR(9)); CREATE TABLE posts (user_id INT); \
+         INSERT INTO users (id, name) VALUES (1, 'a'), (2, 'b'); INSERT INTO posts VALUES (1)"
+    ));
+    database.start(&format!(
+        "users --to snowflake --reference posts.user_id --reference users.boss_id{start}"
+    ));
+    database.output("advance users --to swapped --accept shadow", 0);
+
+    let before = database.pairs("users");
+    let id = &before["1"];
+    database.run(&format!("REPLACE INTO users (id_new, name) VALUES ({id}, 'c')"));
+    assert_eq!(database.pairs("users"), before, "{key}");
+    // That was not a write by an old id.
+    let gate = database.output("advance users --quiet 1h --patience 0s", 1);
+    assert!(gate.contains("(old-writers)") && !gate.contains("last wrote"), "{gate}");
+
+    database.run(&format!("REPLACE INTO users (id_new, boss_id_new) VALUES ({id}, {id})"));
+    assert_eq!(database.number("SELECT boss_id FROM users WHERE id = 1"), 1, "{key}");
+    database.output("verify users", 0);
+
+    database.run("REPLACE INTO users (id_new, name) VALUES (7, 'd')");
+    assert_eq!(database.number("SELECT count(DISTINCT id) FROM users"), 3, "{key}");
+}
+
+#[test]
+fn replace_keeps_the_old_id_on_sqlite() {
+    for (key, start) in [
+        ("INTEGER PRIMARY KEY", ""),
+        ("INTEGER PRIMARY KEY", " --early-primary-key --accept rowid"),
+        ("INT PRIMARY KEY DEFAULT (abs(random()))", ""),
+    ] {
+        assert_replace_keeps_the_old_id(&Database::with("SELECT 1"), key, start);
+    }
+}
+
+#[test]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+fn replace_keeps_the_old_id_on_mariadb() {
+    for key in ["INT AUTO_INCREMENT PRIMARY KEY", "INT PRIMARY KEY"] {
+        assert_replace_keeps_the_old_id(&on_server("IDGEN_TEST_MYSQL"), key, "");
+    }
+}
+
+#[test]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+fn an_old_snapshot_restores_no_stale_old_id_on_mariadb() {
+    let database = on_server("IDGEN_TEST_MYSQL");
+    database.run(&users(3));
+    database.start("users --to snowflake");
+    database.output("advance users --to swapped --accept shadow", 0);
+    let pairs = database.pairs("users");
+    let (mut client, runtime) = database.client("users");
+
+    for (old_id, change) in [
+        ("1", "UPDATE users SET id = 11 WHERE id = 1"),
+        ("2", "DELETE FROM users WHERE id = 2; INSERT INTO users (id, name) VALUES (2, 'other')"),
+    ] {
+        runtime.block_on(client.run(TAKE_SNAPSHOT)).unwrap();
+        database.run(change);
+
+        let write = format!("REPLACE INTO users (id_new) VALUES ({})", pairs[old_id]);
+        let error = runtime.block_on(client.run(&write)).unwrap_err();
+        assert!(error.to_string().contains("Record has changed since last read"), "{error}");
+        runtime.block_on(client.run(&format!("ROLLBACK; {write}"))).unwrap();
+    }
+    assert_eq!(database.number("SELECT count(*) FROM users WHERE id = 11 OR name = 'other'"), 2);
 }
 
 /// The trigger looks for a replaced row. If that took a lock, the second insert would wait for the first.
@@ -158,6 +235,27 @@ fn no_twin_deletes_a_row_whose_ids_disagree() {
         database.run(keep_old_ids.split_once([';', '`']).unwrap().0);
         database.run("DELETE FROM users WHERE id = 2");
         assert_eq!(database.number("SELECT count(*) FROM orders WHERE user_id = 3"), 2);
+    }
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+fn no_delete_overlooks_a_row_that_refers_to_it_only_by_its_old_id() {
+    for action in ["CASCADE", "NO ACTION"] {
+        let database = on_server("IDGEN_TEST_POSTGRES");
+        database.run(&format!(
+            "{}; CREATE TABLE tokens (user_id int REFERENCES users ON DELETE {action}); INSERT INTO tokens VALUES (1)",
+            users(3)
+        ));
+        database.start("users --to snowflake");
+        database.output("advance users --to swapped --accept shadow", 0);
+        database.run(
+            "ALTER TABLE tokens DISABLE TRIGGER USER; UPDATE tokens SET user_id = 2; ALTER TABLE tokens ENABLE TRIGGER USER",
+        );
+
+        let error = database.error_of("DELETE FROM users WHERE id = 2");
+        assert!(error.contains("old and new ids disagree"), "{error}");
+        database.run("DELETE FROM users WHERE id = 3");
     }
 }
 

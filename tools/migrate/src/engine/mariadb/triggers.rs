@@ -232,14 +232,20 @@ fn changed(column: &str) -> String {
 fn insert_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error> {
     let new = MariaDb.quote(&plan.key().new);
     let give_id = positions::give_id(plan, lanes, &new)?;
-    let keep_id = replaced::keep_id(plan);
+    let keep_id = replaced::keep_new_id(plan);
     let new_id = format!("IF NEW.{new} IS NULL THEN\n{give_id}{keep_id}END IF;\n");
     if stage != Stage::Swapped {
         return Ok(new_id);
     }
 
     // After the swap, a client may omit the old id too.
-    Ok([old_ids::bypass_nearly_full_counter(plan), new_id, old_ids::generate_old_id(plan)].concat())
+    let parts = [
+        replaced::keep_old_id(plan),
+        old_ids::bypass_nearly_full_counter(plan),
+        new_id,
+        old_ids::generate_old_id(plan),
+    ];
+    Ok(parts.concat())
 }
 
 /// Returns the trigger code for updates of the migrated table.

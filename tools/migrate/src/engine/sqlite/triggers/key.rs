@@ -85,9 +85,10 @@ pub(super) fn add_statements(
     if stage == Stage::Swapped {
         // The migration checks whether any client still writes only old ids, by watching the
         // triggers' id counter. So advance that counter if an update changes the old id but not the
-        // new id. Ignore a change from NULL: that is our own insert trigger filling in the old id.
+        // new id. Ignore our own insert trigger, which fills in the old id or restores it.
         let changed = format!(
-            "OLD.{old} IS NOT NULL AND NEW.{old} IS NOT OLD.{old} AND NEW.{new} IS OLD.{new}"
+            "OLD.{old} IS NOT NULL AND NEW.{old} IS NOT OLD.{old} AND NEW.{new} IS OLD.{new} AND NOT ({})",
+            replace::is_restoring(plan)
         );
         update.push(advance_id_counter(plan, lanes, &changed));
 

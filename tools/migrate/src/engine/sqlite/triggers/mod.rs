@@ -99,6 +99,7 @@ struct Bodies {
 /// 3. Fill in the ids of the row's references.
 /// 4. Update the rows that refer to this row.
 /// 5. Refuse references to missing rows.
+/// 6. Restore the old id of a replaced row.
 pub(super) fn triggers(
     plan: &Plan,
     lanes: &Lanes,
@@ -128,10 +129,13 @@ pub(super) fn triggers(
         references::add_lookups(plan, lanes, carrier, stage, &mut bodies);
         references::add_refusals(plan, carrier, stage, &mut bodies);
     }
+    if table == ROOT && stage == Stage::Swapped {
+        bodies.insert.push(replace::restore_old_id(plan));
+    }
 
     let mut sql = drop_triggers(plan, table);
     if table == ROOT {
-        sql.extend(replace::create(plan, &name(plan, ROOT, "replace")));
+        sql.extend(replace::create(plan, &name(plan, ROOT, "replace"), stage));
     }
     sql.push(create(plan, table, "insert", &Filter::default(), &bodies.insert));
     sql.push(create(plan, table, "update", &update_filter(plan, table, stage)?, &bodies.update));

@@ -40,9 +40,12 @@ async fn shop(id: &str) -> Trial {
 }
 
 async fn begin(trial: &Trial) -> Migration {
-    let links = Links::default().dismiss("shop.n").dismiss("kind.n");
+    begin_with(trial, &Links::default().dismiss("shop.n").dismiss("kind.n")).await
+}
+
+async fn begin_with(trial: &Trial, links: &Links) -> Migration {
     let mut session = trial.database.session().await;
-    let plan = survey_with(&mut session, &trial.wish, &links, &SystemClock).await.unwrap();
+    let plan = survey_with(&mut session, &trial.wish, links, &SystemClock).await.unwrap();
     assert_eq!(plan.findings, []);
     let options = Options { chunk_rows: 2, ..Options::default() };
     Migration::begin(&trial.database.address, &plan, options).await.unwrap()
@@ -265,7 +268,7 @@ async fn mariadb_a_long_unique_index_needs_an_accepted_lock() {
 async fn mariadb_a_rollback_lets_the_app_write_after_it_has_changed_a_column() {
     for change in ["DROP x", "RENAME COLUMN x TO y", "RENAME COLUMN id TO number"] {
         let mut trial = Trial::of(Engine::MariaDb, PAIR, "p", Target::bigint()).await;
-        let mut migration = begin(&trial).await;
+        let mut migration = begin_with(&trial, &Links::default()).await;
         migration.advance_to(Phase::Constrained).await.unwrap();
         trial.run(&format!("ALTER TABLE a {change}")).await;
         assert!(closed(&mut migration).await.contains("roll back to planned"));

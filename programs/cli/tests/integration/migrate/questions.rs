@@ -50,7 +50,8 @@ fn assert_asks_for_zone(database: &Database, zone: &str) {
     let start = "start users --to uuid-v7";
     database.assert_output(start, 1, &["created_at has no time zone", "--zone", "--key-order"]);
     for unknown in ["Asia/Nowhere", "UTC+9", "IST", "'"] {
-        database.assert_output(&format!("{start} --zone {unknown}"), 1, &["cannot convert"]);
+        let cause = if database.is_postgres() { "knows no zone" } else { "cannot convert" };
+        database.assert_output(&format!("{start} --zone {unknown}"), 1, &[cause]);
     }
     assert!(!database.output("plan users --to uuid-v7 --key-order", 0).contains("--zone"));
 

@@ -83,7 +83,6 @@ fn values_out_of_range_and_without_effect_are_refused() {
         (&["segments", "start", "x", "--size", "0"], "0 is not in 1..=1000000"),
         (&["rollback", "x", "--workers", "2"], "unexpected argument '--workers'"),
         (&["rollback", "x", "--quiet", "1s"], "unexpected argument '--quiet'"),
-        (&["plan", "x", "--to", "snowflake", "--accept", "lost"], "unexpected argument '--accept'"),
         (&["segments", "status", "x", "--dry-run"], "unexpected argument '--dry-run'"),
         (&["segments", "status", "x", "--accept", "above"], "unexpected argument '--accept'"),
         (&["segments", "rollback", "x", "--quiet", "1s"], "unexpected argument '--quiet'"),

@@ -2,7 +2,6 @@
 
 use std::io::{self, Write};
 use std::process::ExitCode;
-use std::sync::OnceLock;
 
 use anstyle::AnsiColor;
 use idgen::input::escaped;
@@ -15,7 +14,8 @@ pub(crate) const INSTALL_FULL_BUILD: &str =
     "install the full build with `cargo install --locked --path programs/cli`";
 
 /// The address of `--store` as messages show it, if only that flag has its password.
-static STORE_WITHOUT_PASSWORD: OnceLock<String> = OnceLock::new();
+#[expect(clippy::disallowed_types, reason = "it is only set and read, so nothing waits for it")]
+static STORE_WITHOUT_PASSWORD: std::sync::OnceLock<String> = std::sync::OnceLock::new();
 
 /// Why a command ends early.
 #[derive(Debug)]

@@ -7,6 +7,8 @@
 
 use serde::Serialize;
 
+use crate::object::Object;
+
 /// What the code does with a check or a finding of some name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Rule {
@@ -22,9 +24,6 @@ pub(crate) enum Rule {
     Firm,
     /// It stops `idgen migrate views`, unless it is accepted. Listed in [`Check::OF_VIEWS`].
     Views,
-    /// It asks for a fact that only the operator knows. The plan records an acceptance, so that no
-    /// later gate asks about the same subject again: see `gate/questions.rs`.
-    AskedOnce,
     /// It can pass without the operator's help, so a gate waits for it.
     PassesByItself,
     /// It needs a running app, which a copy does not have. A rehearsal ignores it.
@@ -56,6 +55,9 @@ macro_rules! table {
 table! {
     /// The schema is still what the plan was made for.
     SCHEMA = "schema": [Gate];
+
+    /// A stored property of the plan cannot be read. Only `status` reports this as a check.
+    DAMAGED = "damaged": [Firm];
 
     /// Every running instance of the app has switched to the migration's current phase.
     INSTANCES = "instances": [Gate, Rename, PassesByItself, NeedsApp];
@@ -173,7 +175,7 @@ table! {
 
     /// On SQLite, the old key stops being the rowid in the phase `swapped`, so
     /// `last_insert_rowid()` may no longer return the old id.
-    ROWID = "rowid": [Gate, Finding, AskedOnce];
+    ROWID = "rowid": [Gate, Finding];
 
     /// On SQLite, the new column of a polymorphic reference changes no id of another table.
     CONVERSION = "conversion": [Gate, Finding];
@@ -182,22 +184,22 @@ table! {
     STORAGE = "storage": [Gate];
 
     /// The new id of a row is the old id of another row.
-    OVERLAP = "overlap": [Gate, AskedOnce, RehearsalAccepts];
+    OVERLAP = "overlap": [Gate, RehearsalAccepts];
 
     /// The backfill could give other rows the ids of an attempt that was rolled back.
-    REUSE = "reuse": [Gate, Finding, AskedOnce];
+    REUSE = "reuse": [Gate, Finding];
 
     /// Something else generates ids with one of the migration's node ids, for another table.
-    SHARED_IDS = "shared-ids": [Gate, Finding, AskedOnce];
+    SHARED_IDS = "shared-ids": [Gate, Finding];
 
     /// The id columns move to the end of their tables.
-    COLUMN_ORDER = "column-order": [Gate, Finding, AskedOnce];
+    COLUMN_ORDER = "column-order": [Gate, Finding];
 
     /// On SQLite, a deferred foreign key acts at once on a changed old id, from the phase `swapped` on.
-    DEFERRED_KEY = "deferred-key": [Gate, Finding, AskedOnce];
+    DEFERRED_KEY = "deferred-key": [Gate, Finding];
 
     /// The app's framework would lose updates or miss rows, unless its models are changed.
-    ORM = "orm": [Gate, Finding, AskedOnce];
+    ORM = "orm": [Gate, Finding];
 
     /// The creation times may be local ones, and the operator has not named their zone.
     ZONE = "zone": [Firm];
@@ -227,6 +229,9 @@ pub struct Check {
     pub found: String,
     /// Whether the check passed.
     pub open: bool,
+    /// What the operator accepts with this check, if the plan records that.
+    #[serde(skip)]
+    pub(crate) object: Option<Object>,
 }
 
 impl Check {
@@ -281,7 +286,7 @@ impl Check {
             rules.iter().any(|rule| rule.applies_to(name)),
             "{name} is not listed as a check"
         );
-        Self { name, found: found.into(), open }
+        Self { name, found: found.into(), open, object: None }
     }
 
     /// Creates a check that passes with the text `fine` if `found` is empty. Otherwise `fault` gets

@@ -56,6 +56,7 @@ mod gate;
 mod headroom;
 mod machine;
 mod millis;
+mod object;
 mod options;
 mod pace;
 pub mod plan;

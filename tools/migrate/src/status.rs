@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use crate::backfill::{self, Lag};
-use crate::check::Check;
+use crate::check::{Check, DAMAGED};
 use crate::gate;
 use crate::options::Options;
 use crate::session::Session;
@@ -159,10 +159,12 @@ pub(crate) async fn read(
     let name = &state.plan.name;
     // There is no next phase during an unfinished rollback, which must be finished first.
     let next = if state.unfinished_rollback().is_some() { None } else { state.next() };
-    let gate = match next {
-        Some(to) => gate::checks_for_advance(session, state, to, options).await?,
+    let gate = match (state.plan.check_intact(), next) {
+        // The other checks would judge the database by an incomplete plan.
+        (Err(error), _) => vec![Check::new(DAMAGED, false, error.to_string())],
+        (Ok(()), Some(to)) => gate::checks_for_advance(session, state, to, options).await?,
         // An app may stay on the views after the last phase.
-        None => gate::views::checks(session, state).await?,
+        (Ok(()), None) => gate::views::checks(session, state).await?,
     };
 
     let trail = store::trail(session, name).await?;

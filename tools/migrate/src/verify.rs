@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 use crate::backfill::digest;
 use crate::check::{DUPLICATES, FENCE, MISSING, ORDER, REFERENCES};
 use crate::engine::{Lock, Step, Work, and_refers, dialect, keeps_value_condition};
-use crate::schema::keys::VIEWS_MAKE_IDS;
 use crate::schema::{Plan, ROOT};
 use crate::session::Session;
 use crate::target::{Lanes, Maker};
@@ -331,7 +330,7 @@ async fn add_digests_and_makers(
     let mut sums = vec![ChunkSum::default(); chunks.len()];
     let mut whole = 0_i64;
     let fence = lanes.least_of(plan.fence.unwrap_or(0))?;
-    let views_make_ids = plan.has(VIEWS_MAKE_IDS);
+    let views_make_ids = plan.details.views_make_ids;
     let makers = &mut report.makers;
 
     pairs(session, plan, &mut |old, new| {

@@ -86,7 +86,7 @@ impl Views {
                 None if is_refresh => {}
                 None => return Err(Error::Unknown { name }),
                 Some(running) if running.is_shown => {
-                    running.plan.check_json()?;
+                    running.plan.check_intact()?;
                     check_phase(&store::load(&mut session, &name).await?)?;
                     running.plan.method().refresh(&mut session, &mut running.plan).await?;
                 }

@@ -34,7 +34,6 @@ use crate::check::{Check, MISSING};
 use crate::engine::{and_refers, dialect};
 use crate::options::Options;
 use crate::plural;
-use crate::schema::keys::UNPLANNED_ROWS;
 use crate::schema::{KEY, Plan};
 use crate::session::{Address, Session};
 use crate::store::{self, Chunk, MigrationState};
@@ -143,7 +142,7 @@ pub(crate) async fn fill(
 
         if generates_ids(plan, number) {
             // Rows that were inserted while the key's trigger was missing are in no chunk.
-            if plan.has(UNPLANNED_ROWS) {
+            if plan.progress.has_unplanned_rows {
                 let steps = plan.method().complete_keys(plan, state.phase)?;
                 runner::carry_out(session, &steps, options).await?;
             }

@@ -3,9 +3,10 @@
 use serde::Deserialize;
 
 use super::dialect;
-use super::reader::Firing;
 use super::tokens::{Syntax, tokens_of};
-use crate::schema::Plan;
+use crate::check::ON_UPDATE;
+use crate::object::Object;
+use crate::schema::{Plan, Question};
 
 /// One of the app's triggers or rules that fires on updates of a table.
 #[derive(Deserialize)]
@@ -74,15 +75,14 @@ fn columns_that_must_change(syntax: Syntax, condition: &str) -> Option<Vec<Strin
 ///
 /// - `how` tells the user how to limit a trigger to certain columns, such as "UPDATE OF, or WHEN".
 /// - `also` names any other writes of the migration that fire the trigger. It may be empty.
-pub(super) fn findings(plan: &Plan, found: &[Fired], how: &str, also: &str) -> Vec<Firing> {
+pub(super) fn findings(plan: &Plan, found: &[Fired], how: &str, also: &str) -> Vec<Question> {
     let fired = found.iter().filter(|fired| fired.is_for(plan));
     let findings = fired.map(|fired| {
         let Fired { table, what, each_row, .. } = fired;
         let table = &plan.tables[*table].name;
         let each = if *each_row { "every row" } else { "every chunk" };
-        // Stored text: the subject of an `on-update` finding, including the engine's `what`. The
-        // gates look it up in the plan to see whether the trigger was accepted.
         let trigger = format!("{what} of {table}");
+        let object = Object::Trigger { name: what.clone(), table: table.clone() };
 
         let remark = fired.remark.as_ref().map(|remark| format!("; {remark}")).unwrap_or_default();
         if fired.condition.is_some() {
@@ -91,7 +91,7 @@ pub(super) fn findings(plan: &Plan, found: &[Fired], how: &str, also: &str) -> V
                  backfill fills{also}: if the clause is false when only new columns change, pass \
                  --accept on-update; otherwise limit the trigger with UPDATE OF{remark}"
             );
-            return Firing { trigger, what };
+            return Question::new(ON_UPDATE, object, what);
         }
 
         let what = format!(
@@ -99,7 +99,7 @@ pub(super) fn findings(plan: &Plan, found: &[Fired], how: &str, also: &str) -> V
              the update: limit it to the app's columns ({how}), or drop it until the backfill is \
              done{remark}"
         );
-        Firing { trigger, what }
+        Question::new(ON_UPDATE, object, what)
     });
     findings.collect()
 }

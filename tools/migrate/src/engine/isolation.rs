@@ -4,12 +4,17 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The code that may know the engines.
-const ENGINES: [&str; 5] =
-    ["engine/mariadb", "engine/mod.rs", "engine/postgres", "engine/sqlite", "session"];
+const ENGINES: [&str; 6] = [
+    "engine/mariadb",
+    "engine/mod.rs",
+    "engine/postgres",
+    "engine/sqlite",
+    "session",
+    "store/format",
+];
 
 /// The files that are compiled only for tests.
-const TESTS: [&str; 4] =
-    ["engine/isolation.rs", "schema/example.rs", "store/pinned.rs", "survey/comparison/tests"];
+const TESTS: [&str; 3] = ["engine/isolation.rs", "schema/example.rs", "survey/comparison/tests"];
 
 /// Text that names an engine, or is typical of one engine's SQL. In lower case.
 #[rustfmt::skip]

@@ -10,7 +10,6 @@
 
 use super::{Dialect, Step, dialect, mapping};
 use crate::check::LOOKUP;
-use crate::schema::keys::LACKS_VIEW_RIGHTS;
 use crate::schema::{Finding, Plan, suffixed};
 use crate::session::Session;
 
@@ -28,7 +27,7 @@ pub(crate) fn view_of(sql: &dyn Dialect, migration: &str) -> String {
 
 /// Whether the migration has the view.
 pub(crate) fn is_offered(plan: &Plan) -> bool {
-    !plan.widens() && !plan.has(LACKS_VIEW_RIGHTS)
+    !plan.widens() && !plan.details.lacks_view_rights
 }
 
 /// Returns a warning if an earlier migration with this name has left its view.

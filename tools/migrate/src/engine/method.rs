@@ -3,7 +3,7 @@
 
 use super::adopting::Adopting;
 use super::expected::Expected;
-use super::reader::{Answer, Dependents};
+use super::reader::{Answer, Dependents, Loss};
 use super::step::Step;
 use super::table_copies::TableCopies;
 use crate::schema::{Breakage, Carrier, Catalog, Column, Finding, Index, Plan, Repair};
@@ -58,6 +58,11 @@ pub(crate) trait Method: Sync {
 
     /// Lists the app's objects that depend on the old columns.
     fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents>;
+
+    /// Lists the app's objects that are lost with the old columns.
+    fn losses<'a>(&self, _session: &'a mut Session, _plan: &'a Plan) -> Answer<'a, Vec<Loss>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
 
     /// Lists the sequences that must be widened together with the key.
     fn counters<'a>(&self, _session: &'a mut Session, _plan: &'a Plan) -> Answer<'a, Vec<String>> {

@@ -4,7 +4,6 @@
 use super::conditions::{and_refers, keeps_value_condition};
 use super::{Dialect, Side, dialect};
 use crate::Phase;
-use crate::schema::keys::IS_MYSQL;
 use crate::schema::{Carrier, Plan, ROOT};
 
 /// The rows of one column of ids. In its conditions, the table has the alias `c`.
@@ -127,7 +126,7 @@ impl<'a> Mismatch<'a> {
             [given, given.other()].map(|side| self.sql.quote(side.column(self.plan.key())));
         let mut root = self.sql.table(self.plan, ROOT);
         // MySQL refuses a subquery that reads the updated table, unless it makes a copy first.
-        if self.carrier.table == ROOT && self.plan.has(IS_MYSQL) {
+        if self.carrier.table == ROOT && self.plan.mariadb.is_mysql {
             root = format!("(SELECT DISTINCT {key}, {other_key} FROM {root})");
         }
 

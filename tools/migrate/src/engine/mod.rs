@@ -53,24 +53,16 @@ use method::Method;
 pub(crate) use mismatch::Mismatch;
 pub(crate) use numbers::{Grant, KeyRange};
 pub(crate) use programs::column_counts;
-pub(crate) use reader::{OUTDATED, RECREATED, SAFEGUARD, UNREAD};
+pub(crate) use reader::{Fate, Loss, RECREATED, SAFEGUARD, UNREAD};
 pub(crate) use rehearsing::{Blocking, statements};
 pub(crate) use shape::{Twin, in_old_names, original_shape};
 pub(crate) use side::Side;
 pub use step::{Lock, Step, Work};
 pub(crate) use storage_classes::{ChangedValues, StorageClasses};
 
-// `store/pinned.rs` pins the stored names of each engine's keys.
-#[cfg(test)]
-#[cfg(all(feature = "postgres", feature = "mysql", feature = "sqlite"))]
-pub(crate) use {
-    mariadb::keys as mariadb_keys, postgres::keys as postgres_keys, sqlite::keys as sqlite_keys,
-};
-
-use reader::Firing;
 use table_copies::TableCopies;
 
-use crate::schema::{Plan, Repair};
+use crate::schema::{Plan, Question, Repair};
 use crate::session::{Engine, Session};
 use crate::{Error, Phase};
 
@@ -123,7 +115,7 @@ impl Plan {
     pub(crate) async fn triggers_fired_by_backfill(
         &self,
         session: &mut Session,
-    ) -> Result<Vec<Firing>, Error> {
+    ) -> Result<Vec<Question>, Error> {
         match self.table_copies() {
             Some(_) => Ok(Vec::new()),
             None => dialect(self.engine).fired(session, self).await,

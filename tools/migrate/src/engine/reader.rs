@@ -5,7 +5,8 @@ use serde::Deserialize;
 
 use super::Side;
 use crate::Error;
-use crate::schema::{Catalog, Column, Plan};
+use crate::object::Object;
+use crate::schema::{Catalog, Column, Plan, Question};
 use crate::session::Session;
 
 /// Marks an object among `Method::dependents` that must be replaced, because dropping it would
@@ -16,10 +17,6 @@ pub(crate) const SAFEGUARD: &str = "safeguard";
 /// never blocks a phase.
 pub(crate) const RECREATED: &str = "recreated";
 
-/// Marks an object among `Method::dependents` that will still hold old ids after the migration. The
-/// check `lost` reports it. Its description includes the way out.
-pub(crate) const OUTDATED: &str = "outdated";
-
 /// Marks a note among `Method::dependents` about a program whose text is hidden from the operator.
 /// It never blocks a phase.
 pub(crate) const UNREAD: &str = "unread";
@@ -27,6 +24,22 @@ pub(crate) const UNREAD: &str = "unread";
 /// The app's objects that depend on the old columns. Each item is a pair: the name of the migration
 /// check that reports the object, and a description of the object.
 pub(crate) type Dependents = Vec<(String, String)>;
+
+/// An object of the app that does not survive the last phase. The check `lost` reports it.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Loss {
+    pub(crate) object: Object,
+    pub(crate) fate: Fate,
+    pub(crate) what: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Fate {
+    /// It is dropped with the old columns. `Loss::what` only describes it.
+    Dropped,
+    /// It will still hold old ids. `Loss::what` is a whole message, with the way out.
+    Outdated,
+}
 
 /// The future result of a query.
 pub(crate) type Answer<'a, T> = BoxFuture<'a, Result<T, Error>>;
@@ -57,7 +70,7 @@ pub(crate) trait Reader {
     fn programs(&self) -> String;
 
     /// Lists the app's triggers that an update of the new columns would fire.
-    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>>;
+    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Question>>;
 
     /// Returns SQL that lists the app's objects that depend on the primary key constraints, which
     /// the migration replaces. `side` selects the constraints on the old or on the new columns.
@@ -66,7 +79,7 @@ pub(crate) trait Reader {
     }
 
     /// Returns SQL for a digest of the objects on a plan's columns, if the steps that drop originals
-    /// can check it under their locks: see [`SCHEMA_DIGEST`](crate::schema::keys::SCHEMA_DIGEST).
+    /// can check it under their locks.
     fn schema_digest(&self, _plan: &Plan) -> Option<String> {
         None
     }
@@ -122,12 +135,4 @@ pub(super) async fn dependents(session: &mut Session, query: &str) -> Result<Dep
     found.sort();
     found.dedup();
     Ok(found)
-}
-
-/// A trigger that the backfill would fire.
-pub(crate) struct Firing {
-    /// Its kind, its name and its table.
-    pub(crate) trigger: String,
-    /// The message for the operator.
-    pub(crate) what: String,
 }

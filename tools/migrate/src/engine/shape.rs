@@ -3,7 +3,6 @@
 
 use super::tokens::{Token, replaced, tokens_of};
 use super::{Dialect, dialect};
-use crate::schema::keys::SHAPE;
 use crate::schema::{Index, Plan};
 
 /// The definition of an index on the new columns.
@@ -46,7 +45,7 @@ impl Twin {
 
 /// Returns the shape of a planned index on its old columns. `None` for a plain list of columns.
 pub(crate) fn original_shape(plan: &Plan, index: &Index) -> Option<String> {
-    let shape = plan.text_of(SHAPE.of(index.table, &index.name))?;
+    let shape = plan.shape(index.table, &index.name)?;
 
     // The plan stores the shape on the new columns. `mirrored` exchanges the old and the new names,
     // so the same rewrite leads back.

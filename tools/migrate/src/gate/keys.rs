@@ -4,7 +4,6 @@
 
 use crate::check::{Check, DEPENDENTS, SEQUENCE};
 use crate::engine::{dialect, made_by_trigger};
-use crate::schema::keys::VIEW_SCHEMA;
 use crate::schema::{Kind, Plan, ROOT};
 use crate::session::Session;
 use crate::store::MigrationState;
@@ -26,7 +25,7 @@ pub(super) async fn sequence_numbers_as_new_ids(
     let key = plan.key();
     let new = sql.new_column(&plan.target, &key.new);
     let has_numbers = new.kind == Kind::Integer && key.column.kind == Kind::Integer;
-    if !plan.has(VIEW_SCHEMA) || !key.column.is_counted() || !has_numbers {
+    if plan.details.view_schema.is_none() || !key.column.is_counted() || !has_numbers {
         return Ok(None);
     }
 

@@ -4,7 +4,6 @@
 
 use crate::check::{Check, DEPENDENTS, LOCKED};
 use crate::options::Options;
-use crate::schema::keys::NEEDS_LOCK;
 use crate::schema::{Finding, Plan};
 use crate::session::Session;
 use crate::store::MigrationState;
@@ -72,7 +71,7 @@ fn record_locks(
     let checks = Vec::from_iter(findings.into_iter().map(check));
 
     if let Some(check) = checks.first() {
-        plan.set(NEEDS_LOCK.of(table), !super::verdict::blocks_gate(check, options));
+        plan.details.tables[table].needs_lock = !super::verdict::blocks_gate(check, options);
     }
     checks
 }

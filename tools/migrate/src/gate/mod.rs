@@ -30,7 +30,6 @@ use crate::check::{Check, DEPENDENTS, ON_UPDATE, ROWID, SCHEMA};
 use crate::engine::{Side, dialect};
 use crate::options::Options;
 use crate::schema::Plan;
-use crate::schema::keys::VIEW_SCHEMA;
 use crate::session::Session;
 use crate::store::{Activity, MigrationState};
 use crate::{Error, Phase};
@@ -189,10 +188,8 @@ pub(crate) async fn backfill_fires_no_trigger(
     plan: &Plan,
 ) -> Result<Check, Error> {
     let mut fired = plan.triggers_fired_by_backfill(session).await?;
-    // If the plan has a blocking finding about a trigger, the operator has accepted it at the
-    // start.
-    fired.retain(|firing| !plan.has_blocking_finding(ON_UPDATE, &firing.trigger));
-    let added: Vec<_> = fired.into_iter().map(|firing| firing.what).collect();
+    fired.retain(|question| !plan.is_answered(question));
+    let added: Vec<_> = fired.into_iter().map(|question| question.text).collect();
 
     let fine = "the backfill fires no trigger that was not accepted";
     Ok(Check::of_list(ON_UPDATE, &added, fine, |_| added.join("; ")))
@@ -231,7 +228,7 @@ async fn other_checks_for_rollback(
         checks.push(objects::key_dependents(session, &state.plan, Side::New).await?);
     }
 
-    if let Some(schema) = state.plan.text_of(VIEW_SCHEMA)
+    if let Some(schema) = state.plan.details.view_schema.as_deref()
         && state.way_back().is_some_and(|(_, to)| to < Phase::Verified)
     {
         let found = format!(

@@ -1,18 +1,14 @@
 //! The checks for objects and columns of the app that a phase would break.
-//!
-//! If the plan has a blocking finding about an object, the operator has accepted it at the start.
 
 use std::collections::BTreeMap;
 
 use crate::check::{COLUMNS, Check, DEPENDENTS, LOST, MISSING, READERS, UNLINKED};
-use crate::engine::{self, OUTDATED, SAFEGUARD, Side, UNREAD, dialect};
-use crate::schema::{self, Plan, reworded};
+use crate::engine::{self, Fate, SAFEGUARD, Side, UNREAD, dialect};
+use crate::object::Object;
+use crate::schema::{self, Plan};
 use crate::session::Session;
 use crate::survey::{self, Reach};
-use crate::{Error, plural};
-
-// Parsed text: part of the `lost` finding that releases before 0.3.0 stored for a unique index.
-const NO_LONGER_UNIQUE: &str = "would no longer be kept unique";
+use crate::{Error, plural, store};
 
 /// Looks for objects that depend on the old columns. Returns one check for each of three kinds:
 ///
@@ -21,16 +17,23 @@ const NO_LONGER_UNIQUE: &str = "would no longer be kept unique";
 /// - views, triggers and routines that would break.
 pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec<Check>, Error> {
     let mut checks = Vec::new();
-    let found = plan.method().dependents(session, plan).await?;
+    let mut found = plan.method().dependents(session, plan).await?;
+
+    let mut outdated = Vec::new();
+    for loss in plan.method().losses(session, plan).await? {
+        match loss.fate {
+            _ if plan.has_accepted(LOST, &loss.object) => {}
+            Fate::Dropped => found.push((LOST.into(), loss.what)),
+            Fate::Outdated => outdated.push(Check::new(LOST, false, loss.what)),
+        }
+    }
 
     for (name, all_clear, advice) in [
         (DEPENDENTS, "no object has to be dropped", "change or drop it"),
         (LOST, &accepted_losses(plan), "recreate it on the new ids by hand, or accept the loss"),
         (READERS, plan.goal().no_readers, plan.goal().reader_advice),
     ] {
-        let objects = found
-            .iter()
-            .filter(|(kind, what)| kind == name && !plan.has_blocking_finding(name, what));
+        let objects = found.iter().filter(|(kind, _)| kind == name);
         let names: Vec<_> = objects.map(|(_, what)| what.clone()).collect();
         let fault = |names| format!("old ids are used by {names}: {advice}");
         checks.push(Check::of_list(name, &names, all_clear, fault));
@@ -41,10 +44,7 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
     checks.extend(unread.map(|(_, what)| Check::new(READERS, true, what)));
     let safeguards = found.iter().filter(|(kind, _)| kind == SAFEGUARD);
     checks.extend(safeguards.map(|(_, what)| Check::new(DEPENDENTS, false, what)));
-    let outdated = found
-        .iter()
-        .filter(|(kind, what)| kind == OUTDATED && !plan.has_blocking_finding(LOST, what));
-    checks.extend(outdated.map(|(_, what)| Check::new(LOST, false, reworded(what))));
+    checks.extend(outdated);
 
     let catalog = dialect(plan.engine).catalog(session).await?;
     let unreplaced = survey::unreplaced_indexes(session, &catalog, plan).await?;
@@ -60,8 +60,8 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
 /// accepted with the plan: the objects that will be dropped with the old columns.
 fn accepted_losses(plan: &Plan) -> String {
     let lost = plan.findings.iter().filter(|finding| finding.name == LOST);
-    // A unique index has a check of its own, even if an earlier release had it accepted at the start.
-    let lost = lost.filter(|finding| !finding.what.contains(NO_LONGER_UNIQUE));
+    // A unique index has a check of its own, even if its loss was accepted at the start.
+    let lost = lost.filter(|finding| !store::is_about_unique_index(finding));
     let lost: Vec<_> = lost.map(ToString::to_string).collect();
     match lost.is_empty() {
         true => "no constraint or index is lost with the old ids".into(),
@@ -145,7 +145,7 @@ pub(super) async fn no_unlinked_references(
     let mut closing = BTreeMap::<_, Vec<_>>::new();
     let mut accepted = Vec::new();
     for suspect in survey::suspects(session, &catalog, plan, Reach::AllRows).await? {
-        if plan.has_blocking_finding(UNLINKED, &suspect.name) {
+        if plan.has_accepted(UNLINKED, &Object::Column(suspect.name.clone())) {
             accepted.push(suspect.name);
         } else {
             let description = format!("{} {}", suspect.name, suspect.why);

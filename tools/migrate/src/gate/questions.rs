@@ -1,12 +1,10 @@
 //! The checks that ask for a fact that only the operator knows.
 //!
-//! A new plan asks them as findings. The gates ask what has come up since, and what the plan of an
-//! earlier release has not asked. They ask only between phases, and only on the way forward.
+//! A new plan asks them as findings. The gates ask what has come up since, and what the plan
+//! has not asked. They ask only between phases, and only on the way forward.
 
-use crate::check::{
-    COLUMN_ORDER, Check, DEFERRED_KEY, ORM, REUSE, ROWID, Rule, SHARED_IDS, SUBSCRIBERS, ZONE,
-};
-use crate::schema::Plan;
+use crate::check::{Check, SUBSCRIBERS, ZONE};
+use crate::schema::{Plan, Question};
 use crate::session::Session;
 use crate::store::MigrationState;
 use crate::survey::{column_order, frameworks, reuse, shared_ids, zone};
@@ -25,34 +23,26 @@ pub(super) async fn unanswered(
 
     let plan = &state.plan;
     let catalog = session.sql().catalog(session).await?;
-    let mut questions = Vec::new();
-    questions.extend(frameworks::questions(&catalog, plan).into_iter().map(|what| (ORM, what)));
-    if !zone::is_settled(session, state).await? {
-        questions.extend(zone::question(session, plan).await?.map(|what| (ZONE, what)));
-    }
+    let mut questions = frameworks::questions(&catalog, plan);
     match to {
         Phase::Expanded => {
-            questions.extend(reuse::question(session, plan).await?.map(|what| (REUSE, what)));
-
-            let shared = shared_ids::question(session, &catalog, plan).await?;
-            questions.extend(shared.map(|what| (SHARED_IDS, what)));
+            questions.extend(reuse::question(session, plan).await?);
+            questions.extend(shared_ids::question(session, &catalog, plan).await?);
         }
         // The views, which can follow `verified`, already show the final order.
         Phase::Verified | Phase::Contracted => {
-            let order = column_order::question(&catalog, plan);
-            questions.extend(order.map(|what| (COLUMN_ORDER, what)));
+            questions.extend(column_order::question(&catalog, plan));
         }
-        Phase::Swapped => {
-            questions.extend(plan.rowid_question().map(|what| (ROWID, what)));
-            questions.extend(plan.reference_rowid_question().map(|what| (ROWID, what)));
-            questions.extend(plan.deferred_key_question().map(|what| (DEFERRED_KEY, what)));
-        }
+        Phase::Swapped => questions.extend(plan.swap_questions()),
         _ => {}
     }
+    questions.retain(|question| !plan.is_answered(question));
 
-    questions.retain(|(name, what)| !plan.is_answered(name, what));
-    let mut checks =
-        Vec::from_iter(questions.into_iter().map(|(name, what)| Check::new(name, false, what)));
+    let mut checks = Vec::from_iter(questions.into_iter().map(Question::into_check));
+    if !zone::is_settled(session, state).await? {
+        checks
+            .extend(zone::question(session, plan).await?.map(|what| Check::new(ZONE, false, what)));
+    }
     if to == Phase::Contracted {
         checks.extend(subscribers(plan, state.phase));
     }
@@ -69,8 +59,8 @@ pub(crate) fn subscribers(plan: &Plan, phase: Phase) -> Option<Check> {
 /// Records the questions that the operator has accepted. `checks` are those of an open gate.
 pub(crate) fn record_answers(plan: &mut Plan, checks: &[Check]) {
     for check in checks {
-        if !check.open && Rule::AskedOnce.applies_to(check.name) {
-            plan.record_answer(check.name, &check.found);
+        if let Some(object) = &check.object {
+            plan.accept(check.name, object.clone());
         }
     }
 }

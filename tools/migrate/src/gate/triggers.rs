@@ -9,7 +9,6 @@ use crate::check::{Check, DEPENDENTS, SCHEMA, TRIGGERS};
 use crate::engine::expected::Expected;
 use crate::options::Options;
 use crate::schema::Plan;
-use crate::schema::keys::EXCHANGING;
 use crate::session::Session;
 use crate::store::MigrationState;
 use crate::{Error, survey};
@@ -44,7 +43,7 @@ pub(crate) async fn after_exchange(
     plan: &Plan,
 ) -> Result<Option<Check>, Error> {
     let Some(copies) = plan.table_copies() else { return Ok(None) };
-    if !plan.has(EXCHANGING) {
+    if !plan.progress.is_exchanging {
         return Ok(None);
     }
     if session.number(&copies.is_exchanged(plan), &[]).await? == 0 {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use crate::Error;
 use crate::check::{Check, Rule};
 use crate::options::Options;
-use crate::schema::{Finding, Risk, reworded};
+use crate::schema::{Finding, Risk};
 
 /// A check or a finding that keeps a gate closed.
 struct Failure<'a> {
@@ -95,10 +95,8 @@ fn blocking_failures<'a>(checks: &'a [Check], options: &Options) -> Vec<Failure<
 }
 
 fn refuse_if_any(into: &'static str, closed: &[Failure<'_>], advice: &str) -> Result<(), Error> {
-    let reasons: Vec<_> = closed
-        .iter()
-        .map(|Failure { name, found }| format!("{} ({name})", reworded(found)))
-        .collect();
+    let reasons: Vec<_> =
+        closed.iter().map(|Failure { name, found }| format!("{found} ({name})")).collect();
     match reasons.is_empty() {
         true => Ok(()),
         false => Err(Error::Gate { into, reasons: reasons.join("; ") + advice }),

@@ -4,7 +4,6 @@
 
 use crate::check::{Check, DEPENDENTS, VIEWS};
 use crate::engine::viewing::{Comparison, Contents, Hazard, Running, Scope};
-use crate::schema::keys::VIEW_SCHEMA;
 use crate::session::Session;
 use crate::store::{self, MigrationState};
 use crate::{Error, Phase};
@@ -31,8 +30,9 @@ pub(crate) async fn checks(
     state: &MigrationState,
 ) -> Result<Vec<Check>, Error> {
     // No refresh is possible during the last phase, so nothing may keep that phase from ending.
-    let is_asked =
-        state.plan.has(VIEW_SCHEMA) && state.phase >= Phase::Verified && !state.is_contracting();
+    let is_asked = state.plan.details.view_schema.is_some()
+        && state.phase >= Phase::Verified
+        && !state.is_contracting();
     if !is_asked {
         return Ok(Vec::new());
     }

@@ -10,9 +10,7 @@ use super::restoration::flag_unplanned_rows;
 use super::{Differences, Migration};
 use crate::engine::Step;
 use crate::engine::adopting::Adopting;
-use crate::schema::{
-    ADOPTING, Catalog, Extent, Finding, Index, KEY, Plan, REPAIRS, Repair, Repairs,
-};
+use crate::schema::{Catalog, Extent, Finding, Index, KEY, Plan, Repair, Repairs};
 use crate::session::Session;
 use crate::store::{self, MigrationState};
 use crate::survey::{self, Difference, Links, Remedy, sharing};
@@ -55,7 +53,7 @@ impl Migration {
     /// - Another operator is at work, or the database refuses.
     pub async fn adopt(&mut self, links: &Links) -> Result<(Vec<String>, Vec<Finding>), Error> {
         self.lock_and_reload().await?;
-        self.state.plan.check_json()?;
+        self.state.plan.check_intact()?;
         let adopted = self.adopt_all(links).await;
 
         // If a privilege is missing, name the role that has it. If that query fails too, the first
@@ -202,8 +200,8 @@ impl Migration {
 
         let mut plan = self.state.plan.clone();
         flag_unplanned_rows(&mut plan, self.state.phase, &self.state.plan.repairs());
-        plan.remove(ADOPTING);
-        plan.remove(REPAIRS);
+        plan.progress.adoption = None;
+        plan.progress.repairs = None;
         self.options.crash_point("before the state")?;
         // The audit trail has room for 200 characters of an event.
         let event: String = format!("adopted {}", names.join(", ")).chars().take(200).collect();
@@ -223,7 +221,7 @@ impl Migration {
 
         runner::carry_out(&mut self.session, &plan.steps_of(&repairs.early), &self.options).await?;
         let left = Repairs { early: Vec::new(), ..repairs };
-        plan.set_json(REPAIRS, &left)?;
+        plan.progress.repairs = Some(left);
         self.store_under_way(None, &plan, "adopting: removed what is outdated").await
     }
 

@@ -5,7 +5,7 @@ use idgen_support::escape::escaped;
 
 use super::Migration;
 use crate::check::{Check, UNLINKED};
-use crate::schema::{Plan, ROLE, Role};
+use crate::schema::{Plan, Role};
 use crate::survey::{self, Reach, roles, zone};
 use crate::{Error, gate};
 
@@ -90,7 +90,7 @@ impl Migration {
         let catalog = self.session.sql().catalog(&mut self.session).await?;
         let plan = &mut self.state.plan;
         for suspect in survey::suspects(&mut self.session, &catalog, plan, Reach::AllRows).await? {
-            plan.set_json(ROLE.of(&suspect.full_name), &Role::OldIds)?;
+            plan.declarations.roles[&suspect.full_name] = Some(Role::OldIds);
         }
         Ok(())
     }

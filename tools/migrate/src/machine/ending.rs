@@ -96,6 +96,7 @@ impl Migration {
                 plan.name
             )));
         }
+        plan.check_intact()?;
         Ok(dialect(plan.engine).rename(plan))
     }
 

@@ -7,7 +7,6 @@ use super::{Migration, refresh};
 use crate::check::SCHEMA;
 use crate::engine::Step;
 use crate::evidence::Evidence;
-use crate::schema::keys::{EXCHANGING, SCHEMA_DIGEST};
 use crate::schema::{Edit, Plan};
 use crate::survey::{self, Remedy};
 use crate::{Error, Phase, Work, gate, runner};
@@ -120,7 +119,7 @@ impl Migration {
         self.sync_plan_with_locks(evidence).await?;
 
         let mut plan = self.state.plan.clone();
-        plan.set_text(SCHEMA_DIGEST, digest);
+        plan.derived.schema_digest = digest;
         Ok(plan)
     }
 
@@ -160,13 +159,13 @@ impl Migration {
                 // An earlier step has exchanged the tables, and the check is due.
                 gate::enforce(evidence.to.name(), std::slice::from_ref(&check), &self.options)?;
                 evidence.add(check);
-                plan.set(EXCHANGING, false);
+                plan.progress.is_exchanging = false;
                 self.store_under_way(Some(evidence.to), &plan, "exchanged the tables").await?;
             } else if let Some(copies) = plan.table_copies()
                 && self.session.number(&copies.is_exchanged(&plan), &[]).await? == 0
             {
                 // The tables are not exchanged yet, so this step may be the one that does it.
-                plan.set(EXCHANGING, true);
+                plan.progress.is_exchanging = true;
                 self.store_under_way(Some(evidence.to), &plan, "exchanging the tables").await?;
             }
 

@@ -20,7 +20,6 @@ use crate::check::{Check, REFERENCES};
 use crate::evidence::Evidence;
 use crate::gate;
 use crate::options::Options;
-use crate::schema::keys::{TRIGGER_DIGEST, UNPLANNED_ROWS};
 use crate::schema::{KEY, Plan, check_name};
 use crate::session::{Address, Session, without_password};
 use crate::status::{self, Status};
@@ -146,7 +145,7 @@ impl Migration {
     /// error. Completed work is not undone, and the next call continues after it.
     pub async fn advance(&mut self) -> Result<Evidence, Error> {
         self.lock_and_reload().await?;
-        self.state.plan.check_json()?;
+        self.state.plan.check_intact()?;
         let to = self.next()?;
         let from = self.state.phase;
         if self.state.is_contracting() {
@@ -187,7 +186,7 @@ impl Migration {
         // ran. So compare the schema again, and rebuild the entering steps from the result.
         if matches!(to, Phase::Swapped | Phase::Contracted) {
             let mut plan = self.plan_to_drop_originals(&mut evidence).await?;
-            plan.set_text(TRIGGER_DIGEST, trigger_digest);
+            plan.derived.trigger_digest = trigger_digest;
             [_, entering] = plan.steps_into(to)?;
         }
 
@@ -216,6 +215,7 @@ impl Migration {
     pub async fn roll_back(&mut self) -> Result<Evidence, Error> {
         self.lock_and_reload().await?;
         let (from, to) = self.way_back()?;
+        self.state.plan.check_intact_for_rollback(from)?;
         let checks = self.run_gate(from, to).await?;
         gate::enforce(to.name(), &checks, &self.options)?;
         if from == Phase::Expanded {
@@ -242,7 +242,7 @@ impl Migration {
             // The new columns are gone, so a later backfill must start from scratch.
             store::forget_chunks(&mut self.session, &self.state.plan.name).await?;
             self.state.plan.fence = None;
-            self.state.plan.set(UNPLANNED_ROWS, false);
+            self.state.plan.progress.has_unplanned_rows = false;
         }
         self.store_phase(&evidence).await?;
         Ok(evidence)
@@ -288,6 +288,7 @@ impl Migration {
     /// If there is no next phase, another operator is at work, or the database refuses.
     pub async fn check(&mut self) -> Result<Vec<Check>, Error> {
         self.lock_and_reload().await?;
+        self.state.plan.check_intact()?;
         let from = self.state.phase;
         let to = self.next()?;
         let Self { session, state, options, .. } = self;
@@ -318,6 +319,7 @@ impl Migration {
     /// # Errors
     /// If the new columns do not exist, or the database refuses.
     pub async fn verify(&mut self) -> Result<Report, Error> {
+        self.state.plan.check_intact()?;
         if !self.state.plan.has_phase(Phase::Verified) {
             let what = "a widening generates no ids to verify; `check` compares the columns";
             return Err(Error::Schema(what.into()));
@@ -365,7 +367,7 @@ impl Migration {
                         .await?;
                 evidence.checks.extend(checks);
                 gate::enforce(to.name(), &evidence.checks, &self.options)?;
-                self.state.plan.set(UNPLANNED_ROWS, false);
+                self.state.plan.progress.has_unplanned_rows = false;
             }
             _ => {}
         }

@@ -9,8 +9,7 @@
 use super::{Differences, Migration};
 use crate::check::{Check, REFERENCES};
 use crate::engine::{Mismatch, Step, Work};
-use crate::schema::keys::UNPLANNED_ROWS;
-use crate::schema::{ADOPTING, Carrier, Catalog, Edit, KEY, Plan, REPAIRS, Repairs};
+use crate::schema::{Carrier, Catalog, Edit, KEY, Plan, Repairs};
 use crate::store;
 use crate::survey::{Links, Remedy, has_backfilled_ids};
 use crate::{Error, Phase, backfill, gate, plural, runner};
@@ -133,8 +132,8 @@ impl Migration {
 
     /// Stores the repairs of a widening. No advance is allowed until they are done.
     async fn begin_restoring(&mut self, mut plan: Plan, repairs: &Repairs) -> Result<(), Error> {
-        plan.set_json(ADOPTING, &plan.extent())?;
-        plan.set_json(REPAIRS, repairs)?;
+        plan.progress.adoption = Some(plan.extent());
+        plan.progress.repairs = Some(repairs.clone());
         self.store_under_way(None, &plan, "adopting").await
     }
 
@@ -183,8 +182,8 @@ impl Migration {
             self.repair_wide_columns().await?;
         }
 
-        plan.remove(ADOPTING);
-        plan.remove(REPAIRS);
+        plan.progress.adoption = None;
+        plan.progress.repairs = None;
         self.options.crash_point("before the state")?;
         self.store_under_way(None, &plan, backfill::RENEWED).await
     }
@@ -355,7 +354,7 @@ impl Migration {
 /// backfill has not reserved ids for such rows.
 pub(super) fn flag_unplanned_rows(plan: &mut Plan, phase: Phase, repairs: &Repairs) {
     if phase == Phase::Backfilling && repairs.unwatched.contains(&KEY) {
-        plan.set(UNPLANNED_ROWS, true);
+        plan.progress.has_unplanned_rows = true;
     }
 }
 

@@ -8,6 +8,7 @@ use crate::check::{Check, UNLINKED};
 use crate::engine::text_repair::Direction;
 use crate::engine::{lookup, mapping};
 use crate::options::Options;
+use crate::schema::Part;
 use crate::schema::{Plan, Role};
 use crate::session::Session;
 use crate::store::{Forgotten, Note};
@@ -104,6 +105,7 @@ impl Migration {
         occasion: Occasion,
     ) -> Result<Vec<String>, Error> {
         let Some(pairs) = self.mapping().await? else { return Ok(Vec::new()) };
+        self.state.plan.check_part(Part::Roles)?;
         let catalog = self.session.sql().catalog(&mut self.session).await?;
         let plan = &self.state.plan;
 

@@ -4,7 +4,6 @@ use idgen_core::UnixTime;
 
 use super::Migration;
 use crate::engine::Step;
-use crate::schema::keys::USED_UNTIL;
 use crate::schema::{Order, Plan};
 use crate::{Error, Phase, course, millis};
 
@@ -14,6 +13,7 @@ impl Migration {
     /// # Errors
     /// If there is no next phase.
     pub fn steps_on(&self) -> Result<(Phase, Vec<Step>), Error> {
+        self.state.plan.check_intact()?;
         let to = self.next()?;
         Ok((to, self.plan_with_fence(to)?.steps_into(to)?.concat()))
     }
@@ -39,6 +39,7 @@ impl Migration {
     /// If the migration cannot go back.
     pub fn steps_back(&self) -> Result<(Phase, Vec<Step>), Error> {
         let (from, to) = self.way_back()?;
+        self.state.plan.check_intact_for_rollback(from)?;
         Ok((to, self.state.plan.steps_out_of(from)?))
     }
 
@@ -72,7 +73,7 @@ impl Migration {
         }
 
         let now = self.options.clock.wall();
-        let used_until = plan.json_of(USED_UNTIL).map_or(now, UnixTime::from_millis);
+        let used_until = plan.progress.used_until.map_or(now, UnixTime::from_millis);
         plan.fence = Some(plan.fence_at(now.max(used_until))?);
 
         // The backfill clamps each row's creation time to the range `believed`. Move the end of

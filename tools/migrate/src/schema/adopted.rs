@@ -7,11 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::property::{Json, Key, Whole};
 use super::{Carrier, Index, Plan, Reference};
-
-/// An adoption is unfinished. The value is the plan's extent before it.
-pub(crate) const ADOPTING: Key<Whole, Json<Extent>> = Key::stored("adopting");
 
 /// The lengths of a plan's lists before an adoption appends to them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,7 +45,7 @@ impl Plan {
 
     /// If an adoption is unfinished, returns the extent of the plan before it.
     pub(crate) fn unfinished_adoption(&self) -> Option<Extent> {
-        self.json_of(ADOPTING)
+        self.progress.adoption
     }
 
     /// The columns of ids that the plan has gained since it had the extent `before`.
@@ -91,17 +87,5 @@ impl Plan {
         backlog.references.retain(|key| !references.contains(key));
         backlog.references.extend_from_slice(references);
         backlog
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::schema::property::assert_json_is_stable;
-
-    #[test]
-    fn reference_json_keeps_its_fields() {
-        let text = r#"{"tables":1,"carriers":2,"indexes":3,"references":4}"#;
-        assert_json_is_stable(ADOPTING, text);
     }
 }

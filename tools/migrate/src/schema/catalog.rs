@@ -21,6 +21,7 @@ pub(crate) struct Catalog {
     pub(crate) settings: BTreeMap<(TableId, String), Settings>,
     pub(crate) definitions: Vec<FoundDefinition>,
     pub(crate) unsupported: Vec<UnsupportedFeature>,
+    pub(crate) lossy_indexes: Vec<LossyIndex>,
     /// Each partition, with the partitioned table at the top of its tree.
     pub(crate) partitions: BTreeMap<TableId, TableId>,
     /// The columns by which such a table is partitioned, at any level.
@@ -38,6 +39,16 @@ pub(crate) struct UnsupportedFeature {
     pub(crate) columns: Vec<String>,
     /// The name by which the operator can accept this finding.
     pub(crate) name: &'static str,
+    pub(crate) what: String,
+}
+
+/// An index whose twin would lack one of its features, such as a sort order.
+#[derive(Clone, Debug)]
+pub(crate) struct LossyIndex {
+    pub(crate) table: TableId,
+    pub(crate) name: String,
+    pub(crate) columns: Vec<String>,
+    /// The message for the operator.
     pub(crate) what: String,
 }
 

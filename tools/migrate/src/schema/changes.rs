@@ -2,7 +2,6 @@
 //! are missing, and for foreign keys that the migration cannot move.
 
 use super::fingerprint::{column_fact, full_name, index_fact, reference_fact};
-use super::keys::OLD_IDS_DROPPED;
 use super::{Catalog, Fingerprint, FoundIndex, FoundReference, Plan, Reference, Table};
 use crate::Phase;
 use crate::check::OUTSIDE;
@@ -15,7 +14,7 @@ impl Plan {
                 catalog.tables[*id].is_same(&self.tables[table])
                     && self.carriers_of(table).any(|carrier| carrier.column.name == column.name)
             });
-            self.set(OLD_IDS_DROPPED.of(table), !has_old_ids);
+            self.details.tables[table].has_lost_old_ids = !has_old_ids;
         }
     }
 
@@ -27,7 +26,7 @@ impl Plan {
     }
 
     pub(crate) fn has_old_ids(&self, table: usize) -> bool {
-        !self.has(OLD_IDS_DROPPED.of(table))
+        !self.details.tables[table].has_lost_old_ids
     }
 
     pub(crate) fn tables_with_old_ids(&self) -> impl DoubleEndedIterator<Item = usize> {

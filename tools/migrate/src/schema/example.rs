@@ -1,6 +1,6 @@
 //! A plan for tests.
 
-use super::{Carrier, Column, Fingerprint, Index, Kind, Order, Plan, Reference, Table};
+use super::{Carrier, Column, Index, Kind, Plan, Reference, Table};
 use crate::session::Engine;
 use crate::target::Target;
 
@@ -15,11 +15,6 @@ pub(crate) fn example() -> Plan {
     };
     let carrier = |table, name| Carrier { table, column: column(name), new: format!("{name}_new") };
     Plan {
-        name: "customers".into(),
-        engine: Engine::Postgres,
-        target: Target::uuid(),
-        suffix: "_new".into(),
-        order: Order::Key { millis: 0 },
         tables: vec![table("customers"), table("orders")],
         carriers: vec![carrier(0, "id"), carrier(1, "customer_id")],
         indexes: vec![Index {
@@ -39,10 +34,7 @@ pub(crate) fn example() -> Plan {
             clauses: String::new(),
             cleared: Vec::new(),
         }],
-        findings: Vec::new(),
         fence: Some(7),
-        keep_key: false,
-        definitions: Vec::new(),
-        fingerprint: Fingerprint::default(),
+        ..Plan::new("customers".into(), Engine::Postgres, Target::uuid(), "_new".into())
     }
 }

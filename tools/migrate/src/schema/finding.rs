@@ -1,9 +1,5 @@
 //! What the operator should know before a migration begins.
 //!
-//! Stored text: a plan stores the name and the text of every finding, wherever it is built. The
-//! `schema` check and `adopt` compare them with fresh findings, so a reworded finding can close a
-//! gate of a running migration. Reword a finding only when printing it.
-//!
 //! Parsed text: the CLI's `migrate/overview.rs` splits a finding into its fact and its advice at
 //! the first ": ", and the facts of an `unlinked` finding at "; ".
 
@@ -15,18 +11,6 @@ use crate::check::{
     CASCADES, COLUMN_ORDER, CONVERSION, DEFERRED_KEY, LATE, LOCKED, LOOKUP, LOST, ON_UPDATE, ORM,
     OUTLYING, OUTSIDE, REUSE, ROWID, Rule, SHARED_IDS, TIMES, TYPES, UNLINKED,
 };
-
-/// Stored advice, and what is printed in its place.
-const REWORDED: [(&str, &str); 1] = [(
-    "so after `idgen migrate rename`, run: INSERT",
-    "so after that phase create it again on the new column names, unless `idgen migrate rename` \
-     restores the old ones, and then run: INSERT",
-)];
-
-/// Returns the stored text of a finding as it is printed.
-pub(crate) fn reworded(what: &str) -> String {
-    REWORDED.iter().fold(what.into(), |text, (stored, printed)| text.replace(stored, printed))
-}
 
 /// A problem or a notable fact that was found while planning a migration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,10 +73,10 @@ impl Finding {
     }
 }
 
-/// Writes [`what`](Finding::what), with the advice of this release where that has changed.
+/// Writes [`what`](Finding::what).
 impl fmt::Display for Finding {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&reworded(&self.what))
+        formatter.write_str(&self.what)
     }
 }
 

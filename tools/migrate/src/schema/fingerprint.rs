@@ -11,17 +11,12 @@ use serde::{Deserialize, Serialize};
 
 use super::{Catalog, Column, FoundReference, Reference, Table, TableId};
 
-/// In a fingerprint, a key with this prefix holds an engine-specific property, and all other keys
-/// hold schema definitions. [`Fingerprint::until`] compares only the definitions.
-const PROPERTY: &str = "property ";
-
 /// A snapshot of the schema of a plan's tables.
 ///
-/// It holds the definition of each column, index and foreign key. It also holds the engine-specific
-/// properties of the database that the migration's steps depend on.
+/// It holds the definition of each column, index and foreign key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Fingerprint(BTreeMap<String, String>);
+pub struct Fingerprint(pub(crate) BTreeMap<String, String>);
 
 impl Fingerprint {
     /// Takes the fingerprint of `tables` from the catalog. Tables are matched by name, because a
@@ -44,8 +39,8 @@ impl Fingerprint {
         }
 
         // Include a foreign key if either end is a planned table, unless the other end is a
-        // partitioned table outside the plan. The first release did not record those, so they would
-        // look newly added.
+        // partitioned table outside the plan. Stored fingerprints lack those, so they would look
+        // newly added.
         let counts =
             |own, other| planned(own) && (planned(other) || !catalog.is_partitioned(other));
         let is_included =
@@ -62,9 +57,9 @@ impl Fingerprint {
     /// What was added, removed or changed between this fingerprint and a later one.
     #[must_use]
     pub fn until(&self, later: &Self) -> Vec<String> {
-        let gone = self.facts().map(|(fact, _)| fact).filter(|fact| !later.0.contains_key(*fact));
+        let gone = self.0.keys().filter(|fact| !later.0.contains_key(*fact));
         let mut changes: Vec<_> = gone.map(|fact| format!("{fact} was removed")).collect();
-        for (fact, now) in later.facts() {
+        for (fact, now) in &later.0 {
             match self.0.get(fact) {
                 None => changes.push(format!("{fact} was added")),
                 Some(before) if before != now => {
@@ -78,27 +73,7 @@ impl Fingerprint {
 
     /// Returns the definitions, each rewritten by `rewrite`.
     pub(super) fn rewritten(&self, rewrite: impl Fn(&str) -> String) -> Self {
-        Self(self.facts().map(|(fact, definition)| (fact.clone(), rewrite(definition))).collect())
-    }
-
-    fn facts(&self) -> impl Iterator<Item = (&String, &String)> {
-        self.0.iter().filter(|(name, _)| !name.starts_with(PROPERTY))
-    }
-
-    pub(super) fn property_names(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().filter_map(|name| name.strip_prefix(PROPERTY))
-    }
-
-    pub(super) fn property(&self, name: &str) -> Option<&str> {
-        self.0.get(&format!("{PROPERTY}{name}")).map(String::as_str)
-    }
-
-    pub(super) fn set_property(&mut self, name: &str, text: Option<String>) {
-        let name = format!("{PROPERTY}{name}");
-        match text {
-            Some(text) => self.0.insert(name, text),
-            None => self.0.remove(&name),
-        };
+        Self(self.0.iter().map(|(fact, definition)| (fact.clone(), rewrite(definition))).collect())
     }
 
     /// The definition of the object that `fact` names.

@@ -43,6 +43,8 @@
 //!
 //! - A *finding* is a message in the plan: `Finding::care` warns, and `Finding::stop` blocks the
 //!   migration.
+//! - A `Question` is a blocking finding or a failed check about one `Object`. The operator accepts it
+//!   only once.
 //! - A *dependent* is an object of the app that uses an old column, paired with the check that
 //!   reports it.
 //! - A *breakage* warns of a kind of statement that stops working from some phase on.
@@ -53,7 +55,9 @@ mod adopted;
 mod breakage;
 mod catalog;
 mod changes;
+mod damage;
 mod declared;
+mod details;
 #[cfg(test)]
 mod example;
 mod finding;
@@ -61,32 +65,33 @@ mod fingerprint;
 mod found;
 mod goal;
 mod inherited;
-mod json;
-pub(crate) mod keys;
+pub(crate) mod mariadb;
 mod name;
 mod numbering;
 mod per_table;
 mod plan;
-pub(crate) mod plan_properties;
-pub(crate) mod property;
+pub(crate) mod postgres;
+mod question;
 mod revision;
 mod role;
 mod rowid;
 mod setting;
 mod source;
-mod subjects;
+mod sparse;
+pub(crate) mod sqlite;
 mod swap_questions;
 mod table;
 mod twins;
 
-pub(crate) use adopted::{ADOPTING, Backlog, Extent};
+pub(crate) use adopted::{Backlog, Extent};
 pub use breakage::Breakage;
-pub(crate) use catalog::{Catalog, UnsupportedFeature};
+pub(crate) use catalog::{Catalog, LossyIndex, UnsupportedFeature};
 pub(crate) use changes::{changes, gone, gone_foreign_keys, outside, outside_partitioned};
-pub(crate) use declared::{DECLARED, Declared};
+pub(crate) use damage::{Damage, Part, Unread};
+pub(crate) use declared::Declared;
+pub(crate) use details::{Declarations, Derived, Details, NarrowSequence, Progress, TableDetails};
 #[cfg(test)]
 pub(crate) use example::example;
-pub(crate) use finding::reworded;
 pub use finding::{Finding, Risk};
 pub use fingerprint::Fingerprint;
 pub(crate) use fingerprint::{column_fact, full_name, index_fact, reference_fact};
@@ -94,9 +99,10 @@ pub(crate) use found::{FoundDefinition, FoundIndex, FoundReference, FoundTables,
 pub(crate) use name::{check_name, words_of};
 pub(crate) use plan::{KEPT, KEY, LONGEST_SUFFIX, ROOT, suffixed};
 pub use plan::{Order, Plan};
-pub(crate) use revision::{Edit, PlannedIndex, REPAIRS, Repair, Repairs};
-pub(crate) use role::ROLE;
+pub(crate) use question::Question;
+pub(crate) use revision::{Edit, PlannedIndex, Repair, Repairs};
 pub use role::Role;
 pub(crate) use setting::{Setting, Settings};
 pub use source::{CountedKey, Counter};
+pub(crate) use sparse::ByName;
 pub use table::{Carrier, Column, Definition, Index, Kind, Made, Reference, Table};

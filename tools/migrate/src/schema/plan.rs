@@ -9,8 +9,13 @@ use idgen_core::UnixTime;
 use serde::{Deserialize, Serialize};
 
 use super::goal::{Goal, NEW_IDS, WIDER_KEY};
-use super::keys::{KEPT_NAME, NOT_VALID, PARTITIONED, SHAPE, TWIN_NAME};
-use super::{Carrier, Column, Definition, Finding, Fingerprint, Index, Reference, Table};
+use super::mariadb::MariaDbDetails;
+use super::postgres::PostgresDetails;
+use super::sqlite::SqliteDetails;
+use super::{
+    Carrier, Column, Declarations, Definition, Derived, Details, Finding, Fingerprint, Index,
+    Progress, Reference, Table, Unread,
+};
 use crate::session::Engine;
 use crate::target::{Target, TargetError};
 use crate::{Phase, slot};
@@ -33,7 +38,8 @@ pub(crate) const KEPT: &str = "_old";
 const FENCE_MARGIN: Duration = Duration::from_secs(1);
 
 /// The plan of a migration, from which all its steps follow.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+// `store/format` implements `Serialize` and `Deserialize`.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan {
     /// The migration's name.
     pub name: String,
@@ -65,6 +71,15 @@ pub struct Plan {
     pub definitions: Vec<Definition>,
     /// The schema as it was when the plan was made.
     pub fingerprint: Fingerprint,
+
+    pub(crate) details: Details,
+    pub(crate) postgres: PostgresDetails,
+    pub(crate) mariadb: MariaDbDetails,
+    pub(crate) sqlite: SqliteDetails,
+    pub(crate) declarations: Declarations,
+    pub(crate) progress: Progress,
+    pub(crate) derived: Derived,
+    pub(crate) unread: Unread,
 }
 
 /// The order in which old rows get their new ids.
@@ -98,6 +113,34 @@ pub enum Order {
 }
 
 impl Plan {
+    /// Creates a plan without tables. Its order is a placeholder, until the rows have been read.
+    pub(crate) fn new(name: String, engine: Engine, target: Target, suffix: String) -> Self {
+        Self {
+            name,
+            engine,
+            target,
+            suffix,
+            order: Order::Key { millis: 0 },
+            tables: Vec::new(),
+            carriers: Vec::new(),
+            indexes: Vec::new(),
+            references: Vec::new(),
+            findings: Vec::new(),
+            fence: None,
+            keep_key: false,
+            definitions: Vec::new(),
+            fingerprint: Fingerprint::default(),
+            details: Details::default(),
+            postgres: PostgresDetails::default(),
+            mariadb: MariaDbDetails::default(),
+            sqlite: SqliteDetails::default(),
+            declarations: Declarations::default(),
+            progress: Progress::default(),
+            derived: Derived::default(),
+            unread: Unread::default(),
+        }
+    }
+
     /// Whether the migration recreates the tables in order to change their keys, as SQLite
     /// requires.
     #[must_use]
@@ -234,14 +277,14 @@ impl Plan {
     #[must_use]
     pub fn twin_name(&self, name: &str) -> String {
         // If another migration changes the same index, the plan has a name that avoids a clash.
-        let shared = self.text_of(TWIN_NAME.of(name));
-        shared.map_or_else(|| suffixed(name, &self.suffix), String::from)
+        let shared = self.derived.twin_names.get(name).cloned();
+        shared.unwrap_or_else(|| suffixed(name, &self.suffix))
     }
 
     /// The name of the index that keeps the old ids unique once they are no longer the primary key.
     #[must_use]
     pub fn kept_name(&self, name: &str) -> String {
-        self.text_of(KEPT_NAME.of(name)).map_or_else(|| suffixed(name, KEPT), String::from)
+        self.derived.kept_names.get(name).cloned().unwrap_or_else(|| suffixed(name, KEPT))
     }
 
     /// The columns by which old rows are ordered.
@@ -261,11 +304,11 @@ impl Plan {
         let Order::Time { column, .. } = &self.order else { return None };
         let columns = vec![column.name.as_str(), &self.key().column.name];
         // The index must be on the migrated table, and be a plain list of exactly these columns.
-        // One with a `SHAPE` has more, such as a condition or a sort order.
+        // One with a shape has more, such as a condition or a sort order.
         let serves = |index: &Index| {
             index.table == ROOT
                 && index.columns.iter().eq(columns.iter().copied())
-                && !self.has(SHAPE.of(ROOT, &index.name))
+                && self.shape(ROOT, &index.name).is_none()
         };
         if self.indexes.iter().any(serves) {
             None
@@ -278,12 +321,17 @@ impl Plan {
         suffixed(&self.root().name, "_idgen_order")
     }
 
+    /// If an index is more than a list of columns, returns the SQL that defines it on the new columns.
+    pub(crate) fn shape(&self, table: usize, index: &str) -> Option<&str> {
+        self.details.tables[table].indexes[index].shape.as_deref()
+    }
+
     pub(crate) fn is_partitioned(&self, table: usize) -> bool {
-        self.has(PARTITIONED.of(table))
+        self.details.tables[table].partitions.is_some()
     }
 
     pub(crate) fn is_not_valid(&self, reference: &Reference) -> bool {
-        self.has(NOT_VALID.of(reference.table, &reference.name))
+        self.details.tables[reference.table].foreign_keys[&reference.name].is_not_valid
     }
 
     /// The primary keys that include a column of migrated ids.

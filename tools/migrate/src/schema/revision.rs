@@ -7,18 +7,13 @@
 use serde::{Deserialize, Serialize};
 
 use super::fingerprint::index_fact;
-use super::keys::{HAD_FOREIGN_KEY, MARK, NOT_VALID, SHAPE};
-use super::property::{Json, Key, Whole};
 use super::{Index, Plan, Reference, Setting};
-
-/// The repairs of an unfinished adoption.
-pub(crate) const REPAIRS: Key<Whole, Json<Repairs>> = Key::stored("repairs");
 
 /// An index as a plan records it.
 #[derive(Clone, Debug)]
 pub(crate) struct PlannedIndex {
     pub(crate) index: Index,
-    /// The text of [`SHAPE`].
+    /// See [`Plan::shape`].
     pub(crate) shape: Option<String>,
 }
 
@@ -154,19 +149,18 @@ impl Plan {
                 self.carriers[carrier].column.nullable = nullable;
             }
             Edit::Setting { carrier, setting, value } => {
-                let mut settings = self.settings(carrier);
+                let settings = self.settings_mut(carrier);
                 match value {
                     Some(value) => settings.insert(setting, value),
                     None => settings.remove(&setting),
                 };
-                self.record_settings(carrier, &settings);
             }
         }
     }
 
     /// The repairs that an unfinished adoption still has to make.
     pub(crate) fn repairs(&self) -> Repairs {
-        self.json_of(REPAIRS).unwrap_or_default()
+        self.progress.repairs.clone().unwrap_or_default()
     }
 
     /// Finds a planned index by the name of its original.
@@ -185,16 +179,16 @@ impl Plan {
         let Some(position) = found else { return };
 
         // Remove what the plan has stored under the index's former name.
-        self.remove(SHAPE.of(table, name));
+        self.details.tables[table].indexes[name].shape = None;
         let is_dropped_or_renamed = now.as_ref().is_none_or(|now| now.index.name != name);
         if is_dropped_or_renamed {
-            self.remove(MARK.of(table, name));
+            self.details.tables[table].indexes[name].mark = None;
             self.fingerprint.remove(&index_fact(name, &self.tables[table]));
         }
 
         match now {
             Some(PlannedIndex { index, shape }) => {
-                self.set_text(SHAPE.of(table, &index.name), shape);
+                self.details.tables[table].indexes[&index.name].shape = shape;
                 self.indexes[position] = index;
             }
             None => drop(self.indexes.remove(position)),
@@ -207,39 +201,16 @@ impl Plan {
 
         let before = self.references.remove(position);
         let is_not_valid = self.is_not_valid(&before);
-        self.set(NOT_VALID.of(table, name), false);
+        self.details.tables[table].foreign_keys[name].is_not_valid = false;
         if let Some(now) = now {
-            self.set(NOT_VALID.of(table, &now.name), is_not_valid);
+            self.details.tables[table].foreign_keys[&now.name].is_not_valid = is_not_valid;
             self.references.insert(position, now);
         }
 
-        // These columns are still migrated, even if no foreign key is left on them. The property
-        // makes the plan treat them like references that the operator has declared.
+        // These columns are still migrated, even if no foreign key is left on them. The plan then
+        // treats them like references that the operator has declared.
         for column in &before.columns {
-            self.set(HAD_FOREIGN_KEY.of(table, column), true);
+            self.details.tables[table].columns[column].had_foreign_key = true;
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::schema::property::assert_json_is_stable;
-
-    #[test]
-    fn reference_json_keeps_its_fields() {
-        let text = concat!(
-            r#"{"early":[{"RenameIndex":{"table":1,"from":"a","to":"b"}},"#,
-            r#"{"DropIndex":{"table":1,"name":"a"}},"#,
-            r#"{"RenameForeignKey":{"table":1,"from":"a","to":"b"}},"#,
-            r#"{"DropForeignKey":{"table":1,"name":"a"}}],"#,
-            r#""late":[{"CreateIndex":{"table":1,"name":"a"}},"#,
-            r#"{"CreateForeignKey":{"table":1,"name":"a"}},"#,
-            r#"{"ValidateForeignKey":{"table":1,"name":"a"}},"#,
-            r#"{"SetNullable":{"carrier":1,"column":"a"}},"#,
-            r#"{"CopySetting":{"carrier":1,"setting":"Comment","value":"a"}}],"#,
-            r#""replaces_triggers":true,"restored":[1],"unwatched":[2]}"#,
-        );
-        assert_json_is_stable(REPAIRS, text);
     }
 }

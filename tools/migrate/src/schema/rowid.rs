@@ -5,9 +5,9 @@
 //! can drift apart after a delete or a restore, and `last_insert_rowid()` then returns the wrong
 //! id. So by default, a key that SQLite generates stays the rowid until the last phase.
 
-use super::keys::{KEEPS_OLD_KEYS, ROWID_MOVED};
-use super::{Finding, Order, Plan};
+use super::{Finding, Order, Plan, Question};
 use crate::check::ROWID;
+use crate::object::Object;
 
 impl Plan {
     /// On SQLite, makes the new id the declared primary key in the phase `swapped`, even if the old
@@ -17,7 +17,7 @@ impl Plan {
     /// NULL as the old id. The plan gets a finding that says so.
     pub fn move_primary_key_early(&mut self) {
         if self.keeps_rowid() {
-            self.set(KEEPS_OLD_KEYS, false);
+            self.sqlite.keeps_old_keys = false;
             self.findings.extend(self.rowid_warning().map(Finding::care));
         }
 
@@ -29,15 +29,21 @@ impl Plan {
 
     /// Returns the warning if the key must stop being the rowid in the swap, so that the operator
     /// has to accept that.
-    pub(crate) fn rowid_question(&self) -> Option<String> {
-        if self.can_keep_rowid() { None } else { self.rowid_warning() }
+    pub(super) fn rowid_question(&self) -> Option<Question> {
+        if self.can_keep_rowid() {
+            return None;
+        }
+
+        let key =
+            Object::Key { column: self.key().column.name.clone(), table: self.root().name.clone() };
+        Some(Question::new(ROWID, key, self.rowid_warning()?))
     }
 
     /// Whether the swap leaves the old key as SQLite's rowid and primary key, so that only the
-    /// foreign keys move to the new ids. False with `--early-primary-key`, and if an earlier
-    /// release has planned the migration or already moved the key.
+    /// foreign keys move to the new ids. False with `--early-primary-key`, and if the key has
+    /// already moved.
     pub(crate) fn keeps_rowid(&self) -> bool {
-        self.can_keep_rowid() && self.has(KEEPS_OLD_KEYS) && !self.has(ROWID_MOVED)
+        self.can_keep_rowid() && self.sqlite.keeps_old_keys && !self.sqlite.has_moved_rowid
     }
 
     /// If the old key stops being the rowid in the swap, returns a warning about what then goes
@@ -48,7 +54,7 @@ impl Plan {
         }
 
         let way_out = match self.can_keep_rowid() {
-            true if self.has(KEEPS_OLD_KEYS) => {
+            true if self.sqlite.keeps_old_keys => {
                 "roll back to reading-new, and advance again, which keeps the rowid"
             }
             true => {

@@ -4,7 +4,6 @@
 //! If two migrations change columns of one index, each sees the other's twin as a *variant* of that
 //! index.
 
-use super::keys::{KEPT_NAME, MARK, SHAPE, TWIN_NAME, VARIANT};
 use super::{Catalog, Index, Plan, ROOT, Reference};
 
 impl Plan {
@@ -38,27 +37,21 @@ impl Plan {
 
     /// The suffix that this migration gives to the names of the twins of an index.
     pub(crate) fn mark(&self, table: usize, index: &str) -> &str {
-        self.text_of(MARK.of(table, index)).unwrap_or(&self.suffix)
+        self.details.tables[table].indexes[index].mark.as_deref().unwrap_or(&self.suffix)
     }
 
     pub(crate) fn is_variant(&self, index: &Index) -> bool {
-        self.has(VARIANT.of(index.table, &index.name))
+        self.derived.variants.contains(&(index.table, index.name.clone()))
     }
 
     /// Removes the variants and their names, which were derived from the state of other migrations.
     pub(crate) fn forget_variants(&mut self) {
-        for index in std::mem::take(&mut self.indexes) {
-            let table = index.table;
-            let name = &index.name;
-            self.remove(TWIN_NAME.of(name));
-            self.remove(KEPT_NAME.of(name));
-            if self.is_variant(&index) {
-                self.set(VARIANT.of(table, name), false);
-                self.remove(SHAPE.of(table, name));
-            } else {
-                self.indexes.push(index);
-            }
+        for (table, name) in std::mem::take(&mut self.derived.variants) {
+            self.indexes.retain(|index| index.table != table || index.name != name);
+            self.details.tables[table].indexes[&name].shape = None;
         }
+        self.derived.twin_names.clear();
+        self.derived.kept_names.clear();
     }
 
     pub(crate) fn twin_index(&self, original: &Index) -> Index {
@@ -83,7 +76,7 @@ impl Plan {
     pub(crate) fn shape_of_twin(&self, table: usize, twin: &str) -> Option<&str> {
         let is_original =
             |index: &&Index| index.table == table && self.twin_name(&index.name) == twin;
-        self.text_of(SHAPE.of(table, &self.indexes.iter().find(is_original)?.name))
+        self.shape(table, &self.indexes.iter().find(is_original)?.name)
     }
 
     pub(crate) fn twin_reference(&self, original: &Reference) -> Reference {

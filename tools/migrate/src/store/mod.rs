@@ -7,11 +7,9 @@
 mod format;
 mod instances;
 mod ledger;
-#[cfg(test)]
-#[cfg(all(feature = "postgres", feature = "mysql", feature = "sqlite"))]
-mod pinned;
 mod trail;
 
+pub(crate) use format::is_about_unique_index;
 pub use instances::Instance;
 pub(crate) use instances::{Report, instances, report};
 pub use ledger::Chunk;

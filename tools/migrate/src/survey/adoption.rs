@@ -11,12 +11,8 @@ use super::graph::{extend, renew_key};
 use super::links::{self, Links};
 use super::losses::{add_default_findings, check_names_unused};
 use super::{conflict, roles, sharing};
-use crate::check::ON_UPDATE;
 use crate::engine::dialect;
-use crate::schema::keys::{IDENTITY_INDEX, NEEDS_LOCK, NOT_VALID};
-use crate::schema::{
-    ADOPTING, Backlog, Carrier, Catalog, Extent, Plan, REPAIRS, ROOT, Repair, Repairs, TableId,
-};
+use crate::schema::{Backlog, Carrier, Catalog, Extent, Plan, ROOT, Repair, Repairs, TableId};
 use crate::session::Session;
 use crate::store::MigrationState;
 use crate::{Error, Phase, plural};
@@ -108,8 +104,8 @@ pub(crate) async fn revise_plan(
     if has_work {
         // If an earlier adoption was interrupted, its additions still have to catch up too.
         let before = earlier_plan.unfinished_adoption().unwrap_or(before);
-        plan.set_json(ADOPTING, &before)?;
-        plan.set_json(REPAIRS, &repairs)?;
+        plan.progress.adoption = Some(before);
+        plan.progress.repairs = Some(repairs);
     }
     Ok(plan)
 }
@@ -191,11 +187,13 @@ async fn inspect(
 
     for table in before.tables..plan.tables.len() {
         plan.tables[table].rewritten = revised.tables[table].rewritten;
-        plan.set(NEEDS_LOCK.of(table), revised.has(NEEDS_LOCK.of(table)));
-        plan.set(IDENTITY_INDEX.of(table), revised.has(IDENTITY_INDEX.of(table)));
+        plan.details.tables[table].needs_lock = revised.details.tables[table].needs_lock;
+        plan.details.tables[table].has_identity_index =
+            revised.details.tables[table].has_identity_index;
     }
     for reference in &revised.references[before.references..] {
-        plan.set(NOT_VALID.of(reference.table, &reference.name), revised.is_not_valid(reference));
+        plan.details.tables[reference.table].foreign_keys[&reference.name].is_not_valid =
+            revised.is_not_valid(reference);
     }
     plan.method().refresh(session, plan).await
 }
@@ -282,9 +280,9 @@ async fn add_trigger_findings(
             references: Vec::new(),
             ..plan.clone()
         };
-        for fired in alone.triggers_fired_by_backfill(session).await? {
-            if !plan.has_blocking_finding(ON_UPDATE, &fired.trigger) {
-                plan.stop_at(ON_UPDATE, &fired.trigger, fired.what);
+        for question in alone.triggers_fired_by_backfill(session).await? {
+            if !plan.is_answered(&question) {
+                plan.ask(question);
             }
         }
     }

@@ -1,11 +1,13 @@
 //! Asks before a migration changes the order of a table's columns. An INSERT without column names
 //! would then put its values into the wrong columns, and often without an error.
 
+use crate::check::COLUMN_ORDER;
 use crate::engine::dialect;
-use crate::schema::{Catalog, Plan};
+use crate::object::Object;
+use crate::schema::{Catalog, Plan, Question};
 
 /// Returns the question if the columns of any table will end up in another order.
-pub(crate) fn question(catalog: &Catalog, plan: &Plan) -> Option<String> {
+pub(crate) fn question(catalog: &Catalog, plan: &Plan) -> Option<Question> {
     // A table that is recreated or copied gets its original order.
     if plan.keep_key || plan.is_rebuilt() || plan.table_copies().is_some() {
         return None;
@@ -21,12 +23,12 @@ pub(crate) fn question(catalog: &Catalog, plan: &Plan) -> Option<String> {
         _ => names.join(", "),
     };
 
-    // Stored text: the part before the colon, by which a gate recognises the operator's answer.
-    Some(format!(
+    let text = format!(
         "the id columns move to the end of their tables: in {tables}, an INSERT or COPY without \
          column names would store values in the wrong columns, and `SELECT *` returns them in \
          another order; accept this only if every statement of the app names its columns"
-    ))
+    );
+    Some(Question::new(COLUMN_ORDER, Object::Migration, text))
 }
 
 fn is_reordered(catalog: &Catalog, plan: &Plan, table: usize) -> bool {

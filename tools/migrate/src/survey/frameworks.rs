@@ -1,18 +1,20 @@
 //! Reports what a web framework does by itself, if the database belongs to one of its apps.
 
 use crate::Phase;
+use crate::check::ORM;
 use crate::engine::dialect;
-use crate::schema::{Catalog, Finding, Kind, Plan};
+use crate::object::Object;
+use crate::schema::{Catalog, Finding, Kind, Plan, Question};
 
 const RAILS_COLUMNS: &str = "the database belongs to a Rails app, which would use the new columns by \
     itself and can then lose updates: before you advance, set primary_key and ignored_columns in the \
     model of each table of this plan (docs/guides/migration/orms.md)";
 
 /// Returns the changes to the app's models without which it would lose updates or miss rows.
-pub(crate) fn questions(catalog: &Catalog, plan: &Plan) -> Vec<String> {
+pub(crate) fn questions(catalog: &Catalog, plan: &Plan) -> Vec<Question> {
     let mut questions = Vec::new();
     if is_rails(catalog) && plan.has_phase(Phase::Swapped) {
-        questions.push(RAILS_COLUMNS.into());
+        questions.push(Question::new(ORM, Object::Migration, RAILS_COLUMNS));
     }
     if is_django(catalog) {
         questions.extend(django_integer_fields(plan));
@@ -52,24 +54,24 @@ pub(super) fn rails_to_do(catalog: &Catalog, plan: &Plan) -> Option<Finding> {
 
 /// Django gives a foreign key the type of its target, but a column such as `object_id` has a field
 /// of its own.
-fn django_integer_fields(plan: &Plan) -> Vec<String> {
+fn django_integer_fields(plan: &Plan) -> Vec<Question> {
     if plan.target.is_uuid() || plan.keep_key {
         return Vec::new();
     }
 
-    let mut findings = Vec::new();
+    let mut questions = Vec::new();
     for carrier in &plan.carriers[1..] {
         let column = &carrier.column;
         let is_narrow =
             column.kind == Kind::Integer && dialect(plan.engine).greatest(column) < i64::MAX.into();
         if is_narrow && plan.references_through(carrier).next().is_none() {
-            findings.push(format!(
-                "{table}.{column} gets 64-bit ids: if it is an IntegerField in Django, make it a \
-                 BigIntegerField, or filters silently find no rows (docs/guides/migration/orms.md#django)",
-                table = plan.tables[carrier.table].name,
-                column = column.name
-            ));
+            let name = format!("{}.{}", plan.tables[carrier.table].name, column.name);
+            let text = format!(
+                "{name} gets 64-bit ids: if it is an IntegerField in Django, make it a \
+                 BigIntegerField, or filters silently find no rows (docs/guides/migration/orms.md#django)"
+            );
+            questions.push(Question::new(ORM, Object::Column(name), text));
         }
     }
-    findings
+    questions
 }

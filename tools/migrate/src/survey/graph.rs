@@ -6,16 +6,16 @@
 use super::Wish;
 use super::addition::Addition;
 use super::losses::{
-    compares_differently, short_key_finding, uncopyable_index_finding, without_twin,
+    compares_differently, obstacles, short_key_finding, uncopyable_index_finding, without_twin,
 };
 use super::sharing::without_variants;
 use crate::Error;
-use crate::check::{LOST, OUTSIDE};
+use crate::check::OUTSIDE;
 use crate::engine::{Twin, dialect};
-use crate::schema::keys::{SHAPE, WHOLE_DEFINITIONS};
 use crate::schema::{
     Carrier, Catalog, Column, Extent, Finding, Fingerprint, FoundIndex, FoundReference,
-    LONGEST_SUFFIX, Order, Plan, PlannedIndex, ROOT, Table, TableId, outside_partitioned, suffixed,
+    LONGEST_SUFFIX, Plan, PlannedIndex, Question, ROOT, Table, TableId, outside_partitioned,
+    suffixed,
 };
 use crate::session::Engine;
 use crate::store::MigrationState;
@@ -33,24 +33,14 @@ pub(super) fn graph(
     let catalog = &graph.catalog;
 
     let tables = graph.tables(0);
+    let name = wish.name.clone().unwrap_or_else(|| tables[ROOT].name.clone());
     let mut plan = Plan {
-        name: wish.name.clone().unwrap_or_else(|| tables[ROOT].name.clone()),
-        engine,
-        target: wish.target.clone(),
-        suffix: wish.suffix.clone(),
-        // A placeholder: the caller chooses the order once it has read the rows.
-        order: Order::Key { millis: 0 },
         fingerprint: Fingerprint::new(catalog, &tables),
         tables,
-        carriers: Vec::new(),
-        indexes: Vec::new(),
-        references: Vec::new(),
-        findings: Vec::new(),
-        fence: None,
         keep_key: wish.keep_key,
-        definitions: Vec::new(),
+        ..Plan::new(name, engine, wish.target.clone(), wish.suffix.clone())
     };
-    plan.set(WHOLE_DEFINITIONS, true);
+    plan.details.are_complete = true;
 
     graph.add_carriers(&mut plan, 0)?;
     for key in &catalog.references {
@@ -63,7 +53,10 @@ pub(super) fn graph(
     }
 
     plan.findings.extend(keyless_findings(&plan));
-    plan.findings.extend(graph.findings_without_twin(&plan));
+    plan.findings.extend(graph.obstacles(&plan));
+    for question in graph.losses(&plan) {
+        plan.ask(question);
+    }
     for index in &catalog.indexes {
         graph.add_index(&mut plan, index);
     }
@@ -92,6 +85,7 @@ pub(super) fn extend(
         Extension { graph: &graph, additions, earlier_plan: plan.clone(), before: plan.extent() };
     extension.add_tables_and_carriers(plan)?;
     extension.add_references(plan);
+    extension.add_obstacles(plan);
     extension.add_losses(plan);
     extension.add_indexes(plan);
     Ok(graph.catalog)
@@ -246,13 +240,18 @@ impl Graph {
         let (copy, finding) = copy_of_index(plan, table, found);
         plan.findings.extend(finding);
         if let Some(PlannedIndex { index, shape }) = copy {
-            plan.set_text(SHAPE.of(table, &index.name), shape);
+            plan.details.tables[table].indexes[&index.name].shape = shape;
             plan.indexes.push(index);
         }
     }
 
-    /// Returns a finding for each constraint or default on these columns that can get no twin.
-    fn findings_without_twin(&self, plan: &Plan) -> Vec<Finding> {
+    /// Returns a finding for each feature or default of these columns that a migration cannot handle.
+    fn obstacles(&self, plan: &Plan) -> Vec<Finding> {
+        obstacles(&self.catalog, &|table, columns| self.holds_ids(table, columns), plan)
+    }
+
+    /// Returns a question for each index or foreign key on these columns that can get no twin.
+    fn losses(&self, plan: &Plan) -> Vec<Question> {
         without_twin(&self.catalog, &|table, columns| self.holds_ids(table, columns), plan)
     }
 }
@@ -283,26 +282,30 @@ impl Extension<'_> {
         }
     }
 
-    /// Adds a finding for each object that can get no twin, unless the earlier plan had that
-    /// problem too.
+    /// Adds a finding for each obstacle that only the added columns have.
+    fn add_obstacles(&self, plan: &mut Plan) {
+        let held_ids = |table, columns: &[String]| self.held_ids_before(table, columns);
+        let earlier = obstacles(&self.graph.catalog, &held_ids, &self.earlier_plan);
+
+        let mut found = self.graph.obstacles(plan);
+        found.retain(|finding| !earlier.contains(finding));
+        plan.findings.extend(found);
+    }
+
+    /// Asks about each object that can get no twin, unless the operator has accepted its loss.
     fn add_losses(&self, plan: &mut Plan) {
-        let mut earlier = without_twin(
-            &self.graph.catalog,
-            &|table, columns| self.held_ids_before(table, columns),
-            &self.earlier_plan,
-        );
+        // A plan without all details does not tell which losses it began with. So only those on the
+        // added columns count as new.
+        let held_ids = |table, columns: &[String]| self.held_ids_before(table, columns);
+        let assumed = match plan.details.are_complete {
+            true => Vec::new(),
+            false => without_twin(&self.graph.catalog, &held_ids, &self.earlier_plan),
+        };
 
-        // `earlier` comes from today's catalog, so it would also hide a loss that the app has just
-        // added to a planned column. So take the losses out of it: the caller removes those that
-        // the plan already has, by their text. Plans of earlier releases, which lack this property,
-        // use other words, and would get each loss twice.
-        if self.earlier_plan.has(WHOLE_DEFINITIONS) {
-            earlier.retain(|finding| finding.name != LOST);
-        }
-
-        for finding in self.graph.findings_without_twin(plan) {
-            if !earlier.contains(&finding) {
-                plan.findings.push(finding);
+        for question in self.graph.losses(plan) {
+            let is_assumed = assumed.iter().any(|loss| loss.object == question.object);
+            if !is_assumed && !plan.is_answered(&question) {
+                plan.ask(question);
             }
         }
     }

@@ -10,8 +10,7 @@ use super::{roles, text_references, wrong_table};
 use crate::check::TYPES;
 use crate::engine::{dialect, keeps_value_condition};
 use crate::schema::{
-    Carrier, Catalog, Column, DECLARED, Declared, Finding, Kind, Plan, ROOT, Risk, Role, Table,
-    TableId,
+    Carrier, Catalog, Column, Declared, Finding, Kind, Plan, ROOT, Risk, Role, Table, TableId,
 };
 use crate::session::Session;
 use crate::{Error, plural};
@@ -204,7 +203,7 @@ pub(super) async fn record(
 
         let zero = zero_is_none(session, plan, carrier).await?;
         let declared = Declared { when, zero };
-        plan.set_json(DECLARED.of(carrier.table, &carrier.column.name), &declared)?;
+        plan.details.tables[carrier.table].columns[&carrier.column.name].declared = Some(declared);
         roles::remove_replaced(plan, carrier);
 
         // If the declaration is wrong, rows of other types look like dangling references. Omit

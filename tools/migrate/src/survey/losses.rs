@@ -1,33 +1,64 @@
 //! Reports objects that would be lost with the old ids, because the migration cannot give them a
 //! *twin* (a copy on the new columns).
-//!
-//! Stored text: plans store these findings, and the `schema` check and `adopt` compare them with
-//! fresh ones (see `schema/finding.rs`).
 
 use std::collections::BTreeSet;
 
 use super::sharing;
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
-use crate::engine::{OUTDATED, RECREATED, SAFEGUARD, Side, Twin, UNREAD, dialect};
+use crate::engine::{Fate, Loss, RECREATED, SAFEGUARD, Side, Twin, UNREAD, dialect};
+use crate::object::Object;
 use crate::schema::{
-    Carrier, Catalog, Column, Finding, FoundIndex, FoundReference, Index, KEY, Made, Plan, ROOT,
+    Carrier, Catalog, Column, Finding, FoundIndex, Index, KEY, Made, Plan, Question, ROOT,
     Reference, TableId,
 };
 use crate::session::Session;
 
-/// Returns findings about constraints and defaults that depend on old ids and cannot be copied to
-/// the new columns.
-/// `holds_old_ids` says whether any of these columns of a table in the catalog holds old ids.
+/// Returns the questions about indexes and foreign keys on old ids that cannot be copied whole to the
+/// new columns. `holds_old_ids` says whether any of these columns of a table holds old ids.
 pub(super) fn without_twin(
+    catalog: &Catalog,
+    holds_old_ids: &dyn Fn(TableId, &[String]) -> bool,
+    plan: &Plan,
+) -> Vec<Question> {
+    let mut questions = Vec::new();
+    if plan.keep_key {
+        // The old columns are never dropped, so nothing is lost with them.
+        return questions;
+    }
+
+    for index in &catalog.lossy_indexes {
+        // A widening on MariaDB copies whole tables with all their indexes, and so loses none.
+        if holds_old_ids(index.table, &index.columns) && plan.table_copies().is_none() {
+            let table = catalog.tables[index.table].name.clone();
+            let object = Object::Index { name: index.name.clone(), table };
+            questions.push(Question::new(LOST, object, &index.what));
+        }
+    }
+
+    for key in &catalog.references {
+        if holds_old_ids(key.table, &key.columns) && !holds_old_ids(key.to, &key.to_columns) {
+            let name = key.name.clone();
+            let table = catalog.tables[key.table].name.clone();
+            let text = format!(
+                "{name} of {table} refers to {to} through a column that is dropped with the old ids",
+                to = catalog.tables[key.to].name
+            );
+            questions.push(Question::new(LOST, Object::ForeignKey { name, table }, text));
+        }
+    }
+    questions
+}
+
+/// Returns findings about the features and defaults of old columns with which a migration cannot
+/// work. The arguments are those of [`without_twin`].
+pub(super) fn obstacles(
     catalog: &Catalog,
     holds_old_ids: &dyn Fn(TableId, &[String]) -> bool,
     plan: &Plan,
 ) -> Vec<Finding> {
     let Plan { carriers, tables, .. } = plan;
     let odd = catalog.unsupported.iter().filter(|odd| holds_old_ids(odd.table, &odd.columns));
-    // A widening on MariaDB copies whole tables with all their indexes, and so loses none.
-    let odd = odd.filter(|odd| odd.name != LOST || plan.table_copies().is_none());
     let mut findings: Vec<_> = odd.map(|odd| Finding::stop(odd.name, odd.what.as_str())).collect();
     // Each chunk of a hypertable yields the same finding.
     findings.dedup();
@@ -48,27 +79,9 @@ pub(super) fn without_twin(
         }
     }
 
-    if plan.keep_key {
-        // The old columns are never dropped, so nothing is lost with them.
-        findings.retain(|finding| finding.name != LOST);
-        return findings;
-    }
-
-    let points_outside = |key: &&FoundReference| {
-        holds_old_ids(key.table, &key.columns) && !holds_old_ids(key.to, &key.to_columns)
-    };
-    findings.extend(catalog.references.iter().filter(points_outside).map(|reference| {
-        let from = &catalog.tables[reference.table].name;
-        let to = &catalog.tables[reference.to].name;
-        let what = format!(
-            "{} of {from} refers to {to} through a column that is dropped with the old ids",
-            reference.name
-        );
-        Finding::stop(LOST, what)
-    }));
-
     let key = &carriers[KEY].column;
-    if !plan.widens()
+    if !plan.keep_key
+        && !plan.widens()
         && let Some(default) = key.constant_default()
     {
         let name = &key.name;
@@ -283,23 +296,27 @@ pub(super) async fn add_dependent_findings(
     session: &mut Session,
     plan: &mut Plan,
 ) -> Result<(), Error> {
+    if !plan.keep_key {
+        for Loss { object, fate, what } in plan.method().losses(session, plan).await? {
+            let text = match fate {
+                Fate::Dropped => {
+                    format!(
+                        "{what} is dropped with the old ids and is not recreated on the new ids"
+                    )
+                }
+                Fate::Outdated => what,
+            };
+            plan.ask(Question::new(LOST, object, text));
+        }
+    }
+
     let found = match plan.keep_key {
         true => Vec::new(),
         false => plan.method().dependents(session, plan).await?,
     };
     for (kind, what) in found {
         let finding = match kind.as_str() {
-            LOST => {
-                let outcome = "is dropped with the old ids and is not recreated on the new ids";
-                plan.stop_at(LOST, &what, format!("{what} {outcome}"));
-                continue;
-            }
-            // For this kind and the next three, `what` is a whole message. `stop_at` adds a blocking
-            // finding, and takes its subject and its text.
-            OUTDATED => {
-                plan.stop_at(LOST, &what, what.clone());
-                continue;
-            }
+            // For these three kinds, `what` is a whole message.
             SAFEGUARD | RECREATED => Finding::care(what),
             UNREAD => Finding::note(what),
             DEPENDENTS => {

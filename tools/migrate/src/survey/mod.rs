@@ -52,7 +52,7 @@ use order::find_order;
 use rows::count_and_check_rows;
 
 use crate::Error;
-use crate::check::{COLUMN_ORDER, DEPENDENTS, ON_UPDATE, ORM, REUSE, SHARED_IDS, ZONE};
+use crate::check::{DEPENDENTS, ZONE};
 use crate::engine::{column_counts, lookup};
 use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table, TableId, check_name};
 use crate::session::Session;
@@ -218,8 +218,8 @@ pub async fn survey_with(
     let failing = column_counts(session, &plan).await?;
     plan.findings.extend(failing.into_iter().map(Finding::care));
     add_dependent_findings(session, &mut plan).await?;
-    for fired in plan.triggers_fired_by_backfill(session).await? {
-        plan.stop_at(ON_UPDATE, &fired.trigger, fired.what);
+    for question in plan.triggers_fired_by_backfill(session).await? {
+        plan.ask(question);
     }
 
     // Collect the findings about the rows.
@@ -232,17 +232,17 @@ pub async fn survey_with(
     plan.findings.extend(left.into_iter().chain(cheaper));
     plan.findings.extend(frameworks::rails_to_do(&catalog, &plan));
     for question in frameworks::questions(&catalog, &plan) {
-        plan.ask(ORM, question);
+        plan.ask(question);
     }
     // This role may not be allowed to read the audit trail. The first gate then asks.
     if let Ok(Some(question)) = reuse::question(session, &plan).await {
-        plan.ask(REUSE, question);
+        plan.ask(question);
     }
     if let Ok(Some(question)) = shared_ids::question(session, &catalog, &plan).await {
-        plan.ask(SHARED_IDS, question);
+        plan.ask(question);
     }
     if let Some(question) = column_order::question(&catalog, &plan) {
-        plan.ask(COLUMN_ORDER, question);
+        plan.ask(question);
     }
     plan.findings.extend(text_references::warnings(&catalog, &plan).into_iter().map(Finding::care));
     unlinked::find(session, &catalog, &mut plan).await?;

@@ -8,7 +8,8 @@ use idgen_core::UnixTime;
 
 use crate::check::{Check, OVERLAP};
 use crate::engine::dialect;
-use crate::schema::{Kind, Plan, ROOT};
+use crate::object::Object;
+use crate::schema::{Kind, Plan, Question, ROOT};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, millis, plural};
@@ -94,7 +95,8 @@ pub(crate) async fn check(session: &mut Session, plan: &Plan) -> Result<Option<C
         have = plural::form(count, "has", "have"),
         start_again = plan.goal().starting_again
     );
-    Ok(Some(Check::new(OVERLAP, plan.is_answered(OVERLAP, &found), found)))
+    let question = Question::new(OVERLAP, Object::Migration, found);
+    Ok(Some(Check { open: plan.is_answered(&question), ..question.into_check() }))
 }
 
 #[cfg(test)]

@@ -10,9 +10,10 @@
 use idgen_core::UnixTime;
 use serde::{Deserialize, Serialize};
 
+use crate::check::REUSE;
+use crate::object::Object;
 use crate::options::Options;
-use crate::schema::keys::USED_UNTIL;
-use crate::schema::{Order, Plan, full_name};
+use crate::schema::{Order, Plan, Question, full_name};
 use crate::session::Session;
 use crate::store::{self, Entry, Note};
 use crate::target::Target;
@@ -68,7 +69,10 @@ pub(crate) async fn record(
 
 /// Asks for a decision if the backfill could repeat the ids of an earlier attempt. In key order it
 /// cannot, because of [`postpone`].
-pub(crate) async fn question(session: &mut Session, plan: &Plan) -> Result<Option<String>, Error> {
+pub(crate) async fn question(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Option<Question>, Error> {
     if matches!(plan.order, Order::Key { .. }) {
         return Ok(None);
     }
@@ -76,15 +80,17 @@ pub(crate) async fn question(session: &mut Session, plan: &Plan) -> Result<Optio
     let attempts = earlier_attempts(session, plan).await?;
     let sharing = attempts.iter().filter(|attempt| attempt.shares_ids_with(plan));
     let Some(until) = sharing.map(|attempt| attempt.until_millis).max() else { return Ok(None) };
-    Ok(Some(format!(
+
+    let table = plan.root().name.clone();
+    let time = UnixTime::from_millis(until).to_string();
+    let text = format!(
         "a migration of {table} was rolled back at about {time}, and the backfill could give its ids \
          to other rows: forget the migration, and start again with --key-order, or with an unused \
          node id for the backfill (--node-ids and --never-leased), which you first take out of each \
          store's range; \
-         accept this only if none of those ids was kept anywhere, or it may lead to another row",
-        table = plan.root().name,
-        time = UnixTime::from_millis(until)
-    )))
+         accept this only if none of those ids was kept anywhere, or it may lead to another row"
+    );
+    Ok(Some(Question::new(REUSE, Object::Attempt { table, time }, text)))
 }
 
 /// Moves the fence, and the ids of a backfill in key order, beyond the ids of all earlier attempts.
@@ -101,7 +107,8 @@ pub(crate) async fn postpone(session: &mut Session, plan: &mut Plan) -> Result<(
     if let Order::Key { millis } = &mut plan.order {
         *millis = until.max(*millis);
     }
-    plan.set_json(USED_UNTIL, &until)
+    plan.progress.used_until = Some(until);
+    Ok(())
 }
 
 pub(super) fn can_repeat_ids(plan: &Plan) -> bool {

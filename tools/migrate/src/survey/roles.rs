@@ -15,8 +15,8 @@ use super::wrong_table;
 use crate::Error;
 use crate::check::{TYPES, UNLINKED};
 use crate::engine::text_repair::type_condition;
-use crate::schema::keys::{DISMISSED, SUBJECT};
-use crate::schema::{Carrier, Catalog, Column, Declared, Finding, Kind, Plan, ROLE, Role, Table};
+use crate::object::Object;
+use crate::schema::{Carrier, Catalog, Column, Declared, Finding, Kind, Plan, Role, Table};
 use crate::session::Session;
 
 /// Rows of a text column that hold ids of the migrated table, or may do so.
@@ -63,7 +63,6 @@ pub(crate) async fn declare(
     for name in expand(catalog, plan, name)? {
         let (table, column, of_type) = find_column_and_type(catalog, &name)?;
         let parsed_type = parse_type(catalog, table, of_type)?;
-        // Stored text: the gates look this name up in the plan.
         let full_name = full_name(table, column) + of_type;
 
         if role == Role::TextReference {
@@ -76,13 +75,13 @@ pub(crate) async fn declare(
                 wrong_table::of_text_reference(session, catalog, plan, table, column, parsed_type)
                     .await?;
             if let Some(finding) = found {
-                plan.record_answer(TYPES, &full_name);
+                plan.accept(TYPES, Object::Column(full_name.clone()));
                 findings.push(finding);
             }
         }
 
         check_stays_outside(plan, table, column, of_type)?;
-        plan.set_json(ROLE.of(&full_name), &role)?;
+        plan.declarations.roles[&full_name] = Some(role);
     }
     Ok(findings)
 }
@@ -144,7 +143,7 @@ pub(super) fn remove_replaced(plan: &mut Plan, carrier: &Carrier) {
         }
     }
     for name in replaced {
-        plan.remove(ROLE.of(&name));
+        plan.declarations.roles[&name] = None;
     }
 }
 
@@ -161,7 +160,7 @@ fn expand(catalog: &Catalog, plan: &Plan, name: &str) -> Result<Vec<String>, Err
         // The other types of a polymorphic column in the plan can still get a role.
         let is_migrated = replacing_carrier(plan, table, column, of_type).is_some()
             || (is_carrier(plan, table, column) && type_column(catalog, table, column).is_none());
-        if has_type && !is_migrated && !plan.has(ROLE.of(&name)) {
+        if has_type && !is_migrated && plan.declarations.roles[&name].is_none() {
             names.push(name);
         }
     }
@@ -177,13 +176,14 @@ pub(crate) fn withdraw(catalog: &Catalog, plan: &mut Plan, name: &str) -> Result
             "{name} is not declared to keep its old ids, so there is nothing to withdraw"
         )));
     }
-    plan.set_json(ROLE.of(&(full_name(table, column) + of_type)), &Role::NoIds)
+    plan.declarations.roles[&(full_name(table, column) + of_type)] = Some(Role::NoIds);
+    Ok(())
 }
 
 /// Whether the operator has said anything about this whole column, or else about this type of it.
 pub(super) fn is_excluded(plan: &Plan, column: &str, of_type: &str) -> bool {
     let name = format!("{column}{of_type}");
-    plan.has(ROLE.of(&name)) || plan.has(DISMISSED.of(&name))
+    plan.declarations.roles[&name].is_some() || plan.declarations.dismissed[&name]
 }
 
 /// Names the columns and types that keep their old ids, and so need the mapping.
@@ -366,12 +366,13 @@ fn holds_one_string(column: &Column) -> bool {
 /// Lists the types of a column that an earlier release has dismissed, each as `:TYPE_COLUMN=VALUE`. An
 /// empty string stands for the whole column.
 fn dismissed_types<'a>(plan: &'a Plan, table: &Table, column: &Column) -> Vec<&'a str> {
-    let subjects = DISMISSED.names_in(plan).filter(|subject| is_about(subject, table, column));
+    let subjects = plan.declarations.dismissed.iter().map(|(subject, _)| subject);
+    let subjects = subjects.filter(|subject| is_about(subject, table, column));
     subjects.map(|subject| subject.find(':').map_or("", |colon| &subject[colon..])).collect()
 }
 
 fn is_accepted(plan: &Plan, table: &Table, column: &Column) -> bool {
-    SUBJECT.subjects_in(plan, UNLINKED).any(|subject| is_about(subject, table, column))
+    plan.accepted_columns(UNLINKED).any(|subject| is_about(subject, table, column))
 }
 
 /// With a type, a subject is `table.column:type_column=value`, and may be quoted for the shell.

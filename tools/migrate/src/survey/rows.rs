@@ -10,7 +10,6 @@ use crate::Error;
 use crate::check::OUTLYING;
 use crate::engine::dialect;
 use crate::plural;
-use crate::schema::keys::{NARROW_SEQUENCE, NEARLY_FULL};
 use crate::schema::{Column, Finding, Kind, Order, Plan, ROOT};
 use crate::session::{Engine, Session};
 use crate::target::Lanes;
@@ -156,9 +155,9 @@ pub(super) async fn numbers_left(
         return Ok(None);
     }
 
-    let then = if plan.has(NARROW_SEQUENCE) {
+    let then = if plan.details.narrow_sequence.is_some() {
         "from the phase expanded on, its sequence then continues with negative numbers"
-    } else if plan.has(NEARLY_FULL) && !plan.keep_key {
+    } else if plan.details.is_nearly_full && !plan.keep_key {
         "inserts fail if it runs out before the phase swapped; from then on, a row that is \
          written with its new id gets a negative old id"
     } else {

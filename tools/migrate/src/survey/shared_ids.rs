@@ -14,9 +14,9 @@ use serde::{Deserialize, Serialize};
 use super::reuse;
 use crate::check::SHARED_IDS;
 use crate::engine::made_by_trigger;
+use crate::object::Object;
 use crate::options::Options;
-use crate::schema::keys::SUBJECT;
-use crate::schema::{Catalog, Kind, Plan, full_name};
+use crate::schema::{Catalog, Kind, Plan, Question, full_name};
 use crate::session::Session;
 use crate::store::{self, Forgotten, Note};
 use crate::target::Target;
@@ -41,7 +41,7 @@ impl Usage {
         Self {
             table: full_name(plan.root()),
             target: plan.target.clone(),
-            allows_shared_ids: SUBJECT.subjects_in(plan, SHARED_IDS).next().is_some(),
+            allows_shared_ids: plan.has_accepted(SHARED_IDS, &Object::Migration),
         }
     }
 }
@@ -61,7 +61,7 @@ pub(crate) async fn question(
     session: &mut Session,
     catalog: &Catalog,
     plan: &Plan,
-) -> Result<Option<String>, Error> {
+) -> Result<Option<Question>, Error> {
     if !reuse::can_repeat_ids(plan) {
         return Ok(None);
     }
@@ -85,15 +85,15 @@ pub(crate) async fn question(
         return Ok(None);
     }
 
-    // Stored text: the part before the colon, by which a gate recognises the operator's answer.
-    Ok(Some(format!(
+    let text = format!(
         "rows of two tables can get the same id: a node id of this migration is also used by \
          {others}; take two unused node ids out of each store's range, and start with `--node-ids \
          BACKFILL,TRIGGERS --never-leased`; \
          accept this only if ids need to be unique just within each table, as serial keys are, which \
          then holds for all tables of this database",
         others = Vec::from_iter(others).join(", ")
-    )))
+    );
+    Ok(Some(Question::new(SHARED_IDS, Object::Migration, text)))
 }
 
 fn nodes(target: &Target) -> [u64; 2] {

@@ -17,7 +17,6 @@
 use std::collections::BTreeSet;
 
 use crate::engine::{Twin, dialect};
-use crate::schema::keys::{KEPT_NAME, MARK, SHAPE, TWIN_NAME, VARIANT};
 use crate::schema::{Carrier, Catalog, FoundIndex, Index, KEPT, Plan, Table, TableId, suffixed};
 use crate::session::Session;
 use crate::store::{self, MigrationState};
@@ -188,7 +187,7 @@ pub(crate) fn choose_twin_suffixes(plan: &mut Plan, others: &[MigrationState], f
             // Try `_new2`, `_new3` and so on. One sharer has our present mark, so the others cannot
             // have taken all of these.
             let mut marks = (2..sharers.len() + 2).map(|number| format!("_new{number}"));
-            plan.set_text(MARK.of(table, &name), marks.find(|mark| !is_taken(mark)));
+            plan.details.tables[table].indexes[&name].mark = marks.find(|mark| !is_taken(mark));
         }
     }
 }
@@ -220,7 +219,7 @@ pub(super) fn update_shared_indexes(
         if !sharers.is_empty() || twin_agrees(plan, table, found, catalog) {
             follow_columns(plan, number, found, &sharers);
         }
-        if !sharers.is_empty() || plan.has(MARK.of(table, &name)) {
+        if !sharers.is_empty() || plan.details.tables[table].indexes[&name].mark.is_some() {
             add_variants(plan, number, catalog, found, &sharers);
         }
     }
@@ -259,10 +258,10 @@ fn follow_columns(plan: &mut Plan, number: usize, found: &FoundIndex, sharers: &
 
     plan.indexes[number].columns = columns;
     if let Some(shape) = &found.shape
-        && plan.has(SHAPE.of(table, &name))
+        && plan.shape(table, &name).is_some()
     {
         let twin = Twin::rewrite(dialect(plan.engine), plan, table, shape);
-        plan.set_text(SHAPE.of(table, &name), Some(twin.shape));
+        plan.details.tables[table].indexes[&name].shape = Some(twin.shape);
     }
 }
 
@@ -283,7 +282,7 @@ fn add_variants(
         let name = variant_name(&original.name, original.primary, &subset, None);
         let twin = variant_name(&original.name, original.primary, &subset, Some(&mark));
         let mut columns = original.columns.clone();
-        let mut shape = plan.text_of(SHAPE.of(table, &original.name)).map(String::from);
+        let mut shape = plan.shape(table, &original.name).map(String::from);
         for Sharer { state: MigrationState { plan: other, .. }, table } in &subset {
             columns = other.twin_columns(*table, &columns);
             shape = shape
@@ -298,12 +297,14 @@ fn add_variants(
         let exists = |name: &str| catalog.index(&plan.tables[table], name).is_some();
         if is_index_itself {
             plan.indexes[number].columns = columns;
-            plan.set_text(TWIN_NAME.of(&original.name), Some(twin));
-            plan.set_text(KEPT_NAME.of(&original.name), original.primary.then_some(name));
+            plan.derived.twin_names.insert(original.name.clone(), twin);
+            if original.primary {
+                plan.derived.kept_names.insert(original.name.clone(), name);
+            }
         } else if exists(&name) || exists(&twin) {
-            plan.set(VARIANT.of(table, &name), true);
-            plan.set_text(TWIN_NAME.of(&name), Some(twin));
-            plan.set_text(SHAPE.of(table, &name), shape);
+            plan.derived.variants.insert((table, name.clone()));
+            plan.derived.twin_names.insert(name.clone(), twin);
+            plan.details.tables[table].indexes[&name].shape = shape;
             let unique = original.unique;
             let variant = Index { table, name, columns, unique, primary: false, constraint: false };
             plan.indexes.push(variant);

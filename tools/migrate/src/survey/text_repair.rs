@@ -13,7 +13,8 @@ use super::wrong_table;
 use crate::Error;
 use crate::check::TYPES;
 use crate::engine::text_repair::{Direction, Form, Forms, TextRepair};
-use crate::schema::{Carrier, Catalog, Column, Kind, Order, Plan, ROLE, ROOT, Role, Table};
+use crate::object::Object;
+use crate::schema::{Carrier, Catalog, Column, Kind, Order, Plan, ROOT, Role, Table};
 use crate::session::Session;
 
 /// How many old ids are read to see whether they are UUIDs.
@@ -38,7 +39,7 @@ pub(crate) async fn script(
     let catalog = session.sql().catalog(session).await?;
     let (table, column, of_type) = find_column_and_type(&catalog, request.column)?;
     let full_name = full_name(table, column) + of_type;
-    let role = plan.json_of(ROLE.of(&full_name));
+    let role = plan.declarations.roles[&full_name];
     if role != Some(Role::TextReference) {
         return Err(Error::Schema(format!(
             "{name} is not declared as a text reference, and a repair replaces every value that \
@@ -49,8 +50,8 @@ pub(crate) async fn script(
     }
     let of_type = parse_type(&catalog, table, of_type)?;
 
-    // The declaration may come from a release that did not check it.
-    if !plan.is_answered(TYPES, &full_name)
+    // The rows may have changed since the declaration, or it was stored without this check.
+    if !plan.has_accepted(TYPES, &Object::Column(full_name))
         && let Some(finding) =
             wrong_table::of_text_reference(session, &catalog, plan, table, column, of_type).await?
     {
@@ -278,12 +279,13 @@ async fn trigger_warnings(
         Plan { tables: vec![table.clone()], carriers: assigned.collect(), ..(*plan).clone() };
 
     let mut warnings = Vec::new();
-    for firing in session.sql().fired(session, &update).await? {
-        warnings.push(format!(
-            "the script fires {}, as if the app had made the update; disable it meanwhile if that \
-             does harm",
-            firing.trigger
-        ));
+    for question in session.sql().fired(session, &update).await? {
+        if let Object::Trigger { name, table } = question.object {
+            warnings.push(format!(
+                "the script fires {name} of {table}, as if the app had made the update; disable it \
+                 meanwhile if that does harm"
+            ));
+        }
     }
     Ok(warnings)
 }

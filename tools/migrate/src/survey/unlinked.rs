@@ -25,6 +25,7 @@ use super::sample::{
 use super::{sharing, text_references};
 use crate::check::UNLINKED;
 use crate::engine::{dialect, keeps_value_condition};
+use crate::object::Object;
 use crate::schema::{Catalog, Column, Finding, Kind, Plan, Role, Table};
 use crate::session::Session;
 use crate::store::MigrationState;
@@ -33,7 +34,6 @@ use crate::{Error, Phase};
 /// A column, or one type of a polymorphic column, that may hold old ids.
 pub(crate) struct Suspect {
     /// The argument for `--reference` and `--dismiss`.
-    // Stored text: the subject of an `unlinked` finding, which the last gate looks up in the plan.
     pub(crate) name: String,
     /// The full name, without quotes.
     pub(crate) full_name: String,
@@ -77,7 +77,7 @@ pub(super) async fn find(
 ) -> Result<(), Error> {
     let mut groups: Vec<Vec<Suspect>> = Vec::new();
     for suspect in suspects(session, catalog, plan, Reach::FirstRows).await? {
-        plan.record_subject(UNLINKED, &suspect.name);
+        plan.accept(UNLINKED, Object::Column(suspect.name.clone()));
         let has_same_answer = |group: &&mut Vec<Suspect>| {
             suspect.pattern.is_some()
                 && group[0].pattern == suspect.pattern

@@ -2,7 +2,6 @@
 //! database shows signs of local times, the operator must name it.
 
 use crate::engine::dialect;
-use crate::schema::keys::CREATED_ZONE;
 use crate::schema::{Column, Kind, Order, Plan};
 use crate::session::Session;
 use crate::store::{self, MigrationState};
@@ -11,7 +10,7 @@ use crate::{Error, Phase};
 /// Returns SQL for the Unix milliseconds of `expression`, a value of the time column `column`.
 pub(crate) fn unix_millis(plan: &Plan, expression: &str, column: &Column) -> String {
     let sql = dialect(plan.engine);
-    let Some(zone) = plan.text_of(CREATED_ZONE).filter(|_| lacks_zone(plan, column)) else {
+    let Some(zone) = plan.declarations.zone.as_deref().filter(|_| lacks_zone(plan, column)) else {
         return sql.millis(expression, column);
     };
 
@@ -41,14 +40,14 @@ pub(crate) async fn declare(
             ),
         }));
     }
-    plan.set_text(CREATED_ZONE, Some(zone.into()));
+    plan.declarations.zone = Some(zone.into());
     Ok(())
 }
 
 /// Fails if the plan has a zone, but no creation times to which it applies.
 pub(crate) fn check_applies(plan: &Plan) -> Result<(), Error> {
     let applies = matches!(&plan.order, Order::Time { column, .. } if lacks_zone(plan, column));
-    if applies || !plan.has(CREATED_ZONE) {
+    if applies || plan.declarations.zone.is_none() {
         return Ok(());
     }
     Err(Error::Schema(format!(
@@ -60,7 +59,7 @@ pub(crate) fn check_applies(plan: &Plan) -> Result<(), Error> {
 /// Asks for the zone if the creation times may be local ones.
 pub(crate) async fn question(session: &mut Session, plan: &Plan) -> Result<Option<String>, Error> {
     let Order::Time { column, .. } = &plan.order else { return Ok(None) };
-    if plan.has(CREATED_ZONE) {
+    if plan.declarations.zone.is_some() {
         return Ok(None);
     }
 

@@ -7,7 +7,6 @@
 use super::{Dialect, MariaDb, flavor};
 use crate::engine::{Lock, Step, Work};
 use crate::schema::Plan;
-use crate::schema::keys::NEEDS_LOCK;
 
 /// Changes the table in place, while others read and write it.
 pub(super) const ONLINE: &str = "ALGORITHM=INPLACE, LOCK=NONE";
@@ -71,7 +70,7 @@ pub(super) fn title_with_table(what: &str, plan: &Plan, table: usize) -> String 
 pub(super) fn alter(plan: &Plan, table: usize, changes: &[String]) -> String {
     let mut changes = changes.to_vec();
     if let Some(algorithm) = changes.last_mut() {
-        if plan.has(NEEDS_LOCK.of(table)) {
+        if plan.details.tables[table].needs_lock {
             *algorithm = SERVER_CHOICE.into();
         } else if algorithm == INSTANT {
             *algorithm = flavor(plan).instant.into();

@@ -12,7 +12,6 @@
 //! blank.
 
 use super::alter::{INSTANT, brief_step};
-use super::keys::ADDED_CLAUSES;
 use super::lookup::has_column;
 use super::{Dialect, MariaDb, is_unsigned};
 use crate::engine::Step;
@@ -51,7 +50,8 @@ fn for_old_id(column: &Column) -> Option<String> {
 pub(super) fn is_default_of(plan: &Plan, carrier: &Carrier, column: &Column) -> bool {
     if column.name == carrier.new {
         // This property holds the clauses that the operator has added to the column.
-        let added = plan.text_of(ADDED_CLAUSES.of(carrier.table, &carrier.new));
+        let added =
+            plan.mariadb.tables[carrier.table].columns[&carrier.new].added_clauses.as_deref();
         return !added.is_some_and(|added| added.starts_with(" DEFAULT "));
     }
 

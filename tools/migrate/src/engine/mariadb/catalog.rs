@@ -11,9 +11,10 @@ use serde::Deserialize;
 use super::bounds::has_order;
 use super::{Dialect, MariaDb};
 use crate::Error;
-use crate::check::{LOST, OUTSIDE};
+use crate::check::OUTSIDE;
 use crate::schema::{
-    Catalog, Column, FoundIndex, FoundReference, Kind, Table, TableId, UnsupportedFeature,
+    Catalog, Column, FoundIndex, FoundReference, Kind, LossyIndex, Table, TableId,
+    UnsupportedFeature,
 };
 use crate::session::Session;
 
@@ -276,10 +277,10 @@ async fn read_indexes(
                  ascending",
                 catalog.tables[table].name
             );
-            catalog.unsupported.push(UnsupportedFeature {
+            catalog.lossy_indexes.push(LossyIndex {
                 table,
+                name: name.clone(),
                 columns: columns.clone(),
-                name: LOST,
                 what,
             });
         }

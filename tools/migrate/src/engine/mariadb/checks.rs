@@ -4,7 +4,7 @@
 //! reference NULL or not NULL together, so the original check protects both. The server adds a check
 //! only by copying the table.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use super::alter::{ONLINE, SERVER_CHOICE, brief_step, copying_step, title_with_table};
 use super::lookup::has_id_columns;
@@ -15,7 +15,7 @@ use crate::engine::reader::Dependents;
 use crate::engine::shape::twin_of_check;
 use crate::engine::step::yields_no_row;
 use crate::engine::{Side, Step};
-use crate::schema::property::{Json, Key, PerTable};
+use crate::schema::mariadb::AppCheck;
 use crate::schema::{Finding, Plan};
 use crate::session::Session;
 
@@ -23,22 +23,7 @@ use crate::session::Session;
 /// accept the lock.
 const FEW_ROWS: i64 = 10_000;
 
-/// This table's checks that mean the same on the new ids. PostgreSQL's plans have another type
-/// under this name.
-const MOVING_CHECKS: Key<PerTable, Json<Vec<Check>>> = Key::stored("checks");
-
-/// A check of the app.
-#[derive(Serialize, Deserialize)]
-struct Check {
-    name: String,
-    /// The condition.
-    sql: String,
-    /// Whether the check can be replaced by its name. On MariaDB, a check in the definition of a
-    /// column cannot. On MySQL, a check that is not enforced is left to the operator.
-    is_plain: bool,
-}
-
-impl Check {
+impl AppCheck {
     /// The condition on the new ids, if it means the same there.
     fn twin(&self, plan: &Plan, table: usize) -> Option<String> {
         twin_of_check(plan, table, &self.sql, str::eq)
@@ -71,20 +56,18 @@ fn query(plan: &Plan, table: usize) -> String {
     )
 }
 
-async fn read(session: &mut Session, plan: &Plan, table: usize) -> Result<Vec<Check>, Error> {
+async fn read(session: &mut Session, plan: &Plan, table: usize) -> Result<Vec<AppCheck>, Error> {
     let mut checks = Vec::new();
     for row in session.rows_as::<CheckRow>(&(query(plan, table) + " ORDER BY 1"), &[]).await? {
         let sql = (flavor(plan).condition)(&row.check_clause);
-        checks.push(Check { name: row.constraint_name, sql, is_plain: row.is_plain });
+        checks.push(AppCheck { name: row.constraint_name, sql, is_plain: row.is_plain });
     }
     Ok(checks)
 }
 
 /// The checks of a table that move, or have moved, as they were on the old ids.
-fn moving_checks(plan: &Plan, table: usize) -> Vec<Check> {
-    // The property is absent if the list is empty. `refresh` replaces damaged text with the checks
-    // that still name old ids.
-    plan.json_of(MOVING_CHECKS.of(table)).unwrap_or_default()
+fn moving_checks(plan: &Plan, table: usize) -> Vec<AppCheck> {
+    plan.mariadb.tables[table].checks.clone()
 }
 
 /// Stores the checks that move in a new plan.
@@ -130,7 +113,8 @@ async fn record_moving_checks(
     if plan.keep_key {
         checks.clear();
     }
-    plan.set_list(MOVING_CHECKS.of(table), checks)
+    plan.mariadb.tables[table].checks = checks;
+    Ok(())
 }
 
 /// Returns a finding for each check that moves in a table with more than a few rows.
@@ -160,16 +144,16 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Dep
     Ok(found)
 }
 
-fn drop_clause(check: &Check) -> String {
+fn drop_clause(check: &AppCheck) -> String {
     format!("DROP CONSTRAINT {}", MariaDb.quote(&check.name))
 }
 
-fn add(check: &Check, sql: &str) -> String {
+fn add(check: &AppCheck, sql: &str) -> String {
     format!("ADD CONSTRAINT {} CHECK ({sql})", MariaDb.quote(&check.name))
 }
 
 /// A query that yields a row if the table has one of these checks.
-fn has_any_check(plan: &Plan, table: usize, checks: &[Check]) -> String {
+fn has_any_check(plan: &Plan, table: usize, checks: &[AppCheck]) -> String {
     let names: Vec<_> = checks.iter().map(|check| MariaDb.literal(&check.name)).collect();
     format!("{} AND constraint_name IN ({})", query(plan, table), names.join(", "))
 }
@@ -219,16 +203,4 @@ pub(super) fn around_rename(plan: &Plan, table: usize) -> (Option<Step>, Option<
     let after =
         copying_step(plan, table, title_with_table("add the checks of", plan, table), &added);
     (Some(before.unless(is_dropped)), Some(after.unless(format!("SELECT EXISTS ({exists})"))))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::schema::property::assert_json_is_stable;
-
-    #[test]
-    fn reference_json_keeps_its_fields() {
-        let text = r#"[{"name":"a","sql":"`id` <> `parent`","is_plain":true}]"#;
-        assert_json_is_stable(MOVING_CHECKS.of(0), text);
-    }
 }

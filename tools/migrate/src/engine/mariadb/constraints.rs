@@ -2,7 +2,6 @@
 //! the rows, so a separate step checks the rows.
 
 use super::alter::{ONLINE, alter, brief_step, copying_step, on_mariadb, skip_on_mysql_if};
-use super::keys::{COLUMN_COMMENT, VISIBLE};
 use super::lookup::{has_column, has_reference};
 use super::{Dialect, MariaDb, blanks, keep_timestamps};
 use crate::engine::step::yields_no_row;
@@ -25,13 +24,15 @@ pub(super) fn set_nullable(plan: &Plan, carrier: &Carrier, column: &str) -> Step
         } else {
             format!(" DEFAULT {}", blanks::for_new_id(plan))
         };
-        let hidden = if plan.has(VISIBLE.of(*table, new)) { "" } else { " INVISIBLE" };
+        let hidden =
+            if plan.mariadb.tables[*table].columns[new].is_visible { "" } else { " INVISIBLE" };
         format!("{kind} {null}{blank}{hidden}")
     } else {
         let default = old.constant_default().map(|default| format!(" DEFAULT {default}"));
         format!("{} {null}{}", old.sql_type, default.unwrap_or_default())
     };
-    let comment = plan.text_of(COLUMN_COMMENT.of(*table, column)).unwrap_or_default();
+    let comment =
+        plan.mariadb.tables[*table].columns[column].comment.as_deref().unwrap_or_default();
     let change = [format!("MODIFY {} {definition}{comment}", MariaDb.quote(column)), ONLINE.into()];
 
     let name = &plan.tables[*table].name;

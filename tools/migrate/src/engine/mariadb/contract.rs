@@ -9,7 +9,6 @@ use super::alter::{
 };
 use super::constraints::{drop_reference, has_nullability};
 use super::indexes::drop_index_named;
-use super::keys::{ADDED_CLAUSES, CLUSTERED, HAS_VIRTUAL};
 use super::lookup::has_id_columns;
 use super::{Dialect, MariaDb, blanks, checks, defaults, flavor, mapping, triggers};
 use crate::Error;
@@ -54,7 +53,7 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         let references = plan.references.iter().filter(|key| key.table.max(key.to) == table);
         steps.extend(references.map(|key| drop_reference(plan, key.table, &key.name)));
 
-        if plan.has(CLUSTERED.of(table)) {
+        if plan.mariadb.tables[table].is_clustered {
             // The table has no primary key, so InnoDB stores its rows in a unique index on old ids.
             // Once that index allows NULL, the server moves the rows to its twin.
             let old = plan.carriers_of(table).filter(|carrier| !carrier.column.is_identity());
@@ -117,7 +116,7 @@ fn drop_columns(plan: &Plan, table: usize, mut changes: Vec<String>, algorithm: 
 fn drop_on_mariadb(plan: &Plan, table: usize, mut default_changes: Vec<String>) -> Vec<Step> {
     let drop = |name: String| format!("DROP INDEX IF EXISTS {}", MariaDb.quote(&name));
     let indexes: Vec<_> = old_indexes(plan, table).into_iter().map(drop).collect();
-    if !plan.has(HAS_VIRTUAL.of(table)) {
+    if !plan.mariadb.tables[table].has_virtual_columns {
         return vec![drop_columns(plan, table, [indexes, default_changes].concat(), NO_COPY)];
     }
 
@@ -209,7 +208,10 @@ fn final_default_changes(plan: &Plan, table: usize, key_default: &str) -> Vec<St
 fn modify(plan: &Plan, carrier: &Carrier, default: &str) -> String {
     let sql_type = MariaDb.new_column(&plan.target, "").sql_type;
     let null = if carrier.column.nullable { "NULL" } else { "NOT NULL" };
-    let added = plan.text_of(ADDED_CLAUSES.of(carrier.table, &carrier.new)).unwrap_or_default();
+    let added = plan.mariadb.tables[carrier.table].columns[&carrier.new]
+        .added_clauses
+        .as_deref()
+        .unwrap_or_default();
     let default = if added.starts_with(" DEFAULT ") { "" } else { default };
     format!("MODIFY {} {sql_type} {null}{default}{added}", MariaDb.quote(&carrier.new))
 }

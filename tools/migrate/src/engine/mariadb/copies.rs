@@ -3,11 +3,9 @@
 
 use serde::Deserialize;
 
-use super::keys::{CLUSTERED, COPIES_UNKNOWN};
 use super::lookup::describes_table;
 use super::{catalog, flavor};
 use crate::check::{DEPENDENTS, LOCKED};
-use crate::schema::keys::NEEDS_LOCK;
 use crate::schema::{Finding, Order, Plan, ROOT};
 use crate::session::Session;
 use crate::{Error, Phase};
@@ -27,7 +25,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
         // The phase `constrained` is still to come, and makes columns NOT NULL.
         let changes_nullability = true;
         reasons.extend(inspect_generated_columns(session, plan, table, changes_nullability).await?);
-        plan.set(NEEDS_LOCK.of(table), !reasons.is_empty());
+        plan.details.tables[table].needs_lock = !reasons.is_empty();
         if reasons.is_empty() {
             record_hidden_column(session, plan, table).await?;
         }
@@ -50,13 +48,14 @@ pub(super) async fn inspect_again(
     table: usize,
     phase: Phase,
 ) -> Result<Vec<Finding>, Error> {
-    if plan.has(NEEDS_LOCK.of(table)) {
+    if plan.details.tables[table].needs_lock {
         return Ok(Vec::new());
     }
 
     // The phase `constrained` makes columns NOT NULL. If a table stores its rows in a unique index
     // on old ids (`Clustered`), the last phase also makes those columns nullable.
-    let changes_nullability = phase == Phase::Constrained || plan.has(CLUSTERED.of(table));
+    let changes_nullability =
+        phase == Phase::Constrained || plan.mariadb.tables[table].is_clustered;
 
     // The functions below change the plan, which must keep the findings with which it began.
     let mut scratch = plan.clone();
@@ -73,7 +72,7 @@ pub(super) async fn inspect_again(
 
         // If this user may not look for the column (`CopiesUnknown`), `rewritten` is only a
         // precaution.
-        let has_hidden_column = now.rewritten && !scratch.has(COPIES_UNKNOWN);
+        let has_hidden_column = now.rewritten && !scratch.mariadb.are_copies_unknown;
         if has_hidden_column || catalog::needs_copy_to_alter(session, now).await? {
             let what = "is now copied online when columns are added or dropped, because of its row \
                 format, a server setting or a dropped FULLTEXT index: accept that copy";
@@ -104,7 +103,7 @@ pub(super) async fn inspect_rename(
 
     // Without a foreign key, the rename needs at most a lock, which the operator may already have
     // accepted.
-    if !has_foreign_key && plan.has(NEEDS_LOCK.of(table)) {
+    if !has_foreign_key && plan.details.tables[table].needs_lock {
         return Ok(Vec::new());
     }
     if !has_foreign_key {
@@ -249,7 +248,7 @@ async fn record_hidden_column(
             )));
         }
         Err(error) if error.has_code(&[ACCESS_DENIED]) => {
-            plan.set(COPIES_UNKNOWN, true);
+            plan.mariadb.are_copies_unknown = true;
 
             // We cannot tell, so the steps will allow a copy. MariaDB still avoids it if it can,
             // but MySQL then always copies the table.

@@ -2,7 +2,6 @@
 //! the triggers see the column's default as its value.
 
 use super::FACTS;
-use super::keys::ADDED_CLAUSES;
 use super::positions::Uuid;
 use crate::Error;
 use crate::check::DEFAULTS;
@@ -46,7 +45,7 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
 
 /// Whether the operator has given the new key a default.
 pub(super) fn operator_gave_one(plan: &Plan) -> bool {
-    let added = plan.text_of(ADDED_CLAUSES.of(ROOT, &plan.key().new));
+    let added = plan.mariadb.tables[ROOT].columns[&plan.key().new].added_clauses.as_deref();
     added.is_some_and(|added| added.starts_with(" DEFAULT "))
 }
 

@@ -8,8 +8,8 @@ use super::{Dialect, MariaDb, catalog, flavor};
 use crate::Error;
 use crate::check::{DEPENDENTS, READERS};
 use crate::engine::fired::{self, Fired};
-use crate::engine::reader::{Answer, Dependents, Firing, Reader, SAFEGUARD};
-use crate::schema::{Catalog, Column, FoundIndex, Plan, ROOT, Reference, suffixed};
+use crate::engine::reader::{Answer, Dependents, Reader, SAFEGUARD};
+use crate::schema::{Catalog, Column, FoundIndex, Plan, Question, ROOT, Reference, suffixed};
 use crate::session::Session;
 
 /// Selects the server's time zone if it differs from UTC in winter or in summer.
@@ -37,7 +37,7 @@ impl Reader for MariaDb {
         })
     }
 
-    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>> {
+    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Question>> {
         Box::pin(async {
             let mut found = Vec::new();
             for (table, planned) in plan.tables.iter().enumerate() {

@@ -2,7 +2,6 @@
 
 use super::catalog;
 use crate::schema::Plan;
-use crate::schema::keys::IS_MYSQL;
 
 /// The abilities and the SQL of one of the two servers.
 pub(super) struct Flavor {
@@ -51,7 +50,7 @@ pub(super) struct Flavor {
 
 /// Returns the flavor of the server for which a plan was made.
 pub(super) fn flavor(plan: &Plan) -> &'static Flavor {
-    if plan.has(IS_MYSQL) { &MYSQL } else { &MARIADB }
+    if plan.mariadb.is_mysql { &MYSQL } else { &MARIADB }
 }
 
 static MARIADB: Flavor = Flavor {

@@ -16,7 +16,6 @@ mod defaults;
 mod dependents;
 mod flavor;
 mod indexes;
-pub(crate) mod keys;
 mod lookup;
 mod mapping;
 mod names;
@@ -96,7 +95,7 @@ static FACTS: Facts = Facts {
 impl Dialect for MariaDb {
     /// The server cannot shift a virtual column without copying the table under a lock.
     fn adds_columns_in_place(&self, plan: &Plan, table: usize) -> bool {
-        !plan.has(keys::HAS_VIRTUAL.of(table))
+        !plan.mariadb.tables[table].has_virtual_columns
     }
 
     fn facts(&self) -> &'static Facts {

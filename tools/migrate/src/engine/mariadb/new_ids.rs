@@ -13,7 +13,6 @@ use crate::engine::expected::Expected;
 use crate::engine::method::Method;
 use crate::engine::reader::{Answer, Dependents};
 use crate::engine::{Step, programs};
-use crate::schema::keys::{IS_MYSQL, LACKS_VIEW_RIGHTS};
 use crate::schema::{Breakage, Carrier, Column, Finding, Kind, Plan, ROOT, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
@@ -44,7 +43,7 @@ impl Method for NewIds {
             plan.findings.extend(full);
 
             server::refresh(session, plan).await?;
-            if plan.has(LACKS_VIEW_RIGHTS) {
+            if plan.details.lacks_view_rights {
                 plan.findings.push(Finding::care(
                     "this user lacks the CREATE VIEW privilege: grant it before the phase verified, \
                      or apps get no lookup from old to new ids",
@@ -207,7 +206,7 @@ pub(super) fn lock_tables_breakage(plan: &Plan) -> Option<Breakage> {
     let what = "a write under LOCK TABLES can fail (error 1442): use a transaction instead, or run \
         FLUSH TABLES first";
     let breakage = Breakage { name: "lock-tables", from: Phase::Expanded, what: what.into() };
-    if plan.has(IS_MYSQL) { None } else { Some(breakage) }
+    if plan.mariadb.is_mysql { None } else { Some(breakage) }
 }
 
 #[cfg(test)]

@@ -7,7 +7,6 @@ use super::positions::Uuid;
 use super::{Dialect, INNODB, MariaDb, flavor, own_name};
 use crate::engine::ids::{self, Pieces};
 use crate::engine::numbers::Numbers;
-use crate::schema::keys::NEARLY_FULL;
 use crate::schema::{Kind, Plan, ROOT, suffixed};
 
 /// How many times a trigger tries to generate an unused old id before it raises an error. The limit
@@ -139,7 +138,7 @@ END IF"
 /// out. A row that is written with its new id gets a negative old id. Other rows still use the
 /// counter, because their clients may need `LAST_INSERT_ID()`.
 pub(super) fn bypass_nearly_full_counter(plan: &Plan) -> String {
-    if !plan.has(NEARLY_FULL) {
+    if !plan.details.is_nearly_full {
         return String::new();
     }
 

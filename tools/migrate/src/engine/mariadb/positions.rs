@@ -6,7 +6,6 @@
 //! ends. Different connections use different rows where possible, so that they rarely wait for each
 //! other.
 
-use super::keys::{HAS_RANDOM_BYTES, SNAPSHOT_ISOLATION};
 use super::{INNODB, MariaDb, own_name};
 use crate::Error;
 use crate::engine::ids::{self, Pieces};
@@ -97,7 +96,7 @@ fn begin_and_advance(plan: &Plan, lanes: &Lanes) -> String {
     // This update runs inside the app's transaction. With `innodb_snapshot_isolation` on, the
     // server would refuse it if another connection had advanced the counter since that transaction
     // took its snapshot. So turn the setting off for this one statement.
-    let without_snapshot = match plan.has(SNAPSHOT_ISOLATION) {
+    let without_snapshot = match plan.mariadb.has_snapshot_isolation {
         true => "SET STATEMENT innodb_snapshot_isolation = OFF FOR ",
         false => "",
     };
@@ -119,7 +118,7 @@ pub(super) struct Uuid {
 
 impl Uuid {
     pub(super) fn of(plan: &Plan) -> Self {
-        Self { has_random_bytes: plan.has(HAS_RANDOM_BYTES) }
+        Self { has_random_bytes: plan.mariadb.has_random_bytes }
     }
 
     /// Returns SQL for a UUID of version 4, as text.

@@ -3,16 +3,11 @@
 
 use serde::Deserialize;
 
-use super::keys::{
-    ADDED_CLAUSES, CLUSTERED, COLUMN_COMMENT, FIRST_TRIGGER, HAS_RANDOM_BYTES, HAS_VIRTUAL,
-    LACKS_BLANKS, OTHER_DEFINER, SNAPSHOT_ISOLATION, VISIBLE,
-};
 use super::lookup::{describes_table, is_trigger_of};
 use super::{Dialect, MariaDb, blanks, catalog, numbers, triggers};
 use crate::Error;
 use crate::check::RIGHTS;
 use crate::engine::numbers::Numbers;
-use crate::schema::keys::{IS_MYSQL, LACKS_VIEW_RIGHTS, NEARLY_FULL};
 use crate::schema::{Carrier, Finding, Plan};
 use crate::session::Session;
 
@@ -27,7 +22,7 @@ const VIEW_PROBE: &str =
 /// Records whether the server is MySQL.
 /// Adds findings if the server's settings or the user's privileges would make the migration fail.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    plan.set(IS_MYSQL, session.is_mysql());
+    plan.mariadb.is_mysql = session.is_mysql();
 
     match session.run(TRIGGER_PROBE).await {
         Err(error) if error.has_code(&["1419"]) => plan.findings.push(Finding::stop(
@@ -83,14 +78,14 @@ async fn timestamp_without_default(
 /// Brings the plan's properties up to date.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let setting = session.row("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'", &[]).await?;
-    plan.set(SNAPSHOT_ISOLATION, setting.is_some());
+    plan.mariadb.has_snapshot_isolation = setting.is_some();
 
     let has_random_bytes = "SELECT version() NOT REGEXP '^10[.][0-9][.].*MariaDB'";
-    plan.set(HAS_RANDOM_BYTES, session.number(has_random_bytes, &[]).await? == 1);
+    plan.mariadb.has_random_bytes = session.number(has_random_bytes, &[]).await? == 1;
 
     // The probe always fails, and only error 1142 says that a privilege is missing.
     let is_denied = session.run(VIEW_PROBE).await.is_err_and(|error| error.has_code(&["1142"]));
-    plan.set(LACKS_VIEW_RIGHTS, is_denied);
+    plan.details.lacks_view_rights = is_denied;
 
     let key = &plan.key().column;
     let counted = MariaDb.counted(session, plan.root(), key).await?;
@@ -99,7 +94,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     // clear this property: the last phase removes the AUTO_INCREMENT while the triggers still need
     // it.
     if counted.is_some_and(numbers::is_nearly_full) && !super::is_unsigned(&key.sql_type) {
-        plan.set(NEARLY_FULL, true);
+        plan.details.is_nearly_full = true;
     }
 
     let mut has_other_definer = false;
@@ -108,7 +103,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
         record_first_trigger(session, plan, table).await?;
         has_other_definer |= triggers_run_as_other_user(session, plan, table).await?;
     }
-    plan.set(OTHER_DEFINER, has_other_definer);
+    plan.mariadb.has_other_definer = has_other_definer;
     Ok(())
 }
 
@@ -149,7 +144,7 @@ async fn record_first_trigger(
         None if has_ours => Some(String::new()),
         first => first,
     };
-    plan.set_text(FIRST_TRIGGER.of(table), first);
+    plan.mariadb.tables[table].first_trigger = first;
     Ok(())
 }
 
@@ -192,7 +187,7 @@ async fn refresh_columns(
     );
     let columns: Vec<ColumnRow> = session.rows_as(&query, &[]).await?;
     let has_virtual = columns.iter().any(|column| column.extra().contains("VIRTUAL"));
-    plan.set(HAS_VIRTUAL.of(table), has_virtual);
+    plan.mariadb.tables[table].has_virtual_columns = has_virtual;
 
     // Without a primary key, InnoDB stores the rows in a unique NOT NULL index. The catalog marks
     // the columns of that index as if it were the primary key.
@@ -202,10 +197,10 @@ async fn refresh_columns(
         .filter_map(|carrier| column_named(&columns, &carrier.column.name))
         .any(|column| column.column_key.as_deref() == Some("PRI"));
     let has_key = plan.primaries().any(|primary| primary.table == table);
-    plan.set(CLUSTERED.of(table), is_marked_as_key && !has_key);
+    plan.mariadb.tables[table].is_clustered = is_marked_as_key && !has_key;
 
     // `refresh_carrier` sets this again if it finds a NOT NULL column without a default.
-    plan.set(LACKS_BLANKS.of(table), false);
+    plan.mariadb.tables[table].lacks_blanks = false;
     for carrier in &carriers {
         refresh_carrier(session, plan, carrier, &columns).await?;
     }
@@ -226,7 +221,7 @@ async fn refresh_carrier(
     let new_column = column_named(columns, new);
 
     let is_visible = new_column.is_some_and(|column| !column.extra().contains("INVISIBLE"));
-    plan.set(VISIBLE.of(table, new), is_visible);
+    plan.mariadb.tables[table].columns[new].is_visible = is_visible;
 
     // A default other than the blank comes from the operator.
     let mut extra_clauses = String::new();
@@ -240,21 +235,19 @@ async fn refresh_carrier(
                 extra_clauses += &format!(" DEFAULT {default}");
             }
         } else if column.is_nullable == "NO" {
-            plan.set(LACKS_BLANKS.of(table), true);
+            plan.mariadb.tables[table].lacks_blanks = true;
         }
     }
 
     // A new column without a comment gets that of the old one.
     let new_comment = new_column.and_then(ColumnRow::comment_clause);
     let old_comment = column_named(columns, old).and_then(ColumnRow::comment_clause);
-    plan.set_text(COLUMN_COMMENT.of(table, new), new_comment.clone());
-    plan.set_text(COLUMN_COMMENT.of(table, old), old_comment.clone());
+    plan.mariadb.tables[table].columns[new].comment = new_comment.clone();
+    plan.mariadb.tables[table].columns[old].comment = old_comment.clone();
     extra_clauses.extend(new_comment.or(old_comment));
 
-    plan.set_text(
-        ADDED_CLAUSES.of(table, new),
-        if extra_clauses.is_empty() { None } else { Some(extra_clauses) },
-    );
+    plan.mariadb.tables[table].columns[new].added_clauses =
+        if extra_clauses.is_empty() { None } else { Some(extra_clauses) };
     Ok(())
 }
 

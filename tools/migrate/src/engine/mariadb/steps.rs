@@ -9,13 +9,12 @@ use super::alter::{
 };
 use super::constraints::{add_reference, check_reference, drop_reference, set_nullable};
 use super::indexes::{change_primary_key, create_index, drop_index, drop_index_named};
-use super::keys::{COPIES_UNKNOWN, LACKS_BLANKS, OTHER_DEFINER};
 use super::lookup::has_id_columns;
 use super::{Dialect, MariaDb, blanks, triggers};
 use crate::engine::conditions::Stage;
 use crate::engine::step::yields_no_row;
 use crate::engine::{Side, Step};
-use crate::schema::{Carrier, Index, Plan, Reference};
+use crate::schema::{Carrier, Index, Part, Plan, Reference};
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
@@ -32,11 +31,12 @@ pub(super) fn repair_triggers(
     phase: Phase,
 ) -> Result<Vec<Step>, Error> {
     let lacks_blanks = phase >= Phase::Constrained
-        && (0..plan.tables.len()).any(|table| plan.has(LACKS_BLANKS.of(table)));
-    if !plan.has(OTHER_DEFINER) && !lacks_blanks {
+        && (0..plan.tables.len()).any(|table| plan.mariadb.tables[table].lacks_blanks);
+    if !plan.mariadb.has_other_definer && !lacks_blanks {
         return Ok(Vec::new());
     }
 
+    plan.check_part(Part::Triggers)?;
     let stage = Stage::of(phase);
     let mut steps = switch_triggers(plan, lanes, stage)?;
     if lacks_blanks {
@@ -90,7 +90,7 @@ pub(super) fn add_columns<'a>(
     let added = carriers.into_iter().map(add).collect();
 
     let title = title_with_table("add columns to", plan, table);
-    match plan.has(COPIES_UNKNOWN) {
+    match plan.mariadb.are_copies_unknown {
         // Without access to InnoDB's catalog, we cannot tell whether the server must copy the
         // table to add a column. So allow a copy. The server still avoids it if it can.
         true => {

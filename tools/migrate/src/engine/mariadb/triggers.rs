@@ -11,7 +11,6 @@
 
 use super::alter::{exclusive_step, title_with_table};
 use super::defaults::value_if_omitted;
-use super::keys::FIRST_TRIGGER;
 use super::lookup::triggers_of;
 use super::{Dialect, MariaDb, blanks, flavor, keep_timestamps, old_ids, positions, replaced};
 use crate::Error;
@@ -19,7 +18,6 @@ use crate::engine::conditions::{self, Lookup, Stage};
 use crate::engine::expected::Expected;
 use crate::engine::method::COMPLETING_KEYS;
 use crate::engine::{Side, Step};
-use crate::schema::keys::UNPLANNED_ROWS;
 use crate::schema::{Carrier, Plan, ROOT, suffixed};
 use crate::target::Lanes;
 
@@ -52,7 +50,7 @@ pub(super) fn drop_counters(plan: &Plan) -> Vec<String> {
 /// The step that drops a table's triggers.
 pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Step {
     let mut events = vec!["insert", "update"];
-    if plan.has(FIRST_TRIGGER.of(table)) {
+    if plan.mariadb.tables[table].first_trigger.is_some() {
         events.push("blanks");
     }
     if table == ROOT {
@@ -68,7 +66,7 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Step {
     }
 
     // If the step of `complete_keys` was interrupted, its temporary trigger still exists.
-    if table == ROOT && plan.has(UNPLANNED_ROWS) {
+    if table == ROOT && plan.progress.has_unplanned_rows {
         names.push(name(plan, ROOT, "fill"));
     }
 
@@ -207,7 +205,7 @@ fn create(
     // If an INSERT omits a column of ids, the column may get one of our placeholder defaults
     // (see `blanks`). The app's own triggers must not see that placeholder. So add a trigger that
     // fires before them, and replaces the placeholder with NULL.
-    if let Some(first) = plan.text_of(FIRST_TRIGGER.of(table)) {
+    if let Some(first) = plan.mariadb.tables[table].first_trigger.as_deref() {
         // The name is empty if the app has dropped its trigger since, so there is none to precede.
         let order = if first.is_empty() {
             String::new()

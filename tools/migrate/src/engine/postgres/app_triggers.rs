@@ -10,7 +10,6 @@ use std::ops::Range;
 
 use serde::Deserialize;
 
-use super::app_object::Recreated;
 use super::meaning::Meaning;
 use super::names::{self, LAST};
 use super::partitions::tree_of;
@@ -18,6 +17,7 @@ use super::settle::SETTLING;
 use super::{Dialect, FACTS, Postgres};
 use crate::Error;
 use crate::engine::tokens::{Token, tokens_of};
+use crate::schema::postgres::Recreated;
 use crate::schema::{Carrier, Plan};
 use crate::session::Session;
 

@@ -4,12 +4,12 @@
 
 use serde::Deserialize;
 
-use super::app_object::Recreated;
 use super::meaning::Meaning;
 use super::names::execute_for_each;
 use super::partitions::tree_of;
 use super::{Dialect, Postgres, SCHEMA, view_schema};
 use crate::Error;
+use crate::schema::postgres::Recreated;
 use crate::schema::{Carrier, Plan, Table};
 use crate::session::Session;
 

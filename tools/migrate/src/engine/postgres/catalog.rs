@@ -12,10 +12,11 @@ use serde::Deserialize;
 
 use super::rights::{self, SettingRow};
 use crate::Error;
-use crate::check::{DEPENDENTS, LOST, OPERATORS, OUTSIDE};
+use crate::check::{DEPENDENTS, OPERATORS, OUTSIDE};
 use crate::engine::tokens::tokens_of;
 use crate::schema::{
-    Catalog, Column, FoundIndex, FoundReference, Kind, Table, TableId, UnsupportedFeature,
+    Catalog, Column, FoundIndex, FoundReference, Kind, LossyIndex, Table, TableId,
+    UnsupportedFeature,
 };
 use crate::session::Session;
 
@@ -382,7 +383,7 @@ async fn read_indexes(
                 catalog.tables[table].name
             );
             let columns = row.columns.clone();
-            catalog.unsupported.push(UnsupportedFeature { table, columns, name: LOST, what });
+            catalog.lossy_indexes.push(LossyIndex { table, name: name.clone(), columns, what });
         }
 
         catalog.indexes.push(FoundIndex {

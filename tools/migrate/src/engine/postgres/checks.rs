@@ -4,29 +4,16 @@
 //! A check moves in the transaction that drops the triggers. Until then the triggers keep both ids
 //! of a reference in step, so the original check protects both.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use super::constraints::validate;
 use super::meaning::Meaning;
 use super::{Dialect, Postgres};
 use crate::Error;
 use crate::engine::{Step, shape};
-use crate::schema::property::{Json, Key, PerTable};
+use crate::schema::postgres::TwinCheck;
 use crate::schema::{Finding, Plan};
 use crate::session::Session;
-
-/// The twins of this table's checks that mean the same on the new ids.
-const MOVING_CHECKS: Key<PerTable, Json<Vec<Twin>>> = Key::stored("checks");
-
-/// A check on the new ids, which takes the name of its original.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Twin {
-    pub(super) name: String,
-    /// The definition, without NOT VALID.
-    pub(super) sql: String,
-    is_valid: bool,
-    comment: Option<String>,
-}
 
 const CHECKS: &str = "SELECT conname::text AS name, pg_get_constraintdef(oid) AS definition, convalidated::int AS is_valid, \
     obj_description(oid, 'pg_constraint') AS comment, conrelid::bigint AS table_oid, conbin::text AS tree FROM pg_constraint \
@@ -44,10 +31,8 @@ struct CheckRow {
 }
 
 /// The twins that [`refresh`] has stored for a table.
-pub(super) fn recorded_twins(plan: &Plan, table: usize) -> Vec<Twin> {
-    // The property is absent if there are no twins. Invalid JSON also counts as empty, and `refresh`
-    // then rebuilds the list from the checks that still use old ids.
-    plan.json_of(MOVING_CHECKS.of(table)).unwrap_or_default()
+pub(super) fn recorded_twins(plan: &Plan, table: usize) -> Vec<TwinCheck> {
+    plan.postgres.tables[table].checks.clone()
 }
 
 /// Reads the checks again. A check that has moved stays in the plan, because an interrupted last
@@ -73,17 +58,17 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
                 // must remember that the check was valid, or it would never be validated.
                 let was_valid =
                     recorded.iter().any(|recorded| recorded.name == name && recorded.is_valid);
-                twins.push(Twin {
+                twins.push(TwinCheck {
                     name,
                     sql: sql.into(),
                     is_valid: is_valid || was_valid,
                     comment,
                 });
             } else if meaning.fault_of_expression(table_oid, &tree).is_none() {
-                twins.push(Twin { name, sql: on_new_ids, is_valid, comment });
+                twins.push(TwinCheck { name, sql: on_new_ids, is_valid, comment });
             }
         }
-        plan.set_list(MOVING_CHECKS.of(table), twins)?;
+        plan.postgres.tables[table].checks = twins;
     }
     Ok(())
 }
@@ -134,7 +119,7 @@ pub(super) async fn warn_of_violations(
 pub(super) fn replace(plan: &Plan, table: usize) -> Vec<String> {
     let on = Postgres.table(plan, table);
     let mut statements = Vec::new();
-    for Twin { name, sql, comment, .. } in recorded_twins(plan, table) {
+    for TwinCheck { name, sql, comment, .. } in recorded_twins(plan, table) {
         let name = Postgres.quote(&name);
         statements.push(format!(
             "ALTER TABLE {on} DROP CONSTRAINT IF EXISTS {name}, ADD CONSTRAINT {name} {sql} NOT VALID"
@@ -151,17 +136,4 @@ pub(super) fn replace(plan: &Plan, table: usize) -> Vec<String> {
 pub(super) fn validations(plan: &Plan, table: usize) -> Vec<Step> {
     let valid = recorded_twins(plan, table).into_iter().filter(|twin| twin.is_valid);
     valid.map(|twin| validate(plan, table, &twin.name)).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::schema::property::assert_json_is_stable;
-
-    #[test]
-    fn reference_json_keeps_its_fields() {
-        let text =
-            r#"[{"name":"a","sql":"CHECK (id_new <> parent_new)","is_valid":true,"comment":"b"}]"#;
-        assert_json_is_stable(MOVING_CHECKS.of(0), text);
-    }
 }

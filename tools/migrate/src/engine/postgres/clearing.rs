@@ -12,7 +12,6 @@
 use super::names::{changed, create_function, object_name, trigger_name};
 use super::{Dialect, Postgres};
 use crate::engine::conditions::Stage;
-use crate::schema::keys::VIEW_SCHEMA;
 use crate::schema::{KEY, Plan, ROOT};
 
 /// The name suffixes of the two triggers. They fire in this order, and before the trigger `update`.
@@ -24,7 +23,7 @@ pub(super) fn function(plan: &Plan, carrier: usize) -> String {
 
 /// Returns the statements that create the triggers of `plan.carriers[i]`, if it needs them.
 pub(super) fn triggers(plan: &Plan, i: usize, stage: Stage) -> Vec<String> {
-    let Some(schema) = plan.text_of(VIEW_SCHEMA) else { return Vec::new() };
+    let Some(schema) = plan.details.view_schema.as_deref() else { return Vec::new() };
     if stage != Stage::Enforced {
         return Vec::new();
     }

@@ -16,7 +16,6 @@ use crate::Error;
 use crate::engine::conditions::Stage;
 use crate::engine::missing::lacking;
 use crate::engine::{Side, Step, lookup};
-use crate::schema::keys::KEPT_NAME;
 use crate::schema::{Index, Plan, ROOT};
 use crate::target::Lanes;
 
@@ -92,7 +91,7 @@ fn drop_old_ids(plan: &Plan, table: usize) -> Vec<String> {
 /// its own swap. The spare on our old columns has just been dropped. Returns the statement that
 /// passes its name on to the spare on our new columns.
 fn rename_spare_index(plan: &Plan, primary: &Index) -> Option<String> {
-    let kept = Postgres.quote(plan.text_of(KEPT_NAME.of(&primary.name))?);
+    let kept = Postgres.quote(plan.derived.kept_names.get(&primary.name)?);
     let spare = partition_indexes::full_name(plan, primary.table, &plan.twin_name(&primary.name));
     Some(format!("ALTER INDEX IF EXISTS {spare} RENAME TO {kept}"))
 }

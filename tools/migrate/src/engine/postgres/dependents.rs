@@ -1,22 +1,31 @@
 //! Finds the app's database objects that depend on the old columns.
-//!
-//! Stored text: the description of each lost object, including any advice, is the subject of a
-//! `lost` finding. The last gate looks it up in the plan to see whether the loss was accepted.
 
 use super::partitions::tree_of;
 use super::{
-    Dialect, Postgres, SCHEMA, catalog, checks, digest, fired, names, policies, recreated, steps,
+    Dialect, Postgres, SCHEMA, catalog, digest, fired, names, policies, recreated, steps,
     stored_rows, time_zone,
 };
 use crate::Error;
-use crate::check::{DEPENDENTS, LOST};
-use crate::engine::reader::{self, Answer, Dependents, Firing, Reader};
+use crate::check::DEPENDENTS;
+use crate::engine::reader::{self, Answer, Dependents, Fate, Loss, Reader};
 use crate::engine::{SAFEGUARD, Side};
-use crate::schema::{Catalog, Column, Plan};
+use crate::object::Object;
+use crate::schema::{Carrier, Catalog, Column, Plan, Question};
 use crate::session::Session;
 
 /// The object ids of the integer types with fewer than 64 bits, and of their arrays.
 const NARROW: &str = "'{int2,int4,_int2,_int4}'::regtype[]::oid[]";
+
+/// The server's description of the object of a dependency `d`, which may be a column.
+const DESCRIPTION: &str = "pg_describe_object(d.classid, d.objid, d.objsubid)";
+
+/// Like `DESCRIPTION`, but never a column.
+const WHOLE_OBJECT: &str = "pg_describe_object(d.classid, d.objid, 0)";
+
+/// The condition for those `users_of_column` that the server drops without an error.
+const IS_LOST: &str = "(k.contype = 'c' OR d.classid = 'pg_statistic_ext'::regclass)";
+
+const IN_PARTITION: &str = "(which only a partition has)";
 
 impl Reader for Postgres {
     fn catalog<'a>(&self, session: &'a mut Session) -> Answer<'a, Catalog> {
@@ -31,7 +40,7 @@ impl Reader for Postgres {
         Box::pin(time_zone::local_zone(session, column))
     }
 
-    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>> {
+    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Question>> {
         Box::pin(fired::findings(session, plan))
     }
 
@@ -129,7 +138,6 @@ pub(super) async fn of_old_columns(
     plan: &Plan,
 ) -> Result<Dependents, Error> {
     let mut found = reader::dependents(session, &query(plan)).await?;
-    found.extend(stored_rows::losses(session, plan).await?);
     found.extend(policies::describe(session, plan).await?);
     found.extend(recreated::dependents(session, plan).await?);
     found.sort();
@@ -137,7 +145,36 @@ pub(super) async fn of_old_columns(
     Ok(found)
 }
 
-/// Returns SQL that selects the objects that depend on an old column.
+/// Lists the objects that the server drops together with the old columns.
+pub(super) async fn losses(session: &mut Session, plan: &Plan) -> Result<Vec<Loss>, Error> {
+    let mut found = stored_rows::losses(session, plan).await?;
+    for carrier in &plan.carriers {
+        let query =
+            format!("SELECT {DESCRIPTION} {} AND {IS_LOST}", users_of_column(plan, carrier));
+        for what in session.texts(&query).await? {
+            found.push(Loss { object: Object::Described(what.clone()), fate: Fate::Dropped, what });
+        }
+
+        let query = format!(
+            "SELECT {WHOLE_OBJECT} {} AND k.contype IS DISTINCT FROM 'p'",
+            objects_of_partitions(plan, carrier)
+        );
+        for description in session.texts(&query).await? {
+            let what = format!("{description} {IN_PARTITION}");
+            found.push(Loss {
+                object: Object::OfPartition(description),
+                fate: Fate::Dropped,
+                what,
+            });
+        }
+    }
+
+    found.sort();
+    found.dedup();
+    Ok(found)
+}
+
+/// Returns SQL that selects the objects that prevent dropping an old column.
 ///
 /// Indexes, foreign keys, views, triggers, policies and checks with a twin are left out; they are
 /// handled separately. Objects that use the column's sequence are included, because the sequence is
@@ -146,30 +183,35 @@ fn query(plan: &Plan) -> String {
     let each = plan.carriers.iter().flat_map(|carrier| {
         let tree = tree_of(plan, carrier.table);
         let column = Postgres.literal(&carrier.column.name);
-        let checks_with_twin =
-            checks::recorded_twins(plan, carrier.table).into_iter().map(|check| check.name);
-        let checks_with_twin: Vec<_> =
-            checks_with_twin.map(|name| Postgres.literal(&name)).collect();
-        let checks_with_twin = checks_with_twin.join(", ");
 
         [
-            users_of_column(&tree, &column, &checks_with_twin),
+            format!(
+                "SELECT '{DEPENDENTS}' AS kind, {DESCRIPTION} AS what {} AND {IS_LOST} IS NOT TRUE",
+                users_of_column(plan, carrier)
+            ),
             users_of_owned_sequences(&tree, &column),
             special_primary_keys(&tree, &column),
             subscriptions(&tree),
-            partition_only_objects(&tree, &column),
+            format!(
+                "SELECT '{DEPENDENTS}', {WHOLE_OBJECT} || ' {IN_PARTITION}' {} AND k.contype = 'p'",
+                objects_of_partitions(plan, carrier)
+            ),
+            partition_keys(plan, carrier),
         ]
     });
     each.collect::<Vec<_>>().join(" UNION ALL ")
 }
 
-/// The part of `query` for the objects that use the column itself. `tree` lists a table with its
-/// partitions, `column` is a literal, and `checks_with_twin` lists the checks that have a twin.
-fn users_of_column(tree: &str, column: &str, checks_with_twin: &str) -> String {
+/// Returns the FROM and WHERE clauses for the objects that use an old column itself.
+fn users_of_column(plan: &Plan, carrier: &Carrier) -> String {
+    let tree = tree_of(plan, carrier.table);
+    let column = Postgres.literal(&carrier.column.name);
+    let twins = plan.postgres.tables[carrier.table].checks.iter();
+    let checks_with_twin =
+        Vec::from_iter(twins.map(|check| Postgres.literal(&check.name))).join(", ");
+
     format!(
-        "SELECT CASE WHEN k.contype = 'c' OR d.classid = 'pg_statistic_ext'::regclass THEN '{LOST}' \
-         ELSE '{DEPENDENTS}' END AS kind, pg_describe_object(d.classid, d.objid, d.objsubid) AS what \
-         FROM pg_depend d JOIN pg_attribute a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid \
+        "FROM pg_depend d JOIN pg_attribute a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid \
          LEFT JOIN pg_constraint k ON d.classid = 'pg_constraint'::regclass AND k.oid = d.objid \
          LEFT JOIN pg_rewrite w ON d.classid = 'pg_rewrite'::regclass AND w.oid = d.objid \
          LEFT JOIN pg_attrdef f ON d.classid = 'pg_attrdef'::regclass AND f.oid = d.objid \
@@ -219,22 +261,34 @@ fn subscriptions(tree: &str) -> String {
     )
 }
 
-/// Like `query`, for what only partitions have: their own indexes and foreign keys, and partition
-/// keys. `tree` lists a table with its partitions, and `column` is a literal.
-fn partition_only_objects(tree: &str, column: &str) -> String {
-    let columns = format!(
-        "(SELECT attrelid, attnum FROM pg_attribute JOIN pg_class ON oid = attrelid \
-         WHERE relispartition AND attrelid IN {tree} AND attname = {column})"
-    );
+/// Returns a subquery for an old column in each partition of its table.
+fn columns_of_partitions(plan: &Plan, carrier: &Carrier) -> String {
     format!(
-        "SELECT CASE k.contype WHEN 'p' THEN '{DEPENDENTS}' ELSE '{LOST}' END, \
-         pg_describe_object(d.classid, d.objid, 0) || ' (which only a partition has)' FROM pg_depend d \
+        "(SELECT attrelid, attnum FROM pg_attribute JOIN pg_class ON oid = attrelid \
+         WHERE relispartition AND attrelid IN {tree} AND attname = {column})",
+        tree = tree_of(plan, carrier.table),
+        column = Postgres.literal(&carrier.column.name)
+    )
+}
+
+/// Like `users_of_column`, for the indexes and constraints that only a partition has.
+fn objects_of_partitions(plan: &Plan, carrier: &Carrier) -> String {
+    format!(
+        "FROM pg_depend d \
          LEFT JOIN pg_class i ON d.classid = 'pg_class'::regclass AND i.oid = d.objid AND i.relkind IN ('i', 'I') \
          LEFT JOIN pg_constraint k ON d.classid = 'pg_constraint'::regclass AND k.oid = d.objid \
          AND k.contype IN ('p', 'u', 'x', 'f') AND k.conrelid = d.refobjid \
          WHERE d.refclassid = 'pg_class'::regclass AND (d.refobjid, d.refobjsubid) IN {columns} \
-         AND (NOT i.relispartition OR k.conparentid = 0) \
-         UNION ALL SELECT '{DEPENDENTS}', 'the partition key of ' || objid::regclass::text FROM pg_depend \
-         WHERE classid = 'pg_class'::regclass AND refobjid = objid AND refobjsubid = 0 AND (objid, objsubid) IN {columns}"
+         AND (NOT i.relispartition OR k.conparentid = 0)",
+        columns = columns_of_partitions(plan, carrier)
+    )
+}
+
+/// The part of `query` for the partitions that are partitioned by the column.
+fn partition_keys(plan: &Plan, carrier: &Carrier) -> String {
+    format!(
+        "SELECT '{DEPENDENTS}', 'the partition key of ' || objid::regclass::text FROM pg_depend \
+         WHERE classid = 'pg_class'::regclass AND refobjid = objid AND refobjsubid = 0 AND (objid, objsubid) IN {columns}",
+        columns = columns_of_partitions(plan, carrier)
     )
 }

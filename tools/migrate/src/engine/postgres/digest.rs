@@ -9,7 +9,6 @@ use super::{Dialect, Postgres, triggers};
 use crate::engine::expected::Expected;
 use crate::engine::missing::{self, ADVANCE_AGAIN};
 use crate::schema::Plan;
-use crate::schema::keys::{SCHEMA_DIGEST, TRIGGER_DIGEST};
 
 /// Returns a query for a digest of the old and the new columns, with their indexes, constraints and
 /// defaults. An object that is created again has another object id.
@@ -52,8 +51,8 @@ pub(super) fn of_triggers(plan: &Plan) -> String {
 /// Returns a statement that fails unless the schema and the triggers still have the digests of the plan,
 /// and the triggers `needed` work. The caller must hold the locks of all tables.
 pub(super) fn guard(plan: &Plan, needed: &[Expected]) -> Option<String> {
-    let digest = Postgres.literal(plan.text_of(SCHEMA_DIGEST)?);
-    let trigger_digest = Postgres.literal(plan.text_of(TRIGGER_DIGEST)?);
+    let digest = Postgres.literal(plan.derived.schema_digest.as_deref()?);
+    let trigger_digest = Postgres.literal(plan.derived.trigger_digest.as_deref()?);
 
     let mut has_changed = format!("({}) <> {trigger_digest}", of_triggers(plan));
     if !needed.is_empty() {

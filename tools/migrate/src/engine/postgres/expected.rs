@@ -3,13 +3,11 @@
 //! The mode is either the default, or ENABLE ALWAYS, in which a trigger also fires for replicated
 //! writes and for other sessions that have turned ordinary triggers off.
 
-use super::keys::SUBSCRIBED;
 use super::names::trigger_name;
 use super::triggers::always_enabled_names;
 use super::{Dialect, Postgres, clearing, partitions, rekey};
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
-use crate::schema::keys::VIEW_SCHEMA;
 use crate::schema::{KEY, Plan};
 
 /// Lists the triggers that exist in both stages, for the tables that have their old ids. The earlier
@@ -22,7 +20,7 @@ pub(super) fn of_new_ids(plan: &Plan, stages: [Stage; 2]) -> Vec<Expected> {
         // default mode passes too, which earlier releases used, and which ENABLE TRIGGER restores.
         let mut usual = Vec::new();
         let mut always = always_enabled_names(plan, i, stages[0]);
-        if !plan.has(SUBSCRIBED.of(carrier.table)) {
+        if !plan.postgres.tables[carrier.table].is_subscribed {
             usual.append(&mut always);
         }
 
@@ -32,7 +30,7 @@ pub(super) fn of_new_ids(plan: &Plan, stages: [Stage; 2]) -> Vec<Expected> {
             // With a view schema, each reference has the triggers of `clearing.rs`. For
             // compatibility, the key's is not required: the first release with views did not create
             // it.
-            [Stage::Enforced, Stage::Enforced] if !is_key && plan.has(VIEW_SCHEMA) => {
+            [Stage::Enforced, Stage::Enforced] if !is_key && plan.details.view_schema.is_some() => {
                 usual.extend(clearing::EVENTS.map(|event| trigger_name(plan, i, event)));
             }
             _ => {}

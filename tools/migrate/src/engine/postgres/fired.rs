@@ -3,8 +3,7 @@
 use super::{Dialect, Postgres, names, partitions};
 use crate::Error;
 use crate::engine::fired::{self, Fired};
-use crate::engine::reader::Firing;
-use crate::schema::Plan;
+use crate::schema::{Plan, Question};
 use crate::session::Session;
 
 /// A warning that is appended to the finding about a trigger whose function sets no search path.
@@ -44,7 +43,7 @@ fn query(plan: &Plan) -> String {
     format!("{} ORDER BY 1, 2", each.collect::<Vec<_>>().join(" UNION ALL "))
 }
 
-pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<Firing>, Error> {
+pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<Question>, Error> {
     let found: Vec<Fired> = session.rows_as(&query(plan), &[]).await?;
     Ok(fired::findings(plan, &found, "UPDATE OF, or WHEN", ""))
 }

@@ -1,7 +1,6 @@
 //! Handles a key or a creation time that is a generated column. The server computes such columns
 //! only after the BEFORE triggers have run, so our triggers cannot read them.
 
-use super::keys::TIME_INPUTS;
 use super::names::{changed, table_literal};
 use super::{Dialect, Postgres};
 use crate::Error;
@@ -33,7 +32,8 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     let named: Vec<_> = expression.iter().filter_map(Token::name).collect();
     let mut inputs = columns(session, plan, "''").await?;
     inputs.retain(|input| named.contains(input));
-    plan.set_json(TIME_INPUTS, &inputs)
+    plan.postgres.time_inputs = Some(inputs);
+    Ok(())
 }
 
 /// Adds findings about generated columns with which the migration cannot work.
@@ -59,7 +59,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
 /// Returns an SQL condition for use in a BEFORE trigger. The condition is true if an UPDATE might
 /// change the row's key or its creation time.
 pub(super) fn may_move(plan: &Plan) -> String {
-    let Some(inputs) = plan.json_of(TIME_INPUTS) else {
+    let Some(inputs) = &plan.postgres.time_inputs else {
         return conditions::changes_order(plan, changed);
     };
 

@@ -4,7 +4,6 @@ use super::locks::lock;
 use super::names::{execute_for_each, table_literal};
 use super::{Dialect, Postgres, partition_indexes};
 use crate::engine::{Step, Work};
-use crate::schema::keys::SHAPE;
 use crate::schema::{Index, Plan};
 
 /// A query that yields 1 if the table has an index with this name on these columns. Any other index
@@ -18,7 +17,7 @@ fn exists_as_planned(plan: &Plan, index: &Index, and: &str) -> String {
     // The query compares `columns` with `pg_index.indkey`, which omits columns that appear only in
     // an expression or in the WHERE clause. So if the index is more than a plain list of columns,
     // it is enough that `indkey` is a subset (`<@`) of `columns`.
-    let has_shape = plan.shape_of_twin(table, name).is_some() || plan.has(SHAPE.of(table, name));
+    let has_shape = plan.shape_of_twin(table, name).is_some() || plan.shape(table, name).is_some();
     let operator = if has_shape { "<@" } else { "=" };
 
     format!(

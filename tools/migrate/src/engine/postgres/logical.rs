@@ -7,13 +7,11 @@
 
 use serde::Deserialize;
 
-use super::keys::{PUBLISHED, REPLICATED, SUBSCRIBED};
 use super::names::execute_for_each;
 use super::partition_indexes::full_name;
 use super::partitions::{tree, tree_of};
 use super::{Dialect, Postgres};
 use crate::check::RIGHTS;
-use crate::schema::keys::IDENTITY_INDEX;
 use crate::schema::{Finding, Index, Plan};
 use crate::session::Session;
 use crate::{Error, Phase};
@@ -62,12 +60,12 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     for table in 0..plan.tables.len() {
         let Some(replication) = replication_of(session, plan, table).await? else { continue };
         let is_subscribed = replication.subscriptions.is_some();
-        plan.set(SUBSCRIBED.of(table), is_subscribed);
-        plan.set(PUBLISHED.of(table), replication.publications.is_some());
+        plan.postgres.tables[table].is_subscribed = is_subscribed;
+        plan.postgres.tables[table].is_published = replication.publications.is_some();
 
         let takes_part =
             is_subscribed || replication.publications.is_some() || replication.has_identity_index;
-        plan.set(REPLICATED.of(table), takes_part);
+        plan.postgres.tables[table].is_replicated = takes_part;
     }
     Ok(())
 }
@@ -76,7 +74,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in 0..plan.tables.len() {
         let Some(replication) = replication_of(session, plan, table).await? else { continue };
-        plan.set(IDENTITY_INDEX.of(table), replication.has_identity_index);
+        plan.details.tables[table].has_identity_index = replication.has_identity_index;
 
         let name = &plan.tables[table].name;
         if session.number(&refuses_updates(plan, table), &[]).await? > 0 {
@@ -135,7 +133,7 @@ async fn publications_of_own_tables(session: &mut Session) -> Result<Option<Stri
 /// subscriber matches columns by name: if it kept its old columns, it would take the renamed new
 /// ids for old ones, find no row, and skip updates and deletes.
 pub(super) fn subscriber_steps(plan: &Plan, phase: Phase) -> Option<String> {
-    let is_published = |table: usize| plan.has(PUBLISHED.of(table));
+    let is_published = |table: usize| plan.postgres.tables[table].is_published;
     if plan.keep_key || !(0..plan.tables.len()).any(is_published) {
         return None;
     }
@@ -173,7 +171,7 @@ pub(super) fn subscriber_steps(plan: &Plan, phase: Phase) -> Option<String> {
 /// a partition, and `i` is its current identity index. `i` is NULL if there is no such index, or it
 /// was dropped.
 fn set_identity(plan: &Plan, table: usize, condition: &str, index: Option<&str>) -> Option<String> {
-    if !plan.has(REPLICATED.of(table)) {
+    if !plan.postgres.tables[table].is_replicated {
         return None;
     }
 
@@ -233,5 +231,5 @@ pub(super) fn move_identity(plan: &Plan, index: &Index) -> Option<String> {
 /// Returns the name of the primary key's index if the table had REPLICA IDENTITY USING INDEX before
 /// the migration. Otherwise returns `None`, which stands for REPLICA IDENTITY DEFAULT.
 fn key_as_identity<'a>(plan: &Plan, primary: &'a Index) -> Option<&'a str> {
-    plan.has(IDENTITY_INDEX.of(primary.table)).then_some(&primary.name)
+    plan.details.tables[primary.table].has_identity_index.then_some(&primary.name)
 }

@@ -12,7 +12,6 @@ use super::steps::is_contracted;
 use super::{Dialect, Postgres, expected, partitions};
 use crate::engine::expected::Expected;
 use crate::engine::{Step, Work, lookup, mapping};
-use crate::schema::keys::PARTITIONED;
 use crate::schema::{KEY, Plan, ROOT};
 
 /// The name suffixes of the trigger for inserts and deletions, and of the trigger for updates.
@@ -115,7 +114,7 @@ pub(super) fn complete(plan: &Plan) -> Vec<String> {
     let mut sql = Vec::new();
 
     // No trigger has seen the rows of a partition that was attached during the copy.
-    if let Some(earlier_partitions) = plan.text_of(PARTITIONED.of(ROOT)) {
+    if let Some(earlier_partitions) = plan.details.tables[ROOT].partitions.as_deref() {
         let leaves = partitions::leaves(plan, ROOT);
         let earlier_partitions = Postgres.literal(earlier_partitions);
         let insert = Postgres.literal(&format!("INSERT INTO {log} SELECT {old} FROM "));

@@ -1,7 +1,6 @@
 //! The SQL and the migration steps for PostgreSQL.
 
 mod adopting;
-mod app_object;
 mod app_triggers;
 mod app_views;
 mod catalog;
@@ -20,7 +19,6 @@ mod firing_order;
 mod generated;
 mod indexes;
 mod key_default;
-pub(crate) mod keys;
 mod late;
 mod locks;
 mod logical;

@@ -10,7 +10,7 @@ use crate::engine::adopting::Adopting;
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
 use crate::engine::method::{COMPLETING_KEYS, Method};
-use crate::engine::reader::{Answer, Dependents};
+use crate::engine::reader::{Answer, Dependents, Loss};
 use crate::engine::{Step, Work, programs};
 use crate::schema::{Breakage, Finding, Index, Plan, ROOT, Repair};
 use crate::session::Session;
@@ -88,6 +88,10 @@ impl Method for NewIds {
             view_schema::refresh(session, plan).await?;
             generated::refresh(session, plan).await
         })
+    }
+
+    fn losses<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Loss>> {
+        Box::pin(dependents::losses(session, plan))
     }
 
     fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {

@@ -3,13 +3,11 @@
 //! The app may create, attach or drop a partition at any time. So no step names a partition: its
 //! SQL lists them when it runs.
 
-use super::keys::FOREIGN_KEY_COMMENT;
 use super::names::{do_block, table_literal};
 use super::template::fill;
 use super::{Dialect, Postgres};
 use crate::Error;
 use crate::check::DEPENDENTS;
-use crate::schema::keys::{PARTITIONED, SHAPE};
 use crate::schema::{Finding, Plan, ROOT};
 use crate::session::Session;
 
@@ -43,7 +41,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
             leaves(plan, table)
         );
         let leaf_oids = session.text(&query, &[Postgres.table(plan, table).into()]).await?;
-        plan.set_text(PARTITIONED.of(table), leaf_oids);
+        plan.details.tables[table].partitions = leaf_oids;
     }
 
     let comment = "SELECT obj_description(oid, 'pg_constraint') FROM pg_constraint \
@@ -56,7 +54,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
         let values = [Postgres.table(plan, table), name.clone(), plan.twin_name(name)];
         // While a foreign key is being recreated, only the plan has its comment.
         if let Some(row) = session.row(comment, &values.map(Into::into)).await? {
-            plan.set_text(FOREIGN_KEY_COMMENT.of(table, name), row.optional(0));
+            plan.details.tables[table].foreign_keys[name].comment = row.optional(0);
         }
     }
     Ok(())
@@ -66,7 +64,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 pub(super) fn inspect(plan: &mut Plan) {
     let key = &plan.key().column.name;
     let is_indexed = plan.indexes.iter().any(|index| {
-        let shape = plan.text_of(SHAPE.of(ROOT, &index.name));
+        let shape = plan.shape(ROOT, &index.name);
         let is_partial = shape.is_some_and(|shape| shape.contains(" WHERE "));
         index.table == ROOT && index.columns[0] == *key && !is_partial
     });
@@ -86,7 +84,8 @@ pub(super) fn inspect(plan: &mut Plan) {
 pub(super) fn check_latecomers(plan: &Plan) -> Vec<String> {
     let mut sql = Vec::new();
     for carrier in plan.carriers.iter().filter(|carrier| plan.has_old_ids(carrier.table)) {
-        let Some(earlier_partitions) = plan.text_of(PARTITIONED.of(carrier.table)) else {
+        let Some(earlier_partitions) = plan.details.tables[carrier.table].partitions.as_deref()
+        else {
             continue;
         };
         let old = Postgres.quote(&carrier.column.name);

@@ -7,7 +7,6 @@
 //! names, recreates the objects, and renames the columns back. PostgreSQL updates the objects for
 //! that rename by itself. In a widening, the columns simply keep the old names.
 
-use super::app_object::{RECREATED_OBJECTS, Recreated};
 use super::meaning::Meaning;
 use super::{Dialect, Postgres, app_triggers, app_views, digest, locks, trial};
 use crate::Error;
@@ -15,13 +14,13 @@ use crate::check::DEPENDENTS;
 use crate::engine::expected::Expected;
 use crate::engine::reader::Dependents;
 use crate::engine::{RECREATED, SAFEGUARD, Step, programs};
+use crate::schema::postgres::Recreated;
 use crate::schema::{Carrier, Column, Kind, Plan};
 use crate::session::Session;
 
 /// Lists the objects. Each comes after those that it needs.
 pub(super) fn objects_in(plan: &Plan) -> Vec<Recreated> {
-    // `refresh` writes the property before each command, and leaves it out if the list is empty.
-    plan.json_of(RECREATED_OBJECTS).unwrap_or_default()
+    plan.postgres.recreated.clone()
 }
 
 /// Reads the objects again, and stores them in the plan.
@@ -31,7 +30,8 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     if !plan.keep_key {
         found.extend(app_views::read(session, plan, &mut meaning).await?);
     }
-    plan.set_list(RECREATED_OBJECTS, found)
+    plan.postgres.recreated = found;
+    Ok(())
 }
 
 /// Describes each object, and lists the routines that read ids through a view.

@@ -5,7 +5,6 @@
 //! partition gets its own. Once these are valid, the foreign key of the whole table adopts them.
 
 use super::constraints::{constraint_exists, validate};
-use super::keys::FOREIGN_KEY_COMMENT;
 use super::locks::lock_both;
 use super::names::{do_block, execute_for_each};
 use super::partitions::{leaves, tree_of};
@@ -13,7 +12,6 @@ use super::template::fill;
 use super::{Dialect, Postgres};
 use crate::Error;
 use crate::engine::{Side, Step, Work};
-use crate::schema::keys::NOT_VALID;
 use crate::schema::{Plan, Reference, suffixed};
 use crate::session::Session;
 
@@ -35,7 +33,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
         let is_valid = row.integer(0)? == 1;
         let has_begun = plan.fence.is_some();
         if is_valid || !has_begun {
-            plan.set(NOT_VALID.of(table, &name), !is_valid);
+            plan.details.tables[table].foreign_keys[&name].is_not_valid = !is_valid;
         }
     }
     Ok(())
@@ -76,7 +74,8 @@ fn add_clause(plan: &Plan, reference: &Reference, side: Side) -> String {
 /// Returns SQL that adds a foreign key to a whole partitioned table, with its comment.
 fn add_to_partitioned_table(plan: &Plan, reference: &Reference, side: Side) -> String {
     let on = Postgres.table(plan, reference.table);
-    let comment = plan.text_of(FOREIGN_KEY_COMMENT.of(reference.table, &reference.name));
+    let comment =
+        plan.details.tables[reference.table].foreign_keys[&reference.name].comment.as_deref();
     format!(
         "ALTER TABLE {on} {add}{not_valid}; COMMENT ON CONSTRAINT {name} ON {on} IS {comment}",
         add = add_clause(plan, reference, side),

@@ -3,11 +3,11 @@
 //! A rehearsal runs a migration on a copy, and compares the results of these queries before and
 //! after. In them, `n` lists the app's schemas, and `t` its tables, views and sequences.
 
-use super::app_object::Recreated;
 use super::recreated;
 use crate::Error;
 use crate::engine::rehearsing::{Blocking, Rehearsing};
 use crate::schema::Plan;
+use crate::schema::postgres::Recreated;
 use crate::session::Session;
 
 /// An ordinary role sees no `backend_type` of other roles. Autovacuum has no `usesysid`.

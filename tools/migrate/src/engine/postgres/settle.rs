@@ -18,7 +18,6 @@
 //! Stored text: the error messages in these triggers are installed in the database, where they
 //! outlive an upgrade. Apps match them to handle the errors.
 
-use super::keys::{SUBSCRIBED, UNSTABLE_KEY};
 use super::late::is_late;
 use super::names::{create_function, settling_function, settling_trigger};
 use super::template::fill;
@@ -60,7 +59,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
             is_of_migration = names::is_migration_trigger()
         );
         let count = session.number(&query, &[]).await?;
-        plan.set(UNSTABLE_KEY.of(table), count > 0);
+        plan.postgres.tables[table].has_unstable_key = count > 0;
     }
     Ok(())
 }
@@ -105,7 +104,7 @@ pub(super) fn trigger(plan: &Plan, i: usize, stage: Stage) -> Option<String> {
     // Defer the trigger until commit if the referenced row can arrive in a later statement. That
     // happens with a deferrable foreign key. It also happens with logical replication, which
     // replays a statement's rows one at a time.
-    let is_deferred = is_late(plan, i) || plan.has(SUBSCRIBED.of(carrier.table));
+    let is_deferred = is_late(plan, i) || plan.postgres.tables[carrier.table].is_subscribed;
     let when = if is_deferred { " DEFERRABLE INITIALLY DEFERRED" } else { "" };
     Some(format!(
         "CREATE CONSTRAINT TRIGGER {name} AFTER INSERT OR UPDATE ON {table}{when} FOR EACH ROW WHEN ({lacks}) \
@@ -218,7 +217,7 @@ fn lacks_id(plan: &Plan, carrier: &Carrier, side: Side) -> String {
 /// several rows.
 fn this_row(plan: &Plan, carrier: &Carrier) -> String {
     let key = &plan.tables[carrier.table].key;
-    let has_usable_key = !key.is_empty() && !plan.has(UNSTABLE_KEY.of(carrier.table));
+    let has_usable_key = !key.is_empty() && !plan.postgres.tables[carrier.table].has_unstable_key;
     if has_usable_key {
         let columns = key.iter().map(|column| Postgres.quote(&column.name));
         let same: Vec<_> = columns.map(|column| format!("t.{column} = NEW.{column}")).collect();

@@ -1,16 +1,13 @@
 //! Finds the columns that store whole rows of the plan's tables, also within arrays, domains and
 //! other rows. The server drops an old column from those rows without an error, and the backfill
 //! does not fill the new one.
-//!
-//! Stored text: the description of each lost object, including any advice, is the subject of a
-//! `lost` finding. The last gate looks it up in the plan to see whether the loss was accepted.
 
 use serde::Deserialize;
 
 use super::partitions::tree_of;
 use crate::Error;
-use crate::check::LOST;
-use crate::engine::reader::Dependents;
+use crate::engine::reader::{Fate, Loss};
+use crate::object::Object;
 use crate::schema::Plan;
 use crate::session::Session;
 
@@ -42,8 +39,8 @@ fn columns(tree: &str) -> String {
     )
 }
 
-/// Lists those columns that hold a value, or that this role cannot read, as dependents.
-pub(super) async fn losses(session: &mut Session, plan: &Plan) -> Result<Dependents, Error> {
+/// Lists those columns that hold a value, or that this role cannot read.
+pub(super) async fn losses(session: &mut Session, plan: &Plan) -> Result<Vec<Loss>, Error> {
     let mut found = Vec::new();
     for table in 0..plan.tables.len() {
         for column in session.rows_as(&columns(&tree_of(plan, table)), &[]).await? {
@@ -57,7 +54,8 @@ pub(super) async fn losses(session: &mut Session, plan: &Plan) -> Result<Depende
 
             let table = &plan.tables[table].name;
             let what = format!("a field of the rows of {table} in {description} ({advice})");
-            found.push((LOST.into(), what));
+            let object = Object::StoredRows { table: table.clone(), column: description };
+            found.push(Loss { object, fate: Fate::Dropped, what });
         }
     }
     Ok(found)

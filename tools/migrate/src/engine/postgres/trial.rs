@@ -1,13 +1,12 @@
 //! Asks the server whether indexes, checks, views and triggers fit the type of the new columns. Each
 //! is tried on empty temporary tables, in a transaction that is rolled back.
 
-use super::app_object::Recreated;
 use super::{Dialect, FACTS, Postgres, checks};
 use crate::Error;
 use crate::check::DEPENDENTS;
 use crate::engine::reader::Dependents;
 use crate::engine::tokens::{replaced, tokens_of};
-use crate::schema::keys::SHAPE;
+use crate::schema::postgres::Recreated;
 use crate::schema::{Finding, Plan, Table};
 use crate::session::Session;
 
@@ -19,7 +18,7 @@ const TYPE_ERRORS: [&str; 5] = ["42883", "42804", "42704", "42725", "42846"];
 /// Adds a finding for each index whose twin the server would refuse.
 pub(super) async fn try_indexes(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for index in &plan.indexes {
-        let Some(shape) = plan.text_of(SHAPE.of(index.table, &index.name)) else { continue };
+        let Some(shape) = plan.shape(index.table, &index.name) else { continue };
         let create = format!("CREATE INDEX ON {TRIAL_TABLE} {shape}");
         if fails_on_bigint(session, plan, index.table, &create).await? {
             let what = format!(

@@ -10,7 +10,6 @@ use super::constraints::{
     allow_null, keep_not_null_name, rename_not_null, restore_comments, save_comments, set_not_null,
 };
 use super::indexes::{analyze, copy_index_settings, create_index, drop_index, take_over_name};
-use super::keys::REPLICATED;
 use super::names::{column_block, create_function, function_name, trigger_name};
 use super::new_ids::prepared_star;
 use super::partition_indexes::{
@@ -24,7 +23,7 @@ use super::{
 use crate::check::DEPENDENTS;
 use crate::engine::expected::Expected;
 use crate::engine::method::Method;
-use crate::engine::reader::{self, Answer, Dependents};
+use crate::engine::reader::{self, Answer, Dependents, Loss};
 use crate::engine::{Side, Step, programs};
 use crate::schema::{Breakage, Carrier, Finding, Index, KEY, Plan, ROOT, Repair};
 use crate::session::Session;
@@ -77,6 +76,10 @@ impl Method for WiderKey {
             recreated::refresh(session, plan).await?;
             checks::refresh(session, plan).await
         })
+    }
+
+    fn losses<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Loss>> {
+        Box::pin(dependents::losses(session, plan))
     }
 
     fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
@@ -139,7 +142,7 @@ impl Method for WiderKey {
 /// Returns a finding for each table that takes part in logical replication. The publisher or
 /// subscriber would have to add and rename its columns at the same moments.
 fn replication_findings(plan: &Plan) -> Vec<Finding> {
-    let tables = (0..plan.tables.len()).filter(|table| plan.has(REPLICATED.of(*table)));
+    let tables = (0..plan.tables.len()).filter(|table| plan.postgres.tables[*table].is_replicated);
     let finding = |table: usize| {
         let what = "is published, is subscribed or has an index as its replica identity, which a \
             widening cannot keep: undo that until the migration has ended";

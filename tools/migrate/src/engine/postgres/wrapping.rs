@@ -5,13 +5,11 @@
 
 use serde::Deserialize;
 
-use super::keys::WRAPS;
 use super::names::do_block;
 use super::{Dialect, Postgres};
 use crate::engine::Step;
 use crate::engine::numbers::Numbers;
-use crate::schema::keys::NARROW_SEQUENCE;
-use crate::schema::{Kind, Plan, ROOT};
+use crate::schema::{Kind, NarrowSequence, Plan, ROOT};
 use crate::session::Session;
 use crate::{Error, Phase};
 
@@ -33,15 +31,6 @@ struct OwnedSequence {
     seqcycle: bool,
 }
 
-/// The sequence's quoted name, and its original least and greatest value. Plans store this list.
-type Original = (String, i64, i64);
-
-/// Returns the sequence's bounds before the migration, or `None` if the key has no such sequence.
-/// Damaged stored text also gives `None`, which only means that a rollback keeps the wider bounds.
-fn original(plan: &Plan) -> Option<Original> {
-    plan.json_of(NARROW_SEQUENCE)
-}
-
 /// The greatest value of the key's type. No integer type of PostgreSQL exceeds an `i64`.
 fn greatest(plan: &Plan) -> i64 {
     i64::try_from(Postgres.greatest(&plan.key().column)).unwrap_or(i64::MAX)
@@ -60,10 +49,10 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     let owned = session.row_as::<OwnedSequence>(OWNED, &values).await?;
     let unchanged = owned.filter(|sequence| !sequence.seqcycle);
 
-    plan.set(WRAPS, unchanged.is_none());
-    if let Some(sequence) = unchanged {
-        let original: Original = (sequence.name, sequence.seqmin, sequence.seqmax);
-        plan.set_json(NARROW_SEQUENCE, &original)?;
+    plan.postgres.sequence_wraps = unchanged.is_none();
+    if let Some(OwnedSequence { name, seqmin, seqmax, .. }) = unchanged {
+        plan.details.narrow_sequence =
+            Some(NarrowSequence { name, least: seqmin, greatest: seqmax });
     }
     Ok(())
 }
@@ -71,10 +60,10 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 /// Returns the step that lets the sequence wrap. The step normally runs when entering `expanded`.
 /// If an earlier release began the migration without it, it runs in the next phase.
 pub(super) fn allow_negative_ids(plan: &Plan, to: Phase) -> Option<Step> {
-    let (name, ..) = original(plan)?;
+    let name = &plan.details.narrow_sequence.as_ref()?.name;
     let has_begun = plan.fence.is_some();
     let is_due = to == Phase::Expanded || (has_begun && to < Phase::Contracted);
-    if !is_due || plan.has(WRAPS) {
+    if !is_due || plan.postgres.sequence_wraps {
         return None;
     }
 
@@ -87,10 +76,10 @@ pub(super) fn allow_negative_ids(plan: &Plan, to: Phase) -> Option<Step> {
 /// Returns the step that restores the sequence. A sequence that has wrapped stays as it is, because
 /// it has no positive number left.
 pub(super) fn restore_sequence_bounds(plan: &Plan) -> Option<Step> {
-    let (name, least, most) = original(plan)?;
+    let NarrowSequence { name, least, greatest } = plan.details.narrow_sequence.as_ref()?;
     let sql = do_block(&format!(
         "BEGIN IF (SELECT last_value FROM {name}) >= {least} THEN \
-         ALTER SEQUENCE {name} MINVALUE {least} MAXVALUE {most} NO CYCLE; END IF; END"
+         ALTER SEQUENCE {name} MINVALUE {least} MAXVALUE {greatest} NO CYCLE; END IF; END"
     ));
     Some(Step::exclusive(format!("restore the bounds of {name}"), vec![sql]).on([ROOT]))
 }

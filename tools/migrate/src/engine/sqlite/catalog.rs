@@ -18,7 +18,6 @@ use super::search_indexes;
 use super::tokens::tokens;
 use crate::Error;
 use crate::engine::tokens::Token;
-use crate::schema::keys::ROWID_MOVED;
 use crate::schema::{
     Catalog, Column, FoundIndex, FoundReference, Kind, Made, Plan, Table, TableId,
 };
@@ -486,7 +485,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     let is_new_key = |index: &FoundIndex| index.primary && index.columns == [&*key.new];
     let has_moved = found.column(plan.root(), &key.column.name).is_some()
         && found.indexes_of(plan.root()).any(is_new_key);
-    plan.set(ROWID_MOVED, has_moved && key.column.is_identity());
+    plan.sqlite.has_moved_rowid = has_moved && key.column.is_identity();
 
     super::following::follow_tables(plan, &found);
 

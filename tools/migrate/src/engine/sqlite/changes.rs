@@ -8,7 +8,6 @@ use super::index::{self, uses_value_of};
 use super::parser::parse;
 use super::table::{self, Form};
 use super::tokens::tokens;
-use crate::schema::keys::{KEEPS_OLD_KEYS, WHOLE_DEFINITIONS};
 use crate::schema::{Catalog, Index, Made, Plan};
 
 /// Lists each changed object, with its change.
@@ -20,7 +19,7 @@ pub(super) fn find(plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
     // For compatibility: the swap of earlier releases left no keys on the old ids. A table in that
     // form must not be reported as changed by the app.
     let mut earlier_release_plan = plan.clone();
-    earlier_release_plan.set(KEEPS_OLD_KEYS, false);
+    earlier_release_plan.sqlite.keeps_old_keys = false;
 
     let mut changes = Vec::new();
     for (number, table) in plan.tables.iter().enumerate() {
@@ -54,7 +53,7 @@ pub(super) fn find(plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
 
 /// Lists the indexes that can have a twin, but whose twin has other SQL than a step would give it.
 pub(super) fn unlike_their_twins<'a>(plan: &'a Plan, catalog: &Catalog) -> Vec<&'a Index> {
-    if !plan.is_rebuilt() || !plan.has(WHOLE_DEFINITIONS) {
+    if !plan.is_rebuilt() || !plan.details.are_complete {
         return Vec::new();
     }
 

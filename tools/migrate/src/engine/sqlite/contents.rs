@@ -2,7 +2,6 @@
 
 use serde::Deserialize;
 
-use super::keys::UTF16;
 use super::parser::parse;
 use super::{Dialect, Sqlite, table};
 use crate::Error;
@@ -31,7 +30,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
     check_other_references(session, plan).await?;
 
     read_encoding(session, plan).await?;
-    if plan.has(UTF16) && plan.target.is_uuid() {
+    if plan.sqlite.is_utf16 && plan.target.is_uuid() {
         let what = "the database is in UTF-16, where the triggers need unhex(): upgrade every app \
             to SQLite 3.41 or later before the phase expanded";
         plan.findings.push(Finding::care(what));
@@ -44,7 +43,7 @@ pub(super) async fn read_encoding(session: &mut Session, plan: &mut Plan) -> Res
     // The cast yields the bytes of the database's encoding, and a letter has two in UTF-16.
     let bytes =
         session.number("SELECT length(CAST('a' AS BLOB)) FROM sqlite_schema LIMIT 1", &[]).await?;
-    plan.set(UTF16, bytes == 2);
+    plan.sqlite.is_utf16 = bytes == 2;
     Ok(())
 }
 

@@ -5,9 +5,8 @@ use serde::Deserialize;
 use super::tokens::tokens;
 use crate::Error;
 use crate::engine::fired::{self, Fired};
-use crate::engine::reader::Firing;
 use crate::engine::tokens::Token;
-use crate::schema::Plan;
+use crate::schema::{Plan, Question};
 use crate::session::Session;
 
 const TRIGGERS: &str = "
@@ -52,7 +51,7 @@ fn condition(sql: &str) -> Option<String> {
 /// each new row.
 const ALSO: &str = ", and for every new row in which the migration's triggers fill in an id";
 
-pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<Firing>, Error> {
+pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<Question>, Error> {
     let mut found = Vec::new();
     for TriggerRow { tbl_name, name, sql } in session.rows_as(TRIGGERS, &[]).await? {
         let table = plan.tables.iter().position(|table| table.name.eq_ignore_ascii_case(&tbl_name));

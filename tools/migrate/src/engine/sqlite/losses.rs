@@ -1,8 +1,5 @@
 //! Findings about constraints and indexes that cannot be copied to the new ids, and about columns
 //! that would break when the old ids are dropped.
-//!
-//! Stored text: plans store these findings, and the `schema` check and `adopt` compare them with
-//! fresh ones (see `schema/finding.rs`).
 
 use super::definition::{Clause, Rule};
 use super::index::uses_value_of;

@@ -8,7 +8,6 @@ mod definition;
 mod fired;
 mod following;
 mod index;
-pub(crate) mod keys;
 mod losses;
 mod new_ids;
 mod numbers;

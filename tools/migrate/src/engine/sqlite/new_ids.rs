@@ -3,15 +3,13 @@
 use super::{
     Sqlite, breakages, catalog, changes, contents, fired, losses, search_indexes, steps, triggers,
 };
-use crate::check::{DEFERRED_KEY, ROWID};
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
 use crate::engine::method::{COMPLETING_KEYS, Method};
 use crate::engine::missing;
-use crate::engine::reader::{Answer, Dependents, Firing, Reader};
+use crate::engine::reader::{Answer, Dependents, Loss, Reader};
 use crate::engine::{Lock, Step, Work, cascade_order, programs};
-use crate::schema::keys::KEEPS_OLD_KEYS;
-use crate::schema::{Breakage, Catalog, Finding, FoundReference, Index, Plan, ROOT};
+use crate::schema::{Breakage, Catalog, Finding, FoundReference, Index, Plan, Question, ROOT};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -27,7 +25,7 @@ impl Reader for Sqlite {
         Box::pin(catalog::read(session))
     }
 
-    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>> {
+    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Question>> {
         Box::pin(fired::findings(session, plan))
     }
 
@@ -55,15 +53,9 @@ impl Method for NewIds {
 
             contents::inspect(session, plan).await?;
             if plan.is_rebuilt() {
-                plan.set(KEEPS_OLD_KEYS, true);
-                if let Some(question) = plan.rowid_question() {
-                    plan.ask(ROWID, question);
-                }
-                if let Some(question) = plan.reference_rowid_question() {
-                    plan.ask(ROWID, question);
-                }
-                if let Some(question) = plan.deferred_key_question() {
-                    plan.ask(DEFERRED_KEY, question);
+                plan.sqlite.keeps_old_keys = true;
+                for question in plan.swap_questions() {
+                    plan.ask(question);
                 }
 
                 // The foreign keys act in the order of their tables' creation, which copying changes.
@@ -84,12 +76,12 @@ impl Method for NewIds {
         })
     }
 
+    fn losses<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Loss>> {
+        Box::pin(search_indexes::outdated(session, plan))
+    }
+
     fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
-        Box::pin(async {
-            let mut found = programs::readers(session, plan, &[]).await?;
-            found.extend(search_indexes::outdated(session, plan).await?);
-            Ok(found)
-        })
+        Box::pin(programs::readers(session, plan, &[]))
     }
 
     fn changed_definitions(&self, plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {

@@ -3,18 +3,15 @@
 //!
 //! # Source
 //! "External Content Tables", on SQLite's pages about FTS5 and FTS4.
-//!
-//! Stored text: the description of each lost object, including any advice, is the subject of a
-//! `lost` finding. The last gate looks it up in the plan to see whether the loss was accepted.
 
 use serde::Deserialize;
 
 use super::tokens::tokens;
 use super::{Dialect, Sqlite};
 use crate::Error;
-use crate::engine::OUTDATED;
-use crate::engine::reader::Dependents;
+use crate::engine::reader::{Fate, Loss};
 use crate::engine::tokens::Token;
+use crate::object::Object;
 use crate::schema::{Carrier, Column, Kind, Plan, Table};
 use crate::session::Session;
 
@@ -38,8 +35,8 @@ struct SearchIndex {
 }
 
 /// Describes each such index, with the statement that rebuilds it.
-pub(super) async fn outdated(session: &mut Session, plan: &Plan) -> Result<Dependents, Error> {
-    let mut found = Dependents::new();
+pub(super) async fn outdated(session: &mut Session, plan: &Plan) -> Result<Vec<Loss>, Error> {
+    let mut found = Vec::new();
     for VirtualTable { name, sql } in session.rows_as(VIRTUAL_TABLES, &[]).await? {
         let Some(index) = parse(&sql) else { continue };
 
@@ -61,14 +58,15 @@ pub(super) async fn outdated(session: &mut Session, plan: &Plan) -> Result<Depen
             "a UUID cannot be its content_rowid, so after the last phase create it again with another \
              integer column, and run"
         } else {
-            "its searches can fail from the last phase on, so after `idgen migrate rename`, run"
+            "its searches can fail from the last phase on, so after that phase create it again on the \
+             new column names, unless `idgen migrate rename` restores the old ones, and then run"
         };
         let what = format!(
             "the full-text index {name} holds the old ids in {column} of {}, and does not follow the \
              migration; {advice}: {rebuild}",
             index.content
         );
-        found.push((OUTDATED.into(), what));
+        found.push(Loss { object: Object::SearchIndex(name), fate: Fate::Outdated, what });
     }
     Ok(found)
 }

@@ -7,7 +7,6 @@ use super::{Dialect, Sqlite, same_names};
 use crate::Error;
 use crate::engine::shape::twin_of_check;
 use crate::engine::tokens::Token;
-use crate::schema::keys::KEEPS_OLD_KEYS;
 use crate::schema::{Carrier, Made, Plan, ROOT, Reference};
 
 /// The name of the constraint that keeps the new ids unique while the old key stays the rowid.
@@ -102,7 +101,7 @@ pub(super) fn keeps_rowid(plan: &Plan, table: usize, form: Form) -> bool {
 /// before its parent. Our trigger must then let an unknown old id through, and the twin sees only a
 /// NULL new id. So only the old foreign key can refuse the row if the parent never comes.
 fn old_foreign_keys(plan: &Plan, table: usize) -> Vec<String> {
-    if !plan.has(KEEPS_OLD_KEYS) {
+    if !plan.sqlite.keeps_old_keys {
         return Vec::new();
     }
 

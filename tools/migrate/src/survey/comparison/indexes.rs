@@ -10,7 +10,6 @@ use super::outcome::{
 use super::{Addition, Comparison, Difference, Presence, Remedy};
 use crate::Phase;
 use crate::engine::{dialect, in_old_names};
-use crate::schema::keys::SHAPE;
 use crate::schema::{
     Edit, Fingerprint, FoundIndex, Index, PlannedIndex, Reference, Repair, Repairs, index_fact,
     suffixed,
@@ -103,7 +102,7 @@ impl Comparison<'_> {
             |index: &&Index| index.table == table && !index.primary && !self.plan.is_variant(index);
         let with_shape = |index: &Index| PlannedIndex {
             index: index.clone(),
-            shape: self.plan.text_of(SHAPE.of(table, &index.name)).map(String::from),
+            shape: self.plan.shape(table, &index.name).map(String::from),
         };
         self.plan.indexes.iter().filter(of_app).map(with_shape).collect()
     }

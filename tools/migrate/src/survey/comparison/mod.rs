@@ -34,9 +34,7 @@ pub(crate) use foreign_keys::follow_twins;
 use super::addition::Addition;
 use super::losses::without_twin;
 use super::sharing;
-use crate::check::LOST;
-use crate::schema::keys::WHOLE_DEFINITIONS;
-use crate::schema::{Backlog, Catalog, Edit, Finding, Plan, Repairs, TableId, index_fact};
+use crate::schema::{Backlog, Catalog, Edit, Plan, Repairs, TableId, index_fact};
 use crate::session::Session;
 use crate::store::{Activity, MigrationState};
 use crate::{Error, Phase};
@@ -246,7 +244,7 @@ impl Comparison<'_> {
     /// Whether the plan has recorded all details, such as the settings of columns. Earlier releases
     /// left some out. In their plans, a detail may differ although the app has changed nothing.
     fn plan_has_all_details(&self) -> bool {
-        self.plan.has(WHOLE_DEFINITIONS)
+        self.plan.details.are_complete
     }
 
     /// Whether the plan has the SQL of each table, as on SQLite. [`Self::definitions`] then
@@ -263,21 +261,15 @@ impl Comparison<'_> {
     /// Finds what the app has added that can get no twin, and so would be lost with the old
     /// columns.
     fn losses(&self) -> Vec<Difference> {
-        let findings = without_twin(
+        let mut losses = without_twin(
             self.catalog,
             &|table, columns| self.has_old_ids(table, columns),
             self.plan,
         );
-        let is_new_loss = |finding: &Finding| {
-            self.plan_has_all_details()
-                && finding.name == LOST
-                && !self.plan.findings.contains(finding)
-        };
-        let each = findings.into_iter().filter(is_new_loss);
-        each.map(|finding| {
-            Difference::new(format!("the finding '{}'", finding.what), "arose", Remedy::Adopt)
-        })
-        .collect()
+        losses.retain(|loss| self.plan_has_all_details() && !self.plan.is_answered(loss));
+
+        let each = losses.into_iter().map(|loss| format!("the finding '{}'", loss.text));
+        each.map(|subject| Difference::new(subject, "arose", Remedy::Adopt)).collect()
     }
 
     /// Finds the changes that would be undone when the phase `swapped`, or its rollback, creates

@@ -34,7 +34,6 @@ use crate::engine::reader::{self, Answer, Dependents};
 use crate::engine::step::yields_no_row;
 use crate::engine::table_copies::TableCopies;
 use crate::engine::{Step, programs};
-use crate::schema::keys::NEEDS_LOCK;
 use crate::schema::{Breakage, Finding, Plan, ROOT};
 use crate::session::Session;
 use crate::target::Lanes;
@@ -165,7 +164,7 @@ fn is_exchanged(plan: &Plan) -> String {
 
 /// Whether the operator has accepted that the server copies a table while it is locked.
 fn may_block_writes(plan: &Plan) -> bool {
-    (0..plan.tables.len()).any(|table| plan.has(NEEDS_LOCK.of(table)))
+    (0..plan.tables.len()).any(|table| plan.details.tables[table].needs_lock)
 }
 
 /// The name of a table, until its copy replaces it.

@@ -6,60 +6,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use super::super::copies::{hash_index_findings, non_innodb_finding};
 use super::super::lookup::describes_table;
 use super::super::{Dialect, FACTS, MariaDb, catalog, flavor, triggers};
-use super::drift::Drift;
 use super::{TRIGGER_KIND, copy, may_block_writes, object_prefix};
 use crate::check::DEPENDENTS;
 use crate::engine::tokens::tokens_of;
-use crate::schema::keys::NEEDS_LOCK;
-use crate::schema::property::{Json, Key, Whole};
-use crate::schema::{Finding, Plan};
+use crate::schema::mariadb::{ForeignKey, Original, Originals};
+use crate::schema::{Finding, Part, Plan};
 use crate::session::Session;
 use crate::{Error, Phase};
-
-/// The definitions of the tables, which a widening copies whole.
-pub(super) const ORIGINALS: Key<Whole, Json<Originals>> = Key::stored("originals");
-
-/// The tables of a plan, as they were when the plan was made.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Originals {
-    /// In the order of `plan.tables`.
-    pub(super) tables: Vec<Original>,
-    /// The foreign keys from and to these tables.
-    pub(super) keys: Vec<ForeignKey>,
-}
-
-/// One table.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Original {
-    /// The result of SHOW CREATE TABLE, without the next AUTO_INCREMENT value.
-    definition: String,
-    /// The definitions of the columns of ids, as BIGINT.
-    pub(super) widened: Vec<String>,
-    /// The names of the columns that are not generated.
-    pub(super) columns: Vec<String>,
-}
-
-/// A foreign key from `table` to the table `to`.
-#[derive(PartialEq, Serialize, Deserialize)]
-pub(super) struct ForeignKey {
-    pub(super) table: String,
-    pub(super) name: String,
-    columns: Vec<String>,
-    pub(super) to: String,
-    to_columns: Vec<String>,
-    on_delete: String,
-    on_update: String,
-    /// The name of an index on exactly these columns.
-    pub(super) index: Option<String>,
-    /// Whether the copy gets this foreign key. False if only one side is widened, because the types
-    /// would differ. The plan reports such a foreign key as lost.
-    pub(super) is_kept: bool,
-}
 
 impl ForeignKey {
     /// Whether a change of the referenced row changes the referring rows.
@@ -91,7 +49,9 @@ fn action(event: &str, rule: &str) -> String {
 impl Originals {
     /// Returns the definitions that [`inspect`] has stored in the plan.
     pub(super) fn of(plan: &Plan) -> Result<Self, Error> {
-        plan.required_json(ORIGINALS)
+        plan.check_part(Part::Copies)?;
+        let missing = "the plan lacks the definitions of its tables; restore it from a backup";
+        plan.mariadb.originals.clone().ok_or_else(|| Error::Kept(missing.into()))
     }
 
     /// Lists the tables that the steps alter in order to widen `plan.tables[table]`: that table or
@@ -131,7 +91,7 @@ impl Originals {
 /// Stores the definitions in the plan, and adds the findings.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let originals = Originals::read(session, plan).await?;
-    plan.set_json(ORIGINALS, &originals)?;
+    plan.mariadb.originals = Some(originals.clone());
 
     for table in 0..plan.tables.len() {
         inspect_table(session, plan, &originals, table).await?;
@@ -167,7 +127,7 @@ async fn inspect_table(
     plan.findings.extend(other);
 
     let locks = lock_findings(session, &originals.altered_tables(plan, table, None)).await?;
-    plan.set(NEEDS_LOCK.of(table), !locks.is_empty());
+    plan.details.tables[table].needs_lock = !locks.is_empty();
     plan.findings.extend(locks);
 
     let name = &plan.tables[table].name;
@@ -242,7 +202,7 @@ pub(super) async fn changes(
         found.push((obstacle.what, "was added".into()));
     }
 
-    let gone = Drift::of(plan).gone;
+    let gone = &plan.derived.drift.gone;
     for name in (0..plan.tables.len()).map(|table| copy(plan, table)) {
         if gone.contains(&name) {
             found.push((format!("table {name}"), "was removed".into()));
@@ -418,7 +378,6 @@ fn in_firing_order(mut keys: Vec<ForeignKey>) -> Vec<ForeignKey> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::schema::property::assert_json_is_stable;
 
     #[test]
     fn only_the_type_of_a_column_changes() {
@@ -429,15 +388,5 @@ mod tests {
         );
         assert_eq!(as_bigint("  `id` int DEFAULT NULL", "id").unwrap(), "`id` BIGINT DEFAULT NULL");
         assert_eq!(as_bigint("  KEY `id` (`id`),", "id"), None);
-    }
-
-    #[test]
-    fn reference_json_keeps_its_fields() {
-        let text = concat!(
-            r#"{"tables":[{"definition":"a","widened":["`id` bigint"],"columns":["id"]}],"#,
-            r#""keys":[{"table":"orders","name":"b","columns":["customer_id"],"to":"customers","#,
-            r#""to_columns":["id"],"on_delete":"CASCADE","on_update":"","index":"c","is_kept":true}]}"#,
-        );
-        assert_json_is_stable(ORIGINALS, text);
     }
 }

@@ -3,17 +3,17 @@
 use serde::Deserialize;
 
 use super::super::{Dialect, MariaDb};
-use super::drift::{Drift, REMAINS};
-use super::originals::Originals;
 use super::{TRIGGER_KIND, copy, object_prefix};
 use crate::Error;
 use crate::schema::Plan;
+use crate::schema::mariadb::{Drift, Originals};
 use crate::session::Session;
 
 /// Records the present [`Drift`] in the plan.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    let originals = Originals::of(plan)?;
-    let expected = expected_tables(plan, &originals);
+    // A damaged plan must still open. What needs the definitions then fails.
+    let Some(originals) = &plan.mariadb.originals else { return Ok(()) };
+    let expected = expected_tables(plan, originals);
     let columns = writable_columns(session, &expected).await?;
     let exists = |table: &String| columns.iter().any(|column| column.table_name == *table);
 
@@ -38,12 +38,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
         drift.watched = tables_with_our_triggers(session, plan).await?;
     }
 
-    let is_complete = drift == Drift::default();
-    if is_complete {
-        plan.remove(REMAINS);
-    } else {
-        plan.set_json(REMAINS, &drift)?;
-    }
+    plan.derived.drift = drift;
     Ok(())
 }
 

@@ -4,9 +4,8 @@
 
 use super::super::lookup::triggers_of;
 use super::super::{Dialect, INNODB, MariaDb, flavor};
-use super::drift::Drift;
 use super::locks::{RELAX_SESSION, RESTORE_SESSION};
-use super::originals::{self, Originals};
+use super::originals;
 use super::{TRIGGER_KIND, copy, is_exchanged, object_name, retired};
 use crate::Error;
 use crate::engine::expected::Expected;
@@ -14,6 +13,7 @@ use crate::engine::reader::Answer;
 use crate::engine::table_copies::TableCopies;
 use crate::engine::{Lock, Step, Work};
 use crate::schema::Plan;
+use crate::schema::mariadb::Originals;
 use crate::session::Session;
 
 const EVENTS: [&str; 3] = ["DELETE", "UPDATE", "INSERT"];
@@ -40,7 +40,7 @@ struct TableAndCopy {
 impl TableAndCopy {
     fn new(plan: &Plan, originals: &Originals, table: usize) -> Self {
         // A trigger that named a dropped column would fail every write.
-        let lost = Drift::of(plan).lost_columns;
+        let lost = &plan.derived.drift.lost_columns;
         let mut columns = originals.tables[table].columns.clone();
         columns.retain(|name| !lost.contains(&(table, name.clone())));
 
@@ -295,20 +295,4 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Vec<String> {
         .flat_map(each)
         .map(|name| format!("DROP TRIGGER IF EXISTS {name}"))
         .collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::engine::mariadb::widening::originals::ORIGINALS;
-    use crate::schema::example;
-    use crate::schema::plan_properties::StoredProperty;
-
-    #[test]
-    fn damaged_definitions_give_an_error_instead_of_sql_without_columns() {
-        let mut plan = example();
-        StoredProperty::new(ORIGINALS, "{").add_to(&mut plan);
-        assert!(matches!(MariaDb.fill(&plan, 0, "1 = 1"), Err(Error::Kept(_))));
-        assert!(matches!(MariaDb.differing(&plan, 0), Err(Error::Kept(_))));
-    }
 }

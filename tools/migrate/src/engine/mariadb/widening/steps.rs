@@ -10,14 +10,13 @@
 use super::super::alter::{ONLINE, SERVER_CHOICE};
 use super::super::lookup::{has_index, has_reference, has_table, next_auto_increment};
 use super::super::{Dialect, MariaDb, flavor};
-use super::drift::Drift;
-use super::originals::{ForeignKey, Originals};
 use super::rows::{self, Mode};
 use super::{copy, is_exchanged, locks, may_block_writes, object_name, original, retired};
 use crate::Error;
 use crate::engine::step::yields_no_row;
 use crate::engine::{Lock, Step, Work};
 use crate::schema::Plan;
+use crate::schema::mariadb::{Drift, ForeignKey, Originals};
 
 /// Returns the name of a table's counterpart: this is [`copy`] or [`retired`].
 type Counterpart = fn(&Plan, usize) -> String;
@@ -37,7 +36,7 @@ impl<'a> Widening<'a> {
     }
 
     pub(super) fn for_rollback(plan: &'a Plan) -> Result<Self, Error> {
-        Ok(Self { drift: Drift::of(plan), ..Self::of(plan)? })
+        Ok(Self { drift: plan.derived.drift.clone(), ..Self::of(plan)? })
     }
 
     fn tables(&self) -> std::ops::Range<usize> {

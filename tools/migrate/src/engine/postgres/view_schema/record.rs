@@ -7,7 +7,6 @@ use crate::Error;
 use crate::engine::postgres::names::view_positions;
 use crate::engine::viewing::Contents;
 use crate::schema::Plan;
-use crate::schema::keys::{VIEW_SCHEMA, VIEWS_MAKE_IDS};
 use crate::session::Session;
 
 /// The comment of a schema of views begins with this, and ends with the JSON of its `Contents`.
@@ -72,13 +71,13 @@ pub(in crate::engine::postgres) async fn refresh(
     plan: &mut Plan,
 ) -> Result<(), Error> {
     let first = schemas(session, plan).await?.into_iter().next();
-    plan.set_text(VIEW_SCHEMA, first.map(|(schema, _)| schema));
+    plan.details.view_schema = first.map(|(schema, _)| schema);
 
     // Views generate ids from a sequence of their own.
     let query = "SELECT count(*) FROM pg_class WHERE format('%s.\"%s\"', relnamespace::regnamespace, \
         replace(relname, '\"', '\"\"')) = ?::text AND relkind = 'S'";
     let count = session.number(query, &[view_positions(plan).into()]).await?;
-    plan.set(VIEWS_MAKE_IDS, count > 0);
+    plan.details.views_make_ids = count > 0;
     Ok(())
 }
 

@@ -9,7 +9,6 @@ use crate::engine::postgres::{Postgres, SCHEMA, next, steps};
 use crate::engine::viewing::{Hazard, Running};
 use crate::engine::{Dialect, Step, lookup};
 use crate::schema::Plan;
-use crate::schema::keys::VIEW_SCHEMA;
 use crate::session::Session;
 use crate::target::Target;
 use crate::{Error, Phase};
@@ -20,7 +19,7 @@ pub(super) fn prepare(
     schema: &str,
 ) -> Result<Vec<Step>, Error> {
     let mut plan = plan.clone();
-    plan.set_text(VIEW_SCHEMA, Some(schema.into()));
+    plan.details.view_schema = Some(schema.into());
 
     // Before the swap, writes through the views need further triggers: see `clearing`.
     let mut steps = match *phase < Phase::Swapped {

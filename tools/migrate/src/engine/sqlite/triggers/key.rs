@@ -8,7 +8,6 @@ use super::{Bodies, refuse_null, replace};
 use crate::Error;
 use crate::engine::conditions::{self, Stage};
 use crate::engine::ids::{self, Pieces};
-use crate::engine::sqlite::keys::UTF16;
 use crate::schema::{Kind, Plan, ROOT};
 use crate::target::Lanes;
 
@@ -168,7 +167,7 @@ fn give_id(
 ) -> Result<[String; 2], Error> {
     let root = Sqlite.table(plan, ROOT);
     let new = Sqlite.quote(&plan.key().new);
-    let mut id = ids::of_position(&Sqlite, lanes, &Hex { is_utf16: plan.has(UTF16) })?;
+    let mut id = ids::of_position(&Sqlite, lanes, &Hex { is_utf16: plan.sqlite.is_utf16 })?;
     if let Some(earlier_id) = earlier_id {
         id = format!("coalesce({earlier_id}, {id})");
     }

@@ -1,7 +1,6 @@
 //! A migration and the catalog of its database, which a test changes as an app would.
 
 use crate::Phase;
-use crate::schema::keys::WHOLE_DEFINITIONS;
 use crate::schema::{
     Catalog, Column, Fingerprint, FoundIndex, FoundReference, Index, Table, TableId, example,
 };
@@ -78,7 +77,7 @@ impl Shop {
 
         let plan = &mut shop.state.plan;
         plan.fingerprint = Fingerprint::new(&shop.catalog, &plan.tables);
-        plan.set(WHOLE_DEFINITIONS, true);
+        plan.details.are_complete = true;
         shop
     }
 
@@ -107,7 +106,7 @@ impl Shop {
 
     /// Makes the plan one of a release that recorded fewer details.
     pub(super) fn forget_details(&mut self) -> &mut Self {
-        self.state.plan.set(WHOLE_DEFINITIONS, false);
+        self.state.plan.details.are_complete = false;
         self
     }
 

@@ -7,75 +7,62 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::PathBuf;
 
-use super::format::{read, write};
+use super::tests::{property, with_property};
+use super::{read, write};
 use crate::course::work;
 use crate::engine::Step;
-use crate::engine::mariadb_keys::{
-    ADDED_CLAUSES, CLUSTERED, COLUMN_COMMENT, COPIES_UNKNOWN, FIRST_TRIGGER, HAS_VIRTUAL,
-    LACKS_BLANKS, OTHER_DEFINER, VISIBLE,
-};
-use crate::engine::postgres_keys::{
-    FOREIGN_KEY_COMMENT, PUBLISHED, REPLICATED, SUBSCRIBED, TIME_INPUTS, UNSTABLE_KEY, WRAPS,
-};
-use crate::engine::sqlite_keys::UTF16;
-use crate::schema::keys::{
-    DISMISSED, EXCHANGING, HAD_FOREIGN_KEY, IDENTITY_INDEX, IS_MYSQL, LACKS_VIEW_RIGHTS,
-    NEARLY_FULL, NEEDS_LOCK, NOT_VALID, OLD_IDS_DROPPED, ROWID_MOVED, SHAPE, SUBJECT,
-    UNPLANNED_ROWS, VIEW_SCHEMA, VIEWS_MAKE_IDS,
-};
-use crate::schema::plan_properties::StoredProperty;
-use crate::schema::{ADOPTING, Plan, REPAIRS};
+use crate::schema::Plan;
 
 const EXTENT_JSON: &str = r#"{"tables":1,"carriers":1,"indexes":1,"references":0}"#;
 const REPAIRS_JSON: &str = r#"{"early":[{"RenameIndex":{"table":1,"from":"by_buyer","to":"orders_by_customer"}}],"late":[{"CreateForeignKey":{"table":1,"name":"orders_customer"}}],"replaces_triggers":true,"restored":[1],"unwatched":[1]}"#;
 
-/// Returns the stored properties that a saved plan lacks, each with a typical text.
-fn further_properties(plan: &str) -> Vec<StoredProperty> {
+/// Returns the keys of the properties that a saved plan lacks, each with a typical text.
+fn further_properties(plan: &str) -> Vec<(&'static str, &'static str)> {
     match plan {
         "mariadb-plain" => vec![
-            StoredProperty::new(IS_MYSQL, ""),
-            StoredProperty::new(NEEDS_LOCK.of(1), ""),
-            StoredProperty::new(CLUSTERED.of(1), ""),
-            StoredProperty::new(HAS_VIRTUAL.of(1), ""),
-            StoredProperty::new(COPIES_UNKNOWN, ""),
-            StoredProperty::new(VISIBLE.of(1, "customer_id_new"), ""),
-            StoredProperty::new(ADDED_CLAUSES.of(1, "customer_id_new"), " COMMENT 'added'"),
-            StoredProperty::new(COLUMN_COMMENT.of(1, "customer_id"), " COMMENT 'the buyer'"),
-            StoredProperty::new(LACKS_BLANKS.of(1), ""),
-            StoredProperty::new(FIRST_TRIGGER.of(0), "first_of_the_app"),
-            StoredProperty::new(OTHER_DEFINER, ""),
-            StoredProperty::new(NEARLY_FULL, ""),
-            StoredProperty::new(LACKS_VIEW_RIGHTS, ""),
-            StoredProperty::new(OLD_IDS_DROPPED.of(1), ""),
-            StoredProperty::new(REPAIRS, REPAIRS_JSON),
+            ("mysql", ""),
+            ("locked 1", ""),
+            ("clustered 1", ""),
+            ("virtual 1", ""),
+            ("copies-unknown", ""),
+            ("visible 1 customer_id_new", ""),
+            ("added 1 customer_id_new", " COMMENT 'added'"),
+            ("column-comment 1 customer_id", " COMMENT 'the buyer'"),
+            ("lacks-blanks 1", ""),
+            ("first-trigger 0", "first_of_the_app"),
+            ("other-definer", ""),
+            ("nearly-full", ""),
+            ("lacks-view-rights", ""),
+            ("dropped 1", ""),
+            ("repairs", REPAIRS_JSON),
         ],
         "mariadb-widening" => {
-            vec![StoredProperty::new(IS_MYSQL, ""), StoredProperty::new(EXCHANGING, "")]
+            vec![("mysql", ""), ("exchanging", "")]
         }
         "postgres-plain" => vec![
-            StoredProperty::new(SHAPE.of(1, "orders_by_customer"), "(\"customer_id_new\" DESC)"),
-            StoredProperty::new(REPLICATED.of(0), ""),
-            StoredProperty::new(IDENTITY_INDEX.of(0), ""),
-            StoredProperty::new(PUBLISHED.of(0), ""),
-            StoredProperty::new(SUBSCRIBED.of(0), ""),
-            StoredProperty::new(NOT_VALID.of(1, "orders_customer"), ""),
-            StoredProperty::new(TIME_INPUTS, r#"["name"]"#),
-            StoredProperty::new(WRAPS, ""),
-            StoredProperty::new(VIEW_SCHEMA, "next"),
-            StoredProperty::new(VIEWS_MAKE_IDS, ""),
-            StoredProperty::new(UNSTABLE_KEY.of(1), ""),
-            StoredProperty::new(DISMISSED.of("imports.customer_id"), ""),
-            StoredProperty::new(SUBJECT.of("lost", "orders"), ""),
-            StoredProperty::new(HAD_FOREIGN_KEY.of(1, "customer_id"), ""),
-            StoredProperty::new(UNPLANNED_ROWS, ""),
-            StoredProperty::new(ADOPTING, EXTENT_JSON),
-            StoredProperty::new(REPAIRS, REPAIRS_JSON),
+            ("shape 1 orders_by_customer", "(\"customer_id_new\" DESC)"),
+            ("replicated 0", ""),
+            ("identity-index 0", ""),
+            ("published 0", ""),
+            ("subscribed 0", ""),
+            ("not-valid 1 orders_customer", ""),
+            ("time-inputs", r#"["name"]"#),
+            ("wraps", ""),
+            ("views", "next"),
+            ("views-make-ids", ""),
+            ("unstable-key 1", ""),
+            ("dismissed imports.customer_id", ""),
+            ("subject lost orders", ""),
+            ("had-foreign-key 1 customer_id", ""),
+            ("unplanned-rows", ""),
+            ("adopting", EXTENT_JSON),
+            ("repairs", REPAIRS_JSON),
         ],
         "postgres-partitioned" => {
-            vec![StoredProperty::new(FOREIGN_KEY_COMMENT.of(1, "orders_customer"), "the buyer")]
+            vec![("comment 1 orders_customer", "the buyer")]
         }
         "sqlite-plain" => {
-            vec![StoredProperty::new(UTF16, ""), StoredProperty::new(ROWID_MOVED, "")]
+            vec![("utf-16", ""), ("rowid-moved", "")]
         }
         _ => Vec::new(),
     }
@@ -110,7 +97,7 @@ fn steps(plan: &Plan) -> Vec<(String, Vec<Step>)> {
         }
     }
 
-    if let Some(repairs) = plan.json_of(REPAIRS) {
+    if let Some(repairs) = plan.progress.repairs.clone() {
         all.push(("repairs".into(), plan.steps_of(&[repairs.early, repairs.late].concat())));
     }
     if let Some(before) = plan.unfinished_adoption() {
@@ -177,16 +164,14 @@ impl Listing {
     }
 
     /// Adds the key under which a property is stored, and the steps that the property changes.
-    fn add_property(&mut self, plan: &Plan, property: &StoredProperty) {
-        let mut changed = plan.clone();
-        property.add_to(&mut changed);
+    fn add_property(&mut self, plan: &Plan, key: &str, text: &str) {
+        let changed = with_property(plan, key, text);
+        assert_eq!(changed.unread, plan.unread, "{key}");
+        assert_eq!(property(&changed, key).as_deref(), Some(text));
         assert_eq!(read(&write(&changed).unwrap()).unwrap(), changed);
 
-        let stored = serde_json::to_value(&changed.fingerprint).unwrap();
-        for (key, value) in stored.as_object().unwrap() {
-            if plan.fingerprint.get(key) != value.as_str() {
-                writeln!(self.text, "\n=== with {key} = {value}").unwrap();
-            }
+        if changed != *plan {
+            writeln!(self.text, "\n=== with property {key} = {}", serde_json::json!(text)).unwrap();
         }
         self.add_plan(&changed, &steps(plan));
     }
@@ -209,8 +194,8 @@ fn reference_plans_keep_their_sql() {
         writeln!(listing.text, "\n==== {name}").unwrap();
         listing.add_plan(&plan, &[]);
 
-        for property in further_properties(&name) {
-            listing.add_property(&plan, &property);
+        for (key, text) in further_properties(&name) {
+            listing.add_property(&plan, key, text);
         }
     }
 

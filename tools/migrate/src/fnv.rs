@@ -1,5 +1,5 @@
 //! Computes the 64-bit FNV-1a hash. The hashes are stored in databases, so they must be the same on
-//! every machine and in every release.
+//! every machine and in every build.
 //!
 //! # Source
 //! <http://www.isthe.com/chongo/tech/comp/fnv/>

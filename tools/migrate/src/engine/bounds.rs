@@ -5,8 +5,7 @@ use crate::schema::Column;
 use crate::session::Value;
 
 /// The prefix of a stored bound that holds a value's internal number instead of its text, such as
-/// the index of an ENUM label. For compatibility, a bound without the prefix is compared as text:
-/// earlier releases stored the label itself.
+/// the index of an ENUM label. A bound without the prefix is compared as text.
 pub(crate) const NUMBERED: &str = "number:";
 
 /// Returns an SQL condition that selects the rows of one chunk, and the condition's parameters.

@@ -342,7 +342,7 @@ pub(crate) struct Facts {
     pub(crate) long_text: &'static str,
     /// The options that end the CREATE TABLE statements for this crate's own tables.
     pub(crate) table_options: &'static str,
-    /// SQL that lists the statements needed to upgrade the migration tables of an earlier release.
+    /// SQL that lists the statements that bring the migrations' own tables up to date.
     pub(crate) table_upgrades: Option<&'static str>,
     /// The warning that the plan shows for the phase `expanded`: how the new columns and triggers
     /// affect apps.

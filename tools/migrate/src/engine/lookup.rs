@@ -4,8 +4,8 @@
 //! The view reads the migrated table from `verified` on. The last phase points it to the mapping
 //! table, before it drops the old ids.
 //!
-//! **Invariant:** the view never prevents dropping a column or a table, because earlier releases
-//! and users' scripts would not know to drop the view first. PostgreSQL refuses to drop what a view
+//! **Invariant:** the view never prevents dropping a column or a table, because other
+//! programs would not know to drop the view first. PostgreSQL refuses to drop what a view
 //! reads directly, so there the view reads a function of the same name.
 
 use super::{Dialect, Step, dialect, mapping};

@@ -15,6 +15,17 @@ use crate::{Error, Phase};
 pub(super) const COMPLETING_KEYS: &str =
     "give ids to the rows that were inserted without a trigger";
 
+/// Something that a running migration may lack: see `refit.rs`.
+#[derive(Clone, Copy)]
+pub(crate) enum Fitting {
+    /// The placeholder defaults that let an INSERT omit an id, and the triggers that recognise them.
+    Blanks,
+    /// The bounds with which a narrow sequence continues with negative numbers.
+    WrappingSequence,
+    /// The view that leads from old to new ids.
+    LookupView,
+}
+
 /// The findings and the steps of one kind of migration on one engine. [`Plan::method`] chooses it.
 pub(crate) trait Method: Sync {
     /// Lists the kinds of queries that stop working before the last phase, unless the app is
@@ -75,6 +86,11 @@ pub(crate) trait Method: Sync {
     /// Returns the steps that roll the phase `from` back.
     fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error>;
 
+    /// Returns the steps that add a fitting to a migration in `phase`, if the engine has it.
+    fn fit(&self, _plan: &Plan, _fitting: Fitting, _phase: Phase) -> Result<Vec<Step>, Error> {
+        Ok(Vec::new())
+    }
+
     /// Returns the steps that come before those of the last phase, and destroy nothing. If the last
     /// phase does not follow, the next rollback undoes them.
     fn prepare_end(&self, _plan: &Plan, _lanes: &Lanes) -> Result<Vec<Step>, Error> {
@@ -82,8 +98,7 @@ pub(crate) trait Method: Sync {
     }
 
     /// Returns the steps that give triggers to all tables that still have old ids, when an
-    /// interrupted last phase is resumed. Triggers can be missing because the app has dropped them
-    /// in the meantime, or because an early release of idgen began that phase by dropping them.
+    /// interrupted last phase is resumed. The app may have dropped some in the meantime.
     fn restore_triggers(&self, _plan: &Plan, _lanes: &Lanes) -> Result<Vec<Step>, Error> {
         Ok(Vec::new())
     }

@@ -31,6 +31,7 @@ mod on_update;
 mod postgres;
 mod programs;
 mod reader;
+mod refit;
 mod rehearsing;
 mod repairing;
 mod row_locations;
@@ -84,6 +85,7 @@ impl Plan {
             if to.is_destructive() { method.prepare_end(self, &lanes)? } else { Vec::new() };
 
         let mut entering = method.enter(self, &lanes, to)?;
+        entering.extend(refit::after_advance(self, to)?);
         if to == Phase::Verified {
             entering.extend(lookup::creating(self));
         }
@@ -97,6 +99,7 @@ impl Plan {
             steps.extend(lookup::dropping(self));
         }
         steps.extend(self.method().leave(self, &self.target.lanes()?, from)?);
+        steps.extend(refit::after_rollback(self, from)?);
         Ok(steps)
     }
 

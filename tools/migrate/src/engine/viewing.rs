@@ -20,7 +20,7 @@ pub(crate) struct Contents {
     pub(crate) migrations: Vec<String>,
     /// The names of the views.
     pub(crate) views: Vec<String>,
-    /// The table of each view. The first release with views recorded none.
+    /// The table of each view. A record may have none: see `refit.rs`.
     #[serde(default)]
     pub(crate) tables: Vec<ShownTable>,
     /// The fence of each migration, which distinguishes it from a later migration with the same
@@ -96,8 +96,7 @@ pub(crate) struct Hazard {
 pub(crate) struct Comparison {
     /// The differences that `steps` remove.
     pub(crate) stale: Vec<String>,
-    /// Like `stale`, for features that the views lack only because the first release with views
-    /// created them.
+    /// Like `stale`, for features that the views of a record without tables never had.
     pub(crate) gaps: Vec<String>,
     /// The tables in the schema of views, each with what to do about it.
     pub(crate) strays: Vec<String>,

@@ -81,7 +81,7 @@ pub(super) async fn migrations_needing_old_ids(
 }
 
 /// Returns a failed check if another migration has begun to change tables that only one of the two
-/// may use. This can happen because earlier releases of idgen allowed both migrations to start.
+/// may use.
 pub(super) async fn conflicting_migration(
     session: &mut Session,
     plan: &Plan,

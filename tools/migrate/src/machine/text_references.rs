@@ -56,7 +56,7 @@ impl Migration {
     ///
     /// # Errors
     /// - [`Error::Unknown`] if no such migration has ended, or its mapping was dropped.
-    /// - [`Error::Kept`] if a release before 0.1.8 has forgotten it, and so has not kept its plan.
+    /// - [`Error::Kept`] if it was forgotten without its plan.
     /// - Otherwise as for [`repair_script`](Self::repair_script).
     pub async fn repair_script_after_forget(
         address: &str,

@@ -111,8 +111,8 @@ async fn try_lock(connected: &mut Connected, name: &str) -> Result<Option<String
         return Err(Error::Schema(why.clone()));
     }
 
-    // MySQL 9.6 has no `sha1`. On MariaDB we keep using `sha1` for compatibility: earlier releases
-    // of idgen must compute the same lock name.
+    // MySQL 9.6 has no `sha1`. On MariaDB the name must stay as it is, because all operators of a
+    // migration must take the same lock.
     let lock = match connected.is_mysql {
         true => "concat('idgen migrate ', left(sha2(concat(DATABASE(), '/', ?), 256), 40))",
         false => "concat('idgen migrate ', sha1(concat(DATABASE(), '/', ?)))",

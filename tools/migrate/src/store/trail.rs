@@ -1,7 +1,7 @@
 //! The audit trail records what each operator did and when, and the results of all checks.
 //!
 //! Stored text: the event and the detail of every `Note`, wherever it is built. The gates and
-//! `status` read the entries of earlier releases, and scripts read them in `status --json`.
+//! `status` read old entries, and scripts read them in `status --json`.
 
 use serde::{Deserialize, Serialize};
 
@@ -132,7 +132,7 @@ pub(crate) async fn trail(session: &mut Session, name: &str) -> Result<Vec<Entry
 /// What remains of a migration that was forgotten after its last phase.
 pub(crate) enum Forgotten {
     WithPlan(Box<Plan>),
-    /// It has no mapping, or an earlier release has forgotten it.
+    /// It has no mapping, or its entry in the audit trail holds no plan.
     WithoutPlan,
 }
 

@@ -71,8 +71,8 @@ fn first_millis_above(lanes: &Lanes, number: u128) -> i64 {
     whole.saturating_add(i64::from(UnixTime::from_millis(whole) < start))
 }
 
-/// Returns a check if some row's new id is the old id of another. That happens with very large keys, and in
-/// the plans of earlier releases.
+/// Returns a check if some row's new id is the old id of another. That happens with very large keys, and
+/// if a plan lets old rows begin at the epoch.
 pub(crate) async fn check(session: &mut Session, plan: &Plan) -> Result<Option<Check>, Error> {
     let sql = dialect(plan.engine);
     let table = sql.table(plan, ROOT);

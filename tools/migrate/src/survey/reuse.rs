@@ -139,7 +139,7 @@ async fn earlier_attempts(session: &mut Session, plan: &Plan) -> Result<Vec<Atte
     Ok(attempts)
 }
 
-/// If `entries` end with a rollback to `planned` by a release that recorded no attempt, assumes that
+/// If `entries` end with a rollback to `planned` that recorded no attempt, assumes that
 /// it had the plan's scheme and node ids.
 fn unrecorded_attempt(plan: &Plan, entries: &[Entry]) -> Result<Option<Attempt>, Error> {
     let Some(rollback) = entries.last().filter(|entry| entry.enters(Phase::Planned)) else {

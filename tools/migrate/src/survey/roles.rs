@@ -1,6 +1,6 @@
 //! Records and reads the [`Role`]s of the columns that stay outside a migration.
 //!
-//! A text column, or one of its types, is *undecided* if an earlier release has dismissed it, or if the
+//! A text column, or one of its types, is *undecided* if it was dismissed without a role, or if the
 //! operator has accepted it as `unlinked`. It may be a text reference, so it is searched like one.
 
 use idgen_core::shell::quoted;
@@ -37,9 +37,9 @@ pub(crate) struct TextRows<'a> {
 pub(crate) enum Certainty {
     /// They are a text reference.
     Declared,
-    /// An earlier release has dismissed them, or the app has dropped their declared type column.
+    /// They were dismissed without a role, or the app has dropped their declared type column.
     Undecided,
-    /// An earlier release has dismissed other types of the column, and its rollback searched all types.
+    /// Other types of the column were dismissed without a role.
     /// Only a rollback searches these rows, because other tables' ids often equal old ids.
     BesideUndecided,
     /// The operator has accepted that the column keeps its old ids.
@@ -363,7 +363,7 @@ fn holds_one_string(column: &Column) -> bool {
     is_text(column) && !is_list(column)
 }
 
-/// Lists the types of a column that an earlier release has dismissed, each as `:TYPE_COLUMN=VALUE`. An
+/// Lists the types of a column that were dismissed without a role, each as `:TYPE_COLUMN=VALUE`. An
 /// empty string stands for the whole column.
 fn dismissed_types<'a>(plan: &'a Plan, table: &Table, column: &Column) -> Vec<&'a str> {
     let subjects = plan.declarations.dismissed.iter().map(|(subject, _)| subject);

@@ -133,7 +133,7 @@ async fn usages(
             usages.push(store::parsed(&entry.detail)?);
         }
 
-        // Releases before 0.3.0 recorded no usage, and some no plan either.
+        // A forgotten migration may have left no usage, and no plan either.
         let is_recorded = trail.iter().any(|entry| entry.event == USED);
         let has_new_ids = trail.iter().any(|entry| entry.enters(Phase::Swapped));
         match store::forgotten(session, &name).await? {

@@ -105,8 +105,7 @@ pub(super) fn set_on_old_columns(plan: &Plan, carriers: &[Carrier]) -> Vec<Step>
     carriers.iter().filter_map(step).collect()
 }
 
-/// Returns the steps that give each NOT NULL new column its blank. This is needed for migrations
-/// that were begun by the first release, which set no such default.
+/// Returns the steps that give each NOT NULL new column its blank.
 pub(super) fn set_on_new_columns(plan: &Plan) -> Vec<Step> {
     let carriers = plan.carriers.iter().filter(|carrier| !carrier.column.nullable);
     carriers.map(|carrier| set(plan, carrier.table, &carrier.new, &for_new_id(plan))).collect()

@@ -10,7 +10,7 @@ use super::{
 use crate::engine::adopting::Adopting;
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
-use crate::engine::method::Method;
+use crate::engine::method::{Fitting, Method};
 use crate::engine::reader::{Answer, Dependents};
 use crate::engine::{Step, programs};
 use crate::schema::{Breakage, Carrier, Column, Finding, Kind, Plan, ROOT, Repair};
@@ -95,11 +95,12 @@ impl Method for NewIds {
             Phase::Constrained => steps::constrain(plan, lanes)?,
             // If the old key stays, the migration ends here, so the backfill's index goes now.
             Phase::ReadingNew if plan.keep_key => {
-                [steps::repair_triggers(plan, lanes, to)?, steps::drop_order_index(plan)].concat()
+                [steps::take_over_triggers(plan, lanes, to)?, steps::drop_order_index(plan)]
+                    .concat()
             }
             Phase::Swapped => steps::swap(plan, lanes)?,
             Phase::Contracted => contract(plan, lanes)?,
-            _ => steps::repair_triggers(plan, lanes, to)?,
+            _ => steps::take_over_triggers(plan, lanes, to)?,
         }))
     }
 
@@ -108,15 +109,25 @@ impl Method for NewIds {
             Phase::Expanded => steps::undo_expand(plan),
             Phase::Constrained => steps::undo_constrain(plan, lanes)?,
             Phase::ReadingNew if plan.keep_key => {
-                [steps::repair_triggers(plan, lanes, from)?, steps::create_order_index(plan)]
+                [steps::take_over_triggers(plan, lanes, from)?, steps::create_order_index(plan)]
                     .concat()
             }
             Phase::Swapped => steps::swap_back(plan, lanes)?,
             Phase::OldWritesStopped => {
-                [vec![mapping::discard(plan)], steps::repair_triggers(plan, lanes, from)?].concat()
+                [vec![mapping::discard(plan)], steps::take_over_triggers(plan, lanes, from)?]
+                    .concat()
             }
-            _ => steps::repair_triggers(plan, lanes, from)?,
+            _ => steps::take_over_triggers(plan, lanes, from)?,
         }))
+    }
+
+    fn fit(&self, plan: &Plan, fitting: Fitting, phase: Phase) -> Result<Vec<Step>, Error> {
+        Ok(match fitting {
+            Fitting::Blanks => {
+                mark_blocking_steps(steps::add_blanks(plan, &plan.target.lanes()?, phase)?)
+            }
+            Fitting::WrappingSequence | Fitting::LookupView => Vec::new(),
+        })
     }
 
     fn repair(&self, plan: &Plan, repair: &Repair) -> Vec<Step> {

@@ -18,34 +18,35 @@ use crate::schema::{Carrier, Index, Part, Plan, Reference};
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
-/// Returns the steps that repair the triggers and column defaults. Usually there are none. A repair
-/// is needed in two cases:
-///
-/// - Another database user began the migration. Triggers run as the user that created them, and
-///   that user may have been dropped. So the triggers are recreated as the current user.
-/// - idgen's first release began the migration. That release did not set the column defaults that
-///   let an INSERT omit an id (see `blanks`), so they are added.
-pub(super) fn repair_triggers(
+/// Returns the steps that create the triggers again, if another database user has created them.
+/// Triggers run as that user, who may have been dropped.
+pub(super) fn take_over_triggers(
     plan: &Plan,
     lanes: &Lanes,
     phase: Phase,
 ) -> Result<Vec<Step>, Error> {
-    let lacks_blanks = phase >= Phase::Constrained
-        && (0..plan.tables.len()).any(|table| plan.mariadb.tables[table].lacks_blanks);
-    if !plan.mariadb.has_other_definer && !lacks_blanks {
+    if !plan.mariadb.has_other_definer {
         return Ok(Vec::new());
     }
 
     plan.check_part(Part::Triggers)?;
+    switch_triggers(plan, lanes, Stage::of(phase))
+}
+
+/// Returns the steps that give the columns their blanks, after triggers that recognise those.
+pub(super) fn add_blanks(plan: &Plan, lanes: &Lanes, phase: Phase) -> Result<Vec<Step>, Error> {
+    plan.check_part(Part::Triggers)?;
     let stage = Stage::of(phase);
-    let mut steps = switch_triggers(plan, lanes, stage)?;
-    if lacks_blanks {
-        // The old key, which is the first carrier, has a blank only from the phase `swapped` on.
-        let carriers =
-            if stage == Stage::Swapped { &plan.carriers[..] } else { &plan.carriers[1..] };
-        steps.extend(blanks::set_on_old_columns(plan, carriers));
-        steps.extend(blanks::set_on_new_columns(plan));
-    }
+    let mut steps = match plan.mariadb.has_other_definer {
+        // `take_over_triggers` has just created them.
+        true => Vec::new(),
+        false => switch_triggers(plan, lanes, stage)?,
+    };
+
+    // The old key, which is the first carrier, has a blank only from the phase `swapped` on.
+    let carriers = if stage == Stage::Swapped { &plan.carriers[..] } else { &plan.carriers[1..] };
+    steps.extend(blanks::set_on_old_columns(plan, carriers));
+    steps.extend(blanks::set_on_new_columns(plan));
     Ok(steps)
 }
 

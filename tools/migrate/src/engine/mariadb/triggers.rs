@@ -197,7 +197,7 @@ fn create(
     };
     let mut sql = [create("insert", &insert), create("update", &update)].concat();
     if table == ROOT {
-        // Releases before 0.3.0 do not know this trigger, so it must be harmless without the old columns.
+        // This trigger must be harmless without the old columns: see `refit.rs`.
         let delete = OUTLIVES_COLUMNS.to_owned() + &replaced::refuse_stale_claim(plan);
         sql.extend(create("delete", &delete));
     }

@@ -17,7 +17,7 @@ pub(super) fn of_new_ids(plan: &Plan, stages: [Stage; 2]) -> Vec<Expected> {
         plan.carriers.iter().enumerate().filter(|(_, carrier)| plan.has_old_ids(carrier.table));
     let each = carriers.map(|(i, carrier)| {
         // The writes of a subscription fire only the triggers that are enabled ALWAYS. Elsewhere the
-        // default mode passes too, which earlier releases used, and which ENABLE TRIGGER restores.
+        // default mode passes too, which ENABLE TRIGGER restores.
         let mut usual = Vec::new();
         let mut always = always_enabled_names(plan, i, stages[0]);
         if !plan.postgres.tables[carrier.table].is_subscribed {
@@ -27,9 +27,8 @@ pub(super) fn of_new_ids(plan: &Plan, stages: [Stage; 2]) -> Vec<Expected> {
         let is_key = i == KEY;
         match stages {
             [Stage::Swapped, _] if is_key => usual.extend(rekey::created_names(plan)),
-            // With a view schema, each reference has the triggers of `clearing.rs`. For
-            // compatibility, the key's is not required: the first release with views did not create
-            // it.
+            // With a view schema, each reference has the triggers of `clearing.rs`. The key's
+            // is optional: see `refit.rs`.
             [Stage::Enforced, Stage::Enforced] if !is_key && plan.details.view_schema.is_some() => {
                 usual.extend(clearing::EVENTS.map(|event| trigger_name(plan, i, event)));
             }

@@ -126,8 +126,8 @@ static FACTS: Facts = Facts {
 };
 
 impl Dialect for Postgres {
-    /// Parsed text: the name of such a function, and the arithmetic in its source, which is the same in
-    /// every release (`idgen/src/sql/postgres.rs`).
+    /// Parsed text: the name of such a function, and the arithmetic in its source, as
+    /// `idgen sql` writes them (`idgen/src/sql/postgres.rs`).
     fn id_functions(&self, lanes: &Lanes, [first, second]: [u64; 2]) -> Option<String> {
         let base = lanes.timebase();
         Some(format!(

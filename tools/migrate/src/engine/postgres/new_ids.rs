@@ -9,9 +9,9 @@ use super::{
 use crate::engine::adopting::Adopting;
 use crate::engine::conditions::Stage;
 use crate::engine::expected::Expected;
-use crate::engine::method::{COMPLETING_KEYS, Method};
+use crate::engine::method::{COMPLETING_KEYS, Fitting, Method};
 use crate::engine::reader::{Answer, Dependents, Loss};
-use crate::engine::{Step, Work, programs};
+use crate::engine::{Step, Work, lookup, programs};
 use crate::schema::{Breakage, Finding, Index, Plan, ROOT, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
@@ -104,8 +104,11 @@ impl Method for NewIds {
     }
 
     fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
-        let steps = match to {
-            Phase::Expanded => steps::expand(plan, lanes)?,
+        Ok(match to {
+            Phase::Expanded => {
+                let steps = steps::expand(plan, lanes)?.into_iter();
+                steps.chain(wrapping::allow_negative_ids(plan)).collect()
+            }
             Phase::Constrained => {
                 let steps = steps::constrain(plan, lanes)?.into_iter();
                 steps.chain(recreated::extend_triggers(plan)).collect()
@@ -116,8 +119,7 @@ impl Method for NewIds {
             Phase::Swapped => steps::swap(plan, lanes)?,
             Phase::Contracted => contract::contract(plan, lanes)?,
             _ => Vec::new(),
-        };
-        Ok(steps.into_iter().chain(wrapping::allow_negative_ids(plan, to)).collect())
+        })
     }
 
     fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
@@ -131,6 +133,22 @@ impl Method for NewIds {
             Phase::Swapped => steps::swap_back(plan, lanes)?,
             Phase::OldWritesStopped => vec![mapping::discard(plan)],
             _ => Vec::new(),
+        })
+    }
+
+    fn fit(&self, plan: &Plan, fitting: Fitting, _: Phase) -> Result<Vec<Step>, Error> {
+        Ok(match fitting {
+            Fitting::Blanks => Vec::new(),
+            Fitting::WrappingSequence => Vec::from_iter(wrapping::allow_negative_ids(plan)),
+            Fitting::LookupView => {
+                let view = lookup::view(plan);
+                let exists =
+                    format!("SELECT 1 WHERE to_regclass({}) IS NOT NULL", Postgres.literal(&view));
+                vec![
+                    Step::unlocked(format!("create {view}"), lookup::point_at_table(plan))
+                        .unless(exists),
+                ]
+            }
         })
     }
 

@@ -231,7 +231,7 @@ fn contract(plan: &Plan) -> Vec<Step> {
 
     steps.push(replace(plan));
 
-    // If an earlier release ran the phase `constrained`, the copies have no statistics yet.
+    // The copies may have no statistics yet: see `refit.rs`.
     steps.push(analyze(plan).unless(has_statistics(plan)));
 
     // `replace` has added the foreign keys and checks without reading the rows.

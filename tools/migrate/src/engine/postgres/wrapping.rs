@@ -7,11 +7,11 @@ use serde::Deserialize;
 
 use super::names::do_block;
 use super::{Dialect, Postgres};
+use crate::Error;
 use crate::engine::Step;
 use crate::engine::numbers::Numbers;
 use crate::schema::{Kind, NarrowSequence, Plan, ROOT};
 use crate::session::Session;
-use crate::{Error, Phase};
 
 /// Finds the ascending sequence that a column owns, if the column's type limits it, and it has not
 /// passed that limit.
@@ -57,13 +57,10 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     Ok(())
 }
 
-/// Returns the step that lets the sequence wrap. The step normally runs when entering `expanded`.
-/// If an earlier release began the migration without it, it runs in the next phase.
-pub(super) fn allow_negative_ids(plan: &Plan, to: Phase) -> Option<Step> {
+/// Returns the step that lets the sequence wrap, unless it does already.
+pub(super) fn allow_negative_ids(plan: &Plan) -> Option<Step> {
     let name = &plan.details.narrow_sequence.as_ref()?.name;
-    let has_begun = plan.fence.is_some();
-    let is_due = to == Phase::Expanded || (has_begun && to < Phase::Contracted);
-    if !is_due || plan.postgres.sequence_wraps {
+    if plan.postgres.sequence_wraps {
         return None;
     }
 

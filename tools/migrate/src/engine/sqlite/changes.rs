@@ -16,10 +16,10 @@ pub(super) fn find(plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
         return Vec::new();
     }
 
-    // For compatibility: the swap of earlier releases left no keys on the old ids. A table in that
-    // form must not be reported as changed by the app.
-    let mut earlier_release_plan = plan.clone();
-    earlier_release_plan.sqlite.keeps_old_keys = false;
+    // A swapped table may lack the keys on the old ids (see `refit.rs`). That form must not be
+    // reported as a change by the app.
+    let mut without_old_keys = plan.clone();
+    without_old_keys.sqlite.keeps_old_keys = false;
 
     let mut changes = Vec::new();
     for (number, table) in plan.tables.iter().enumerate() {
@@ -33,7 +33,7 @@ pub(super) fn find(plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
         let forms = [
             expected(plan, number, Form::Original),
             expected(plan, number, Form::Both),
-            expected(&earlier_release_plan, number, Form::Both),
+            expected(&without_old_keys, number, Form::Both),
         ];
         let differences = forms.iter().flatten().map(|expected| compare(expected, &found));
         for (item, change) in differences.min_by_key(Vec::len).unwrap_or_default() {

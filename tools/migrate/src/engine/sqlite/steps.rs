@@ -26,7 +26,7 @@ use super::table::{self, Form};
 use super::{Dialect, Sqlite, index, triggers};
 use crate::engine::conditions::{Stage, and_refers};
 use crate::engine::step::yields_no_row;
-use crate::engine::{Lock, Side, Step, Work, lookup, mapping, missing};
+use crate::engine::{Lock, Side, Step, Work, lookup, mapping, missing, refit};
 use crate::schema::{Catalog, Index, Made, Plan, ROOT};
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -203,18 +203,13 @@ pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
 const AUTOINCREMENT_TABLE: &str =
     "CREATE TABLE IF NOT EXISTS idgen_migrate_autoincrement (id INTEGER PRIMARY KEY AUTOINCREMENT)";
 
-/// Drops the trigger on our state table that releases 0.1.5 to 0.1.8 created in the swap.
-fn drop_rollback_guard(plan: &Plan) -> String {
-    format!("DROP TRIGGER IF EXISTS {}", Sqlite.own_name(&format!("{}_rollback", plan.name)))
-}
-
 /// Returns the step that rolls the swap back, by recreating all tables from their original
 /// definitions plus the new columns.
 pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     let mut sql = Vec::new();
     if plan.keeps_rowid() {
         // The original key may lack AUTOINCREMENT, so save the counter before the table is dropped.
-        sql.extend([drop_rollback_guard(plan), triggers::save_last_old_id(plan)]);
+        sql.extend([refit::drop_rollback_guard(&Sqlite, plan), triggers::save_last_old_id(plan)]);
     }
     sql.extend(recreate_all_tables(plan, Form::Original)?);
     sql.extend(all_triggers(plan, lanes, Stage::Enforced)?);
@@ -234,7 +229,7 @@ pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
     sql.extend(lookup::point_at_mapping(plan));
 
     if plan.keeps_rowid() {
-        sql.push(drop_rollback_guard(plan));
+        sql.push(refit::drop_rollback_guard(&Sqlite, plan));
     }
     sql.extend(recreate_all_tables(plan, Form::New)?);
     sql.extend(triggers::drop_counters(plan));

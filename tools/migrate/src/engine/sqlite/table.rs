@@ -11,9 +11,7 @@ use crate::schema::{Carrier, Made, Plan, ROOT, Reference};
 
 /// The name of the constraint that keeps the new ids unique while the old key stays the rowid.
 ///
-/// Releases before 0.1.5 cannot handle such a table. They compare its definition with their plan,
-/// find this constraint, and stop with a message that quotes its name, which tells the operator to
-/// upgrade. So it must be a table constraint: they would overlook a separate index.
+/// It must be a table constraint, and not an index: see `store/format`.
 // Stored text: the swap and its rollback search the table's definition for this name.
 pub(super) const NEW_KEY: &str = "idgen_migrate_needs_0_1_5";
 

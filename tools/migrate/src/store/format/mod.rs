@@ -14,6 +14,10 @@
 //! which the tests pin.
 //!
 //! **Invariant:** an earlier release of idgen that would run a plan incorrectly cannot parse it.
+//!
+//! Releases before 0.1.5 can parse a plan in which SQLite's rowid stays the key, but cannot handle its
+//! tables after the swap. They compare each table's definition with the plan, find the constraint
+//! `idgen_migrate_needs_0_1_5`, and stop with a message that quotes its name.
 
 mod acceptances;
 #[cfg(test)]

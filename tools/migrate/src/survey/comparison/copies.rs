@@ -15,7 +15,7 @@ pub(super) async fn differences(
     let Some(copies) = plan.table_copies() else { return Ok(Vec::new()) };
     let changes = copies.changes(session, plan).await?;
 
-    // An earlier release may have let another migration begin on these tables. Its columns and
+    // Another migration may have begun on these tables. Its columns and
     // triggers look like changes by the app, and the advice to undo them would break that
     // migration.
     if !changes.is_empty() {

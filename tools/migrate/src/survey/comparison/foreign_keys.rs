@@ -187,8 +187,8 @@ impl Comparison<'_> {
         Difference { edit: Some(Edit::ForeignKey { table, name: name.clone(), now }), ..difference }
     }
 
-    /// Whether the app may have changed nothing, although `now` differs from the plan. Earlier
-    /// releases did not record which columns SET NULL clears.
+    /// Whether the app may have changed nothing, although `now` differs from the plan. A plan
+    /// without all details does not say which columns SET NULL clears.
     fn may_be_unchanged(&self, planned: &Reference, now: &Reference) -> bool {
         !self.plan_has_all_details() && *planned == Reference { cleared: Vec::new(), ..now.clone() }
     }

@@ -400,7 +400,7 @@ impl Comparison<'_> {
         if is_planned_anew {
             difference.addition = Some(Addition::index(&self.plan.tables[table], name));
         }
-        // Earlier releases planned some indexes without their sort order or their comment. Such an
+        // A plan without all details may lack an index's sort order or its comment. Such an
         // index differs from its plan although the app has changed nothing, so it must not block a
         // phase.
         let differs_only_in_details = now.as_ref().is_some_and(|now| now.index == planned.index);

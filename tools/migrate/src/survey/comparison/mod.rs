@@ -241,8 +241,8 @@ impl Comparison<'_> {
         if self.state.is_contracting() { Presence::Uncertain } else { Presence::All }
     }
 
-    /// Whether the plan has recorded all details, such as the settings of columns. Earlier releases
-    /// left some out. In their plans, a detail may differ although the app has changed nothing.
+    /// Whether the plan has recorded all details, such as the settings of columns. If not, a
+    /// detail may differ although the app has changed nothing.
     fn plan_has_all_details(&self) -> bool {
         self.plan.details.are_complete
     }
@@ -281,7 +281,7 @@ impl Comparison<'_> {
                 .iter()
                 .any(|index| index_fact(&index.name, &plan.tables[index.table]) == subject)
         };
-        // If an earlier release has recreated the tables, it may have spelled their SQL
+        // The swap of a plan without all details may have spelled the tables' SQL
         // differently. That is not a change by the app, so it must not block the migration.
         let may_be_our_spelling =
             !self.plan_has_all_details() && self.state.phase >= Phase::Swapped;

@@ -37,8 +37,8 @@ pub(super) async fn compare(session: &mut Session, scope: &Scope) -> Result<Comp
 struct Differences {
     /// What has changed since the last refresh, or gives a role more than its table does.
     changes: Vec<String>,
-    /// What the first release with views did not provide. If that release has made the views, these
-    /// differences must not block a phase.
+    /// What the views of a record without tables never had. For those views, these differences must
+    /// not block a phase: see `refit.rs`.
     gaps: Vec<String>,
 }
 
@@ -93,11 +93,9 @@ fn compare_snapshot(scope: &Scope, snapshot: &Snapshot) -> Result<Comparison, Er
         }
     }
 
-    // Only `stale` blocks a phase. Gaps are excused if the first release with views, which recorded
-    // no tables, has made these views.
+    // Only `stale` blocks a phase. Gaps are excused if the record has no tables.
     let Differences { changes: mut stale, mut gaps } = differences;
-    let is_from_first_release = scope.contents.tables.is_empty();
-    if !is_from_first_release {
+    if !scope.contents.tables.is_empty() {
         stale.append(&mut gaps);
     }
 

@@ -208,7 +208,7 @@ fn names_of_tables(scope: &Scope, inside: &[Relation]) -> String {
         planned.chain(further).map(|table| (table.schema.as_ref(), &table.name)).collect();
     names.extend(contents.tables.iter().map(|table| (Some(&table.schema), &table.name)));
 
-    // The first release with views recorded no tables, so ask the views for theirs.
+    // If the record has no tables, ask the views for theirs.
     if contents.tables.is_empty() {
         let ours = inside.iter().filter(|view| contents.views.contains(&view.name));
         let origins = ours.filter_map(|view| view.columns.first()?.origin.as_ref());

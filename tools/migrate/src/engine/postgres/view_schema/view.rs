@@ -215,14 +215,14 @@ fn aliases(scope: &Scope, table: &Relation, present: Option<&View>) -> BTreeMap<
         .find(|shown| shown.schema == table.schema && shown.name == table.name);
     let mut aliases = recorded.map(|shown| shown.aliases.clone()).unwrap_or_default();
 
-    // The first release with views recorded no aliases. If one of its migrations has been
+    // A record without tables has no aliases either. If one of its migrations has been
     // forgotten, recover them from the existing view: a column `id` that reads `id_new` is an
     // alias, because the name of a new column begins with that of the old one.
     let has_forgotten =
         migrations.iter().filter(|running| running.is_shown).count() < contents.migrations.len();
-    let is_from_first_release = contents.tables.is_empty();
+    let lacks_tables = contents.tables.is_empty();
     if has_forgotten
-        && is_from_first_release
+        && lacks_tables
         && let Some(view) = present
     {
         let suffixed = view.columns.iter().filter(|column| column.source.starts_with(&column.name));

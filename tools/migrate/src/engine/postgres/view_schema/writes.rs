@@ -7,7 +7,7 @@ use crate::engine::postgres::names::{literals, view_function, view_positions};
 use crate::engine::postgres::partitions::tree_of;
 use crate::engine::postgres::{Postgres, SCHEMA, next, steps};
 use crate::engine::viewing::{Hazard, Running};
-use crate::engine::{Dialect, Step, lookup};
+use crate::engine::{Dialect, Step, refit};
 use crate::schema::Plan;
 use crate::session::Session;
 use crate::target::Target;
@@ -27,13 +27,7 @@ pub(super) fn prepare(
         false => Vec::new(),
     };
 
-    // For compatibility: earlier releases did not create the lookup view in the phase `verified`.
-    let title = format!("create {}", lookup::view(&plan));
-    let exists = format!(
-        "SELECT 1 WHERE to_regclass({}) IS NOT NULL",
-        Postgres.literal(&lookup::view(&plan))
-    );
-    steps.push(Step::unlocked(title, lookup::point_at_table(&plan)).unless(exists));
+    steps.extend(refit::before_views(&plan, *phase)?);
 
     if plan.key().column.default.is_some() {
         steps.push(Step::unlocked("create the default of the view's key", key_function(&plan)?));

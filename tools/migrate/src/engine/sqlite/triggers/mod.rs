@@ -51,8 +51,8 @@ pub(super) fn events(table: usize) -> &'static [&'static str] {
     if table == ROOT { &["insert", "update", "replace"] } else { &["insert", "update"] }
 }
 
-/// The triggers that all tables need. They have the same names in every stage. Releases before 0.3.0
-/// created no trigger for REPLACE, so that one is optional.
+/// The triggers that all tables need. They have the same names in every stage. The one for REPLACE is
+/// optional: see `refit.rs`.
 pub(super) fn expected(plan: &Plan) -> Vec<Expected> {
     let each = (0..plan.tables.len()).map(|table| {
         let existing_triggers = format!(

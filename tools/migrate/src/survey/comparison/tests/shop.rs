@@ -104,7 +104,7 @@ impl Shop {
         self
     }
 
-    /// Makes the plan one of a release that recorded fewer details.
+    /// Makes the plan one without all details.
     pub(super) fn forget_details(&mut self) -> &mut Self {
         self.state.plan.details.are_complete = false;
         self
